@@ -167,15 +167,15 @@ def check_messages(text, there=is_there):
 
 
 def check_requests(source, text):
-    """The requests and their fields that docs/command.md lacks, under the heading of the control socket."""
-    text = text.partition("## The control socket\n")[2].partition("\n## ")[0]
+    """The requests and their fields that docs/reference/api.md lacks, under the heading of the control socket."""
+    text = text.partition("## Control socket\n")[2].partition("\n## ")[0]
     names = re.findall(r'(?:kCommand = |field\()"([\w-]+)"', source)
     return [(1, f"`{name}` of {REQUESTS} is missing") for name in dict.fromkeys(names) if f"`{name}`" not in text]
 
 
 def check_status(source, text):
-    """The keys of the status that have no row in docs/command.md, under the heading of the status."""
-    text = text.partition("## What status shows\n")[2].partition("\n## ")[0]
+    """The keys of the status that have no row in docs/reference/api.md, under the heading of the status."""
+    text = text.partition("## Status fields\n")[2].partition("\n## ")[0]
     rows = " ".join(re.findall(r"^\| (`[^|]*) \|", text, re.MULTILINE))
     first = source.partition("json status = {")[2].partition("};")[0]
     names = re.findall(r'\{"(\w+)",', first) + re.findall(r'status\["(\w+)"\] =', source)
@@ -196,7 +196,7 @@ def check_all():
         for name in sorted(glob.glob(pattern, recursive=True)):
             if not name.startswith(("build", "tests")):
                 found += [(name, *wrong) for wrong in check_messages(read_file(name))]
-    page = "docs/command.md"
+    page = "docs/reference/api.md"
     found += [(page, *wrong) for wrong in check_requests(read_file(REQUESTS), read_file(page))]
     found += [(page, *wrong) for wrong in check_status(read_file(STATUS), read_file(page))]
     for name, line, wrong in found:
@@ -241,10 +241,10 @@ constexpr int kOther = kBytes;
             sys.exit(f"self-test: {text!r}: {found}")
     names = [f'"see {INSTALLED}a.md"', '"see docs/a.md"', f'"see {INSTALLED}b.md"', "// docs/a.md"]
     wrong = [number for number, _ in check_messages("\n".join(names), lambda name: name == "docs/a.md")]
-    if wrong != [2, 3] or len(check_requests('kCommand = "a"; field("b", b)', "`b`\n## The control socket\n`a`")) != 1:
+    if wrong != [2, 3] or len(check_requests('kCommand = "a"; field("b", b)', "`b`\n## Control socket\n`a`")) != 1:
         sys.exit(f"self-test: messages {wrong}, or requests")
     status = 'json status = {{"a", 1},\n {"b", x()}};\nstatus["c"] = {{"in_c", 1}};\nstatus["d"] = y();'
-    wrong = check_status(status, "| `d` | |\n## What status shows\n| `a`, `b` | and `d` |\n| `c` | |\n")
+    wrong = check_status(status, "| `d` | |\n## Status fields\n| `a`, `b` | and `d` |\n| `c` | |\n")
     if [message.split()[0] for _, message in wrong] != ["`d`"]:
         sys.exit(f"self-test: status {wrong}")
     return 0
