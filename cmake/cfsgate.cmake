@@ -59,6 +59,39 @@ endif()
 # small part of a processor.
 set(CFSGATE_TEST_SECONDS 1200)
 
+# The unit tests then run from build/asan and build/tsan, which the run itself builds, so that one summary
+# covers everything.
+option(CFSGATE_SANITIZER_TESTS "Run the tests of the asan and tsan presets from this build" OFF)
+# Unit tests in which there are threads to be raced.
+set(CFSGATE_UNIT_TESTS_tsan gateway_test replication_test)
+
+# Registers KIND.NAME, which runs the target `program` with the remaining arguments.
+function(cfsgate_register_test kind name program)
+  set(presets here)
+  if(CFSGATE_SANITIZER_TESTS)
+    set(presets asan)
+    if(program IN_LIST CFSGATE_UNIT_TESTS_tsan)
+      list(APPEND presets tsan)
+    endif()
+  endif()
+  file(RELATIVE_PATH folder ${PROJECT_BINARY_DIR} ${CMAKE_CURRENT_BINARY_DIR})
+  foreach(preset IN LISTS presets)
+    if(preset STREQUAL "here")
+      set(test ${kind}.${name})
+      add_test(NAME ${test} COMMAND ${program} ${ARGN})
+    else()
+      set(test ${preset}.${kind}.${name})
+      add_test(NAME ${test} COMMAND ${PROJECT_SOURCE_DIR}/build/${preset}/${folder}/${program} ${ARGN})
+      # In the lane with the least other work.
+      set_tests_properties(${test} PROPERTIES FIXTURES_REQUIRED build.${preset} RESOURCE_GROUPS guest:1)
+    endif()
+    # A test that skips lacks a prerequisite, such as root.
+    set_tests_properties(${test} PROPERTIES TIMEOUT ${CFSGATE_TEST_SECONDS} LABELS ${kind}
+      ENVIRONMENT GTEST_OUTPUT=xml:${PROJECT_BINARY_DIR}/Testing/results/${test}.xml
+      FAIL_REGULAR_EXPRESSION "  SKIPPED ")
+  endforeach()
+endfunction()
+
 # One unit-test program per layer, one CTest entry for each.
 function(cfsgate_test name)
   cmake_parse_arguments(ARG "" "" "SOURCES;LIBRARIES" ${ARGN})
@@ -66,8 +99,7 @@ function(cfsgate_test name)
   set_target_properties(${name} PROPERTIES CFSGATE_IS_TEST ON)
   set_property(GLOBAL APPEND PROPERTY CFSGATE_UNIT_TESTS ${name})
   target_link_libraries(${name} PRIVATE ${ARG_LIBRARIES} GTest::gtest_main GTest::gmock)
-  add_test(NAME unit.${name} COMMAND ${name})
-  set_tests_properties(unit.${name} PROPERTIES TIMEOUT ${CFSGATE_TEST_SECONDS} LABELS unit)
+  cfsgate_register_test(unit ${name} ${name})
 endfunction()
 
 function(cfsgate_fuzz name)
@@ -82,6 +114,5 @@ function(cfsgate_fuzz name)
   set_property(GLOBAL APPEND PROPERTY CFSGATE_UNIT_TESTS replay_${name})
   add_executable(replay_${name} ${ARG_SOURCES} ${PROJECT_SOURCE_DIR}/tests/fuzz/replay_main.cc)
   target_link_libraries(replay_${name} PRIVATE ${ARG_LIBRARIES})
-  add_test(NAME fuzz.${name} COMMAND replay_${name} ${PROJECT_SOURCE_DIR}/tests/fuzz/corpus/${name})
-  set_tests_properties(fuzz.${name} PROPERTIES TIMEOUT ${CFSGATE_TEST_SECONDS} LABELS fuzz)
+  cfsgate_register_test(fuzz ${name} replay_${name} ${PROJECT_SOURCE_DIR}/tests/fuzz/corpus/${name})
 endfunction()

@@ -92,7 +92,7 @@ endforeach()
 # --- The drop-in variant, which belongs into a package: its files have the names of others ---
 
 if(NOT CMAKE_INSTALL_PREFIX STREQUAL "/usr")
-  message(STATUS "Packages: only with the prefix /usr, as in the preset release")
+  message(STATUS "Packages: only with the prefix /usr, as in the presets")
   return()
 endif()
 

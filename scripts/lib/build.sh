@@ -1,22 +1,36 @@
 # SPDX-License-Identifier: Apache-2.0
 # Configures and builds a preset. Sourced; the working directory is the repository.
 
-# build_preset NAME TARGETS [CMAKE-OPTION...]: prints only what goes wrong.
+# build_preset NAME TARGETS [CMAKE-OPTION...]: shows the build's progress.
 build_preset() {
     preset=$1
     targets=$2
     shift 2
     # A compiler cache finds single sources.
     command -v ccache >/dev/null || set -- -DCFSGATE_ONE_PIECE=ON "$@"
-    echo "building: $preset"
-    log=$(mktemp)
+    echo "building: $preset (the first build takes several minutes)"
+    if ! log=$(cmake --preset "$preset" "$@" 2>&1); then
+        printf '%s\n' "$log" "cannot configure build/$preset" >&2
+        return 1
+    fi
     # shellcheck disable=SC2086 # a list of words
-    if ! { cmake --preset "$preset" "$@" && cmake --build "build/$preset" --target $targets; } \
-        >"$log" 2>&1; then
-        grep -v '^\[[0-9]*/[0-9]*\] \(Building\|Linking\|Generating\)' "$log" >&2
-        rm -f "$log"
+    if ! NINJA_STATUS='[%f/%t, %e s] ' cmake --build "build/$preset" --target $targets; then
         echo "build/$preset: the build failed" >&2
         return 1
     fi
-    rm -f "$log"
+}
+
+# build_programs [TARGET...]: the release build of all programs, and of the further targets. A new build
+# directory omits the tests, whose libraries may not be installed.
+build_programs() {
+    if [ -e build/release/CMakeCache.txt ]; then
+        build_preset release "programs $*"
+    else
+        build_preset release "programs $*" -DCFSGATE_TESTS=OFF
+    fi
+}
+
+# build_test_tools TARGET...: the release build of targets in tests/.
+build_test_tools() {
+    build_preset release "$*" -DCFSGATE_TESTS=ON
 }

@@ -11,8 +11,13 @@ packages_to_run="fuse3 mount"
 packages_to_package="dpkg-dev file gzip python3"
 # The tests: their framework, the checks, and the tools whose behaviour on the mount they look at.
 packages_to_test="ansible-core chromium chromium-driver clang-format corosync corosync-qdevice corosync-qnetd curl dropbear-bin e2fsprogs git
-    groff-base iproute2 libgmock-dev libgtest-dev libqb-dev nano nfs-common openssh-client openssl procps prometheus
-    python3 python3-pytest rrdtool rsync sqlite3 sudo user-mode-linux util-linux vim"
+    groff-base iproute2 libgmock-dev libgtest-dev libqb-dev mmdebstrap nano nfs-common openssh-client openssl procps prometheus
+    python3 python3-pytest rrdtool rsync sqlite3 sudo systemd-container user-mode-linux util-linux vim"
+# scripts/lint; ESLint comes from npm.
+packages_to_lint="clang-tidy flake8 git mypy python3 shellcheck"
+# Only the tiers package and suites.
+packages_for_package_tier="lintian"
+packages_for_suites_tier="dbench stress-ng"
 # Only scripts/fuzz.
 packages_to_fuzz="clang libclang-rt-dev"
 # Only scripts/bench: the plots of its report.
@@ -28,12 +33,15 @@ missing_packages() {
     done
 }
 
-# axe-core into build/axe, for the accessibility checks of the console. Those are skipped without it.
-install_axe() {
-    command -v npm >/dev/null || return 0
-    mkdir -p build/axe
-    cp tests/support/axe/package.json tests/support/axe/package-lock.json build/axe
-    npm ci --silent --prefix build/axe >/dev/null 2>&1 || echo "axe-core could not be installed" >&2
+# ESLint, and axe-core for the accessibility checks of the console, into build/npm.
+install_npm_packages() {
+    cmp -s tests/support/npm/package-lock.json build/npm/installed && return
+    command -v npm >/dev/null || install_packages npm
+    echo "installing: ESLint and axe-core"
+    mkdir -p build/npm
+    cp tests/support/npm/package.json tests/support/npm/package-lock.json build/npm
+    npm ci --prefix build/npm --cache build/npm/cache --ignore-scripts --no-audit --no-fund --loglevel=error &&
+        cp build/npm/package-lock.json build/npm/installed
 }
 
 # Quiet unless it fails. Needs root only if something is missing.

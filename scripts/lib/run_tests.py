@@ -1,18 +1,22 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Runs ctest, and what has failed once more, each test alone.
+"""Runs ctest and prints, for each tier, how many tests passed, failed, were retried or did not run.
 
-A test that passes then was upset by its surroundings: it is listed as unstable at the end, both
-outputs are kept, and the run passes. More than two of them fail the run. Never repeated is what
-tells of lost, doubled or different data, a crash, a sanitizer's finding or a broken rule of the
-simulation: there the rare failure is the valuable one.
+Up to two system test files that failed run once more, alone. If they pass then, the run passes, and
+the summary counts them as retried. Nothing else is retried: no unit test, check or simulation, and
+no failure that shows lost or wrong data, a crash or a sanitizer report.
 """
 import argparse
+import collections
+import json
 import os
 import re
+import shutil
 import subprocess
 import sys
 import xml.etree.ElementTree as ElementTree
+
+from tier_summary import Counts, after_retry, count_entry, format_summary, results_file
 
 UNSTABLE_MAX = 2
 
@@ -24,33 +28,44 @@ FINDINGS = re.compile(
 # Tests whose assertions are about data. Only when all that failed in them was a wait are they
 # repeated; tests/system/conftest.py prints the line that says so.
 DATA = re.compile(
-    r"^(?:asan\.system|tsan\.system|system\.(?:backup|cluster\w*|fault_table|faults|fuse_suites|history|import|kill"
+    r"^(?:[at]san\.|system\.(?:backup|cluster\w*|compat\w*|fault_table|faults|fuse_suites|history|import|kill"
     r"|linearizability|nfs_restart|nfs_suites|overwrite|peer|power|races|recovery|replace"
-    r"|storage\w*|visibility))$")
-NEVER = re.compile(r"^(?:simulation|random|check|fuzz)\.")
+    r"|storage\w*|visibility)(?:\.|$))")
+SYSTEM = re.compile(r"^(?:[at]san\.)?system\.")
 ONLY_WAITED = "failed: only by waiting too long"
 ALSO_OTHERWISE = "failed: not only by waiting"
 
 
 def may_repeat(name, output):
     """Whether the failure can have come from a busy machine."""
-    if NEVER.match(name) or FINDINGS.search(output):
+    if not SYSTEM.match(name) or FINDINGS.search(output):
         return False
     return not DATA.match(name) or (ONLY_WAITED in output and ALSO_OTHERWISE not in output)
 
 
-def run_ctest(arguments, report):
-    """The exit code, and {name: output} of the tests that failed."""
+def run_ctest(directory, arguments):
+    """The exit code, the names of the entries that ran, and {name: output} of those that failed."""
+    report = os.path.join(directory, "Testing", "report.xml")
     if os.path.exists(report):
         os.remove(report)
-    code = subprocess.call(["ctest", *arguments, "--output-junit", report],
-                           stdin=subprocess.DEVNULL)
+    code = subprocess.call(["ctest", "--test-dir", directory, *arguments, "--output-junit", report,
+                            "--test-output-size-failed", "100000000"], stdin=subprocess.DEVNULL)
     if not os.path.exists(report):
-        return code or 1, {}, 0
+        return code or 1, [], {}
     cases = ElementTree.parse(report).getroot().findall("testcase")
+    # An entry whose program or fixture is missing has the status "notrun": that is a failure too.
     failed = {case.get("name"): case.findtext("system-out") or ""
-              for case in cases if case.get("status") == "fail"}
-    return code, failed, len(cases)
+              for case in cases if case.get("status") != "run"}
+    return code, [case.get("name") for case in cases], failed
+
+
+def inventory(directory):
+    """{name: (tier, number of tests)} of every entry, selected or not. A program that did not run counts as one."""
+    listed = subprocess.run(["ctest", "--test-dir", directory, "--show-only=json-v1"], check=True,
+                            stdout=subprocess.PIPE).stdout
+    entries = {test["name"]: ("default", 1) for test in json.loads(listed)["tests"]}
+    with open(os.path.join(directory, "Testing", "system-tests.json"), encoding="utf-8") as file:
+        return entries | {name: (entry["tier"], entry["tests"]) for name, entry in json.load(file).items()}
 
 
 def keep(folder, name, which, output):
@@ -61,44 +76,41 @@ def keep(folder, name, which, output):
     return path
 
 
-def judge(failed):
-    """What is repeated, and what is final."""
-    repeatable = [name for name, output in failed.items() if may_repeat(name, output)]
-    final = [name for name in failed if name not in repeatable]
-    return repeatable, final
-
-
 def run(directory, arguments):
     directory = os.path.abspath(directory)
-    report = os.path.join(directory, "Testing", "report.xml")
-    kept = os.path.join(directory, "Testing", "unstable")
-    code, failed, count = run_ctest(["--test-dir", directory, *arguments], report)
-    if code == 0 or not failed:
+    kept = os.path.join(directory, "Testing", "failures")
+    for folder in (kept, os.path.join(directory, "Testing", "results")):
+        if os.path.exists(folder):
+            shutil.rmtree(folder)
+    entries = inventory(directory)
+
+    def count(name, failed):
+        return count_entry(results_file(directory, name), name not in failed, entries[name][1])
+
+    code, ran, failed = run_ctest(directory, arguments)
+    if code != 0 and not failed:
         return code
-    repeatable, final = judge(failed)
-    for name in final:
-        print(f"not repeated: {name}: {keep(kept, name, 'failed', failed[name])}")
-    if final or len(repeatable) > UNSTABLE_MAX:
-        print(f"{len(failed)} tests failed; "
-              f"{'more than can be chance' if not final else 'what they found is not repeated'}")
-        return 1
-    unstable = []
-    for name in repeatable:
-        print(f"once more, alone: {name}", flush=True)
-        first = keep(kept, name, "first", failed[name])
-        again, failed_again, _ = run_ctest(
-            ["--test-dir", directory, "--output-on-failure", "-R", f"^{re.escape(name)}$"],
-            os.path.join(directory, "Testing", "again.xml"))
-        if again != 0:
-            keep(kept, name, "second", failed_again.get(name, ""))
-            print(f"{name} failed twice: {kept}")
-            return 1
-        unstable.append((name, first))
-    print("\nUnstable: these failed beside the others, and passed alone. Each wants mending.")
-    for name, first in unstable:
-        print(f"  {name}: {first}")
-    print(f"{count} passed, 0 failed")
-    return 0
+    counts = {name: count(name, failed) for name in ran}
+    logs = {name: keep(kept, name, "first", output) for name, output in failed.items()}
+    if len(failed) <= UNSTABLE_MAX and all(may_repeat(name, output) for name, output in failed.items()):
+        for name in failed:
+            print(f"retrying alone: {name}", flush=True)
+            if os.path.exists(results_file(directory, name)):
+                os.remove(results_file(directory, name))
+            again, _, outputs = run_ctest(directory, ["--output-on-failure", "--no-tests=error",
+                                                      "-R", f"^{re.escape(name)}$"])
+            if again != 0:
+                logs[name] += ", " + keep(kept, name, "second", outputs.get(name, ""))
+            counts[name] = after_retry(counts[name], count(name, [name] if again else []))
+
+    print()
+    for name, log in logs.items():
+        print(f"{'failed' if counts[name].failed else 'retried'}: {name}: {log}")
+    by_tier = collections.defaultdict(Counts)
+    for name, (tier, tests) in entries.items():
+        by_tier[tier] += counts.get(name, Counts(not_run=tests))
+    print(format_summary(by_tier))
+    return 1 if any(one.failed for one in counts.values()) else 0
 
 
 def self_test():
@@ -110,11 +122,13 @@ def self_test():
         ("system.daemon", "a.cc:3:1: runtime error: signed integer overflow", False),
         ("system.daemon", "AssertionError: the daemon died during a test", False),
         ("unit.store_test", "***Exception: Segmentation fault", False),
-        ("unit.store_test", "Expected equality of these values", True),
+        ("unit.store_test", "Expected equality of these values", False),
+        ("asan.unit.store_test", ONLY_WAITED, False),
+        ("system.power.long", "AssertionError: acknowledged file 17 is gone", False),
         ("system.power", "AssertionError: acknowledged file 17 is gone", False),
         ("system.power", f"not within 10 s: the mount\n{ONLY_WAITED}", True),
         ("system.power", f"{ONLY_WAITED}\nrun: terminate called without", False),
-        ("asan.system", f"{ONLY_WAITED}\n{ALSO_OTHERWISE}", False),
+        ("asan.system.daemon", f"{ONLY_WAITED}\n{ALSO_OTHERWISE}", False),
         ("simulation.short", "trees differ", False),
         ("random.short", "the tree is not the model's", False),
     ]

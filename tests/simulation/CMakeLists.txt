@@ -13,7 +13,7 @@ target_link_libraries(simulate PRIVATE cfsgate_replication)
 function(cfsgate_simulation name)
   add_test(NAME simulation.${name} COMMAND nice -n 19 $<TARGET_FILE:simulate> ${ARGN})
   set_tests_properties(simulation.${name} PROPERTIES
-    TIMEOUT 5400 LABELS simulation RESOURCE_LOCK simulation COST 2000)
+    TIMEOUT 5400 LABELS simulation RESOURCE_LOCK simulation COST 10000000)
 endfunction()
 cfsgate_simulation(short --histories 2000 --jobs 2)
 cfsgate_simulation(mixed --histories 300 --mixed)

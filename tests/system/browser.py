@@ -35,7 +35,7 @@ FLAGS = ["--headless=new", "--disable-gpu", "--disable-quic", "--no-first-run", 
 
 
 def why_not():
-    """The reason for which there is no browser here, or nothing: for pytest's skipif."""
+    """The reason for which there is no browser here, or nothing: for pytest.mark.needs."""
     missing = [name for name in ("chromium", "chromedriver") if not shutil.which(name)]
     return f"missing programs: {' '.join(missing)} (packages chromium and chromium-driver)" if missing else None
 

@@ -24,13 +24,15 @@ import threading
 import time
 import traceback
 
+from harness import tiers
+
 HERE = os.path.dirname(os.path.abspath(__file__))
 DATA = os.path.join(os.path.dirname(HERE), "data")
 ORIGINAL = os.path.join(DATA, "pmxcfs-9.1.6")
 VECTORS = os.path.join(DATA, "vectors")
 
 # Everything, in every variant: scripts/test --long. Without it the slow tests do a part of that.
-LONG = bool(os.environ.get("CFSGATE_LONG"))
+LONG = "long" in tiers.selected()
 
 MIB = 1 << 20
 TREE_BYTES_MAX = 128 * MIB

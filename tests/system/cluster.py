@@ -32,7 +32,7 @@ ha_reports = []  # a line for each cluster that was up, for the end of the run
 
 
 def why_not():
-    """The reason for which no cluster can run here, or nothing: for pytest's skipif."""
+    """The reason for which no cluster can run here, or nothing: for pytest.mark.needs."""
     if os.geteuid() != 0:
         return "a cluster of namespaces needs root"
     missing = cluster_lab.missing_packages(qdevice=True)

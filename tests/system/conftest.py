@@ -10,6 +10,9 @@ import pytest
 
 import cfs
 import guest_tests
+from harness import prerequisites
+
+pytest_plugins = ["harness.selection"]
 
 TEST_SECONDS_MAX = 120
 # By name, since the module of clusters is not on everybody's path.
@@ -17,24 +20,14 @@ WAITS = ("NotInTime", "LabError")
 failures = {"waited": 0, "otherwise": 0}
 
 
-def _missing():
-    if os.geteuid() != 0:
-        return "system tests mount file systems: they need root"
-    if not os.path.exists("/dev/fuse"):
-        return "no /dev/fuse"
-    return None
-
-
 def pytest_configure(config):
-    config.addinivalue_line("markers", "seconds(n): how long this test may take at most")
     guest_tests.configure(config)
 
 
-def pytest_collection_modifyitems(items):
-    reason = _missing()
-    if reason:
-        for item in items:
-            item.add_marker(pytest.mark.skip(reason=reason))
+def pytest_collection_modifyitems(config, items):
+    for item in items:
+        item.add_marker(pytest.mark.needs(prerequisites.mounts))
+    if config.option.collectonly:
         return
     for name in ("cfsgated", "cfsgate"):
         if not cfs.find_program(name):
@@ -54,7 +47,7 @@ def pytest_runtest_protocol(item):
 
 
 def _slow():
-    return guest_tests.inside() or (_missing() is None and cfs.sanitized())
+    return guest_tests.inside() or cfs.sanitized()
 
 
 @pytest.hookimpl(hookwrapper=True)
@@ -62,8 +55,8 @@ def pytest_runtest_makereport(item, call):
     outcome = yield
     report = outcome.get_result()
     if report.failed:
-        waited = (call.excinfo.errisinstance((subprocess.TimeoutExpired, TimeoutError))
-                  or call.excinfo.typename in WAITS)
+        waited = call.excinfo and (call.excinfo.errisinstance((subprocess.TimeoutExpired, TimeoutError))
+                                   or call.excinfo.typename in WAITS)
         failures["waited" if waited else "otherwise"] += 1
         for daemon in cfs.live:
             report.sections.append((f"log of the daemon at {daemon.mount}", daemon.log()))

@@ -50,20 +50,14 @@ class Host:
         self.config = config
         self.run = None  # of the file whose tests are running
 
-    def pytest_collection_modifyitems(self, items):
-        items = [item for item in items if item.get_closest_marker("guest")]
-        if not items:
-            return
-        reason = guest.missing()
-        if not reason and cfs.find_program("cfsgated") and cfs.sanitized():
-            reason = "programs with a sanitizer do not run in a guest: it has too few addresses"
-        if reason:
-            for item in items:
-                item.add_marker(pytest.mark.skip(reason=reason))
+    def pytest_itemcollected(self, item):
+        if item.get_closest_marker("guest"):
+            item.add_marker(pytest.mark.needs(guest.missing))
+            item.add_marker(pytest.mark.without_sanitizers("a guest has too little address space"))
 
     @pytest.hookimpl(tryfirst=True)
     def pytest_runtest_protocol(self, item, nextitem):
-        if not item.get_closest_marker("guest") or item.get_closest_marker("skip"):
+        if not item.get_closest_marker("guest") or guest.missing():
             return None
         item.ihook.pytest_runtest_logstart(nodeid=item.nodeid, location=item.location)
         try:

@@ -46,7 +46,7 @@ END
 
 
 def why_not():
-    """The reason for which this cannot run here, or nothing: for pytest's skipif."""
+    """The reason for which this cannot run here, or nothing: for pytest.mark.needs."""
     missing = sorted({package for program, package in PROGRAMS.items() if not shutil.which(program)})
     return cluster.why_not() or (f"missing packages: {' '.join(missing)}" if missing else None)
 

@@ -10,7 +10,7 @@ import kernel_client
 import p9_client
 import test_nfs_suites as by_nfs
 
-pytestmark = pytest.mark.guest(memory=1024, modules=p9_client.MODULES)
+pytestmark = [pytest.mark.guest(memory=1024, modules=p9_client.MODULES), pytest.mark.suites]
 
 folder = by_nfs.folder
 test_connectathon_basic = by_nfs.test_connectathon_basic

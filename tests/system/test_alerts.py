@@ -4,7 +4,6 @@ import contextlib
 import http.server
 import json
 import os
-import shutil
 import socket
 import subprocess
 import threading
@@ -15,14 +14,15 @@ import pytest
 
 import cfs
 import cluster
+from harness import prerequisites
 
 RULES = os.path.join(os.path.dirname(os.path.dirname(cfs.HERE)), "etc", "prometheus", "cfsgate-alerts.yml")
 SOCKET = "/run/metrics"
 STALL = "/run/stall"
 pytestmark = [
-    pytest.mark.skipif(not cfs.LONG, reason="takes ten minutes: CFSGATE_LONG"),
-    pytest.mark.skipif(not shutil.which("prometheus"), reason="missing package: prometheus"),
-    pytest.mark.skipif(bool(cluster.why_not()), reason=str(cluster.why_not())),
+    pytest.mark.long,
+    pytest.mark.needs(prerequisites.program("prometheus")),
+    pytest.mark.needs(cluster.why_not),
 ]
 
 

@@ -24,9 +24,6 @@ EMPTY = os.path.join(os.path.abspath(cfs.build_directory()), "tests/bench/empty_
 WORKLOADS = ["create", "create-shared", "overwrite-4k", "overwrite-1m", "rename", "mkdir", "mixed",
              "read", "stat", "readdir-1000"]
 
-pytestmark = pytest.mark.skipif(not os.path.exists(LOAD),
-                                reason="fs_load is not in this build (target fs_load)")
-
 
 def load(directory, *arguments, code=0):
     done = cfs.run(LOAD, *arguments[:-1], directory, *arguments[-1], timeout=60)
@@ -113,7 +110,6 @@ def test_wrong_arguments_are_refused(arguments, tmp_path):
     assert done.returncode == 1 and done.stderr.startswith("fs_load: ")
 
 
-@pytest.mark.skipif(os.geteuid() != 0, reason="mounting needs root")
 def test_load_on_a_mount():
     with cfs.Daemon() as daemon:
         all_workloads(daemon.mount)
@@ -123,7 +119,6 @@ def test_load_on_a_mount():
         assert result["operations"] == 5
 
 
-@pytest.mark.skipif(os.geteuid() != 0, reason="mounting needs root")
 def test_the_empty_file_system(tmp_path):
     process = subprocess.Popen([EMPTY, tmp_path], cwd="/")
     try:
@@ -135,7 +130,6 @@ def test_the_empty_file_system(tmp_path):
         cfs.remove_mounts(str(tmp_path))
 
 
-@pytest.mark.skipif(os.geteuid() != 0, reason="mounting needs root")
 def test_the_empty_file_system_can_write_a_journal(tmp_path):
     mount, journal = tmp_path / "mount", tmp_path / "journal"
     mount.mkdir()
@@ -154,8 +148,6 @@ def test_the_empty_file_system_can_write_a_journal(tmp_path):
 @pytest.fixture(name="inside")
 def fixture_inside():
     """A busy process in a PID namespace of its own."""
-    if os.geteuid() != 0:
-        pytest.skip("namespaces need root")
     node = subprocess.Popen(["unshare", "--pid", "--fork", "--kill-child", "sh", "-c", "while :; do :; done"])
     try:
         yield cfs.wait_for(lambda: child_in(node.pid, not_in=space_of("self")), "it has its namespace")

@@ -17,7 +17,7 @@ import collector
 import disks
 from test_recovery import page_sections
 
-pytestmark = pytest.mark.skipif(cluster.why_not() is not None, reason=str(cluster.why_not()))
+pytestmark = [pytest.mark.needs(cluster.why_not), pytest.mark.sanitizers("tsan")]
 
 NODES = (1, 2, 3)
 VANISHINGS = 50 if cfs.LONG else 2
@@ -546,10 +546,7 @@ def test_a_ghost_stops_nobody(ring):
     ring.heal()
     cluster.wait_for(lambda: not ring[1].corosync.alive(), 20, "it has entered the ring and ended")
     try:
-        try:
-            cluster.wait_for(lambda: is_member(ring[2], 1), 15, "the ghost is there", every=0.05)
-        except cluster.LabError:
-            pytest.skip("this corosync makes no ghosts")
+        cluster.wait_for(lambda: is_member(ring[2], 1), 15, "the ghost is there", every=0.05)
         settle(ring, (2, 3))
         write(ring[2], "in-spite-of-the-ghost", b"x")
         sync(ring[3])

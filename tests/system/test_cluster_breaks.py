@@ -18,7 +18,7 @@ import machines
 from test_cluster_changes import addresses, conf_of, give_addresses, links_of
 from test_cluster_manager import check_certificates
 
-pytestmark = pytest.mark.skipif(machines.why_not() is not None, reason=str(machines.why_not()))
+pytestmark = [pytest.mark.needs(machines.why_not), pytest.mark.lane("cluster")]
 
 KEY = "/etc/corosync/authkey"
 
@@ -81,7 +81,7 @@ def killed_at_each_step(node, there, back, ready=None):
             killed(node, f"[{min(number, steps)}/", words, ready)
 
 
-@pytest.mark.skipif(not cfs.LONG, reason="only with --long")
+@pytest.mark.long
 @pytest.mark.seconds(2000)
 def test_a_command_that_was_killed_is_run_again():
     with members(3, ("10.88.0",)) as hosts:
@@ -131,7 +131,7 @@ def test_a_command_that_was_killed_is_run_again():
         assert len(keys) == 1 + count
 
 
-@pytest.mark.skipif(not cfs.LONG, reason="only with --long")
+@pytest.mark.long
 @pytest.mark.seconds(500)
 def test_a_node_that_was_away_gets_the_change():
     with members(3, ("10.88.0",)) as hosts:
@@ -225,7 +225,7 @@ def test_the_first_of_two_links_is_cut():
         assert not any(writer.errors for writer in hosts.writers)
 
 
-@pytest.mark.skipif(not cfs.LONG, reason="only with --long")
+@pytest.mark.long
 @pytest.mark.seconds(1800)
 def test_eight_nodes_change_under_load():
     with members(8, ("10.88.0", "10.89.0")) as hosts:

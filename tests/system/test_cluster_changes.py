@@ -7,7 +7,7 @@ import pytest
 import cluster
 import machines
 
-pytestmark = pytest.mark.skipif(machines.why_not() is not None, reason=str(machines.why_not()))
+pytestmark = [pytest.mark.needs(machines.why_not), pytest.mark.lane("cluster")]
 
 CONF = "/etc/corosync/corosync.conf"
 
@@ -132,7 +132,6 @@ def test_an_edited_configuration_is_looked_at_first():
         assert waiting.wait(120) == 0
 
 
-@pytest.mark.skipif(bool(cluster.cluster_lab.missing_packages(qdevice=True)), reason="without corosync-qdevice")
 @pytest.mark.seconds(500)
 def test_a_quorum_device_decides_for_two():
     with machines.Machines(3) as hosts:

@@ -10,10 +10,7 @@ import machines
 from test_cluster_breaks import killed_at_each_step
 from test_cluster_changes import conf_of
 
-pytestmark = [
-    pytest.mark.skipif(machines.why_not() is not None, reason=str(machines.why_not())),
-    pytest.mark.skipif(bool(cluster.cluster_lab.missing_packages(qdevice=True)),
-                       reason="without corosync-qdevice")]
+pytestmark = [pytest.mark.needs(machines.why_not), pytest.mark.lane("cluster")]
 
 
 def start_witness(node):
@@ -65,7 +62,7 @@ def test_nodes_and_witnesses_that_burn():
         assert first.ring() == (True, 1)
 
 
-@pytest.mark.skipif(not cfs.LONG, reason="only with --long")
+@pytest.mark.long
 @pytest.mark.seconds(1500)
 def test_a_command_of_the_device_that_was_killed_is_run_again():
     with machines.Machines(3) as hosts:
@@ -90,7 +87,7 @@ def test_a_command_of_the_device_that_was_killed_is_run_again():
         print(f"{len(written)} acknowledged files, and none is lost")
 
 
-@pytest.mark.skipif(not cfs.LONG, reason="only with --long")
+@pytest.mark.long
 @pytest.mark.seconds(900)
 def test_one_witness_serves_clusters_that_change():
     with machines.Machines(6) as hosts:

@@ -12,10 +12,7 @@ import cfs
 import cluster
 from test_cluster import check_equal, path, read, settle, status, sync, write
 
-pytestmark = [
-    pytest.mark.skipif(cluster.why_not() is not None, reason=str(cluster.why_not())),
-    pytest.mark.skipif(not cfs.LONG, reason="only with --long"),
-]
+pytestmark = [pytest.mark.needs(cluster.why_not), pytest.mark.lane("alone")]
 
 NODES = (1, 2, 3)
 DEADLINE = 6  # of a change, in seconds
@@ -153,6 +150,7 @@ def fill(folder):
                 assert error.errno == errno.ENOSPC
 
 
+@pytest.mark.long
 def test_a_full_disk_on_one_node(ring, small_disk):
     """It leaves the group, its callers get an error at once, the others go on; and it returns."""
     write(ring[3], "before", b"before")
@@ -183,6 +181,7 @@ def test_a_full_disk_on_one_node(ring, small_disk):
 
 # --- Daemons that hang ---
 
+@pytest.mark.long
 def test_a_daemon_that_hangs_does_not_delay_the_others(ring):
     """Corosync goes on without it, and keeps its messages for it."""
     seconds = 20 if cfs.LONG else 4
@@ -206,6 +205,7 @@ def test_a_daemon_that_hangs_does_not_delay_the_others(ring):
     check_kept(ring, writers)
 
 
+@pytest.mark.long
 def test_a_member_that_joins_waits_for_a_daemon_that_hangs(ring):
     """So the protocol is: a state sync needs the state of each member, and changes wait for it.
     Callers get an answer by the deadline, and all goes on when the daemon does."""
@@ -250,6 +250,7 @@ def test_a_corosync_that_hangs_is_thrown_out(ring):
 
 # --- Under load ---
 
+@pytest.mark.long
 def test_daemons_leave_and_return_during_a_state_sync(ring):
     rounds = 15 if cfs.LONG else 4
     with Writers(ring, (1,), "sync") as writers:
@@ -276,6 +277,7 @@ def restart_corosync(node, signal_number=signal.SIGTERM):
     node.start_corosync()
 
 
+@pytest.mark.long
 def test_corosync_is_upgraded_node_by_node(ring):
     with Writers(ring, NODES, "upgrade") as writers:
         for number in NODES:
@@ -303,7 +305,7 @@ def test_a_daemon_is_killed_again_and_again(ring):
     assert check_kept(ring, writers) > 100
 
 
-@pytest.mark.skipif(not cfs.LONG, reason="ten minutes; scripts/test --long")
+@pytest.mark.long
 @pytest.mark.seconds(RECIPE_SECONDS + 200)
 def test_corosyncs_known_worst_case(ring):
     """One node restarts corosync every 30 s while two others write every 0.2 s."""

@@ -10,7 +10,7 @@ import pytest
 import cluster
 import machines
 
-pytestmark = pytest.mark.skipif(machines.why_not() is not None, reason=str(machines.why_not()))
+pytestmark = [pytest.mark.needs(machines.why_not), pytest.mark.lane("cluster")]
 
 UNITS = ("pve-ha-lrm", "pve-ha-crm")
 

@@ -22,10 +22,7 @@ import cluster
 from linearizability import Entry, Operation, Place, Register, check, going_back
 from test_cluster import check_equal, settle, status, sync
 
-pytestmark = [
-    pytest.mark.skipif(cluster.why_not() is not None, reason=str(cluster.why_not())),
-    pytest.mark.skipif(not cfs.LONG, reason="only with --long"),
-]
+pytestmark = pytest.mark.needs(cluster.why_not)
 
 NODES = (1, 2, 3)
 SECONDS = 120 if cfs.LONG else 20

@@ -9,7 +9,7 @@ import pytest
 import cluster
 import machines
 
-pytestmark = pytest.mark.skipif(machines.why_not() is not None, reason=str(machines.why_not()))
+pytestmark = [pytest.mark.needs(machines.why_not), pytest.mark.lane("cluster")]
 
 PORT = 8010
 NOT_CONNECTED = 7  # of curl

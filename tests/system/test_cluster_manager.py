@@ -13,7 +13,7 @@ import cfs
 import cluster
 import machines
 
-pytestmark = pytest.mark.skipif(machines.why_not() is not None, reason=str(machines.why_not()))
+pytestmark = [pytest.mark.needs(machines.why_not), pytest.mark.lane("cluster")]
 
 PAGE = os.path.join(os.path.dirname(os.path.dirname(cfs.HERE)), "docs/cluster-manager.md")
 # What a member has beside its tree.
@@ -240,7 +240,7 @@ def test_guests_outlive_a_join_that_is_killed():
         assert "Nothing to do" in second.cfsgate(*join).stdout
 
 
-@pytest.mark.skipif(not cfs.LONG, reason="only with --long")
+@pytest.mark.long
 @pytest.mark.seconds(1500)
 def test_eight_nodes_and_cold_starts():
     """Joined one after the other, removed and joined again, while the first one writes: it never misses quorum."""
@@ -346,7 +346,6 @@ def test_the_page_helps_a_cluster_that_does_not_run():
         machines.agree([first], {"n1": 1})
 
 
-@pytest.mark.skipif(bool(cluster.cluster_lab.missing_packages(qdevice=True)), reason="without corosync-qdevice")
 @pytest.mark.seconds(400)
 def test_the_page_gives_two_nodes_a_quorum_device():
     with machines.Machines(3) as hosts:

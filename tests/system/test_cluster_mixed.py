@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Nodes of both kinds in one cluster: cfsgated, and the original, built outside.
 
-CFSGATE_PEER names the original's program; without it all of this is skipped. The names of the nodes'
+CFSGATE_PEER names the original's program. The names of the nodes'
 kinds read like "pcc": node 1 is the original's, nodes 2 and 3 are ours.
 """
 import errno
@@ -18,14 +18,16 @@ import cfs
 import cluster
 import ipc_client
 import machines
+from harness import prerequisites
 from test_cluster import cfsgate, check_equal, check_values_and_log, path, read, status, sync, write
 from test_cluster_changes import addresses, conf_of, give_addresses, links_of
 
 PEER = os.environ.get("CFSGATE_PEER")
 
 pytestmark = [
-    pytest.mark.skipif(cluster.why_not() is not None, reason=str(cluster.why_not())),
-    pytest.mark.skipif(not PEER, reason="CFSGATE_PEER names no program of the original's"),
+    pytest.mark.needs(cluster.why_not),
+    pytest.mark.pmxcfs,
+    pytest.mark.needs(prerequisites.pmxcfs),
 ]
 
 
@@ -358,7 +360,7 @@ def test_originals_come_and_go_while_others_get_their_trees():
         assert not re.search("unknown (state message )?type", ring.logs(1_000_000))
 
 
-@pytest.mark.skipif(machines.why_not() is not None, reason=str(machines.why_not()))
+@pytest.mark.needs(machines.why_not)
 @pytest.mark.seconds(900)
 def test_the_original_follows_the_cluster_manager():
     with machines.Machines(3) as hosts:

@@ -9,7 +9,7 @@ import cluster
 import machines
 from test_cluster_breaks import killed, steps_of
 
-pytestmark = pytest.mark.skipif(machines.why_not() is not None, reason=str(machines.why_not()))
+pytestmark = [pytest.mark.needs(machines.why_not), pytest.mark.lane("cluster")]
 
 CONF = "/etc/corosync/corosync.conf"
 
@@ -187,7 +187,7 @@ def test_an_edit_of_corosyncs_own_file_is_kept():
         assert kept.endswith("# mine\n")
 
 
-@pytest.mark.skipif(not cfs.LONG, reason="only with --long")
+@pytest.mark.long
 @pytest.mark.seconds(900)
 def test_help_that_was_killed_is_run_again():
     with machines.Machines(2) as hosts:

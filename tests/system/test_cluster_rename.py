@@ -12,7 +12,7 @@ import machines
 from test_cluster_breaks import killed_at_each_step
 from test_cluster_ha import UNITS, processes, state_of, write
 
-pytestmark = pytest.mark.skipif(machines.why_not() is not None, reason=str(machines.why_not()))
+pytestmark = [pytest.mark.needs(machines.why_not), pytest.mark.lane("cluster")]
 
 
 
@@ -75,7 +75,7 @@ def is_in_step(node):
     return found and found["quorate"] and found["configuration"]["mode"] == "synced"
 
 
-@pytest.mark.skipif(not cfs.LONG, reason="only with --long")
+@pytest.mark.long
 @pytest.mark.seconds(1500)
 def test_a_renaming_that_was_killed_is_run_again():
     with machines.Machines(3) as hosts:

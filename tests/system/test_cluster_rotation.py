@@ -9,7 +9,7 @@ import cfs
 import cluster
 from test_cluster import check_equal, read, settle, status, sync, write
 
-pytestmark = pytest.mark.skipif(cluster.why_not() is not None, reason=str(cluster.why_not()))
+pytestmark = pytest.mark.needs(cluster.why_not)
 
 
 @pytest.fixture(scope="module")

@@ -14,8 +14,8 @@ import cluster
 from test_cluster import check_equal, path, read, settle, status, sync, write
 
 pytestmark = [
-    pytest.mark.skipif(cluster.why_not() is not None, reason=str(cluster.why_not())),
-    pytest.mark.skipif(not cfs.LONG, reason="only with --long"),
+    pytest.mark.needs(cluster.why_not),
+    pytest.mark.long,
 ]
 
 THREE = (1, 2, 3)

@@ -7,9 +7,7 @@ import pytest
 import cluster
 import machines
 
-pytestmark = [pytest.mark.skipif(machines.why_not() is not None, reason=str(machines.why_not())),
-              pytest.mark.skipif(bool(cluster.cluster_lab.missing_packages(qdevice=True)),
-                                 reason="without corosync-qdevice")]
+pytestmark = [pytest.mark.needs(machines.why_not), pytest.mark.lane("cluster")]
 
 # A terminal takes no longer line.
 LINE_MAX = 4095

@@ -13,11 +13,12 @@ import pytest
 
 import cfs
 import cluster
+from harness import prerequisites
 
 PEER = os.environ.get("CFSGATE_PEER")
 DATABASE = "/var/lib/pve-cluster/config.db"
 
-pytestmark = pytest.mark.skipif(cluster.why_not() is not None, reason=str(cluster.why_not()))
+pytestmark = pytest.mark.needs(cluster.why_not)
 
 # A service manager for the two services that the steps name.
 SYSTEMCTL = """#!/bin/sh
@@ -113,8 +114,8 @@ class Lab(cluster.Cluster):
             del self.all[node.number]
 
 
-@pytest.fixture(scope="module", params=["ours", pytest.param("original", marks=pytest.mark.skipif(
-    not PEER, reason="CFSGATE_PEER names no program of the original's"))])
+@pytest.fixture(scope="module", params=["ours", pytest.param("original", marks=[
+    pytest.mark.pmxcfs, pytest.mark.needs(prerequisites.pmxcfs)])])
 def lab(request):
     with Lab(request.param) as instance:
         yield instance
@@ -216,10 +217,9 @@ def test_a_host_moves_into_a_cluster_and_out_of_it(lab):
         host("systemctl stop pve-cluster")
 
 
+@pytest.mark.parametrize("lab", ["ours"], indirect=True)  # pmxcfs has no store besides config.db
 def test_a_host_that_was_killed_is_asked_before_it_joins(lab):
     """`pvecm add` after a stop that wrote no copy: nothing says whether config.db was removed to join the cluster."""
-    if lab.program != "ours":
-        pytest.skip("the original has no tree but that of config.db")
     with lab.host() as host:
         host(f"""
             systemctl start pve-cluster

@@ -23,12 +23,12 @@ import cluster
 import machines
 from browser import Browser, Console
 
-pytestmark = pytest.mark.skipif(browser.why_not() is not None, reason=str(browser.why_not()))
+pytestmark = pytest.mark.needs(browser.why_not)
 
 REPOSITORY = os.path.dirname(os.path.dirname(cfs.HERE))
 PAGES = os.path.join(REPOSITORY, "clients", "console", "pages")
 RULES = os.path.join(REPOSITORY, "etc", "prometheus", "cfsgate-alerts.yml")
-AXE = os.path.join(REPOSITORY, "build/axe/node_modules/axe-core/axe.min.js")
+AXE = os.path.join(REPOSITORY, "build/npm/node_modules/axe-core/axe.min.js")
 
 
 def places_of(daemon):
@@ -174,8 +174,7 @@ def test_the_state_of_a_node_without_a_cluster(places, page):
 
 def test_axe_core_is_there():
     """The other tests let it look at each view."""
-    if not os.path.exists(AXE):
-        pytest.skip("no axe-core: the accessibility is not checked; scripts/test installs it where npm is")
+    assert os.path.exists(AXE), "axe-core is missing; scripts/test installs it"
 
 
 def test_the_page_fits_a_phone(places):
@@ -381,7 +380,7 @@ def test_a_directory_of_200_000_entries_opens_at_once(page):
 
 # --- Clusters ---
 
-needs_hosts = pytest.mark.skipif(machines.why_not() is not None, reason=str(machines.why_not()))
+needs_hosts = pytest.mark.needs(machines.why_not)
 
 
 @needs_hosts

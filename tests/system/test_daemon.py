@@ -5,7 +5,6 @@ import errno
 import os
 import resource
 import select
-import shutil
 import signal
 import socket
 import stat
@@ -15,6 +14,8 @@ import time
 import pytest
 
 import cfs
+
+pytestmark = [pytest.mark.lane("alone"), pytest.mark.sanitizers("asan")]
 
 
 @pytest.fixture
@@ -338,8 +339,6 @@ def test_without_ipv6_the_export_is_there(make_daemon, why):
     daemon = make_daemon(nfs=True)
     if why == "switched off":
         command = ["unshare", "--net", "sh", "-c", NO_IPV6, "sh"]
-        if not shutil.which("ip") or cfs.run(*command, "true").returncode:
-            pytest.skip("no network namespaces, or no ip(8)")
         daemon.command = lambda _, plain=daemon.command: command + plain()
     else:
         daemon.environment = {"LD_PRELOAD": cfs.program("fault_shim.so"), "FAULT_NO_IPV6": "1",
@@ -725,9 +724,8 @@ def test_systemd_is_told_of_the_start_and_that_the_mount_answers(make_daemon, tm
 FAILED_PROBE = "the mount does not answer"
 
 
+@pytest.mark.without_sanitizers("a probe is a program, whose start takes long with a sanitizer")
 def test_a_single_probe_that_fails_does_not_cost_the_daemon_its_life(make_daemon, tmp_path):
-    if cfs.sanitized():
-        pytest.skip("a probe is a program, whose start takes long with a sanitizer")
     address, seconds = str(tmp_path / "notify"), 20
     with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as service:
         service.bind(address)
@@ -831,10 +829,9 @@ def test_it_stands_a_deep_path_over_the_limit(make_daemon):
         assert 35 <= made < 45, made
 
 
+@pytest.mark.without_sanitizers("a sanitizer's memory cannot be locked")
 def test_an_exporting_daemon_needs_no_memory_to_free_memory():
     """A loopback mount writes its pages back to the daemon when memory is short."""
-    if cfs.sanitized():
-        pytest.skip("a sanitizer's memory cannot be locked")
     daemon = cfs.Daemon(nfs=True)
     try:
         daemon.start()

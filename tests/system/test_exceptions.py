@@ -124,7 +124,7 @@ def test_no_exception_in_any_thread_takes_the_tree_away(make_daemon, tmp_path):
     daemon.check()
 
 
-@pytest.mark.skipif(cluster.why_not() is not None, reason=str(cluster.why_not()))
+@pytest.mark.needs(cluster.why_not)
 @pytest.mark.seconds(400)
 def test_an_exception_costs_a_member_the_group_and_nothing_else():
     """It leaves, comes back, and takes the tree of the others. So many exceptions keep it out for longer than

@@ -15,6 +15,8 @@ import cfs
 import disks
 from cfs import MIB
 
+pytestmark = pytest.mark.lane("alone")
+
 SECONDS = 5  # an answer, whatever it says
 RETURN_SECONDS = 30  # after the cause is gone
 

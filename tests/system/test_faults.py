@@ -13,6 +13,8 @@ import cfs
 import disks
 from cfs import MIB, raises
 
+pytestmark = pytest.mark.lane("alone")
+
 
 # --- A refused rename ---
 

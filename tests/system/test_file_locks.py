@@ -16,6 +16,8 @@ import pytest
 import cfs
 from cfs import raises
 
+pytestmark = pytest.mark.sanitizers("tsan")
+
 F_OFD_GETLK, F_OFD_SETLK, F_OFD_SETLKW = 36, 37, 38
 BUSY = (errno.EAGAIN, errno.EACCES)
 

@@ -2,7 +2,7 @@
 """Test suites and load programs of others on the FUSE mount. They are no part of this repository.
 
 CFSGATE_SUITES names a directory with fsx, fsstress and pjdfstest, built as test_nfs_suites.py says;
-dbench and stress-ng come from their packages. What is not there is skipped. What of a suite does not
+dbench and stress-ng come from their packages. What of a suite does not
 apply is listed here with its reason, and in docs/suites.md.
 
 After each of them the store must be whole, and its tree the one that snapshot and journal give.
@@ -17,6 +17,8 @@ import cfs
 import disks
 from cfs import MIB
 from test_nfs_suites import WHOLE, failures, suite
+
+pytestmark = pytest.mark.suites
 
 
 @pytest.fixture
@@ -44,8 +46,7 @@ def folder(node):
 
 def tool(name):
     found = shutil.which(name)
-    if not found:
-        pytest.skip(f"no {name}")
+    assert found, f"{name} is not installed"
     return found
 
 

@@ -15,8 +15,6 @@ import cluster
 import ha_agents
 from test_cluster import path, settle, status, sync
 
-why_not = cluster.why_not() or (None if cfs.LONG else "only with --long: locks hold for two minutes")
-
 
 # --- The judge ---
 
@@ -79,7 +77,8 @@ def wait_held(ring, lock, node=None, since=0.0, seconds=60):
 
 
 @pytest.mark.seconds(600)
-@pytest.mark.skipif(why_not is not None, reason=str(why_not))
+@pytest.mark.long  # locks expire after two minutes
+@pytest.mark.needs(cluster.why_not)
 def test_nobody_is_fenced_whatever_happens():
     """Restarts, an upgrade, a node that joins, a disk that stalls, quorum that goes and comes back. Then a
     host dies, and its locks are free in time."""

@@ -11,6 +11,8 @@ import pytest
 
 import cfs
 
+pytestmark = pytest.mark.sanitizers("asan")
+
 CONFIG_DB = f"{cfs.ORIGINAL}/config.db"
 
 

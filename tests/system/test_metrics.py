@@ -4,7 +4,6 @@ import http.client
 import json
 import os
 import re
-import shutil
 import socket
 import subprocess
 
@@ -12,11 +11,14 @@ import pytest
 
 import alerts
 import cfs
+from harness import prerequisites
+
+pytestmark = pytest.mark.sanitizers("asan")
 
 REPOSITORY = os.path.dirname(os.path.dirname(cfs.HERE))
 PROMETHEUS = os.path.join(REPOSITORY, "etc", "prometheus")
 RULES = f"{PROMETHEUS}/cfsgate-alerts.yml"
-needs_promtool = pytest.mark.skipif(not shutil.which("promtool"), reason="missing package: prometheus")
+needs_promtool = pytest.mark.needs(prerequisites.program("promtool", "prometheus"))
 
 
 @pytest.fixture(scope="module", name="daemon")

@@ -20,6 +20,8 @@ import cfs
 import nfs_stub
 from nfs_stub import ACCES, CLOSE, DROP, JUKEBOX, NOSPC, REFUSE, STALE
 
+pytestmark = pytest.mark.sanitizers("asan")
+
 EXPORT = nfs_stub.EXPORT
 
 
@@ -505,8 +507,6 @@ def answered(listener, clients, *arguments):
 
 @pytest.fixture(scope="module")
 def daemon():
-    if "--nfs-port" not in cfs.run(cfs.program("cfsgated"), "--help").stdout:
-        pytest.skip("this cfsgated has no NFS server")
     instance = cfs.Daemon(nfs=True)
     instance.deaths = 0
     try:

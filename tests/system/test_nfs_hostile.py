@@ -21,6 +21,8 @@ import cfs
 import nfs_rpc
 from nfs_rpc import OK, Connection, RpcError, as_root, auth_sys, opaque, u32
 
+pytestmark = pytest.mark.lane("alone")
+
 NOBODY = (cfs.NOBODY.pw_uid, cfs.NOBODY.pw_gid, [])
 NOBODY_CREDENTIAL = auth_sys(*NOBODY)
 RECORD_SECONDS = 30   # in which a record must come to its end

@@ -5,7 +5,6 @@ get what the export's rules give them. In network namespaces.
 import contextlib
 import itertools
 import os
-import shutil
 import socket
 import struct
 
@@ -63,12 +62,10 @@ class InNamespace(cfs.Daemon):
 
 @pytest.fixture(scope="module")
 def namespaces():
-    """Makes them; skips where that is not allowed."""
+    """Makes them."""
     made = []
 
     def make():
-        if not shutil.which("ip") or cfs.run("unshare", "--net", "true").returncode:
-            pytest.skip("no network namespaces here")
         made.append(Namespace())
         return made[-1]
     yield make

@@ -93,8 +93,7 @@ def test_directories_below_the_export_can_be_mounted(daemon, folder, tmp_path):
     done = cfs.run("mount", "-t", "nfs", "-o",
                    f"vers=3,tcp,port={daemon.port},mountport={daemon.port},nolock,nosharecache",
                    f"127.0.0.1:/etc/pve/{folder.name}", tmp_path)
-    if done.returncode != 0:
-        pytest.skip(f"the export has no such paths: {done.stderr.strip()}")
+    assert done.returncode == 0, done.stderr
     try:
         assert cfs.names(tmp_path) == ["file"]
     finally:

@@ -14,8 +14,15 @@ import pytest
 
 import cfs
 import guest
+from harness import prerequisites
 
-pytestmark = pytest.mark.seconds(400)
+pytestmark = [
+    pytest.mark.needs(guest.missing, prerequisites.program("rpcbind"),
+                      prerequisites.program("rpc.statd", "nfs-common")),
+    pytest.mark.without_sanitizers("they do not run in a guest"),
+    pytest.mark.seconds(400),
+    pytest.mark.lane("guest"),
+]
 
 PORT = 2049
 GRACE = 15  # seconds
@@ -144,13 +151,6 @@ class Client(Host):
 
 @pytest.fixture(scope="module")
 def hosts():
-    if guest.missing():
-        pytest.skip(guest.missing())
-    for name in ("rpcbind", "rpc.statd", "sm-notify"):
-        if not shutil.which(name, path="/usr/sbin:/sbin"):
-            pytest.skip(f"no {name} (packages rpcbind, nfs-common)")
-    if cfs.sanitized():
-        pytest.skip("programs with a sanitizer do not run in a guest")
     folders = [tempfile.mkdtemp(prefix="statd.", dir="/tmp") for _ in range(2)]
     for folder in folders:
         for name in ("sm", "sm.bak"):
@@ -343,12 +343,12 @@ def test_a_stop_takes_the_registration_back(server, b, file):
     assert b.tries(file) == "ok"  # nobody held a lock, so there is no grace period
 
 
+@pytest.mark.suites
+@pytest.mark.needs(prerequisites.suites)
 @pytest.mark.parametrize("where", ["a host", "the mount of the server"])
 def test_connectathon(server, a, where, file):
     """All tests of the suite, one parent and one child process."""
     program = f"{SUITES}/cthon04/lock/tlocklfs"
-    if not SUITES or not os.path.exists(program):
-        pytest.skip("no cthon04/lock/tlocklfs in CFSGATE_SUITES")
     host = a if where == "a host" else server
     done = host.kernel.run(f"cd /tmp && mkdir {host.tree}/{file}.d && {program} {host.tree}/{file}.d",
                            timeout=300)

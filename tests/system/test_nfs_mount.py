@@ -59,8 +59,7 @@ def test_read_only_and_further_options(daemon, place):
 
 def test_by_the_address_of_version_6(daemon, place):
     status = daemon.status()["nfs"]["addresses"]
-    if not any(address.startswith("[::1]") for address in status):
-        pytest.skip(f"the daemon listens on {status}")
+    assert any(address.startswith("[::1]") for address in status), status
     mount_nfs(daemon, place, "--address", "::1")
     assert "proto=tcp6" in options_of(place)
     mount_nfs(daemon, "--unmount", place)

@@ -274,7 +274,7 @@ def test_restarts_under_load(daemon):
 
 
 @pytest.mark.seconds(600)
-@pytest.mark.skipif(not cfs.LONG, reason="takes long: scripts/test --long")
+@pytest.mark.long
 def test_kills_while_it_starts(daemon):
     """Also when the daemon does not get far between two kills."""
     def interrupt(prng):

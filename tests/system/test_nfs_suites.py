@@ -7,7 +7,7 @@ CFSGATE_SUITES names a directory, outside of /tmp or in it, with what is to run,
     xfstests/       ltp/fsx and ltp/fsstress built
     pjdfstest/      pjdfstest built, and tests/
 
-What is not there is skipped. What of a suite does not apply is listed here with its reason. The tree is
+What of a suite does not apply is listed here with its reason. The tree is
 what it is made for, not a general file system: owner and group are always root:www-data, modes follow
 from the path and cannot be set, a file has at most 1 MiB, times of files are whole seconds and there is
 no time of reading, and there are no hard links, no symbolic links but those of the root, no devices and
@@ -21,19 +21,18 @@ import pytest
 
 import cfs
 import kernel_client
+from harness import prerequisites
 
-pytestmark = pytest.mark.guest(memory=1024)
+pytestmark = [pytest.mark.guest(memory=1024), pytest.mark.suites]
 
 SUITES = os.environ.get("CFSGATE_SUITES", "")
 
 
 def suite(*path):
-    """A program or directory of a suite; skips if it is not there."""
-    if not SUITES:
-        pytest.skip("CFSGATE_SUITES is not set")
+    """A program or directory of a suite."""
+    assert not prerequisites.suites(), prerequisites.suites()
     found = os.path.join(SUITES, *path)
-    if not os.path.exists(found):
-        pytest.skip(f"no {found}")
+    assert os.path.exists(found), f"{found} is missing"
     return found
 
 
@@ -129,8 +128,6 @@ def test_connectathon_general(folder):
     """Its steps by hand: files of the tree are never executable, and its scripts run what they have
     compiled in place."""
     source = suite("cthon04", "general")
-    if not shutil.which("cc"):
-        pytest.skip("no compiler")
     for name in os.listdir(source):
         if name.endswith((".c", ".sh", ".tst", ".in")) or name.endswith("dummy"):
             cfs.run("cp", f"{source}/{name}", folder, check=True)

@@ -8,7 +8,7 @@ import kernel_client
 from test_tools import *  # noqa: its tests and fixtures
 
 pytestmark = [pytest.mark.guest(memory=1024),
-              pytest.mark.skipif(not cfs.LONG, reason="takes long: scripts/test --long")]
+              pytest.mark.long]
 
 
 @pytest.fixture(scope="module")

@@ -11,6 +11,8 @@ import pytest
 import cfs
 from cfs import MIB, raises
 
+pytestmark = pytest.mark.sanitizers("asan")
+
 READ_ONLY_VIRTUAL = [".version", ".members", ".vmlist", ".rrd", ".clusterlog"]
 
 

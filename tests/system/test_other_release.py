@@ -22,7 +22,7 @@ def test_what_is_not_understood_changes_nothing(arguments):
     assert done.returncode == 2 and "see --help" in done.stderr
 
 
-@pytest.mark.skipif(not cfs.LONG, reason="fetches 100 MB of packages; with CFSGATE_LONG=1")
+@pytest.mark.long
 @pytest.mark.seconds(600)
 def test_a_command_leaves_nothing_but_its_files():
     with tempfile.TemporaryDirectory(prefix="cfs.", dir="/var/tmp") as base:

@@ -14,6 +14,8 @@ import pytest
 import cfs
 from cfs import MIB
 
+pytestmark = pytest.mark.sanitizers("tsan")
+
 SECONDS = 4
 
 
@@ -130,11 +132,11 @@ def changes_by_a_late_write(daemon, others):
 def test_a_daemon_that_is_late_takes_the_write_first(make_daemon):
     daemon = make_daemon().start()
     others = [os.open(daemon.path(f"other-{i}"), os.O_WRONLY | os.O_CREAT) for i in range(4)]
-    found = {changes_by_a_late_write(daemon, others) for _ in range(8)} - {None}
+    # An attempt counts only if this process was scheduled in time.
+    found = cfs.wait_for(lambda: {changes_by_a_late_write(daemon, others) for _ in range(8)} - {None},
+                         "an attempt with the intended timing", 60)
     for fd in others:
         os.close(fd)
-    if not found:
-        pytest.skip("the machine is too busy for this")
     assert found == {1}, "the file was empty in between"
 
 

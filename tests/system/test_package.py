@@ -1,9 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """The Debian packages on a clean Debian with systemd, in a guest kernel.
 
-Takes the packages that scripts/package has made here, from the directory CFSGATE_PACKAGES. Where that is
-not set the tests skip, since each boots a system; the long variant takes build/release/packages, and
-fails without them.
+Takes the packages that scripts/package has made here, from the directory CFSGATE_PACKAGES or from
+packages/ in the build directory.
 """
 import glob
 import json
@@ -17,9 +16,10 @@ import pytest
 
 import cfs
 import debian_guest
+from harness import prerequisites
 
 REPOSITORY = os.path.dirname(os.path.dirname(cfs.HERE))
-FOLDER = os.environ.get("CFSGATE_PACKAGES") or os.path.join(REPOSITORY, "build/release/packages")
+FOLDER = os.environ.get("CFSGATE_PACKAGES") or os.path.join(cfs.build_directory(), "packages")
 OLD_FOLDER = os.environ.get("CFSGATE_OLD_PACKAGES")
 APT = "apt-get install --yes --no-install-recommends"
 STATE = "/var/lib/pve-cluster"
@@ -32,18 +32,13 @@ def find_package(name, folder=FOLDER):
 
 
 def why_not():
-    if not cfs.LONG and not os.environ.get("CFSGATE_PACKAGES"):
-        return "no CFSGATE_PACKAGES, the directory with the packages of scripts/package"
     if not find_package("cfsgate") or not find_package("cfsgate-pmxcfs"):
         return f"no packages in {FOLDER}: make them with scripts/package"
     return debian_guest.missing()
 
 
-if not cfs.LONG:
-    pytestmark = [pytest.mark.skipif(why_not() is not None, reason=str(why_not())),
-                  pytest.mark.seconds(900)]
-else:
-    pytestmark = pytest.mark.seconds(900)
+pytestmark = [pytest.mark.package, pytest.mark.needs(why_not), pytest.mark.lane("guest"),
+              pytest.mark.seconds(900)]
 
 
 # --- Packages ---
@@ -383,7 +378,7 @@ def test_containers_go_on_over_an_upgrade(host):
     check_upgrade_under_containers(host)
 
 
-@pytest.mark.skipif(not OLD_FOLDER, reason="no CFSGATE_OLD_PACKAGES (docs/package.md)")
+@pytest.mark.needs(prerequisites.path_in("CFSGATE_OLD_PACKAGES", "a directory with older packages"))
 def test_the_first_upgrade_that_keeps_the_mount(host, folder):
     """A daemon of before that must be stopped once more; from the next one on its mount stays."""
     old = find_package("cfsgate", OLD_FOLDER)
@@ -556,10 +551,9 @@ def test_without_the_original(host):
     host.await_state("srv-pve9p.mount", "active")
 
 
+@pytest.mark.needs(prerequisites.program("lintian"))
 def test_lintian_finds_no_errors():
     assert why_not() is None, why_not()
-    if not shutil.which("lintian"):
-        pytest.skip("no lintian")
     # The address is whoever's who builds packages for others (CFSGATE_MAINTAINER).
     done = cfs.run("lintian", "--fail-on", "error", "--suppress-tags",
                    "bogus-mail-host,bogus-mail-host-in-debian-changelog",

@@ -18,12 +18,11 @@ import tempfile
 import pytest
 
 import cfs
+from harness import prerequisites
 
 PEER = os.environ.get("CFSGATE_PEER", "")
 
-pytestmark = pytest.mark.skipif(
-    not (os.path.isabs(PEER) and os.access(PEER, os.X_OK)),
-    reason="CFSGATE_PEER does not name (by an absolute path) an executable pmxcfs")
+pytestmark = [pytest.mark.pmxcfs, pytest.mark.needs(prerequisites.pmxcfs)]
 
 # No network and no System V objects either: it listens on an abstract socket, which belongs to
 # the network namespace.

@@ -20,6 +20,8 @@ import disks
 import promises
 from cfs import MIB
 
+pytestmark = pytest.mark.lane("alone")
+
 CUTS = 100 if cfs.LONG else 4
 VANISHINGS = 50 if cfs.LONG else 3
 RELAXED_CUTS = 30 if cfs.LONG else 2
@@ -220,7 +222,7 @@ def test_relaxed_what_is_lost_is_the_end(make_daemon, tmp_path):
     print(f"{RELAXED_CUTS} cuts; writes lost: {lost}")
 
 
-@pytest.mark.skipif(not cfs.LONG, reason="only with --long")
+@pytest.mark.long
 @pytest.mark.seconds(900)
 def test_the_time_to_recover_at_100_mib(make_daemon, tmp_path):
     """A snapshot of 100 MiB in 51 200 files, and 60 MiB of journal behind it."""

@@ -8,6 +8,8 @@ import pytest
 
 import cfs
 
+pytestmark = pytest.mark.sanitizers("tsan")
+
 
 def at_once(count, function, *arguments):
     """Runs function(number, begin, *arguments) in `count` processes; `begin` is a common time."""

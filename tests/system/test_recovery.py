@@ -239,7 +239,7 @@ def test_nothing_can_be_had(store):
     assert sorted(os.listdir(store.state)) == before
 
 
-@pytest.mark.skipif(shutil.disk_usage("/tmp").free < 500 * cfs.MIB, reason="little space in /tmp")
+@pytest.mark.needs(lambda: shutil.disk_usage("/tmp").free < 500 * cfs.MIB and "500 MiB of free space in /tmp")
 def test_a_full_disk_changes_nothing(store, tmp_path):
     """The new files do not fit: the store stays as it was."""
     place = tmp_path / "disk"

@@ -4,8 +4,12 @@ import errno
 import os
 import time
 
+import pytest
+
 import cfs
 from cfs import MIB
+
+pytestmark = pytest.mark.sanitizers("asan")
 
 
 def replacer(path, stop_file):

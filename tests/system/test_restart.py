@@ -22,7 +22,7 @@ import cluster
 from ipc_client import Client
 from test_cluster import check_equal, settle
 from test_fuse_suites import FSSTRESS_ABSENT, FSX, NO_MAPPINGS, run_tool
-from test_nfs_suites import SUITES, suite
+from test_nfs_suites import suite
 
 TIMES = 200 if cfs.LONG else 12
 WRITERS = 6
@@ -134,7 +134,7 @@ def start_fsx_and_fsstress(mount, stop):
 
 
 LOADS = pytest.mark.parametrize("start_load", [start_writers, pytest.param(
-    start_fsx_and_fsstress, marks=pytest.mark.skipif(not SUITES, reason="CFSGATE_SUITES is not set"))],
+    start_fsx_and_fsstress, marks=pytest.mark.suites)],
     ids=["writers", "fsx and fsstress"])
 
 
@@ -389,7 +389,7 @@ def start_kept(node, keeper, dies_after=None):
     node.daemon = node.spawn(*command, log="daemon", env=environment, pass_fds=files)
 
 
-@pytest.mark.skipif(cluster.why_not() is not None, reason=str(cluster.why_not()))
+@pytest.mark.needs(cluster.why_not)
 @pytest.mark.seconds(1200)
 @BOTH_WAYS
 @LOADS

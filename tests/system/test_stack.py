@@ -2,8 +2,7 @@
 """The original's own tools and Perl modules, unmodified, with our daemon in the place of its own.
 
 CFSGATE_PEER_ROOT names the directory below which its packages are unpacked (usr/bin/pvecm, usr/share/perl5/PVE,
-the library of PVE::IPCC and whatever else they load); on a host that has them installed it is "/". Without it all
-of this is skipped.
+the library of PVE::IPCC and whatever else they load); on a host that has them installed it is "/".
 """
 import os
 import re
@@ -13,13 +12,15 @@ import pytest
 import cfs
 import cluster
 import machines
+from harness import prerequisites
 
 ROOT = os.environ.get("CFSGATE_PEER_ROOT")
 STACK = os.path.join(os.path.dirname(cfs.HERE), "support", "stack.pl")
 
 pytestmark = [
-    pytest.mark.skipif(machines.why_not() is not None, reason=str(machines.why_not())),
-    pytest.mark.skipif(not ROOT, reason="CFSGATE_PEER_ROOT names no place of the original's packages"),
+    pytest.mark.needs(machines.why_not),
+    pytest.mark.pmxcfs,
+    pytest.mark.needs(prerequisites.proxmox_tools),
     pytest.mark.seconds(400),  # for keys of 4096 bits
 ]
 

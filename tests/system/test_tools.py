@@ -50,8 +50,6 @@ def source(tmp_path):
 
 def tool(*command, code=0, **options):
     """Runs a tool; it must end with this exit code."""
-    if not shutil.which(command[0]):
-        pytest.skip(f"{command[0]} is not installed")
     done = cfs.run(*command, **options)
     assert done.returncode == code, \
         f"{' '.join(map(str, command))}: exit {done.returncode}: {done.stdout}{done.stderr}"
@@ -297,8 +295,6 @@ def wait_for_output(terminal, before):
 
 def test_nano(folder):
     """nano saves."""
-    if not shutil.which("nano"):
-        pytest.skip("nano is not installed")
     cfs.write(f"{folder}/f", b"two\n")
     nano(f"{folder}/f", [b"one ", b"\x0f", b"\r", b"\x18"])  # type, write out, confirm, exit
     assert cfs.read(f"{folder}/f") == b"one two\n"
@@ -415,8 +411,6 @@ def test_df_and_du(folder):
 # --- Ansible ---
 
 def ansible(module, arguments, code=0):
-    if not shutil.which("ansible"):
-        pytest.skip("ansible is not installed")
     environment = {**os.environ, "ANSIBLE_LOCALHOST_WARNING": "False", "LC_ALL": "C.UTF-8",
                    "ANSIBLE_NOCOWS": "1", "ANSIBLE_PYTHON_INTERPRETER": "/usr/bin/python3"}
     return tool("ansible", "localhost", "-c", "local", "-i", "localhost,", "-m", module, "-a",

@@ -13,6 +13,8 @@ import pytest
 
 import cfs
 
+pytestmark = pytest.mark.lane("alone")
+
 STAT_SECONDS = 0.5
 
 

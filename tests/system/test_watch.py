@@ -232,7 +232,7 @@ def test_use_report_by_mail(daemon):
         ended(popen)
 
 
-@pytest.mark.skipif(bool(cluster.why_not()), reason=str(cluster.why_not()))
+@pytest.mark.needs(cluster.why_not)
 def test_a_state_sync_is_one_replacement_and_its_differences():
     """A node without the others changes nothing, so it is away, and comes back to a tree that has gone on."""
     with cluster.Cluster(3, agents=False) as ring:

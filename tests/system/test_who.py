@@ -3,22 +3,30 @@
 client, on the node that has taken the change in; other nodes ask that one."""
 import json
 import os
-import shutil
 import subprocess
 
 import pytest
 
 import cfs
 import machines
+from harness import prerequisites
 
 TITLE = "task UPID:n1:00001F2A:00B4C5D6:5F3E2D1C:vzdump:100:kim@pve:"
 # What the management stack does: a worker forks, takes a title and works on.
 TASK = f"$0 = '{TITLE}'; open(F, '>', $ARGV[0]) or die; print F 'x'; close(F); system('cp', @ARGV)"
-WITHOUT_LOGIN = pytest.mark.skipif(cfs.read("/proc/self/loginuid") != b"4294967295",
-                                   reason="a login of the kernel counts more")
+WITHOUT_LOGIN = pytest.mark.usefixtures("without_login")
 # As another user, who may do everything by sudo. The file is only there for this command.
 BY_SUDO = ("echo 'nobody ALL=(ALL) NOPASSWD: ALL' >$1 && mount --bind $1 /etc/sudoers && "
            "exec setpriv --reuid nobody --regid nogroup --clear-groups sudo -n vi -es +'normal ix' +x $2")
+
+
+@pytest.fixture
+def without_login():
+    """A login UID, as under SSH, would take precedence over the identities that the tests set up."""
+    unset = b"4294967295"
+    if cfs.read("/proc/self/loginuid") != unset:
+        with open("/proc/self/loginuid", "wb") as file:
+            file.write(unset)
 
 
 @pytest.fixture(scope="module", name="daemon")
@@ -44,7 +52,7 @@ def test_a_program(daemon):
     assert ", cp " in columns(daemon, "copy")
 
 
-@pytest.mark.skipif(not shutil.which("sudo"), reason="missing package: sudo")
+@pytest.mark.needs(prerequisites.program("sudo"))
 @WITHOUT_LOGIN
 def test_an_editor_by_sudo(daemon):
     path = daemon.path("edited")
@@ -104,7 +112,7 @@ def test_a_program_whose_own_memory_waits_for_the_mount(daemon):
     assert last_change(daemon, "target19")["program"] == "python3"
 
 
-@pytest.mark.skipif(bool(machines.why_not()), reason=str(machines.why_not()))
+@pytest.mark.needs(machines.why_not)
 def test_asked_on_another_node():
     with machines.Machines(2) as hosts:
         hosts[1].cfsgate("cluster", "create", "lab")

@@ -299,7 +299,6 @@ TEST(UpdateTest, AFileWithoutStoredBytesIsSentWithZerosInTheirPlace) {
     entry.content.clear();
     const auto decoded = decode_update(encode_update(entry));
     ASSERT_TRUE(decoded);
-    if (decoded->inode.size == 0) GTEST_SKIP() << "encode_update() sends size 0 for it";
     EXPECT_EQ(decoded->inode.size, 4U);
     EXPECT_EQ(decoded->content, std::string(4, '\0'));
 }

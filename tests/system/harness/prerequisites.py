@@ -1,0 +1,33 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Checks for pytest.mark.needs. Each returns what is missing, or None."""
+import os
+import shutil
+
+
+def mounts():
+    if os.geteuid() != 0:
+        return "root privileges, to mount file systems"
+    return None if os.path.exists("/dev/fuse") else "/dev/fuse"
+
+
+def program(name, package=None):
+    """A check for an installed program."""
+    def check():
+        path = f"{os.environ.get('PATH', '')}:/usr/sbin:/sbin"
+        return None if shutil.which(name, path=path) else f"{name} (package {package or name})"
+    return check
+
+
+def path_in(variable, meaning):
+    """A check for an environment variable that holds an absolute path."""
+    def check():
+        path = os.environ.get(variable, "")
+        if os.path.isabs(path) and os.path.exists(path):
+            return None
+        return f"{variable} must be the absolute path of {meaning}; see docs/internals/testing.md"
+    return check
+
+
+pmxcfs = path_in("CFSGATE_PEER", "the pmxcfs binary")
+proxmox_tools = path_in("CFSGATE_PEER_ROOT", "a tree with Proxmox VE's tools and Perl modules")
+suites = path_in("CFSGATE_SUITES", "a directory with the third-party suites")

@@ -1,0 +1,95 @@
+# SPDX-License-Identifier: Apache-2.0
+"""scripts/lint rejects a faulty new file in each language, and exempts older files."""
+import os
+
+import pytest
+
+import cfs
+from harness import checkout
+
+UNLOCKED_ACCESS = """#include "store/base/mutex.h"
+class Counter {
+public:
+    void add() { ++count_; }
+
+private:
+    cfsgate::Mutex mutex_;
+    int count_ CFSGATE_GUARDED_BY(mutex_) = 0;
+};
+"""
+# Name: content, and the finding.
+FAULTY = {
+    "store/names.cc": ("int BadName() { return 0; }\n", "readability-identifier-naming"),
+    "tests/names.h": ("#pragma once\nint BadName();\n", "readability-identifier-naming"),
+    "store/counter.cc": (UNLOCKED_ACCESS, "thread-safety"),
+    "tests/unused.py": ("import os\n", "F401"),
+    "scripts/untyped": ("#!/usr/bin/env python3\ndef f(x):\n    return x\n", "no-untyped-def"),
+    "scripts/unquoted": ("#!/bin/sh\nls $1\n", "SC2086"),
+    "clients/undefined.js": ("export const a = missing;\n", "no-undef"),
+}
+
+
+class Clone:
+    def __init__(self, root):
+        self.root = root
+        checkout.copy(root, "scripts/lint", ".clang-tidy", ".gitignore", "tests/support/npm")
+        (root / "build").mkdir()
+        os.symlink(f"{checkout.REPOSITORY}/build/npm", root / "build/npm")
+        self.git("init")
+        self.commit()
+        self.git("tag", "base")
+
+    def git(self, *words):
+        cfs.run("git", "-c", "user.name=test", "-c", "user.email=test@localhost", *words,
+                cwd=self.root, check=True)
+
+    def commit(self):
+        self.git("add", "--all")
+        self.git("commit", "--message=test")
+
+    def write(self, name, text):
+        (self.root / name).parent.mkdir(exist_ok=True)
+        (self.root / name).write_text(text)
+
+    def lint(self, base="base"):
+        return cfs.run(self.root / "scripts/lint", "--base", base,
+                       "--build", cfs.build_directory(), timeout=100)
+
+
+@pytest.fixture
+def clone(tmp_path):
+    return Clone(tmp_path)
+
+
+@pytest.mark.parametrize("name", FAULTY)
+def test_a_faulty_new_file_fails(clone, name):
+    text, finding = FAULTY[name]
+    clone.write(name, text)
+    clone.commit()
+    done = clone.lint()
+    assert done.returncode == 1 and finding in done.stdout, done.stdout + done.stderr
+
+
+def test_an_untracked_file_is_new(clone):
+    clone.write("unused.py", "import os\n")
+    assert "F401" in clone.lint().stdout
+
+
+def test_tests_need_no_type_annotations(clone):
+    clone.write("tests/untyped.py", FAULTY["scripts/untyped"][0])
+    done = clone.lint()
+    assert done.returncode == 0 and "1 linter runs" in done.stdout, done.stdout + done.stderr
+
+
+def test_older_files_are_exempt_also_when_moved(clone):
+    for name, (text, _) in FAULTY.items():
+        clone.write(name, text)
+    clone.commit()
+    clone.git("mv", "store", "moved")
+    done = clone.lint("HEAD")
+    assert done.returncode == 0 and "0 linter runs" in done.stdout, done.stdout + done.stderr
+
+
+def test_missing_history_is_an_error(clone):
+    done = clone.lint("0123abc")
+    assert done.returncode == 1 and "full history" in done.stderr
