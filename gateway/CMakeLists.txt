@@ -30,6 +30,7 @@ add_library(cfsgate_fuse STATIC
   fuse/mount.cc
   fuse/mount_memory.cc
   fuse/operations.cc
+  fuse/pending_signals.cc
   fuse/repeats.cc
   fuse/reply.cc
   fuse/request_loop.cc

@@ -3,10 +3,13 @@
 
 #include <pthread.h>
 
+#include "gateway/fuse/pending_signals.h"
+
 namespace cfsgate::gateway::fuse {
 namespace {
 
 constexpr std::chrono::milliseconds kGrace{500};
+constexpr std::chrono::milliseconds kSignalCheckInterval{100};
 
 }  // namespace
 
@@ -52,26 +55,37 @@ void Interrupts::interrupted(fuse_req_t request) {
     MutexLock lock(mutex_);
     const auto found = watched_.find(request);
     if (found == watched_.end()) return;
-    interrupted_.push_back({std::chrono::steady_clock::now() + kGrace, found->second});
+    interrupted_.emplace(std::chrono::steady_clock::now() + kGrace,
+                         Interrupted{fuse_req_ctx(request)->pid, found->second});
     changed_.notify_one();
+}
+
+void Interrupts::check(const Interrupted& request) {
+    const ReplyPtr reply = request.reply.lock();
+    if (!reply || reply->answered()) return;
+    if (has_stop_signal(request.caller)) {
+        if (reply->give_up()) count_.fetch_add(1, std::memory_order_relaxed);
+        return;
+    }
+    MutexLock lock(mutex_);
+    interrupted_.emplace(std::chrono::steady_clock::now() + kSignalCheckInterval, request);
 }
 
 void Interrupts::run() {
     for (;;) {
-        ReplyPtr late;
+        Interrupted due;
         {
             MutexLock lock(mutex_);
             while (interrupted_.empty() && !stopping_) changed_.wait(mutex_);
             if (stopping_) return;
-            const Interrupted next = interrupted_.front();
-            if (std::chrono::steady_clock::now() < next.deadline) {
-                changed_.wait_until(mutex_, next.deadline);
+            const auto next = interrupted_.begin()->first;
+            if (std::chrono::steady_clock::now() < next) {
+                changed_.wait_until(mutex_, next);
                 continue;
             }
-            interrupted_.pop_front();
-            late = next.reply.lock();
+            due = std::move(interrupted_.extract(interrupted_.begin()).mapped());
         }
-        if (late && late->give_up()) count_.fetch_add(1, std::memory_order_relaxed);
+        contain("checking the signals of a caller", [&] { check(due); });
     }
 }
 

@@ -6,8 +6,8 @@
 #include <atomic>
 #include <cerrno>
 #include <chrono>
-#include <deque>
 #include <functional>
+#include <map>
 #include <memory>
 #include <thread>
 #include <unordered_map>
@@ -41,6 +41,7 @@ public:
 
     /// True for the one who may answer.
     bool claim() { return !answered_.exchange(true); }
+    bool answered() const { return answered_; }
     fuse_req_t request() const { return request_; }
     /// Unless it is answered, which returns false: calls `answer` with the request, which must answer it, and do so last.
     template <class Answer>
@@ -73,9 +74,10 @@ private:
 
 using ReplyPtr = std::shared_ptr<Reply>;
 
-/// Answers interrupted requests with EINTR. A signal that is no reason to give up (a child's end, a
-/// runtime's tick) interrupts a request just as Ctrl-C does, so the result gets a moment to arrive
-/// first: only a stalled request is cut. Owns the thread "fuse-interrupts". Threads: any.
+/// Answers an interrupted request with EINTR if it is stalled and its caller has a stop signal pending
+/// (pending_signals.h). The kernel sends one interrupt per request, for any signal, so the caller is
+/// checked repeatedly until the request completes or reaches its deadline.
+/// Owns the thread "fuse-interrupts", which does all reading of /proc. Threads: any.
 class Interrupts {
 public:
     Interrupts();
@@ -89,11 +91,12 @@ public:
 
 private:
     struct Interrupted {
-        std::chrono::steady_clock::time_point deadline;
+        pid_t caller = 0;  ///< a thread ID
         std::weak_ptr<Reply> reply;
     };
     static void on_interrupt(fuse_req_t request, void* self) noexcept;
     void interrupted(fuse_req_t request) CFSGATE_EXCLUDES(mutex_);
+    void check(const Interrupted& request) CFSGATE_EXCLUDES(mutex_);
     void run() CFSGATE_EXCLUDES(mutex_);
     void sweep() CFSGATE_REQUIRES(mutex_);
 
@@ -101,7 +104,9 @@ private:
     CondVar changed_;
     std::unordered_map<fuse_req_t, std::weak_ptr<Reply>> watched_ CFSGATE_GUARDED_BY(mutex_);
     std::size_t sweep_at_ CFSGATE_GUARDED_BY(mutex_) = 256;
-    std::deque<Interrupted> interrupted_ CFSGATE_GUARDED_BY(mutex_);
+    /// By the time of the next check.
+    std::multimap<std::chrono::steady_clock::time_point, Interrupted> interrupted_
+        CFSGATE_GUARDED_BY(mutex_);
     bool stopping_ CFSGATE_GUARDED_BY(mutex_) = false;
     std::atomic<std::uint64_t> count_{0};
     std::thread thread_;

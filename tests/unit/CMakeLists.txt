@@ -196,6 +196,7 @@ cfsgate_test(gateway_test
     gateway/fuse/connection_test.cc
     gateway/fuse/kernel_cache_test.cc
     gateway/fuse/operations_test.cc
+    gateway/fuse/pending_signals_test.cc
     gateway/fuse/request_loop_test.cc
   LIBRARIES cfsgate_fuse cfsgate_gateway cfsgate_test_support)
 

@@ -13,6 +13,7 @@
 #include "replication/sequencer.h"
 #include "tests/support/store_directory.h"
 #include "tests/unit/gateway/fuse/played_kernel.h"
+#include "tests/unit/gateway/fuse/signaled_process.h"
 
 namespace cfsgate::gateway::fuse {
 namespace {
@@ -140,6 +141,8 @@ TEST_F(OperationsTest, AFileThatOthersHaveMadeMeanwhileIsTruncatedAsAsked) {
 TEST_F(OperationsTest, ALockWhoseCallerHasGivenUpIsReleased) {
     test::apply_alone(*store, MakeDirectory{"priv"});
     const auto locks = test::apply_alone(*store, MakeDirectory{"priv/lock"}).inode;
+    const SignaledProcess caller(SIGALRM);
+    kernel.set_caller(caller.pid());
     sequencer.holds = true;
     fuse_mkdir_in body{};
     body.mode = 0755;

@@ -9,6 +9,7 @@
 #include <array>
 #include <cstdint>
 #include <cstring>
+#include <optional>
 #include <string>
 
 #include <gtest/gtest.h>
@@ -29,6 +30,7 @@ public:
     PlayedKernel& operator=(const PlayedKernel&) = delete;
 
     int device() const { return ends_[1]; }
+    void set_caller(pid_t thread) { caller_ = static_cast<std::uint32_t>(thread); }
 
     /// `rest`: what follows the structure, as a name with its 0 or data.
     /// Returns its number.
@@ -40,7 +42,8 @@ public:
         header.opcode = operation;
         header.unique = ++last_;
         header.nodeid = node;
-        header.pid = static_cast<std::uint32_t>(last_ / 2 + 1);  // two each of the same caller
+        // By default, two each of the same caller.
+        header.pid = caller_.value_or(static_cast<std::uint32_t>(last_ / 2 + 1));
         const std::string message = bytes_of(header) + bytes_of(body) + rest;
         EXPECT_EQ(::send(ends_[0], message.data(), message.size(), 0), message.size());
         return last_;
@@ -80,6 +83,7 @@ private:
 
     std::array<int, 2> ends_{};
     std::uint64_t last_ = 0;
+    std::optional<std::uint32_t> caller_;
 };
 
 }  // namespace cfsgate::gateway::fuse
