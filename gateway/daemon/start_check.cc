@@ -85,7 +85,7 @@ Status check_kept_config_db(const Options& options) {
     if (options.use == DatabaseChoice::Ask) CFSGATE_TRY(check_missing_config_db(options));
     const Status checked = check_config_db(directory);
     if (checked) return {};
-    const auto state = CFSGATE_TRY(store::look_at_config_db(directory));
+    const auto state = CFSGATE_TRY(store::peek_at_config_db(directory));
     return state == store::ConfigDbState::Unknown ? checked : Status();
 }
 
@@ -95,7 +95,7 @@ Status check_store(const Options& options) {
     CFSGATE_TRY(store::check_formats(directory));
     if (options.config_db == ConfigDbUse::Keep) return check_kept_config_db(options);
     const bool asks = options.use == DatabaseChoice::Ask;
-    if (asks && CFSGATE_TRY(store::look_at_config_db(directory)) == store::ConfigDbState::Unknown) {
+    if (asks && CFSGATE_TRY(store::peek_at_config_db(directory)) == store::ConfigDbState::Unknown) {
         return fail(Errno::Busy, store::config_db_path(directory) +
                                      " has changed since the store last knew it, and a start would "
                                      "ask which of them counts; start once with --use=store or "

@@ -191,6 +191,13 @@ void remove_unfinished(const std::string& directory) {
 
 std::string config_db_path(const std::string& directory) { return directory + "/config.db"; }
 
+Result<ConfigDbState> peek_at_config_db(const std::string& directory) {
+    const auto fingerprint = CFSGATE_TRY(fingerprint_of(config_db_path(directory)));
+    if (!fingerprint) return ConfigDbState::Missing;
+    const auto known = CFSGATE_TRY(find_known(directory, *fingerprint));
+    return known ? ConfigDbState::Known : ConfigDbState::Unknown;
+}
+
 Result<ConfigDbState> look_at_config_db(const std::string& directory) {
     const auto fingerprint = CFSGATE_TRY(fingerprint_of(config_db_path(directory)));
     if (!fingerprint) return ConfigDbState::Missing;

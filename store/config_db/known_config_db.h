@@ -29,6 +29,8 @@ enum class ConfigDbState : std::uint8_t {
 /// Reads config.db only where its size or time are not those that are known. Errors: what the system
 /// says.
 Result<ConfigDbState> look_at_config_db(const std::string& directory);
+/// The same without updating `config.db.imported`, for a caller without the exclusive lock.
+Result<ConfigDbState> peek_at_config_db(const std::string& directory);
 
 /// From now on the present config.db is known; where there is none, none is. It is somebody else's
 /// file, so it is never overwritten. Errors: NoSpace, InputOutput.
