@@ -44,10 +44,12 @@ add_library(cfsgate_daemon STATIC
   daemon/database_choice.cc
   daemon/descriptor_store.cc
   daemon/directories.cc
+  daemon/exclusive_resources.cc
   daemon/instance.cc
   daemon/invite_listener.cc
   daemon/kept_mount.cc
   daemon/link_watch.cc
+  daemon/lock_keeper.cc
   daemon/logging.cc
   daemon/mount_point.cc
   daemon/node.cc

@@ -20,6 +20,7 @@
 #include "gateway/daemon/crash_guard.h"
 #include "gateway/daemon/database_choice.h"
 #include "gateway/daemon/directories.h"
+#include "gateway/daemon/exclusive_resources.h"
 #include "gateway/daemon/instance.h"
 #include "gateway/daemon/mount_point.h"
 #include "gateway/daemon/node.h"
@@ -189,6 +190,12 @@ Status Daemon::start() {
     CFSGATE_TRY(lock_state());
     // Not before: the end of the other process may take its time.
     if (options_.take_over) limit_start();
+    doing_ = "checking for another daemon";
+    const bool inherits_ipc = descriptors_.look_at(kIpcDescriptor) >= 0;
+    CFSGATE_TRY(check_unused({.ipc_service = inherits_ipc ? "" : options_.ipc,
+                              .mount_point = kept_mount_.is_there() ? "" : options_.mount_point,
+                              .control_socket = options_.control},
+                             prober_));
     CFSGATE_TRY(open_store());
     CFSGATE_TRY(stop_if_asked());
     // First of all doors: programs that ask it wait for nothing else.
@@ -262,12 +269,13 @@ Status Daemon::take_place() {
 /// A former daemon may still be ending.
 Status Daemon::lock_state() {
     doing_ = "waiting for the lock of the state directory";
-    const auto deadline = std::chrono::steady_clock::now() + kLockPatience;
+    const auto deadline =
+        std::chrono::steady_clock::now() + patience("CFSGATE_LOCK_PATIENCE", kLockPatience);
     while (true) {
         auto lock =
             store::DirectoryLock::acquire(options_.state_directory, std::chrono::seconds(0));
         if (lock) {
-            lock_.emplace(std::move(*lock));
+            lock_.emplace(std::move(*lock), options_.state_directory, log_);
             return {};
         }
         const bool give_up = std::chrono::steady_clock::now() >= deadline;

@@ -19,6 +19,7 @@
 #include "gateway/daemon/invite_listener.h"
 #include "gateway/daemon/kept_mount.h"
 #include "gateway/daemon/link_watch.h"
+#include "gateway/daemon/lock_keeper.h"
 #include "gateway/daemon/logging.h"
 #include "gateway/daemon/options.h"
 #include "gateway/daemon/previous_program.h"
@@ -37,7 +38,6 @@
 #include "replication/sequencer.h"
 #include "store/base/mutex.h"
 #include "store/base/worker.h"
-#include "store/files/directory_lock.h"
 #include "store/store.h"
 
 namespace cfsgate::gateway::daemon {
@@ -116,7 +116,7 @@ private:
     Version first_version_;                  ///< of the tree, when it was opened
 
     // In the order of the start; end() and the destructors go backwards.
-    std::optional<store::DirectoryLock> lock_;
+    std::optional<LockKeeper> lock_;
     std::unique_ptr<store::Store> store_;
     std::unique_ptr<ConfigDbKeeper> config_db_;  ///< with --config-db=keep
     std::unique_ptr<PurgeWorker> purges_;

@@ -42,12 +42,28 @@ Status check_foreign(const MountEntry& mount, Probe found) {
                                  " is mounted there; take it away, or mount elsewhere (--mount)");
 }
 
+/// Succeeds for a dead FUSE mount and for an empty file system of another type.
+Status check_existing_mount(const MountEntry& mount, Prober& prober) {
+    const Probe found = prober.run(kProbeDirectory, mount.mount_point, kProbeDeadline);
+    if (!mount.is_fuse()) return check_foreign(mount, found);
+    return found == Probe::Dead ? Status() : refuse_living_mount(mount, found);
+}
+
 void warn_of_hidden_files(const std::string& path, Probe found, const Logger& log) {
     if (found != Probe::NotEmpty) return;
     log->warn("{}: the directory is not empty; the mount hides what is in it", path);
 }
 
 }  // namespace
+
+Status check_mount_point(const std::string& path, Prober& prober) {
+    const auto place = to_mount_point(path);
+    if (!place)
+        return place.error().code == Errno::NotFound ? Status() : tl::unexpected(place.error());
+    const MountTable table = CFSGATE_TRY(read_mount_table());
+    const MountEntry* const mount = find_mount(table, *place);
+    return mount == nullptr ? Status() : check_existing_mount(*mount, prober);
+}
 
 Result<std::string> prepare_mount_point(const std::string& path, Prober& prober,
                                         const Logger& log) {
@@ -62,14 +78,8 @@ Result<std::string> prepare_mount_point(const std::string& path, Prober& prober,
             warn_of_hidden_files(place, probe_directory(place), log);
             return place;
         }
-        const Probe found = prober.run(kProbeDirectory, place, kProbeDeadline);
-        if (!mount->is_fuse()) {
-            CFSGATE_TRY(check_foreign(*mount, found));
-            return place;
-        }
-        if (found != Probe::Dead) {
-            CFSGATE_TRY(refuse_living_mount(*mount, found));
-        }
+        CFSGATE_TRY(check_existing_mount(*mount, prober));
+        if (!mount->is_fuse()) return place;
         CFSGATE_TRY(detach_dead_mount(*mount, log));
     }
     return fail(Errno::Busy, path + ": too many mounts on top of each other");

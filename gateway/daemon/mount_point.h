@@ -10,6 +10,9 @@
 
 namespace cfsgate::gateway::daemon {
 
+/// Reports what prepare_mount_point() would refuse, and changes nothing: a dead mount stays in place.
+Status check_mount_point(const std::string& path, Prober& prober);
+
 /// Creates the directory (0750) if it is missing, and takes away FUSE mounts there whose server has
 /// died. Returns its path with links resolved. Errors: Busy where a living mount or a foreign file
 /// system with content is in the way; what the system says.

@@ -23,8 +23,7 @@ TEST(DirectoryLockTest, OneHolderAtATime) {
         const auto second = DirectoryLock::acquire(directory.path(), seconds(0));
         ASSERT_FALSE(second);
         EXPECT_EQ(second.error().code, Errno::Busy);
-        EXPECT_NE(second.error().detail.find(directory.file(".pmxcfs.lockfile")),
-                  std::string::npos);
+        EXPECT_NE(second.error().detail.find(directory.path()), std::string::npos);
     }
     EXPECT_TRUE(DirectoryLock::acquire(directory.path(), seconds(0)));
     struct stat info {};
@@ -45,9 +44,11 @@ TEST(DirectoryLockTest, WaitsForTheHolder) {
 
 TEST(DirectoryLockTest, ReadersShareItAndMakeNothing) {
     const test::TempDirectory directory;
-    const auto nobody = DirectoryLock::share(directory.path());
-    ASSERT_TRUE(nobody);
-    EXPECT_FALSE(nobody->has_value());
+    {
+        const auto reader = DirectoryLock::share(directory.path());
+        ASSERT_TRUE(reader);
+        EXPECT_FALSE(DirectoryLock::acquire(directory.path(), seconds(0)));
+    }
     EXPECT_FALSE(std::filesystem::exists(directory.file(".pmxcfs.lockfile")));
     {
         const auto owner = DirectoryLock::acquire(directory.path(), seconds(0));

@@ -1,0 +1,51 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "gateway/daemon/lock_keeper.h"
+
+#include <chrono>
+#include <filesystem>
+#include <system_error>
+#include <utility>
+
+namespace cfsgate::gateway::daemon {
+namespace {
+
+constexpr std::chrono::milliseconds kLockFileCheckInterval{500};
+/// Lets `rm -r` of the whole directory finish, which a new file would cause to fail.
+constexpr std::chrono::milliseconds kLockFileRestoreDelay{200};
+
+void revoke_world_read(const std::string& directory, const Logger& log) {
+    namespace fs = std::filesystem;
+    std::error_code error;
+    const fs::perms mode = fs::status(directory, error).permissions();
+    if (!error && (mode & fs::perms::others_read) != fs::perms::none) {
+        fs::permissions(directory, fs::perms::others_read, fs::perm_options::remove, error);
+    }
+    if (error) {
+        log->warn("cannot revoke read permission for other users on {}: {}", directory,
+                  error.message());
+    }
+}
+
+}  // namespace
+
+LockKeeper::LockKeeper(store::DirectoryLock lock, std::string directory, Logger log)
+    : lock_(std::move(lock)), directory_(std::move(directory)), log_(std::move(log)) {
+    revoke_world_read(directory_, log_);
+    worker_.repeat("lock-file", "checking the lock file", [this] {
+        restore_if_lost();
+        return kLockFileCheckInterval;
+    });
+}
+
+void LockKeeper::restore_if_lost() {
+    if (lock_.holds_lock_file() || !worker_.pause(kLockFileRestoreDelay)) return;
+    const Status restored = lock_.relock_file();
+    if (restored) {
+        log_->warn("lock file restored in {}: it was deleted or replaced while in use", directory_);
+    } else if (!failure_logged_) {
+        log_->error("lock file lost, retrying: {}", restored.error().detail);
+    }
+    failure_logged_ = !restored;
+}
+
+}  // namespace cfsgate::gateway::daemon
