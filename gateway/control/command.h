@@ -79,6 +79,7 @@ struct ControlContext {
     ForcedQuorum* forced_quorum;             ///< the same
     RestoreProgress restore = {};
     KeptFeeds feeds = {};
+    std::atomic<unsigned> target_writes = 0;  ///< in progress; see target_file.h
 };
 
 struct ControlCommand {

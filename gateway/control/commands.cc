@@ -15,6 +15,8 @@ extern const ControlCommand kStatus;
 extern const ControlCommand kMetrics;
 extern const ControlCommand kCheck;
 extern const ControlCommand kTree;
+extern const ControlCommand kBackup;
+extern const ControlCommand kExport;
 extern const ControlCommand kSnapshot;
 extern const ControlCommand kNfsClients;
 extern const ControlCommand kSync;
@@ -55,7 +57,8 @@ const std::array kCommands{
     &kHistoryPurge, &kValues,
     &kClusterLog,   &kMetrics,
     &kWatch,        &kForceQuorum,
-    &kSearch,
+    &kSearch,       &kBackup,
+    &kExport,
 };
 
 }  // namespace

@@ -51,6 +51,27 @@ struct Verify : NoFields {
     static constexpr const char* kCommand = "verify";
 };
 
+// --- Files that the daemon writes. Paths are absolute. `cfsgate` uses Tree instead ---
+
+struct Backup {
+    static constexpr const char* kCommand = "backup";
+    std::string file;
+    std::optional<std::string> temporary = {};  ///< in the directory of `file`
+    bool force = false;                         ///< replace an existing `file`
+
+    static void fields(auto& self, auto&& field) {
+        field("file", self.file);
+        field("temporary", self.temporary);
+        field("force", self.force);
+    }
+};
+struct Export {
+    static constexpr const char* kCommand = "export";
+    std::string file;
+
+    static void fields(auto& self, auto&& field) { field("file", self.file); }
+};
+
 // --- The tree as it is ---
 
 struct Get {

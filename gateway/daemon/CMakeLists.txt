@@ -1,9 +1,11 @@
 # The daemon. Included from gateway/, so paths are relative to it.
 add_library(cfsgate_daemon STATIC
   control/commands.cc
+  control/commands/backup.cc
   control/commands/check.cc
   control/commands/clusterlog.cc
   control/commands/diff.cc
+  control/commands/export.cc
   control/commands/force_quorum.cc
   control/commands/get.cc
   control/commands/history_purge.cc
@@ -35,6 +37,7 @@ add_library(cfsgate_daemon STATIC
   control/read_request.cc
   control/records.cc
   control/server.cc
+  control/target_file.cc
   daemon/certificate_times.cc
   daemon/cluster_id_maker.cc
   daemon/config_db_keeper.cc

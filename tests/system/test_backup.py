@@ -167,7 +167,7 @@ def test_not_into_the_tree(node):
         with cfs.faster_than(5, "a refusal"):
             done = node.client("backup", place, check=False)
         assert done.returncode == 1 and "cannot lie in the tree" in done.stderr
-    with pytest.raises(AssertionError, match="unknown command"):
+    with pytest.raises(AssertionError, match="Invalid"):
         node.request("backup", file=node.path("backup"))
 
 

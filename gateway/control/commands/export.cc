@@ -1,0 +1,35 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <utility>
+
+#include "gateway/control/command.h"
+#include "gateway/control/target_file.h"
+#include "store/config_db/config_db.h"
+#include "store/rescue/saved_tree.h"
+#include "store/store.h"
+
+namespace cfsgate::gateway::daemon {
+namespace {
+
+using nlohmann::json;
+
+Result<json> answer_export(ControlContext& context, const requests::Export& request,
+                           const std::stop_token& stop) {
+    json response;
+    const auto prepare = [&]() -> Result<TargetWriter> {
+        const auto view = CFSGATE_TRY(context.store.read());
+        store::SavedTree tree = CFSGATE_TRY(store::copy_tree(*view));
+        response = {{"version", tree.head.version.value()}, {"entries", tree.entries.size()}};
+        store::ConfigDb database{.head = tree.head, .entries = std::move(tree.entries)};
+        return [file = request.file, database = std::move(database)] {
+            return store::write_config_db(file, database);
+        };
+    };
+    CFSGATE_TRY(write_target_file(context, {request.file}, prepare, stop));
+    return response;
+}
+
+}  // namespace
+
+extern const ControlCommand kExport = serve(answer_export);
+
+}  // namespace cfsgate::gateway::daemon
