@@ -30,6 +30,7 @@ add_library(cfsgate_clients STATIC
   cluster/links.cc
   cluster/lock.cc
   cluster/machine.cc
+  cluster/member_ssh.cc
   cluster/mend.cc
   cluster/mtunnel.cc
   cluster/network_probe.cc
@@ -44,6 +45,7 @@ add_library(cfsgate_clients STATIC
   cluster/problems.cc
   cluster/pvecm.cc
   cluster/qdevice.cc
+  cluster/qdevice_rules.cc
   cluster/qdevice_status.cc
   cluster/rekey.cc
   cluster/reload_check.cc

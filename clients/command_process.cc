@@ -86,17 +86,6 @@ Result<int> run(const std::vector<std::string>& words, std::chrono::seconds limi
                 words[0] + ": not done within " + std::to_string(limit.count()) + " s");
 }
 
-/// Holds what a program reads or prints, so that nobody waits for the other.
-Result<UniqueFd> make_memory_file(std::string_view content = {}) {
-    UniqueFd file(::memfd_create("program", MFD_CLOEXEC));
-    const bool is_written = file.valid() &&
-                            ::write(file.get(), content.data(), content.size()) ==
-                                static_cast<ssize_t>(content.size()) &&
-                            ::lseek(file.get(), 0, SEEK_SET) == 0;
-    if (!is_written) return fail_posix(errno, "memory for a program's input or output");
-    return file;
-}
-
 std::string content_of(const UniqueFd& file, std::size_t from = 0) {
     std::string content;
     std::array<char, 4096> block{};
@@ -109,6 +98,16 @@ std::string content_of(const UniqueFd& file, std::size_t from = 0) {
 }
 
 }  // namespace
+
+Result<UniqueFd> make_memory_file(std::string_view content) {
+    UniqueFd file(::memfd_create("program", MFD_CLOEXEC));
+    const bool is_written = file.valid() &&
+                            ::write(file.get(), content.data(), content.size()) ==
+                                static_cast<ssize_t>(content.size()) &&
+                            ::lseek(file.get(), 0, SEEK_SET) == 0;
+    if (!is_written) return fail_posix(errno, "memory for a program's input or output");
+    return file;
+}
 
 Result<int> run_program(const std::vector<std::string>& words, std::chrono::seconds limit,
                         Messages messages) {

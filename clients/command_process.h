@@ -9,8 +9,12 @@
 #include <vector>
 
 #include "store/base/result.h"
+#include "store/base/unique_fd.h"
 
 namespace cfsgate::clients {
+
+/// An unnamed file that holds what a program reads or prints, so that neither side blocks.
+Result<UniqueFd> make_memory_file(std::string_view content = {});
 
 enum class Messages : std::uint8_t { Show, Hide };  ///< what the program prints on stderr
 

@@ -7,6 +7,7 @@
 #include <map>
 #include <utility>
 
+#include "clients/cluster/member_ssh.h"
 #include "clients/cluster/ssh.h"
 #include "clients/command_process.h"
 #include "clients/control_client.h"
@@ -46,14 +47,14 @@ struct LogQuestion {
 };
 
 /// Empty if it has answered.
-std::string ask_node(const std::string& host, const std::string& path, const LogQuestion& question,
-                     std::size_t count) {
+std::string ask_node(const SshClient& ssh, const std::string& host, const std::string& path,
+                     const LogQuestion& question, std::size_t count) {
     const auto moment = [](std::uint64_t time) { return "@" + std::to_string(time); };
-    const auto done =
-        read_program(by_ssh(host, {"cfsgate", "log", "--json", "--since", moment(question.since),
-                                   "--until", moment(question.until), "--count",
-                                   std::to_string(count), "--", quoted(path.empty() ? "/" : path)}),
-                     kForOneNode);
+    const auto done = ssh.run(host,
+                              {"cfsgate", "log", "--json", "--since", moment(question.since),
+                               "--until", moment(question.until), "--count", std::to_string(count),
+                               "--", quoted(path.empty() ? "/" : path)},
+                              kForOneNode);
     if (!done) return done.error().detail;
     const json answer = json::parse(done->output, nullptr, false);
     // It ends with 1 as well where a part of its journal cannot be read.
@@ -88,12 +89,13 @@ std::vector<std::string> ask_who(const Arguments& arguments, const std::string& 
     }
     if (questions.empty()) return {};
     const Answer status = ask(arguments.control, requests::Status{});
+    const SshClient ssh = load_member_ssh(arguments);
     std::vector<std::string> missing;
     for (const auto& [node, question] : questions) {
         // Its own changes from before this version, or of a time that its journal does not have.
         if (status.response && text_field(*status.response, {"node"}) == node) continue;
         const std::string host = status.response ? address_of(*status.response, node) : node;
-        const std::string why = ask_node(host, path, question, records.size() + kMore);
+        const std::string why = ask_node(ssh, host, path, question, records.size() + kMore);
         if (!why.empty()) missing.push_back(node + " was not asked: " + why);
     }
     return missing;

@@ -2,6 +2,7 @@
 // The member's side of a join: the new node is put on the list.
 #include "clients/cluster/options.h"
 #include "clients/cluster/plans.h"
+#include "clients/cluster/qdevice_rules.h"
 #include "clients/cluster/run.h"
 #include "clients/commands.h"
 
@@ -30,6 +31,9 @@ Plan plan_addnode(const Host& host, const NewMember& wanted) {
         plan.steps = steps_to_finish_change(host);
         return plan;
     }
+    if (there == nullptr)
+        plan.problems = problems_of_qdevice_membership(*host.tree, "add " + wanted.name);
+    if (!plan.problems.empty()) return plan;
     const auto text = with_member(*host.tree, wanted);
     if (!text) {
         const std::string cure =

@@ -13,6 +13,7 @@
 #include <utility>
 
 #include "clients/cluster/machine.h"
+#include "clients/cluster/member_ssh.h"
 #include "clients/cluster/options.h"
 #include "clients/cluster/plans.h"
 #include "clients/cluster/run.h"
@@ -156,9 +157,9 @@ struct RingAnswer {
 };
 
 /// Errors: the member does not answer, with the reason.
-Result<RingAnswer> ask_for_ring_files(const std::vector<std::string>& ssh,
-                                      const std::string& host) {
-    const auto said = read_program(ssh, kForRingFiles);
+Result<RingAnswer> ask_for_ring_files(const SshClient& ssh, const std::string& host,
+                                      const std::string& question) {
+    const auto said = ssh.run(host, {"echo", question}, kForRingFiles);
     if (!said) return tl::unexpected(said.error());
     const auto fields = fields_of(said->output);
     if (fields.empty()) return fail(Errno::InputOutput, reason_of_ssh(*said));
@@ -180,24 +181,20 @@ enum class Heard : std::uint8_t { Nobody, Somebody, Quorum };
 
 /// Until somebody with quorum has answered: at the start of a host the network, or the other hosts, may need some
 /// seconds. Without quorum a member may have missed as much as this one.
-Result<RingAnswer> ask_member_for_ring(const ListedNode& member, const std::string& key_file,
-                                       std::atomic<Heard>& heard) {
+Result<RingAnswer> ask_member_for_ring(const SshClient& ssh, const ListedNode& member,
+                                       const std::string& key_file, std::atomic<Heard>& heard) {
     const std::string file = std::string(default_paths::kMountPoint) + "/corosync.conf";
     const std::string host = address_of(member);
     const auto content_of = [](const std::string& path) {
         return "$(base64 -w0 " + path + " 2>/dev/null):";
     };
-    const auto by_address =
-        by_ssh(host, {"echo", std::string(kRingAnswer) + content_of(file) +
-                                  "$(corosync-quorumtool -s >/dev/null 2>&1 && echo quorate):" +
-                                  content_of(quoted(key_file)) +
-                                  content_of(quoted(key_file + ".before"))});
-    // Its key may be known by its name alone.
-    const auto by_name = with_key_of(member.name, by_address);
+    const std::string question = std::string(kRingAnswer) + content_of(file) +
+                                 "$(corosync-quorumtool -s >/dev/null 2>&1 && echo quorate):" +
+                                 content_of(quoted(key_file)) +
+                                 content_of(quoted(key_file + ".before"));
     const auto start = std::chrono::steady_clock::now();
     while (true) {
-        auto answer = ask_for_ring_files(by_address, host);
-        if (!answer && heard != Heard::Quorum) answer = ask_for_ring_files(by_name, host);
+        auto answer = ask_for_ring_files(ssh, host, question);
         Heard nobody = Heard::Nobody;
         if (answer) heard.compare_exchange_strong(nobody, Heard::Somebody);
         if (answer && answer->quorate) heard = Heard::Quorum;
@@ -213,16 +210,16 @@ struct MembersRing {
     std::string failures;  ///< of those that do not answer
 };
 
-MembersRing ask_members_for_ring(const std::vector<ListedNode>& members, const std::string& own,
-                                 const std::string& key_file) {
+MembersRing ask_members_for_ring(const SshClient& ssh, const std::vector<ListedNode>& members,
+                                 const std::string& own, const std::string& key_file) {
     std::atomic<Heard> heard{Heard::Nobody};
     std::vector<std::future<Result<RingAnswer>>> asked;
     std::vector<std::string> names;
     for (const ListedNode& member : members) {
         if (member.name == own) continue;
         names.push_back(member.name);
-        asked.push_back(std::async(std::launch::async, [&member, &key_file, &heard] {
-            return ask_member_for_ring(member, key_file, heard);
+        asked.push_back(std::async(std::launch::async, [&ssh, &member, &key_file, &heard] {
+            return ask_member_for_ring(ssh, member, key_file, heard);
         }));
     }
     MembersRing ring;
@@ -239,7 +236,7 @@ MembersRing ask_members_for_ring(const std::vector<ListedNode>& members, const s
 }
 
 int run_catch_up(const Arguments& arguments) {
-    Machine machine(arguments);
+    Machine machine(arguments, SshClient());  // every step is local
     RingFiles own;
     own.configuration =
         read_small_file(default_paths::kCorosyncConf, limits::kFileBytesMax).value_or("");
@@ -252,7 +249,8 @@ int run_catch_up(const Arguments& arguments) {
     const std::string key_file = corosync_settings(*configuration).key_file;
     own.key = read_small_file(key_file).value_or("");
     const std::string name = host_name();
-    const MembersRing ring = ask_members_for_ring(members_of(*configuration), name, key_file);
+    const MembersRing ring = ask_members_for_ring(load_member_ssh_at_boot(arguments),
+                                                  members_of(*configuration), name, key_file);
     Plan plan = plan_catch_up(name, own, ring.files);
     if (ring.files.empty() && !ring.failures.empty()) {
         plan.problems.push_back(

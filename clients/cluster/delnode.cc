@@ -6,6 +6,7 @@
 #include "clients/cluster/lists.h"
 #include "clients/cluster/options.h"
 #include "clients/cluster/plans.h"
+#include "clients/cluster/qdevice_rules.h"
 #include "clients/cluster/run.h"
 #include "clients/commands.h"
 #include "clients/text/output.h"
@@ -75,6 +76,12 @@ Plan plan_delnode(const Host& host, const std::vector<std::string>& nodes,
     auto steps = steps_without(host, leaving);
     if (!steps) {
         plan.problems.push_back({"", steps.error().detail, "cfsgate cluster nodes"});
+        return plan;
+    }
+    // The first step takes the votes from running nodes.
+    const auto* const first = std::get_if<ChangeConfiguration>(&steps->front().action);
+    if (first != nullptr && !problems_of_qdevice_votes(*host.tree, first->text).empty()) {
+        plan.problems = problems_of_qdevice_membership(*host.tree, "remove a running node");
         return plan;
     }
     // Also where none of them has a vote: the reload ends a forced quorum.

@@ -6,9 +6,11 @@
 #include <cstdlib>
 #include <set>
 
+#include "clients/cluster/lists.h"
 #include "clients/cluster/machine.h"
 #include "clients/cluster/options.h"
 #include "clients/cluster/plans.h"
+#include "clients/cluster/qdevice_rules.h"
 #include "clients/cluster/reload_rules.h"
 #include "clients/cluster/run.h"
 #include "clients/commands.h"
@@ -38,6 +40,7 @@ Plan plan_edit(const Host& host, const std::string& text) {
         plan.problems.push_back({"", next.error().detail, "edit it again"});
         return plan;
     }
+    append(plan.problems, problems_of_qdevice_votes(*host.tree, *next));
     Host after = host;
     after.tree = *next;
     const std::set<unsigned> links = links_in(members_of(after));

@@ -8,6 +8,7 @@
 #include <set>
 #include <string_view>
 
+#include "clients/cluster/lists.h"
 #include "clients/cluster/section_text.h"
 #include "store/rescue/saved_tree.h"
 
@@ -28,13 +29,39 @@ bool is_disk(std::string_view key) {
     return std::find(kDisks.begin(), kDisks.end(), key) != kDisks.end();
 }
 
+/// The volume ID or path in a value such as "local:100/a.raw,size=8G" or "size=8G,file=...".
+std::string volume_in(std::string_view properties) {
+    while (!properties.empty()) {
+        std::string_view part = properties.substr(0, properties.find(','));
+        properties.remove_prefix(std::min(part.size() + 1, properties.size()));
+        part.remove_prefix(std::min(part.find_first_not_of(" \t"), part.size()));
+        part = part.substr(0, part.find_last_not_of(" \t\r") + 1);
+        const std::size_t equals = part.find('=');
+        const std::string_view key = part.substr(0, equals);
+        if (equals == std::string_view::npos && !part.empty()) return std::string(part);
+        if (key == "file" || key == "volume") return std::string(part.substr(equals + 1));
+    }
+    return "";
+}
+
+/// ISO images, empty drives, passed-through devices and bind mounts have no owner. A path can
+/// still lead to a volume of the guest.
+bool is_owned_volume(const std::string& volume, const std::string& id) {
+    if (volume.starts_with('/')) {
+        return volume.find("-" + id + "-disk-") != std::string::npos ||
+               volume.find("/images/" + id + "/") != std::string::npos;
+    }
+    const std::size_t colon = volume.find(':');
+    return colon != std::string::npos && !volume.substr(colon + 1).starts_with("iso/");
+}
+
 std::set<std::string> own_storages(const std::string& text) {
     // Every node has this one, also if no file names it.
     std::set<std::string> own{"local"};
     for (const TextSection& section : read_sections(text)) {
         const bool is_own =
             std::find(kOwnTypes.begin(), kOwnTypes.end(), section.type) != kOwnTypes.end();
-        if (is_own && section.value("shared") != "1") {
+        if (is_own && !section.is_set("shared")) {
             own.insert(section.name);
         } else {
             own.erase(section.name);
@@ -110,6 +137,22 @@ std::vector<std::string> storages_of(const Guest& guest) {
     return {found.begin(), found.end()};
 }
 
+std::vector<std::string> volumes_of(const Guest& guest) {
+    std::set<std::string> found;
+    std::string_view text = guest.configuration;
+    while (!text.empty()) {
+        const std::string_view line = text.substr(0, text.find('\n'));
+        text.remove_prefix(std::min(line.size() + 1, text.size()));
+        const std::size_t colon = line.find(':');
+        if (colon == std::string_view::npos) continue;
+        const std::string_view key = line.substr(0, colon);
+        if (!is_disk(key) && key != "vmstate" && key != "fleecing-images") continue;
+        std::string volume = volume_in(line.substr(colon + 1));
+        if (is_owned_volume(volume, guest.id)) found.insert(std::move(volume));
+    }
+    return {found.begin(), found.end()};
+}
+
 std::vector<std::string> local_storages_of(const Guest& guest, const std::string& storages) {
     const std::set<std::string> own = own_storages(storages);
     std::vector<std::string> found = storages_of(guest);
@@ -121,11 +164,11 @@ std::vector<std::string> shared_storages_of(const std::string& node, const std::
     const std::set<std::string> own = own_storages(storages);
     std::vector<std::string> shared;
     for (const TextSection& section : read_sections(storages)) {
-        if (section.type.empty() || own.contains(section.name) || section.value("disable") == "1")
+        if (section.name.empty() || own.contains(section.name) || section.is_set("disable"))
             continue;
-        const std::string nodes = "," + section.value("nodes") + ",";
-        const bool is_here = nodes == ",," || nodes.find("," + node + ",") != std::string::npos;
-        if (is_here && nodes != "," + node + ",") shared.push_back(section.name);
+        const auto nodes = list_items(section.value("nodes"));
+        if (nodes.empty() || (nodes.size() > 1 && contains(nodes, node)))
+            shared.push_back(section.name);
     }
     return shared;
 }

@@ -39,6 +39,9 @@ std::string text_in(const store::SavedTree& tree, const std::string& path);
 /// On this host, as the management stack's programs leave their marks.
 bool runs_here(const Guest& guest);
 
+/// Volumes that are tied to the guest's VMID, including unused and pending ones, those of snapshots,
+/// saved VM state and cloud-init drives.
+std::vector<std::string> volumes_of(const Guest& guest);
 /// Names of the storages with the guest's disks.
 std::vector<std::string> storages_of(const Guest& guest);
 /// Those that only the node itself can reach. `storages`: the text of

@@ -10,9 +10,19 @@
 #include "clients/text/output.h"
 
 namespace cfsgate::clients {
+namespace {
+
+Problem left_to_ha(const Guest& guest, const std::string& resource) {
+    return {"", "guest " + guest.id + " is managed by HA and is not moved",
+            "let HA recover it, or run 'ha-manager set " + resource +
+                " --state ignored' and repeat this command"};
+}
+
+}  // namespace
 
 Plan plan_guests_take(const Host& host, const std::string& node, const std::string& to,
-                      const std::vector<Guest>& guests, const std::string& storages) {
+                      const std::vector<Guest>& guests, const std::string& storages,
+                      const std::string& ha_resources) {
     Plan plan;
     plan.done = (to == host.name ? "this node" : to) + " has the guests of " + node;
     plan.problems = problems_of_change(host);
@@ -39,7 +49,17 @@ Plan plan_guests_take(const Host& host, const std::string& node, const std::stri
                              "from here nobody can see whether " + node +
                                  " is switched off; if it runs, its guests run too",
                              "switch it off or pull its cables, and be sure of it"});
+    std::vector<Problem> managed;
+    std::vector<Guest> unmanaged;
     for (const Guest& guest : guests) {
+        // The HA manager fails in every round if a configuration is not on the node that it expects.
+        if (const std::string resource = ha_resource_of(guest.id, ha_resources);
+            !resource.empty()) {
+            managed.push_back(left_to_ha(guest, resource));
+            plan.notes.push_back(managed.back().text + "; " + managed.back().cure);
+            continue;
+        }
+        unmanaged.push_back(guest);
         const std::string name = guest.folder + "/" + guest.id + ".conf";
         const auto local = local_storages_of(guest, storages);
         if (!local.empty()) {
@@ -52,9 +72,13 @@ Plan plan_guests_take(const Host& host, const std::string& node, const std::stri
         const std::string from = "nodes/" + node + "/" + name;
         plan.steps.push_back({MoveTreeFile{from, "nodes/" + to + "/" + name}, {}, true});
     }
-    if (plan.steps.empty()) {
-        plan.problems = {{"", "all guests of " + node + " have disks there: " + ids_of(guests),
-                          "restore them from backups"}};
+    if (!managed.empty()) plan.done += ", except those that HA manages";
+    if (!plan.steps.empty()) return plan;
+    plan.problems = managed;
+    if (!unmanaged.empty()) {
+        const std::string which = managed.empty() ? "all guests of " : "all other guests of ";
+        plan.problems.push_back({"", which + node + " have disks there: " + ids_of(unmanaged),
+                                 "restore them from backups"});
     }
     return plan;
 }
@@ -98,7 +122,12 @@ int run_guests_take(const Arguments& arguments) {
     if (!storages) return refuse(arguments, storages.error().detail, kFailed);
     return run_change(arguments, [&](const Host& host) {
         const std::string to = arguments.has(kTo) ? arguments.text(kTo) : host.name;
-        return plan_guests_take(host, node, to, *guests, *storages);
+        const auto resources = tree.read("ha/resources.cfg");
+        if (resources) return plan_guests_take(host, node, to, *guests, *storages, *resources);
+        Plan none;
+        none.problems = {
+            {"", "cannot read ha/resources.cfg: " + resources.error().detail, "cfsgate status"}};
+        return none;
     });
 }
 

@@ -48,6 +48,18 @@ HaAgents agents_in(const HaFiles& files, Moment now) {
     return agents;
 }
 
+std::string ha_resource_of(const std::string& vmid, const std::string& resources) {
+    std::map<std::string, std::string> states;  // by type; the last section of a resource counts
+    for (const TextSection& section : read_sections(resources)) {
+        if (section.name == vmid) states[section.type] = section.value("state");
+    }
+    for (const char* const type : {"vm", "ct"}) {
+        const auto state = states.find(type);
+        if (state != states.end() && state->second != "ignored") return state->first + ":" + vmid;
+    }
+    return "";
+}
+
 Result<HaAgents> look_at_agents(const TreeFiles& tree, const std::vector<std::string>& nodes) {
     HaFiles files;
     files.resources = CFSGATE_TRY(tree.read("ha/resources.cfg"));

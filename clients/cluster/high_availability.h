@@ -29,6 +29,10 @@ struct HaFiles {
 };
 HaAgents agents_in(const HaFiles& files, Moment now);
 
+/// The HA resource ID of a guest, such as "vm:100"; empty if it has none or its state is `ignored`.
+/// `resources`: the text of ha/resources.cfg.
+std::string ha_resource_of(const std::string& vmid, const std::string& resources);
+
 /// `nodes`: those that are there. Errors: the daemon's words.
 Result<HaAgents> look_at_agents(const TreeFiles& tree, const std::vector<std::string>& nodes);
 

@@ -16,6 +16,7 @@
 #include "clients/cluster/options.h"
 #include "clients/cluster/plans.h"
 #include "clients/cluster/preflight.h"
+#include "clients/cluster/qdevice_rules.h"
 #include "clients/cluster/run.h"
 #include "clients/cluster/section_text.h"
 #include "clients/cluster/ssh.h"
@@ -130,6 +131,20 @@ NewMember voteless(NewMember member) {
     return member;
 }
 
+/// A listed node may rejoin, after downtime or a reinstallation: that adds no node without a vote.
+std::vector<Problem> problems_of_qdevice_join(const Peer& peer, const NewMember& wanted,
+                                              const ListedNode* listed) {
+    const std::string text = peer.tree.value_or("");
+    if (listed == nullptr) {
+        const bool is_pvecm = peer.manager == Peer::Manager::Original;
+        return problems_of_qdevice_membership(text, "add " + wanted.name,
+                                              is_pvecm ? ClusterTool::Pvecm : ClusterTool::Cfsgate);
+    }
+    if (wanted.votes == 0) return {};  // leaves the votes unchanged
+    return problems_of_qdevice_votes(text,
+                                     with_votes(text, wanted.name, wanted.votes).value_or(text));
+}
+
 /// Whether this node has missed a change of the cluster's corosync.conf.
 bool was_off(const Host& host, const std::string& newest) {
     const std::string& own = host.file.value_or("");
@@ -215,6 +230,10 @@ Plan plan_join(const Host& host, const Peer& peer, const NewMember& wanted,
     const ListedNode* const listed = find_member(members, wanted.name);
     const bool votes = listed != nullptr && listed->votes == wanted.votes;
     if (joined && votes && !guests) return plan;
+    if (auto refused = problems_of_qdevice_join(peer, wanted, listed); !refused.empty()) {
+        append(plan.problems, std::move(refused));
+        return plan;
+    }
     if (!joined) {
         if (listed == nullptr) {
             const auto possible = with_member(*peer.tree, voteless(wanted));
@@ -231,11 +250,9 @@ Plan plan_join(const Host& host, const Peer& peer, const NewMember& wanted,
         const std::string witness =
             cluster->section("quorum").section("device").section("net").value("host");
         // A host that was installed anew is on the list, and has no keys for the witness.
-        if ((listed == nullptr || !host.has_device_keys) && !witness.empty()) {
-            plan.notes.push_back(
-                "the quorum device does not vote for this node yet; on " + peer.host + ": " +
-                (listed == nullptr ? "cfsgate cluster qdevice-remove, then: " : "") +
-                "cfsgate cluster qdevice-setup " + witness);
+        if (!host.has_device_keys && !witness.empty()) {
+            plan.notes.push_back("the quorum device does not vote for this node yet; on " +
+                                 peer.host + ": " + "cfsgate cluster qdevice-setup " + witness);
         }
         plan.notes.push_back("what this node had in its tree before is kept: ls " +
                              std::string(default_paths::kState));
@@ -303,8 +320,9 @@ Step use_up_invitation(const std::string& node) {
 
 constexpr Option kKeepGuests{.name = "keep-guests",
                              .help = "take the guests of this host along, with their storages"};
-constexpr Option kRenumber{.name = "renumber",
-                           .help = "give guests new ids where the cluster has theirs already"};
+constexpr Option kRenumber{
+    .name = "renumber",
+    .help = "give guests without volumes new VMIDs if the cluster already uses theirs"};
 
 constexpr Option kWeb{
     .name = "web",

@@ -4,8 +4,10 @@
 #include <algorithm>
 #include <optional>
 
+#include "clients/cluster/lists.h"
 #include "clients/cluster/section_text.h"
 #include "clients/text/json_fields.h"
+#include "clients/text/output.h"
 #include "store/base/base64.h"
 #include "store/base/json.h"
 #include "store/base/numbers.h"
@@ -17,17 +19,19 @@ using nlohmann::json;
 
 constexpr std::string_view kNodesKey = "nodes";
 
+/// Of two sections with one name, Proxmox VE uses the last.
 TextSection* find_storage(std::vector<TextSection>& sections, const std::string& name) {
-    const auto found = std::find_if(sections.begin(), sections.end(), [&](const TextSection& one) {
-        return !one.type.empty() && one.name == name;
-    });
-    return found == sections.end() ? nullptr : &*found;
+    const auto found =
+        std::find_if(sections.rbegin(), sections.rend(),
+                     [&](const TextSection& one) { return !one.type.empty() && one.name == name; });
+    return found == sections.rend() ? nullptr : &*found;
 }
 
 /// Without comments, and without the nodes for which it is.
 std::set<std::string> meaning_of(const TextSection& section) {
     std::set<std::string> meaning{section.type};
     for (const std::string& line : section.lines) {
+        if (line.empty()) break;
         const KeyValue pair = key_value_in(line);
         if (!pair.key.empty() && pair.key != kNodesKey) meaning.insert(pair.key + " " + pair.value);
     }
@@ -38,6 +42,17 @@ void limit_to(TextSection& section, const std::string& nodes) {
     std::erase_if(section.lines,
                   [](const std::string& line) { return key_value_in(line).key == kNodesKey; });
     section.lines.insert(section.lines.begin() + 1, "\tnodes " + nodes);
+}
+
+/// The VMID in a volume's name is its owner: destroying the cluster's guest could delete it.
+Problem cannot_renumber(const Guest& guest, const std::vector<std::string>& volumes) {
+    const std::string restore = guest.folder == "lxc" ? "pct restore" : "qmrestore";
+    return {"",
+            "the cluster already uses VMID " + guest.id + ", and --renumber cannot change the " +
+                "VMID of a guest that has volumes: " + joined(volumes),
+            "back up the guest (vzdump), restore it under a VMID that is free here and in the "
+            "cluster (" +
+                restore + "), destroy the original, then join again"};
 }
 
 }  // namespace
@@ -105,7 +120,10 @@ Result<std::string> with_storages(const std::string& node, const std::string& ow
         TextSection* const there = find_storage(theirs, name);
         if (there == nullptr) {
             limit_to(*here, node);
+            here->lines.resize(here->end());
+            end_last_section(theirs);
             theirs.push_back(*here);
+            end_last_section(theirs);
             is_changed = true;
             continue;
         }
@@ -113,8 +131,7 @@ Result<std::string> with_storages(const std::string& node, const std::string& ow
             return fail(Errno::Exists, "the storage " + name + " is another one in the cluster");
         }
         const std::string nodes = there->value(kNodesKey);
-        if (nodes.empty() || ("," + nodes + ",").find("," + node + ",") != std::string::npos)
-            continue;
+        if (nodes.empty() || contains(list_items(nodes), node)) continue;
         limit_to(*there, nodes + "," + node);
         is_changed = true;
     }
@@ -134,6 +151,10 @@ KeptGuests keep_guests(const std::string& node, const OwnGuests& own, const Gues
     for (const Guest& guest : own.guests) {
         std::string id = guest.id;
         if (cluster.ids.contains(parse_number(id).value_or(0))) {
+            if (const auto volumes = volumes_of(guest); !volumes.empty()) {
+                kept.problems.push_back(cannot_renumber(guest, volumes));
+                continue;
+            }
             const auto free = next_free_id(ids, id_range_in(cluster.datacenter));
             if (taken == TakenIds::Refuse || !free) {
                 in_the_way += (in_the_way.empty() ? "" : ", ") + id;
@@ -141,10 +162,7 @@ KeptGuests keep_guests(const std::string& node, const OwnGuests& own, const Gues
             }
             ids.insert(*free);
             id = std::to_string(*free);
-            kept.notes.push_back(
-                "guest " + guest.id + " is guest " + id +
-                " now; its disks keep their names, so never use a storage of the cluster "
-                "for both: qm or pct can move them");
+            kept.notes.push_back("guest " + guest.id + " is guest " + id + " now");
             if (guest.runs) {
                 kept.problems.push_back(
                     {"running",

@@ -8,6 +8,7 @@
 #include "clients/cluster/machine.h"
 #include "clients/cluster/options.h"
 #include "clients/cluster/plans.h"
+#include "clients/cluster/qdevice_rules.h"
 #include "clients/cluster/run.h"
 #include "clients/commands.h"
 #include "store/base/default_paths.h"
@@ -127,6 +128,7 @@ Plan plan_leave(const Host& host, const Peer& peer, const std::string& storages)
     // Taking back the first step starts corosync here, with the list that has this node again.
     plan.steps.front().undo.clear();
     if (self != nullptr) {
+        append(plan.problems, problems_of_qdevice_membership(*host.tree, "remove " + host.name));
         append(plan.problems, problems_of_votes_without(host, {host.name}));
         append(plan.problems, problems_of_rekey(host, {host.name}));
         append(plan.problems, problems_of_services(host, host.name));

@@ -156,9 +156,8 @@ std::optional<bool> has_address(const Host& host, const ListedNode& member,
                                 const std::string& address) {
     if (member.name == host.name) return contains(host.interfaces, address);
     if (!is_online(host, member.name)) return {};
-    const auto shown =
-        read_program(by_ssh(address_of(member), {"ip", "-o", "addr", "show", "to", address}),
-                     std::chrono::seconds(30));
+    const auto shown = host.ssh.run(address_of(member), {"ip", "-o", "addr", "show", "to", address},
+                                    std::chrono::seconds(30));
     if (!shown || shown->code != 0) return {};
     return !shown->output.empty();
 }

@@ -21,6 +21,7 @@
 #include "clients/cluster/keep_guests.h"
 #include "clients/cluster/lists.h"
 #include "clients/cluster/lock.h"
+#include "clients/cluster/member_ssh.h"
 #include "clients/cluster/network_probe.h"
 #include "clients/cluster/ssh.h"
 #include "clients/cluster/store_swap.h"
@@ -304,8 +305,8 @@ struct Machine::Performer : TreeActions {
         // The name comes last: a copy that is cut short is never taken for the file.
         const std::string half = send.to + ".part";
         const std::string take = "umask 077 && cat >" + half + " && mv " + half + " " + send.to;
-        CFSGATE_TRY(
-            output_of(CFSGATE_TRY(read_program(by_ssh(send.host, {take}), kForPrograms, content))));
+        CFSGATE_TRY(output_of(
+            CFSGATE_TRY(machine.remote_.ssh().run(send.host, {take}, kForPrograms, content))));
         return {};
     }
     Status operator()(const SeparateStore& separate) const {
@@ -322,7 +323,9 @@ struct Machine::Performer : TreeActions {
             for (const auto& [name, address] : await.nodes) {
                 if (std::find(online.begin(), online.end(), name) != online.end()) continue;
                 names += (names.empty() ? "" : ", ") + name;
-                if (!told.empty()) says_yes(by_ssh(address, {told}));
+                if (told.empty()) continue;
+                // Whether it worked shows in the membership.
+                [[maybe_unused]] const auto done = machine.output_on(address, {told});
             }
             return names;
         };
@@ -467,7 +470,7 @@ private:
     }
 
     /// By ssh, since the change has cut the ring. Returns those that could be told.
-    static NamedAddresses give_by_ssh(const NamedAddresses& nodes, const std::string& text) {
+    NamedAddresses give_by_ssh(const NamedAddresses& nodes, const std::string& text) const {
         // The name comes last: with half a file corosync does not start.
         const std::string file = default_paths::kCorosyncConf;
         const std::string take =
@@ -478,12 +481,14 @@ private:
         for (const auto& node : nodes) {
             const ListedNode* const member = find_member(members, node.first);
             if (member == nullptr) continue;
-            const auto done = read_by_ssh(*member, take, kForReload, text);
+            const auto done = machine.remote_.ssh().run(*member, {take}, kForReload, text);
             if (done && done->code != kSshFailed) told.push_back(node);
         }
         return told;
     }
 };
+
+Machine::Machine(const Arguments& arguments) : Machine(arguments, load_member_ssh(arguments)) {}
 
 TreeFiles Machine::tree() const { return TreeFiles(arguments_.control); }
 
@@ -530,6 +535,7 @@ std::string Machine::who_lacks(const json& status, std::uint64_t version,
 Host Machine::look() const {
     Host host;
     host.name = host_name();
+    host.ssh = remote_.ssh();
     host.interfaces = interface_addresses();
     host.unit = find_unit();
     host.has_corosync = is_installed("corosync");
@@ -597,7 +603,10 @@ void Machine::try_links(const NewMember& wanted, Peer& peer) const {
     const auto add = [&](const NetworkTrial& trial, const std::string& way) {
         append(peer.network, problems_of_network(trial, way));
     };
-    for (const auto& [number, address] : member->addresses) {
+    for (const auto& peer_link : member->addresses) {
+        // clang 14 cannot capture a structured binding in a lambda.
+        const unsigned number = peer_link.first;
+        const std::string& address = peer_link.second;
         const auto own = wanted.links.find(number);
         if (own == wanted.links.end()) continue;
         const std::string link = " (link " + std::to_string(number) + ")";

@@ -21,8 +21,10 @@ namespace cfsgate::clients {
 
 class Machine {
 public:
-    /// Borrows the arguments.
-    explicit Machine(const Arguments& arguments) : arguments_(arguments) {}
+    /// Borrows the arguments. Loads the members' SSH host keys from the daemon.
+    explicit Machine(const Arguments& arguments);
+    Machine(const Arguments& arguments, SshClient ssh)
+        : arguments_(arguments), remote_(std::move(ssh)) {}
 
     Host look() const;
     /// The tree of this host's daemon.
@@ -31,6 +33,8 @@ public:
     Peer look_at(const std::string& host) const;
     /// Sends packets over each link that `wanted` and the peer have, both ways. Adds the problems to the peer.
     void try_links(const NewMember& wanted, Peer& peer) const;
+    /// Replaces the SSH host keys and member addresses.
+    void use(SshClient ssh) { remote_.use(std::move(ssh)); }
     /// The cluster that the invitation names is reached with it, and not by ssh.
     void use(Invitation invitation) { remote_.use(std::move(invitation)); }
     /// The same for a member whose web API is asked.

@@ -104,18 +104,7 @@ std::vector<Step> steps_to_start(const SilentMember& member) {
     if (!member.error.empty()) return {};
     const std::string file = default_paths::kCorosyncConf;
     const std::vector<std::string> start{"systemctl", "restart", "corosync"};
-    if (!member.is_known_by_name) {
-        return {{Send{member.address, file, file}, {}, true},
-                {RunOn{member.address, start}, {}, true}};
-    }
-    const std::string take =
-        "cat >" + file + ".part && mv " + file + ".part " + file + " && systemctl restart corosync";
-    std::string line;
-    for (const std::string& word :
-         with_key_of(member.name, by_ssh(member.address, {quoted(take)}))) {
-        line += word + " ";
-    }
-    return {{Run{{"sh", "-c", line + "<" + file}}, {}, true}};
+    return {{Send{member.address, file, file}, {}, true}, {RunOn{member.address, start}, {}, true}};
 }
 
 std::vector<std::string> warnings_of(const std::vector<SilentMember>& silent) {
@@ -247,33 +236,26 @@ std::vector<SavedConfiguration> past_texts(const Arguments& arguments) {
 }
 
 /// Nothing, if its corosync runs.
-std::optional<SilentMember> look_at_corosync_of(const std::string& name,
+std::optional<SilentMember> look_at_corosync_of(const SshClient& ssh, const std::string& name,
                                                 const std::string& address) {
     constexpr int kNotActive = 3;  // of systemctl
     SilentMember member{name, address};
-    const auto question = by_ssh(address, {"systemctl", "is-active", "corosync"});
-    auto runs = read_program(question, kForQuestion);
-    if (runs && lacks_host_key(*runs)) {
-        member.is_known_by_name = true;
-        runs = read_program(with_key_of(name, question), kForQuestion);
-    }
-    if (!runs) {
-        member.error = runs.error().detail;
-    } else if (runs->code == kSshFailed) {
-        member.error = reason_of_ssh(*runs);
-    } else if (runs->code != kNotActive) {
-        return {};
-    }
+    const auto runs = ssh.run(address, {"systemctl", "is-active", "corosync"}, kForQuestion);
+    member.error = ssh_failure(runs);
+    if (member.error.empty() && runs->code != kNotActive) return {};
     return member;
 }
 
-std::vector<SilentMember> silent_members(const Host& host, const std::string& text) {
+/// Adds their addresses in `text` to `ssh`: it may be a saved version, with other addresses.
+std::vector<SilentMember> silent_members(SshClient& ssh, const Host& host,
+                                         const std::string& text) {
     std::vector<SilentMember> silent;
     const auto configuration = parse_as_corosync(text);
     if (!configuration) return silent;
     for (const ListedNode& member : members_of(*configuration)) {
         if (member.name == host.name || is_online(host, member.name)) continue;
-        if (auto found = look_at_corosync_of(member.name, address_of(member)))
+        ssh.add_address(member.name, address_of(member));
+        if (auto found = look_at_corosync_of(ssh, member.name, address_of(member)))
             silent.push_back(std::move(*found));
     }
     return silent;
@@ -292,8 +274,10 @@ int mend_configuration(const Arguments& arguments) {
     if (host.in_step) return run_plan(arguments, plan_mend(host, saved, {}), machine);
     refuse_other_members(saved);
     const auto good = first_without_faults(saved);
+    SshClient ssh = host.ssh;
     const auto silent =
-        good == saved.end() ? std::vector<SilentMember>() : silent_members(host, good->text);
+        good == saved.end() ? std::vector<SilentMember>() : silent_members(ssh, host, good->text);
+    machine.use(std::move(ssh));
     return run_plan(arguments, plan_mend(host, saved, silent), machine);
 }
 

@@ -31,8 +31,7 @@ void refuse_other_members(std::vector<SavedConfiguration>& saved);
 struct SilentMember {
     std::string name;
     std::string address;
-    std::string error = {};         ///< why ssh does not reach it; empty: its corosync is stopped
-    bool is_known_by_name = false;  ///< ssh has its key for the name, and not for the address
+    std::string error = {};  ///< why ssh does not reach it; empty: its corosync is stopped
 };
 /// Starts corosync with the first text that has no faults, and gives that to all members. `saved`: corosync's own
 /// file comes first, then the tree's.

@@ -24,11 +24,12 @@ constexpr std::array<std::string_view, 7> kNodeKeys{
 std::string host_keys_of(const std::string& node) { return "nodes/" + node + "/ssh_known_hosts"; }
 
 /// Items are "NODE", "NODE:PRIORITY" or "node=NODE".
-std::string with_item_renamed(std::string_view list, std::string_view from, std::string_view to) {
+std::string with_item_renamed(std::string_view list, std::string_view from, std::string_view to,
+                              std::string_view separators = ",") {
     constexpr std::string_view kLabel = "node=";
     std::string renamed;
     for (;;) {
-        const std::size_t comma = list.find(',');
+        const std::size_t comma = list.find_first_of(separators);
         std::string_view item = list.substr(0, comma);
         if (item.starts_with(kLabel)) {
             renamed += kLabel;
@@ -38,7 +39,7 @@ std::string with_item_renamed(std::string_view list, std::string_view from, std:
         renamed += name == from ? to : name;
         renamed += item.substr(name.size());
         if (comma == std::string_view::npos) return renamed;
-        renamed += ',';
+        renamed += list[comma];
         list.remove_prefix(comma + 1);
     }
 }
@@ -47,8 +48,10 @@ std::string in_section_line(std::string line, const std::string& from, const std
     const KeyValue pair = key_value_in(line);
     if (std::find(kNodeKeys.begin(), kNodeKeys.end(), pair.key) == kNodeKeys.end()) return line;
     if (pair.value.empty()) return line;
+    // The value of `map` is a property string, in which a description may contain spaces.
+    const std::string_view separators = pair.key == "map" ? "," : kListSeparators;
     return line.replace(line.rfind(pair.value), pair.value.size(),
-                        with_item_renamed(pair.value, from, to));
+                        with_item_renamed(pair.value, from, to, separators));
 }
 
 /// "acl:1:/nodes/NODE:USERS:ROLES:", also for what is below the node.

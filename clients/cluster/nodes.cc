@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 // The members that there should be, and which of them are there.
+#include <functional>
 #include <future>
 
+#include "clients/cluster/member_ssh.h"
 #include "clients/cluster/run.h"
 #include "clients/cluster/ssh.h"
 #include "clients/command_process.h"
@@ -34,15 +36,15 @@ json versions_in(const json& status) {
             {"lag_ms", field(status, {"cluster", "apply_lag_ms"})}};
 }
 
-json ask_member(const std::string& host) {
-    const auto done = read_program(by_ssh(host, {"cfsgate", "status", "--json"}), kForItsStatus);
+json ask_member(const SshClient& ssh, const std::string& host) {
+    const auto done = ssh.run(host, {"cfsgate", "status", "--json"}, kForItsStatus);
     if (!done) return {{"error", done.error().detail}};
     const json status = json::parse(done->output, nullptr, false);
     return status.is_object() ? versions_in(status) : json{{"error", done->errors}};
 }
 
 /// Adds to each member that is there what it says of itself, or why it says nothing.
-void ask_members(const json& own, json& nodes) {
+void ask_members(const SshClient& ssh, const json& own, json& nodes) {
     std::vector<std::pair<json*, std::future<json>>> asked;
     for (json& node : nodes) {
         if (text_field(node, {"name"}) == text_field(own, {"node"})) {
@@ -50,7 +52,8 @@ void ask_members(const json& own, json& nodes) {
         } else if (is_true(node, {"online"})) {
             const std::string address = text_field(node, {"ip"});
             const std::string host = address.empty() ? text_field(node, {"name"}) : address;
-            asked.emplace_back(&node, std::async(std::launch::async, ask_member, host));
+            asked.emplace_back(&node,
+                               std::async(std::launch::async, ask_member, std::cref(ssh), host));
         }
     }
     for (auto& [node, answer] : asked) (*node)["asked"] = answer.get();
@@ -62,7 +65,7 @@ int run_cluster_nodes(const Arguments& arguments) {
     const json& cluster = field(*answer.response, {"cluster"});
     if (!cluster.is_object()) return refuse(arguments, "this node is in no cluster", kFailed);
     json nodes = field(cluster, {"nodes"});
-    if (arguments.has(kAskNodes)) ask_members(*answer.response, nodes);
+    if (arguments.has(kAskNodes)) ask_members(load_member_ssh(arguments), *answer.response, nodes);
     if (arguments.json) {
         print_json({{"ok", true}, {"nodes", std::move(nodes)}});
         return kOk;

@@ -208,6 +208,7 @@ struct Plan {
     std::vector<Action> afterwards = {};
     std::string done;                ///< how things are when the last step is done
     std::vector<std::string> notes;  ///< what the administrator has to know or to do afterwards
+    std::string without_ssh = {};  ///< advice on how to proceed if a member is unreachable over SSH
 };
 
 /// Without those that `allowed` names.

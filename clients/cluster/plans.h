@@ -15,6 +15,7 @@
 #include "clients/cluster/high_availability.h"
 #include "clients/cluster/keep_guests.h"
 #include "clients/cluster/plan.h"
+#include "clients/cluster/ssh.h"
 #include "clients/cluster/tree_keys.h"
 #include "clients/cluster/witness.h"
 #include "clients/corosync_settings.h"
@@ -52,6 +53,7 @@ struct Host {
     HaAgents agents;                 ///< of nodes that are there
     /// A store with the tree of a cluster that this node has left, until all is done.
     bool is_leaving = false;
+    SshClient ssh;  ///< for preflight checks; planners do not use it
 };
 
 /// A member of the cluster that is to be joined, as seen by ssh.
@@ -139,9 +141,10 @@ struct RingFiles {
 Plan plan_catch_up(const std::string& name, const RingFiles& own,
                    const std::vector<RingFiles>& others);
 Plan plan_force_quorum(const Host& host, unsigned minutes);
-/// `to`: the member that gets the guests.
+/// `to`: the member that gets the guests. `ha_resources`: the text of ha/resources.cfg.
 Plan plan_guests_take(const Host& host, const std::string& node, const std::string& to,
-                      const std::vector<Guest>& guests, const std::string& storages);
+                      const std::vector<Guest>& guests, const std::string& storages,
+                      const std::string& ha_resources = "");
 /// `wanted.votes` are those that the node gets when it has the cluster's tree.
 /// `guests`: of this host, that come along; without them it must have none.
 Plan plan_join(const Host& host, const Peer& peer, const NewMember& wanted,

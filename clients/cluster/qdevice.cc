@@ -206,9 +206,9 @@ namespace {
 /// Whether a package is missing that the steps need, or the way to the witness.
 std::vector<Problem> problems_of_packages(const Host& host, const std::string& witness) {
     std::vector<Problem> problems;
-    const auto look = [&](const std::string& place, const std::vector<std::string>& words,
+    constexpr std::chrono::seconds kLimit{30};
+    const auto look = [&](const std::string& place, const Result<ProgramOutput>& found,
                           const std::string& package) {
-        const auto found = read_program(words, std::chrono::seconds(30));
         if (found && found->code == 0) return;
         if (!found || found->code == kSshFailed) {
             problems.push_back({"", place + " cannot be reached as root by ssh with a key",
@@ -219,11 +219,11 @@ std::vector<Problem> problems_of_packages(const Host& host, const std::string& w
         }
     };
     const std::string program = "command -v corosync-qdevice";
-    look(host.name, shell(program), "corosync-qdevice");
+    look(host.name, read_program(shell(program), kLimit), "corosync-qdevice");
     for (const auto& [name, address] : others_online(host)) {
-        look(name, by_ssh(address, {program}), "corosync-qdevice");
+        look(name, host.ssh.run(address, {program}, kLimit), "corosync-qdevice");
     }
-    look(witness, by_ssh(witness, {"command -v corosync-qnetd"}), "corosync-qnetd");
+    look(witness, host.ssh.run(witness, {"command -v corosync-qnetd"}, kLimit), "corosync-qnetd");
     return problems;
 }
 
@@ -231,7 +231,7 @@ std::vector<Problem> problems_of_packages(const Host& host, const std::string& w
 std::vector<Problem> problems_of_name(const Host& host, const std::string& witness) {
     if (!witness_of(host.tree.value_or("")).empty()) return {};
     const std::string name = cluster_name_of(host.tree.value_or("")).value_or("");
-    const auto served = read_program(by_ssh(witness, {"corosync-qnetd-tool -l -c " + quoted(name)}),
+    const auto served = host.ssh.run(witness, {"corosync-qnetd-tool -l -c " + quoted(name)},
                                      std::chrono::seconds(30));
     if (!served || served->output.find("Node ID") == std::string::npos) return {};
     return {{"name",
@@ -249,8 +249,7 @@ Host with_votes_for_all(Host host) {
     const auto others = others_online(host);
     host.device_votes =
         host.device_votes && std::all_of(others.begin(), others.end(), [&](const auto& member) {
-            const auto found =
-                read_program(by_ssh(member.second, {question}), std::chrono::seconds(30));
+            const auto found = host.ssh.run(member.second, {question}, std::chrono::seconds(30));
             return !found || found->code == 0 || found->code == kSshFailed;
         });
     return host;

@@ -63,11 +63,16 @@ DeviceState state_in(const json& status) {
                                  : text_field(status, {"cluster", "votes", "device_state"}));
 }
 
+Result<ProgramOutput> run_on_member(const Host& host, const ListedNode& member,
+                                    const std::vector<std::string>& words) {
+    if (member.name == host.name) return read_program(words, kForDeviceAnswer);
+    return host.ssh.run(address_of(member), words, kForDeviceAnswer);
+}
+
 /// Asked on the member itself; nothing if it cannot be asked.
 std::optional<int> exit_code_on(const Host& host, const ListedNode& member,
-                                std::vector<std::string> words) {
-    if (member.name != host.name) words = by_ssh(address_of(member), words);
-    const auto done = read_program(words, kForDeviceAnswer);
+                                const std::vector<std::string>& words) {
+    const auto done = run_on_member(host, member, words);
     return done ? std::optional(done->code) : std::nullopt;
 }
 
@@ -79,12 +84,8 @@ DeviceReport report_of(const Arguments& arguments, const Host& host, const Liste
         return report;
     }
     std::vector<std::string> status{"cfsgate", "status", "--json"};
-    if (member.name != host.name) {
-        status = by_ssh(address_of(member), status);
-    } else {
-        status.insert(status.end(), {"--control", arguments.control});
-    }
-    const auto said = read_program(status, kForDeviceAnswer);
+    if (member.name == host.name) status.insert(status.end(), {"--control", arguments.control});
+    const auto said = run_on_member(host, member, status);
     if (!said || said->code != 0) {
         report.error = said ? printable(said->errors) : said.error().detail;
         return report;

@@ -50,12 +50,6 @@ std::optional<ReloadTrial> read_trial(const std::string& node, const Result<Prog
     return trial;
 }
 
-/// Why ssh has not reached the host; empty: it has.
-std::string silence_of(const Result<ProgramOutput>& done) {
-    if (!done) return done.error().detail;
-    return done->code == kSshFailed ? reason_of_ssh(*done) : "";
-}
-
 }  // namespace
 
 std::vector<ReloadTrial> try_reload(const Host& host, const Plan& plan) {
@@ -80,8 +74,8 @@ std::vector<ReloadTrial> try_reload(const Host& host, const Plan& plan) {
     for (std::size_t i = 0; i < nodes.size(); ++i) {
         asking.emplace_back([&, i] {
             const ListedNode& node = nodes[i];
-            const auto done = read_by_ssh(node, command, kForTrial, *text);
-            const std::string silence = needs_ssh ? silence_of(done) : "";
+            const auto done = host.ssh.run(node, {command}, kForTrial, *text);
+            const std::string silence = needs_ssh ? ssh_failure(done) : "";
             answers[i] = silence.empty()
                              ? read_trial(node.name, done)
                              : ReloadTrial{node.name, "", "", address_of(node), silence};

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "clients/cluster/remote_hosts.h"
 
-#include "clients/cluster/ssh.h"
-
 namespace cfsgate::clients {
 
 Result<ProgramOutput> RemoteHosts::run(const std::string& host,
@@ -10,7 +8,7 @@ Result<ProgramOutput> RemoteHosts::run(const std::string& host,
                                        std::chrono::seconds limit) const {
     if (web_member_ && host == web_member_->host()) return web_member_->run(words, limit);
     if (inviting_ && host == inviting_->name()) return inviting_->run(words, limit);
-    return read_program(by_ssh(host, words), limit);
+    return ssh_.run(host, words, limit);
 }
 
 }  // namespace cfsgate::clients

@@ -9,6 +9,7 @@
 
 #include "clients/cluster/invitation.h"
 #include "clients/cluster/inviting_cluster.h"
+#include "clients/cluster/ssh.h"
 #include "clients/cluster/web_member.h"
 #include "clients/command_process.h"
 #include "store/base/result.h"
@@ -17,6 +18,11 @@ namespace cfsgate::clients {
 
 class RemoteHosts {
 public:
+    explicit RemoteHosts(SshClient ssh) : ssh_(std::move(ssh)) {}
+
+    const SshClient& ssh() const { return ssh_; }
+    void use(SshClient ssh) { ssh_ = std::move(ssh); }
+
     /// From now on the name of the inviting cluster stands for any member of it, which is asked with the invitation.
     void use(Invitation invitation) {
         inviting_ = std::make_unique<InvitingCluster>(std::move(invitation));
@@ -30,6 +36,7 @@ public:
                               std::chrono::seconds limit) const;
 
 private:
+    SshClient ssh_;
     std::unique_ptr<InvitingCluster> inviting_;
     std::unique_ptr<WebMember> web_member_;
 };

@@ -2,6 +2,7 @@
 // Nodes that are gone for good: off the list of members, and out of all files that name them.
 #include <algorithm>
 #include <array>
+#include <span>
 #include <utility>
 
 #include "clients/cluster/lists.h"
@@ -33,21 +34,18 @@ constexpr std::array kNamingFiles{
 };
 
 /// Items of a list can have a priority behind a colon.
-std::string without_item(std::string_view list, std::string_view node) {
-    std::string left;
-    while (!list.empty()) {
-        const std::string_view item = list.substr(0, list.find(','));
-        list.remove_prefix(std::min(item.size() + 1, list.size()));
-        if (item.substr(0, item.find(':')) == node) continue;
-        left += (left.empty() ? "" : ",") + std::string(item);
-    }
-    return left;
+std::string without_item(const std::string& list, std::string_view node) {
+    std::vector<std::string> items = list_items(list);
+    const auto removed = std::erase_if(
+        items, [&](const std::string& item) { return item.substr(0, item.find(':')) == node; });
+    return removed == 0 ? list : joined(items, ",");
 }
 
 /// Nothing if the section is about this node alone.
 std::optional<TextSection> without_node(TextSection section, const NamingFile& file,
                                         const std::string& node) {
     for (std::string& line : section.lines) {
+        if (line.empty()) break;
         const KeyValue pair = key_value_in(line);
         const bool names = std::any_of(file.keys.begin(), file.keys.end(), [&](const char* key) {
             return key != nullptr && pair.key == key;
@@ -59,6 +57,28 @@ std::optional<TextSection> without_node(TextSection section, const NamingFile& f
         line = "\t" + pair.key + " " + left;
     }
     return section;
+}
+
+std::string sections_without_node(const std::string& text, const NamingFile& file,
+                                  const std::string& node) {
+    const std::vector<TextSection> sections = split_at_headers(text);
+    // The first holds the lines before any header.
+    std::vector<TextSection> left{sections.front()};
+    for (const TextSection& section : std::span(sections).subspan(1)) {
+        if (auto kept = without_node(section, file, node)) {
+            left.push_back(std::move(*kept));
+            continue;
+        }
+        // Its empty line may also end the previous section, and comments after that line describe
+        // the next one.
+        if (section.end() == section.lines.size()) continue;
+        end_last_section(left);
+        for (const std::string& line : std::span(section.lines).subspan(section.end())) {
+            if (!line.empty()) left.back().lines.push_back(line);
+        }
+    }
+    const std::string result = to_text(left);
+    return result == to_text(sections) ? text : result;
 }
 
 std::string without_key_of(const std::string& text, const std::string& node) {
@@ -85,14 +105,7 @@ std::string without_node(const std::string& path, const std::string& text,
                          const std::string& node) {
     if (path == kAuthorizedKeys) return without_key_of(text, node);
     for (const NamingFile& file : kNamingFiles) {
-        if (path != file.path) continue;
-        std::vector<TextSection> left;
-        for (TextSection& section : read_sections(text)) {
-            if (auto kept = without_node(std::move(section), file, node)) {
-                left.push_back(std::move(*kept));
-            }
-        }
-        return to_text(left);
+        if (path == file.path) return sections_without_node(text, file, node);
     }
     return text;
 }
@@ -200,6 +213,8 @@ Plan plan_remove(const Host& host, const std::vector<std::string>& nodes, const 
     if (keys == KnownKeys::Replace) {
         append(plan.problems, problems_of_rekey(host, nodes));
         plan.warnings = {kWarningOfNewKeys};
+        plan.without_ssh =
+            "remove the node with --keep-keys, and run 'cfsgate cluster rekey' later";
         append(plan.steps, steps_to_new_keys(host, nodes));
     }
     // Last, since they say to the next call that this one was not done.

@@ -6,6 +6,7 @@
 #include <cstdio>
 
 #include "clients/cluster/lock.h"
+#include "clients/cluster/member_ssh.h"
 #include "clients/cluster/options.h"
 #include "clients/cluster/plans.h"
 #include "clients/cluster/reload_check.h"
@@ -197,7 +198,8 @@ int run_change(const Arguments& arguments, const std::function<Plan(const Host&)
     const auto checked = [&](const Host& at) {
         Plan made = with_agents_at_rest(at, plan(at), arguments.has(kRestHa));
         for (auto& problems :
-             {problems_of_votes_after(at, made), problems_of_reload(try_reload(at, made), at.name)})
+             {problems_of_votes_after(at, made), problems_of_reload(try_reload(at, made), at.name),
+              problems_of_ssh(at, made)})
             made.problems.insert(made.problems.end(), problems.begin(), problems.end());
         return made;
     };
@@ -207,6 +209,8 @@ int run_change(const Arguments& arguments, const std::function<Plan(const Host&)
     }
     const auto lock = ClusterLock::take(arguments.control, arguments.mount, kConfigurationLock);
     if (!lock) return refuse(arguments, lock.error().detail, kFailed);
+    // The previous holder of the lock may have changed the node list.
+    machine.use(load_member_ssh(arguments));
     const Host now = machine.look();
     Plan made = checked(now);
     note_absent(now, made);

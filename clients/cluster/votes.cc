@@ -5,6 +5,7 @@
 
 #include "clients/cluster/options.h"
 #include "clients/cluster/plans.h"
+#include "clients/cluster/qdevice_rules.h"
 #include "clients/cluster/run.h"
 #include "clients/commands.h"
 #include "store/base/numbers.h"
@@ -33,7 +34,8 @@ Plan plan_votes(const Host& host, const std::string& node, std::uint32_t votes) 
         plan.problems.push_back({"", text.error().detail, "cfsgate cluster nodes"});
         return plan;
     }
-    plan.steps.push_back(change_configuration(host, *text));
+    plan.problems = problems_of_qdevice_votes(*host.tree, *text);
+    if (plan.problems.empty()) plan.steps.push_back(change_configuration(host, *text));
     return plan;
 }
 

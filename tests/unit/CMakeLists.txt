@@ -218,7 +218,11 @@ cfsgate_test(clients_test
     clients/cluster/datacenter_test.cc
     clients/cluster/invitation_test.cc
     clients/cluster/high_availability_test.cc
+    clients/cluster/guest_safety_test.cc
     clients/cluster/plans_test.cc
+    clients/cluster/qdevice_rules_test.cc
+    clients/cluster/section_text_test.cc
+    clients/cluster/ssh_test.cc
     clients/cluster/preflight_test.cc
     clients/cluster/without_quorum_test.cc
     clients/cluster/web_texts_test.cc

@@ -15,6 +15,7 @@
 #include "clients/command_process.h"
 #include "store/base/files.h"
 #include "tests/support/temp_directory.h"
+#include "tests/unit/clients/cluster/first_in_path.h"
 #include "tests/unit/clients/cluster/hosts.h"
 #include "tests/unit/clients/recorded.h"
 
@@ -155,24 +156,7 @@ TEST(Rekey, TakingItBackNeverBringsTheKeyOfAnEarlierCall) {
     EXPECT_EQ(key_after("old", "very old"), "old") << "nothing was exchanged yet";
 }
 
-/// While it lives, programs of this directory are found before those of the host.
-class FirstInPath {
-public:
-    explicit FirstInPath(const std::string& directory) {
-        ::setenv("PATH", (directory + ":" + path_).c_str(), 1);
-    }
-    ~FirstInPath() { ::setenv("PATH", path_.c_str(), 1); }
-    FirstInPath(const FirstInPath&) = delete;
-    FirstInPath& operator=(const FirstInPath&) = delete;
-
-private:
-    std::string path_ = std::getenv("PATH");
-};
-
 TEST(Ssh, AFileThatCannotBeSentIsAnErrorWithItsReason) {
-    const Texts words = by_ssh("n1", {"true"});
-    EXPECT_NE(std::find(words.begin(), words.end(), "ServerAliveInterval=5"), words.end());
-
     // Another program in its place, which refuses its options.
     const test::TempDirectory directory;
     std::filesystem::create_symlink("/bin/cat", directory.file("ssh"));

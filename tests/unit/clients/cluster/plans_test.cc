@@ -124,7 +124,7 @@ TEST(PlanJoin, AQuorumDeviceWithoutVotesOfItsOwnStopsItBefore) {
     text.replace(text.find("quorum {"), 8, "quorum {\n  device {\n    model: net\n  }");
     const Texts found = problems(plan_join(host_alone("node2", "10.0.0.2"), peer(text), second()));
     ASSERT_EQ(found.size(), 1U);
-    EXPECT_NE(found[0].find("quorum device has no votes"), std::string::npos);
+    EXPECT_NE(found[0].find("while the cluster has a QDevice"), std::string::npos);
 }
 
 TEST(PlanJoin, ANodeThatWasInstalledAnewHasNoQuorumDevice) {
@@ -615,10 +615,10 @@ TEST(KeepGuests, TheyComeWithTheStoragesOfTheirDisks) {
                      "write firewall/101.fw in the tree",
                      "bring the storages of this host into storage.cfg: fast, nas"}));
     EXPECT_EQ(with_storages("node2", own, cluster.storages, {"fast", "nas"}).value(),
-              "nfs: nas\n\tnodes node1,node2\n\tserver s\n"
+              "nfs: nas\n\tnodes node1,node2\n\tserver s\n\n"
               "lvmthin: fast\n\tnodes node2\n\tvgname pve\n\n");
 
-    Guest taken{"100", "lxc", "rootfs: fast:x\n"};
+    Guest taken{"100", "lxc", "arch: amd64\n"};
     kept = keep_guests("node2", {{taken, one}, own}, cluster, TakenIds::Refuse);
     ASSERT_EQ(kept.problems.size(), 1U);
     EXPECT_NE(kept.problems[0].cure.find("--renumber"), std::string::npos);

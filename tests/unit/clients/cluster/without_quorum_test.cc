@@ -271,13 +271,12 @@ TEST(PlanMend, ATreeThatWouldStopTheNextStartGetsTheFileThatRuns) {
     EXPECT_TRUE(steps(plan_mend(host, saved, {})).empty()) << "it would drop a member";
 }
 
-TEST(PlanMend, AMemberAtANewAddressIsKnownByItsName) {
+TEST(PlanMend, AMemberIsReachedAtItsNewAddress) {
     const Host host = alone_of_two();
     const std::vector<SavedConfiguration> saved{{"file", *host.file, {}}};
-    const Texts known = steps(plan_mend(host, saved, {{"node2", "10.9.0.2", "", true}}));
-    ASSERT_EQ(known.size(), 4U);
-    EXPECT_EQ(known[2].find("run sh -c ssh -o HostKeyAlias=node2 "), 0U) << known[2];
-    EXPECT_NE(known[2].find(" root@10.9.0.2 -- 'cat >"), std::string::npos) << known[2];
+    const Texts known = steps(plan_mend(host, saved, {{"node2", "10.9.0.2"}}));
+    ASSERT_EQ(known.size(), 5U);
+    EXPECT_EQ(known[3], "run on 10.9.0.2: systemctl restart corosync");
 
     const Plan plan = plan_mend(host, saved, {{"node2", "10.9.0.2", "No route to host"}});
     EXPECT_EQ(steps(plan).size(), 3U);

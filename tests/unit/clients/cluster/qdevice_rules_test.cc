@@ -1,0 +1,85 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <string>
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "clients/cluster/web_texts.h"
+#include "tests/unit/clients/cluster/hosts.h"
+
+namespace cfsgate::clients {
+namespace {
+
+/// node1 and node2, with a QDevice that votes.
+Host qdevice_member(const std::string& algorithm = "ffsplit") {
+    const std::string nodes = with_member(make_configuration(cluster()), second()).value();
+    Host host = member(with_device(nodes, {"10.0.0.9", algorithm, 1}).value());
+    host.device_votes = true;
+    return host;
+}
+
+Peer qdevice_peer(const Host& host) { return peer(host.tree.value_or("")); }
+
+NewMember node3_to_add() { return {"node3", {}, 1, {{0, {"10.0.0.3"}}}}; }
+
+void expect_qdevice_refusal(const Plan& plan,
+                            const std::string& tool = "cfsgate cluster qdevice-") {
+    ASSERT_EQ(plan.problems.size(), 1U);
+    EXPECT_EQ(plan.problems[0].name, "") << "--allow must not override it";
+    EXPECT_THAT(plan.problems[0].cure, testing::HasSubstr(tool + "remove"));
+    EXPECT_THAT(plan.problems[0].cure, testing::HasSubstr(tool + "setup 10.0.0.9"));
+}
+
+TEST(QdeviceRules, RefuseMembershipChangesWithAnyAlgorithm) {
+    for (const char* const algorithm : {"ffsplit", "lms"}) {
+        SCOPED_TRACE(algorithm);
+        const Host host = qdevice_member(algorithm);
+        expect_qdevice_refusal(
+            plan_join(host_alone("node3", "10.0.0.3"), qdevice_peer(host), node3_to_add()));
+        expect_qdevice_refusal(plan_addnode(host, node3_to_add()));
+        expect_qdevice_refusal(plan_leave(host, qdevice_peer(host), ""));
+    }
+}
+
+TEST(QdeviceRules, RefuseAJoinOverTheWebApi) {
+    const auto information = nlohmann::json::parse(R"({
+        "totem": {"cluster_name": "testcl", "config_version": "3"},
+        "nodelist": [{"name": "node1", "nodeid": "1", "ring0_addr": "10.0.0.1"}]})");
+    const nlohmann::json device{{"QNetd host", "10.0.0.9:5403"},
+                                {"Algorithm", "Fifty-Fifty split"}};
+    Peer web = peer(corosync_conf_of_web(information, device));
+    web.manager = Peer::Manager::Original;
+    expect_qdevice_refusal(plan_join(host_alone("node3", "10.0.0.3"), web, node3_to_add()),
+                           "pvecm qdevice ");
+}
+
+TEST(QdeviceRules, RefuseVotesThatFfsplitRejects) {
+    const Host host = qdevice_member();
+    expect_qdevice_refusal(plan_votes(host, "node2", 0));
+    expect_qdevice_refusal(plan_votes(host, "node2", 2));
+    expect_qdevice_refusal(plan_delnode(host, {"node2"}));
+    expect_qdevice_refusal(plan_edit(host, with_votes(host.tree.value_or(""), "node2", 2).value()));
+    NewMember heavy = second();
+    heavy.votes = 2;
+    expect_qdevice_refusal(plan_join(host_alone("node2", "10.0.0.2"), qdevice_peer(host), heavy));
+}
+
+TEST(QdeviceRules, AllowVoteChangesWithLms) {
+    EXPECT_FALSE(steps(plan_votes(qdevice_member("lms"), "node2", 2)).empty());
+    EXPECT_FALSE(steps(plan_delnode(qdevice_member("lms"), {"node2"})).empty());
+}
+
+TEST(QdeviceRules, AllowRecovery) {
+    Host host = qdevice_member();
+    host.online = {"node1"};
+    EXPECT_FALSE(steps(plan_remove(host, {"node2"}, {}, KnownKeys::Replace)).empty());
+    EXPECT_FALSE(steps(plan_delnode(host, {"node2"})).empty());
+    EXPECT_FALSE(
+        steps(plan_join(host_alone("node2", "10.0.0.2"), qdevice_peer(host), second())).empty());
+    EXPECT_TRUE(steps(plan_addnode(host, second())).empty());
+    host.tree = with_votes(host.tree.value_or(""), "node2", 0).value();
+    EXPECT_FALSE(steps(plan_votes(host, "node2", 1)).empty());
+}
+
+}  // namespace
+}  // namespace cfsgate::clients
