@@ -149,6 +149,11 @@ def test_a_quorum_device_decides_for_two():
         assert "Nothing to do" in first.cfsgate("cluster", "qdevice-setup", witness.address).stdout
         machines.agree(hosts.nodes[:2], {"n1": 1, "n2": 1})
         assert all(node.ring() == (True, 2) for node in (first, second))
+        before = conf_of(first)
+        for node, *words in ((witness, "join", "n1"), (second, "leave"), (first, "votes", "n1", "2")):
+            refused = node.cfsgate("cluster", *words, check=False)
+            assert refused.returncode == 1 and "cfsgate cluster qdevice-remove" in refused.stdout
+        assert conf_of(first) == before
         second.kill()
         cluster.wait_for(lambda: not machines.nodes(first)["n2"][1], 60, "n2 is gone")
         with open(first.tree + "/alone", "w", encoding="ascii") as file:

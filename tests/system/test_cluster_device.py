@@ -108,10 +108,12 @@ def test_one_witness_serves_clusters_that_change():
         await_vote(hosts.nodes[:4], True)
 
         # A third member, as the commands say it.
-        joined = fifth.cfsgate("cluster", "join", "n1").stdout
-        assert "cfsgate cluster qdevice-remove, then: cfsgate cluster qdevice-setup" in joined
-        machines.agree([first, second, fifth], {"n1": 1, "n2": 1, "n5": 1})
+        refused = fifth.cfsgate("cluster", "join", "n1", check=False)
+        assert refused.returncode == 1 and "cfsgate cluster qdevice-remove" in refused.stdout
+        await_vote([first, second], True)
         first.cfsgate("cluster", "qdevice-remove")
+        fifth.cfsgate("cluster", "join", "n1")
+        machines.agree([first, second, fifth], {"n1": 1, "n2": 1, "n5": 1})
         assert "odd number" in first.cfsgate(*setup, check=False).stdout
         first.cfsgate(*setup, "--allow", "odd")
         await_vote([first, second, fifth], True)
