@@ -32,6 +32,7 @@ TEXT_MARK = re.compile(r"<!-- (\S+) (\w+) -->")
 TABLE_MARK = re.compile(r"\| `([^`]+)` `(\w+)` \|$")
 LINK = re.compile(r"\[[^\]]*\]\(([^)#\s]*)(?:#([^)]*))?\)")
 QUOTED = re.compile(r"`([\w./*-]+)`")
+WIRE = "replication/core/WIRE.md"
 INSTALLED = "/usr/share/doc/cfsgate/"
 NAMED = re.compile(rf"({INSTALLED}|\bdocs/)([\w/-]+\.md)")
 REQUESTS = "gateway/control/requests.h"
@@ -43,12 +44,12 @@ STATUS = "gateway/daemon/status_report.cc"
 def number_in(text):
     """The last number of a text with its unit, in bytes, seconds or pieces; None without one."""
     text = text.replace("\u00a0", " ")
-    number = r"\d+(?: \d{3})*(?:\.\d+)?"
+    number = r"\d+(?:,\d{3})*(?:\.\d+)?"
     found = list(re.finditer(rf"({number}|\b(?:{'|'.join(WORDS)})\b) ?(KiB|MiB|GiB|ms|days)?", text))
     if not found:
         return None
     word, unit = found[-1].groups()
-    value = WORDS[word] if word in WORDS else float(word.replace(" ", ""))
+    value = WORDS[word] if word in WORDS else float(word.replace(",", ""))
     return value * (0.001 if unit == "ms" else UNITS.get(unit, 1))
 
 
@@ -190,7 +191,7 @@ def read_file(path):
 
 
 def check_all():
-    documents = sorted(glob.glob("*.md") + glob.glob("docs/**/*.md", recursive=True))
+    documents = sorted(glob.glob("*.md") + glob.glob("docs/**/*.md", recursive=True) + [WIRE])
     found = [(name, *wrong) for name in documents for wrong in check_text(name, read_file(name), read_file)]
     for pattern in ("*/**/*.cc", "clients/**/*.js", "etc/prometheus/*.yml"):
         for name in sorted(glob.glob(pattern, recursive=True)):
@@ -216,10 +217,10 @@ constexpr int kOther = kBytes;
 """
     cases = [
         ("16 MiB<!-- a.h kBytes --> and 500 ms<!-- a.h kGrace -->", None),
-        ("| all | 16 384 | `a.h` `count` |", None),
+        ("| all | 16,384 | `a.h` `count` |", None),
         ("half a second, 0.5 s<!-- a.h kGrace -->", None),
         ("17 MiB<!-- a.h kBytes -->", "kBytes is"),
-        ("| all | 16 385 | `a.h` `count` |", "count is"),
+        ("| all | 16,385 | `a.h` `count` |", "count is"),
         ("many<!-- a.h count -->", "count is"),
         ("1<!-- a.h kOther -->", "no kOther"),
         ("1<!-- b.h kBytes -->", "not there"),

@@ -116,9 +116,21 @@ def test_the_rules_and_the_example_are_valid():
 
 
 def test_the_page_says_what_the_alerts_say():
-    rules = re.findall(r'- alert: (\w+)\n.*?action: "(.*?)"\n', cfs.read(RULES).decode(), re.DOTALL)
-    page = cfs.read(f"{REPOSITORY}/docs/metrics.md").decode()
-    assert len(rules) > 15 and re.findall(r"^\| (Cfsgate\w+) \| .* \| (.*) \|$", page, re.MULTILINE) == rules
+    """Names, severities, durations and recommended commands match the rules."""
+    rules = cfs.read(RULES).decode().split("- alert: ")[1:]
+    page = cfs.read(f"{REPOSITORY}/docs/reference/metrics.md").decode()
+    rows = [line for line in page.splitlines() if line.startswith("| Cfsgate")]
+    assert len(rows) == len(rules) > 15
+    for rule, row in zip(rules, rows):
+        name, severity, duration, _, action = (cell.strip() for cell in row.split("|")[1:-1])
+        assert rule.startswith(f"{name}\n")
+        assert re.findall(r"severity: (\w+)", rule) == [severity], name
+        assert "".join(re.findall(r"^ +for: (\w+)$", rule, re.MULTILINE)) == duration, name
+        advice = re.search(r'action: "(.*)"', rule)[1]
+        for command in re.findall(r"`([^`]+)`", action):
+            assert command in advice, name
+        for command in re.findall(r"\b(?:cfsgate|systemctl|journalctl) [\w-]+", advice):
+            assert f"`{command}" in action, name
 
 
 @needs_promtool
@@ -160,7 +172,8 @@ def test_all_are_documented_and_no_others_are_used():
     """By the source, since no daemon has all of them."""
     source = cfs.read(f"{REPOSITORY}/gateway/control/metrics_text.cc").decode()
     there = set(re.findall(r'"(cfsgate_\w+)"', source))
-    documented = set(re.findall(r"^\| `(\w+)`", cfs.read(f"{REPOSITORY}/docs/metrics.md").decode(), re.M))
+    page = cfs.read(f"{REPOSITORY}/docs/reference/metrics.md").decode()
+    documented = set(re.findall(r"^\| `(\w+)`", page, re.M))
     assert documented == there
     for name in os.listdir(PROMETHEUS):
         text = cfs.read(f"{PROMETHEUS}/{name}").decode()
