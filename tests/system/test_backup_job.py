@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Backups that a timer makes: docs/backups.md word by word, rotation, and places that fail."""
+"""Backups that a timer makes: docs/backup.md word by word, rotation, and places that fail."""
 import os
 import re
 import shlex
@@ -12,7 +12,7 @@ import cfs
 import disks
 
 REPOSITORY = os.path.dirname(os.path.dirname(cfs.HERE))
-DOCUMENT = cfs.read(f"{REPOSITORY}/docs/backups.md").decode()
+DOCUMENT = cfs.read(f"{REPOSITORY}/docs/backup.md").decode()
 
 
 def documented(beginning):
@@ -77,7 +77,7 @@ def test_a_backup_comes_back_with_nothing_but_the_file_and_the_key(daemon, keys,
     cfs.cfsgate("backup", "--check", "--key", key, place / name, check=True)
 
     words = shlex.split(documented("cfsgate recover"))
-    assert words[-2] == "backup.key" and re.fullmatch(r"pve1-\d{8}T\d{6}Z\.cfsgate", words[-1])
+    assert words[-2] == "backup.key" and re.fullmatch(r"n1-\d{8}T\d{6}Z\.cfsgate", words[-1])
     with cfs.Daemon(state=str(tmp_path / "new")):
         pass  # as the installation starts one, with an empty tree
     cfs.cfsgate(*words[1:-2], key, "--state", tmp_path / "new", "--control", "/nowhere", place / name, check=True)

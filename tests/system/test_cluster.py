@@ -365,10 +365,10 @@ def without_numbers(text):
     return {re.sub(r"\d+", "0", " ".join(line.split())) for line in text.splitlines()}
 
 
-def check_readme(node):
-    """README.md shows what `cfsgate status` says on a node that is cut off."""
-    text = cfs.read(os.path.join(cfs.HERE, "../../README.md")).decode()
-    sample = without_numbers(text.partition("`cfsgate status` says:\n\n```\n")[2].partition("```")[0])
+def check_documented_status(node):
+    """docs/troubleshooting.md shows what `cfsgate status` says on a node that is cut off."""
+    text = cfs.read(os.path.join(cfs.HERE, "../../docs/troubleshooting.md")).decode()
+    sample = without_numbers(text.partition("`cfsgate status` prints:\n\n```\n")[2].partition("```")[0])
     wanted = {line for line in sample if line.startswith(("This node has no quorum", "Served at"))}
     assert len(wanted) == 2
     cluster.wait_for(lambda: wanted <= without_numbers(cfsgate(node, "status", check=False).stdout), 20,
@@ -390,7 +390,7 @@ def test_a_minority_is_read_only_and_catches_up(ring):
     assert refused.value.errno == errno.EACCES
     purge = cfsgate(ring[3], "history", "purge", "before", "--all-nodes", check=False)
     assert purge.returncode == 1 and "no quorum" in purge.stdout
-    check_readme(ring[3])
+    check_documented_status(ring[3])
     settle(ring, (1, 2))
     for count in range(100):
         write(ring[1 + count % 2], f"meanwhile-{count}", str(count).encode())
@@ -694,7 +694,7 @@ def test_a_node_that_is_down_is_not_asked_to_purge(ring):
 
 
 def test_the_page_for_one_damaged_node(ring):
-    """docs/recovery.md, its commands exactly as written; systemctl is played."""
+    """docs/backup.md, its commands exactly as written; systemctl is played."""
     node = ring[3]
     write(ring[1], "page", b"before")
     sync(node)
@@ -706,7 +706,7 @@ def test_the_page_for_one_damaged_node(ring):
     shutil.copytree(node.disk(), place, dirs_exist_ok=True)
     with open(place + "/tree.mdb", "r+b") as file:
         file.write(b"damaged" * 1000)
-    for line in page_sections()["One node of a cluster"].splitlines():
+    for line in page_sections()["Rebuild one node of a cluster"].splitlines():
         if line == "systemctl start cfsgated":
             node.start_daemon()
         elif line != "systemctl stop cfsgated":

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""cfsgate repair on real stores, and the page docs/recovery.md: its commands, exactly as written. So are those of
+"""cfsgate repair on real stores, and the page docs/backup.md: its commands, exactly as written. So are those of
 other pages that a host needs when its daemon does not start."""
 import json
 import os
@@ -12,7 +12,7 @@ import pytest
 import cfs
 
 DOCUMENTS = os.path.join(os.path.dirname(os.path.dirname(cfs.HERE)), "docs")
-PAGE = os.path.join(DOCUMENTS, "recovery.md")
+PAGE = os.path.join(DOCUMENTS, "backup.md")
 
 
 # --- Repair ---
@@ -261,15 +261,15 @@ def test_a_full_disk_changes_nothing(store, tmp_path):
 # --- The page ---
 
 def page_sections(page=PAGE):
-    """heading -> the shell commands below it."""
+    """heading -> the commands below it that have a prompt, one on each line."""
     with open(page, encoding="utf-8") as file:
         text = file.read()
     sections = {}
     for part in re.split(r"^###? ", text, flags=re.M)[1:]:
         heading = part.split("\n", 1)[0]
-        blocks = re.findall(r"^```sh\n(.*?)^```$", part, flags=re.M | re.S)
-        if blocks:
-            sections[heading] = "".join(blocks)
+        commands = re.findall(r"^ *root@\w+:~# (.*\n)", part, flags=re.M)
+        if commands:
+            sections[heading] = "".join(commands)
     return sections
 
 
@@ -302,9 +302,9 @@ cd /root
 
 PREPARE = """
 systemctl start cfsgated
-mkdir -p /etc/pve/nodes/pve1/qemu-server
-echo 'memory: 512' >/etc/pve/nodes/pve1/qemu-server/100.conf
-echo 'nodes pve1' >/etc/pve/storage.cfg
+mkdir -p /etc/pve/nodes/n1/qemu-server
+echo 'memory: 512' >/etc/pve/nodes/n1/qemu-server/100.conf
+echo 'nodes n1' >/etc/pve/storage.cfg
 cfsgate backup /root/pve.backup
 """
 
@@ -322,7 +322,7 @@ class Host:
             file.write(SYSTEMCTL)
         os.chmod(shim, 0o755)
 
-    def run(self, before, page, after, host="pve1"):
+    def run(self, before, page, after, host="n1"):
         """`before` and `after` must succeed whole; of the page each command runs, and what it prints
         and its exit code are in the answer."""
         script = HOST.format(base=self.base, host=host) + PREPARE + textwrap.dedent(before)
@@ -385,33 +385,33 @@ def test_links_lead_somewhere():
 
 
 def test_before_it_happens(night):
-    page = section("Before it happens")
+    page = section("Create a backup")
     # The page's first command makes it.
     text, codes = night.run("rm /root/pve.backup", page, "test -s /root/pve.backup")
-    assert codes == [0, 0] and "node pve1" in text
+    assert codes == [0, 0] and "node n1" in text
 
 
 def test_a_wrong_change(night):
-    page = section("A wrong change was made")
+    page = section("Restore a single file")
     text, codes = night.run("echo wrong >/etc/pve/storage.cfg", page,
-                            "grep -q 'nodes pve1' /etc/pve/storage.cfg; test ! -e /root/look")
-    assert codes == [0] * 5, text
+                            "grep -q 'nodes n1' /etc/pve/storage.cfg; test ! -e /root/inspect")
+    assert codes == [0] * 6, text
 
 
 def test_the_mount_hangs(night):
-    page = section("The mount hangs")
-    text, codes = night.run("", page, "grep -q 'nodes pve1' /etc/pve/storage.cfg")
-    assert codes[-1] == 0, text
+    page = page_sections(os.path.join(DOCUMENTS, "troubleshooting.md"))["The mount hangs"]
+    text, codes = night.run("", page, "grep -q 'nodes n1' /etc/pve/storage.cfg")
+    assert codes[1:] == [0, 0], text
 
 
 def test_the_store_is_damaged(night):
-    page = section("The store is damaged")
+    page = section("Repair a corrupt store")
     text, codes = night.run(
         """
         systemctl stop cfsgated
         dd if=/dev/zero of=/var/lib/pve-cluster/tree.mdb bs=4096 seek=1 count=8 conv=notrunc status=none
         """, page, """
-        grep -q 'nodes pve1' /etc/pve/storage.cfg
+        grep -q 'nodes n1' /etc/pve/storage.cfg
         test -f /var/lib/pve-cluster/damaged.*/report
         """)
     assert codes == [0, 0, 1, 1, 0, 0, 0], text
@@ -419,7 +419,7 @@ def test_the_store_is_damaged(night):
 
 
 def test_the_disk_is_in_another_machine(night):
-    page = section("The disk is in another machine")
+    page = section("Recover from the disk of a dead host")
     text, codes = night.run(
         """
         systemctl stop cfsgated
@@ -427,15 +427,15 @@ def test_the_disk_is_in_another_machine(night):
         mv /var/lib/pve-cluster /mnt/var/lib/pve-cluster
         mount -o remount,ro /mnt
         """, page, """
-        cfsgate recover /root/pve1.backup
+        cfsgate recover /root/n1.backup
         systemctl start cfsgated
-        grep -q 'nodes pve1' /etc/pve/storage.cfg
+        grep -q 'nodes n1' /etc/pve/storage.cfg
         """)
-    assert codes == [0, 0, 0] and "node pve1" in text, text
+    assert codes == [0, 0, 0] and "node n1" in text, text
 
 
 def test_onto_a_new_host(night):
-    page = section("Onto a new host")
+    page = section("Restore a host")
     text, codes = night.run(
         """
         systemctl stop cfsgated
@@ -443,7 +443,7 @@ def test_onto_a_new_host(night):
         systemctl start cfsgated
         test ! -e /etc/pve/storage.cfg
         """, page, """
-        grep -q 'nodes pve1' /etc/pve/storage.cfg
+        grep -q 'nodes n1' /etc/pve/storage.cfg
         grep -q 'memory: 512' /etc/pve/local/qemu-server/100.conf
         test -d /var/lib/pve-cluster/store-*
         """)
@@ -451,30 +451,30 @@ def test_onto_a_new_host(night):
 
 
 def test_onto_a_host_with_another_name(night):
-    page = section("Onto a host with another name")
+    page = section("Restore a host under a new name")
     text, codes = night.run(
         """
         systemctl stop cfsgated
         rm -r /var/lib/pve-cluster
-        hostname pve7
+        hostname n7
         systemctl start cfsgated
         """, page, """
         grep -q 'memory: 512' /etc/pve/local/qemu-server/100.conf
-        test ! -e /etc/pve/nodes/pve1
+        test ! -e /etc/pve/nodes/n1
         """)
     assert codes == [0] * 4, text
-    assert "nodes/pve1 is now nodes/pve7" in text and "still name pve1: storage.cfg" in text
+    assert "nodes/n1 is now nodes/n7" in text and "still name n1: storage.cfg" in text
 
 
 def test_a_start_that_asks_is_answered_once(night):
     """Two databases: the unit refuses, the daemon is started by hand with --use, and the unit goes on."""
-    page = page_sections(os.path.join(DOCUMENTS, "config-db.md"))["One start with `--use`"]
+    page = page_sections(os.path.join(DOCUMENTS, "migrate.md"))["Choose between the store and config.db"]
     text, codes = night.run(
         """
         cfsgate recover /root/pve.backup --state /root/look
         systemctl stop cfsgated
         cfsgate export --state /root/look /var/lib/pve-cluster/config.db
         if systemctl start cfsgated; then exit 1; fi
-        """, page, "grep -q 'nodes pve1' /etc/pve/storage.cfg")
+        """, page, "grep -q 'nodes n1' /etc/pve/storage.cfg")
     assert "holds two databases" in text
     assert codes == [0] * 5, text

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """cfsgate watch: every change once and in order, over restarts, kills and state syncs, and its three uses in
-docs/watch.md."""
+docs/monitoring.md."""
 import json
 import os
 import re
@@ -158,9 +158,10 @@ def test_a_watcher_that_does_not_read_holds_up_nobody(daemon):
 
 
 def uses():
-    """The commands of docs/watch.md, by their headings."""
-    text = cfs.read(f"{REPOSITORY}/docs/watch.md").decode()
-    return dict(re.findall(r"^### (.+?)\n.*?```\n(.*?)```", text, re.M | re.S))
+    """The commands of docs/monitoring.md, by their headings."""
+    text = cfs.read(f"{REPOSITORY}/docs/monitoring.md").decode()
+    text = text.partition("\n## Watch for changes\n")[2]
+    return dict(re.findall(r"^### (.+?)\n.*?```sh\n(.*?)```", text, re.M | re.S))
 
 
 def run_use(daemon, title, replace):
@@ -181,7 +182,7 @@ def ended(popen):
 
 def test_use_reload_a_program(daemon):
     reloads = f"{daemon.base}/reloads"
-    popen = run_use(daemon, "Reload a program when its file changes",
+    popen = run_use(daemon, "Reload a service when its file changes",
                     {"systemctl reload pvescheduler": f"cat >>{reloads}",
                      "/var/lib/cfsgate-jobs": f"{daemon.base}/at"})
     try:
@@ -199,7 +200,7 @@ def test_use_mirror_into_git(daemon):
     subprocess.run(["git", "init", "-q", mirror], check=True)
     for key, value in (("user.name", "x"), ("user.email", "x@x")):
         subprocess.run(["git", "-C", mirror, "config", key, value], check=True)
-    popen = run_use(daemon, "Mirror the tree into git",
+    popen = run_use(daemon, "Mirror the configuration into Git",
                     {"/srv/pve-history": mirror, "/etc/pve/": f"{daemon.mount}/"})
 
     def committed():
@@ -221,7 +222,7 @@ def test_use_mirror_into_git(daemon):
 
 def test_use_report_by_mail(daemon):
     mail = f"{daemon.base}/mail"
-    popen = run_use(daemon, "Report changes of users by mail",
+    popen = run_use(daemon, "Send mail when users change",
                     {"mail -s 'Users changed' root": f"cat >>{mail}",
                      "/var/lib/cfsgate-users": f"{daemon.base}/at"})
     try:
