@@ -1,7 +1,7 @@
 # What is installed where, the man pages, and the Debian packages: `cpack -G DEB`.
 #
 #   cfsgate          daemon, command, units, configuration, man pages, completion, documentation
-#   cfsgate-pmxcfs   the same daemon as `pmxcfs` and `pve-cluster.service`, docs/package.md
+#   cfsgate-pmxcfs   the same daemon as `pmxcfs` and `pve-cluster.service`, docs/migrate.md
 include(GNUInstallDirs)
 # Each release of Debian has packages of its own, since the names of its libraries differ. Those of the
 # newer one have the higher version: apt takes them once the system has been upgraded.

@@ -124,12 +124,12 @@ int run_backup_job(const Arguments& arguments) {
     if (directory.empty() == command.empty()) {
         return report({kUsage,
                        "either backup.directory or backup.command must say where backups go; "
-                       "see /usr/share/doc/cfsgate/backups.md"});
+                       "see /usr/share/doc/cfsgate/backup.md"});
     }
     if (!arguments.has(kCertificate)) {
         return report({kUsage,
                        "backup.certificate is missing: the tree holds keys and passwords, so "
-                       "backups are encrypted; see /usr/share/doc/cfsgate/backups.md"});
+                       "backups are encrypted; see /usr/share/doc/cfsgate/backup.md"});
     }
     const auto certificate = store::read_file(arguments.text(kCertificate));
     if (!certificate) return report({kFailed, certificate.error().detail});

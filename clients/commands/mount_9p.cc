@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// Mounts the tree by 9P from this host's daemon. docs/9p.md says why each mount option is there.
+// Mounts the tree by 9P from this host's daemon. docs/exports.md says why each mount option is there.
 #include <sys/socket.h>
 #include <sys/un.h>
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// How the local export is mounted. docs/nfs.md says why each option is there. No I/O.
+// How the local export is mounted. docs/exports.md says why each option is there. No I/O.
 #pragma once
 
 #include <cstdint>

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """`cfsgate web`: the console in a real Chromium.
 
-CFSGATE_PICTURES=DIR keeps a picture of each view there: those of docs/console.md.
+CFSGATE_PICTURES=DIR keeps a picture of each view there: those of docs/monitoring.md.
 """
 import glob
 import hashlib

@@ -373,7 +373,7 @@ def check_upgrade_under_containers(host):
 
 
 def test_containers_go_on_over_an_upgrade(host):
-    """With their bind mounts. They also mount the tree by 9P before it (docs/9p.md)."""
+    """With their bind mounts. They also mount the tree by 9P before it (docs/exports.md)."""
     host(f"{APT} /host/cfsgate.deb")
     check_upgrade_under_containers(host)
 
@@ -395,7 +395,7 @@ def test_the_first_upgrade_that_keeps_the_mount(host, folder):
 
 
 def test_a_night_with_the_backup_timer(host, folder):
-    """docs/backups.md on a real systemd. The private key comes to a new host only when it is needed."""
+    """docs/backup.md on a real systemd. The private key comes to a new host only when it is needed."""
     key = f"{folder}/backup.key"
     subprocess.run(["openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-days", "100", "-subj", "/CN=backups",
                     "-keyout", key, "-out", f"{folder}/backup.pem"], check=True, capture_output=True)
@@ -435,7 +435,7 @@ def test_the_mount_by_nfs(host):
     host.await_state("srv-pve.mount", "active")
 
     # A mount that does not belong to the unit, with an open file. For reading: Linux keeps what it has
-    # cached of a file as long as the same client has it open for writing (docs/nfs.md).
+    # cached of a file as long as the same client has it open for writing (docs/exports.md).
     host("mkdir /mnt/other && cfsgate mount-nfs /mnt/other")
     host("""systemd-run --unit holder bash -c 'exec 5</mnt/other/file 6>/run/said
         while sleep 0.2; do date +%s%N >/mnt/other/alive || exit 9; stat -L /dev/fd/5 || exit 8
@@ -511,7 +511,7 @@ def test_in_the_place_of_the_original(host, folder):
     assert files_of(f"{folder}/replaced.db") == {"datacenter.cfg": b"keyboard: de\n"}
     assert host("dpkg --verify pve-cluster") == ""
 
-    # Forth again, as docs/package.md says, after the original has changed its database.
+    # Forth again, as docs/migrate.md says, after the original has changed its database.
     os.unlink(f"{folder}/returned.db")
     make_config_db(f"{folder}/returned.db", "datacenter.cfg", b"keyboard: it\n")
     host(f"cp /host/returned.db {STATE}/config.db")
