@@ -1,5 +1,5 @@
 # Random sequences of ordinary and administrative acts on the real parts, held against a model. See
-# docs/random.md and scripts/random.
+# docs/internals/testing.md and scripts/random.
 add_executable(random_acts
   act.cc
   commands.cc

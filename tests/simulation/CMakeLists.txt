@@ -1,5 +1,5 @@
 # Seeded histories of a whole cluster in one process, with real stores and a modelled group. See
-# docs/simulation.md and scripts/simulate.
+# docs/internals/testing.md and scripts/simulate.
 add_executable(simulate
   group_service.cc
   history.cc

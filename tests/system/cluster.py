@@ -6,7 +6,7 @@
         ring[1].tree        # /etc/pve of node 1, as a path from here
 
 Defaults are knet with a key, as in real clusters, with times that let rings form and fail early. See Cluster and
-Node in scripts/lib/cluster_lab.py, and docs/cluster-lab.md.
+Node in scripts/lib/cluster_lab.py, and docs/internals/testing.md.
 
 On every node runs a stand-in for the high-availability services (ha_agents.py). At the end of the block
 their longest gap is reported, and it fails if a host would have been fenced.

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Each row of docs/faults.md: what a fault does to callers, reads, status, log and the next start.
+"""Each row of docs/reference/faults.md: what a fault does to callers, reads, status, log and the next start.
 
 Whatever was acknowledged is there afterwards, nothing hangs, and service returns by itself when the
 cause is gone. Stalls are in test_faults.py, cuts of the power in test_power.py.

@@ -3,7 +3,7 @@
 
 CFSGATE_SUITES names a directory with fsx, fsstress and pjdfstest, built as test_nfs_suites.py says;
 dbench and stress-ng come from their packages. What of a suite does not
-apply is listed here with its reason, and in docs/suites.md.
+apply is listed here with its reason, and in docs/internals/testing.md.
 
 After each of them the store must be whole, and its tree the one that snapshot and journal give.
 """
@@ -60,7 +60,7 @@ def run_tool(*command, timeout, **options):
 
 # --- fsx and fsstress of xfstests ---
 
-# Mappings are left out: a file that is open for writing has no shared ones (docs/differences.md).
+# Mappings are left out: a file that is open for writing has no shared ones (docs/reference/compatibility.md).
 NO_MAPPINGS = ["-R", "-W"]
 FSX = {
     "a quarter of a file": (["-l", str(MIB // 4)], 100_000),

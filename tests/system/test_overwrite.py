@@ -323,7 +323,7 @@ def test_difference_one_write_is_one_change(folder, size):
 
 def test_a_write_from_unaligned_memory_arrives_whole(folder):
     """1 MiB that begins inside a page needs 257 pages, a request holds 256: the kernel sends two, and
-    they are two changes (docs/differences.md)."""
+    they are two changes (docs/reference/compatibility.md)."""
     path = f"{folder}/f"
     cfs.write(path, b"")
     before = cfs.version_of(path)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What administrators' tools get. docs/tools.md is the table for people; each row has a test here.
+"""What administrators' tools get. docs/reference/compatibility.md is the table for people; each row has a test here.
 
 A daemon with `--chmod strict` (the default) refuses modes and owners that a path does not have, as
 the original does; one with `--chmod lenient` accepts them without effect.
