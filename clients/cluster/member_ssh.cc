@@ -48,9 +48,12 @@ Problem unreachable_member(const std::string& name, const std::string& failure, 
 }  // namespace
 
 SshClient load_member_ssh(const Arguments& arguments) {
+    return load_member_ssh(arguments, local_corosync_conf(arguments));
+}
+
+SshClient load_member_ssh(const Arguments& arguments, const std::string& configuration) {
     const TreeFiles tree(arguments.control);
-    return {local_corosync_conf(arguments),
-            [&](const std::string& path) { return tree.read(path).value_or(""); }};
+    return {configuration, [&](const std::string& path) { return tree.read(path).value_or(""); }};
 }
 
 SshClient load_member_ssh_at_boot(const Arguments& arguments) {

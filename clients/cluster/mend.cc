@@ -7,6 +7,7 @@
 
 #include "clients/cluster/lists.h"
 #include "clients/cluster/machine.h"
+#include "clients/cluster/member_ssh.h"
 #include "clients/cluster/reload_rules.h"
 #include "clients/cluster/run.h"
 #include "clients/cluster/ssh.h"
@@ -246,15 +247,13 @@ std::optional<SilentMember> look_at_corosync_of(const SshClient& ssh, const std:
     return member;
 }
 
-/// Adds their addresses in `text` to `ssh`: it may be a saved version, with other addresses.
-std::vector<SilentMember> silent_members(SshClient& ssh, const Host& host,
+std::vector<SilentMember> silent_members(const SshClient& ssh, const Host& host,
                                          const std::string& text) {
     std::vector<SilentMember> silent;
     const auto configuration = parse_as_corosync(text);
     if (!configuration) return silent;
     for (const ListedNode& member : members_of(*configuration)) {
         if (member.name == host.name || is_online(host, member.name)) continue;
-        ssh.add_address(member.name, address_of(member));
         if (auto found = look_at_corosync_of(ssh, member.name, address_of(member)))
             silent.push_back(std::move(*found));
     }
@@ -274,7 +273,8 @@ int mend_configuration(const Arguments& arguments) {
     if (host.in_step) return run_plan(arguments, plan_mend(host, saved, {}), machine);
     refuse_other_members(saved);
     const auto good = first_without_faults(saved);
-    SshClient ssh = host.ssh;
+    // Both current files may be unparsable, or list other addresses than the version to restore.
+    SshClient ssh = good == saved.end() ? host.ssh : load_member_ssh(arguments, good->text);
     const auto silent =
         good == saved.end() ? std::vector<SilentMember>() : silent_members(ssh, host, good->text);
     machine.use(std::move(ssh));

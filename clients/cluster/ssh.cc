@@ -81,8 +81,8 @@ SshClient::SshClient(const std::string& local_configuration, const ReadFile& rea
         if (!configuration) continue;
         for (const ListedNode& member : members_of(*configuration)) {
             host_keys_.try_emplace(member.name);
-            add_address(member.name, member.name);
-            for (const auto& [link, address] : member.addresses) add_address(member.name, address);
+            members_[member.name] = member.name;
+            for (const auto& [link, address] : member.addresses) members_[address] = member.name;
         }
     }
     if (host_keys_.empty()) return;
@@ -95,10 +95,6 @@ SshClient::SshClient(const std::string& local_configuration, const ReadFile& rea
         const std::string address = text_field(membership, {"nodelist", name.c_str(), "ip"});
         if (!address.empty()) members_.try_emplace(address, name);
     }
-}
-
-void SshClient::add_address(const std::string& member, const std::string& address) {
-    members_[address] = member;
 }
 
 std::vector<SshClient::Route> SshClient::routes_to(const std::string& member,

@@ -47,9 +47,6 @@ public:
     Result<ProgramOutput> run(const ListedNode& member, const std::vector<std::string>& words,
                               std::chrono::seconds limit, std::string_view input = {}) const;
 
-    /// Records an address of a member that no corosync.conf lists yet.
-    void add_address(const std::string& member, const std::string& address);
-
 private:
     struct Route;
     struct VerifiedRoutes;
