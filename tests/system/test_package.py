@@ -4,10 +4,8 @@
 Takes the packages that scripts/package has made here, from the directory CFSGATE_PACKAGES or from
 packages/ in the build directory.
 """
-import glob
 import json
 import os
-import re
 import shutil
 import sqlite3
 import subprocess
@@ -16,25 +14,16 @@ import pytest
 
 import cfs
 import debian_guest
-from harness import prerequisites
+from harness import packages, prerequisites
 
-REPOSITORY = os.path.dirname(os.path.dirname(cfs.HERE))
-FOLDER = os.environ.get("CFSGATE_PACKAGES") or os.path.join(cfs.build_directory(), "packages")
 OLD_FOLDER = os.environ.get("CFSGATE_OLD_PACKAGES")
 APT = "apt-get install --yes --no-install-recommends"
 STATE = "/var/lib/pve-cluster"
 DIVERSIONS = "dpkg-divert --list '*pmxcfs*' '*pve*'"
 
 
-def find_package(name, folder=FOLDER):
-    found = glob.glob(f"{folder}/{name}_*.deb")
-    return found[0] if len(found) == 1 else None
-
-
 def why_not():
-    if not find_package("cfsgate") or not find_package("cfsgate-pmxcfs"):
-        return f"no packages in {FOLDER}: make them with scripts/package"
-    return debian_guest.missing()
+    return packages.missing() or debian_guest.missing()
 
 
 pytestmark = [pytest.mark.package, pytest.mark.needs(why_not), pytest.mark.lane("guest"),
@@ -42,63 +31,6 @@ pytestmark = [pytest.mark.package, pytest.mark.needs(why_not), pytest.mark.lane(
 
 
 # --- Packages ---
-
-def rebuild(deb, target, change):
-    """The same package after change(folder)."""
-    folder = target + ".d"
-    cfs.run("dpkg-deb", "--raw-extract", deb, folder, check=True)
-    change(folder)
-    cfs.run("dpkg-deb", "-Zgzip", "-z1", "--root-owner-group", "--build", folder, target, check=True, timeout=300)
-    shutil.rmtree(folder)
-
-
-def add_to_version(text):
-    """For rebuild(): of the package, and of what it depends on exactly."""
-    def change(folder):
-        path = f"{folder}/DEBIAN/control"
-        with open(path) as file:
-            control = file.read()
-        version = re.search(r"^Version: (.*)$", control, re.MULTILINE)[1]
-        with open(path, "w") as file:
-            file.write(control.replace(version, version + text))
-        for place in glob.glob(f"{folder}/usr/share/doc/*/copyright"):
-            with open(place, "a") as file:
-                file.write(f"The version {text}.\n")
-    return change
-
-
-def make_original(folder, version):
-    """Stands for the package of the original: the same names, and a daemon that only runs."""
-    root = f"{folder}/original.d"
-    for name, mode, text in (
-            ("DEBIAN/control", 0o644,
-             f"Package: pve-cluster\nVersion: {version}\nArchitecture: all\nMaintainer: nobody <n@localhost>\n"
-             "Description: stands for the original\n"),
-            ("DEBIAN/postinst", 0o755,
-             "#!/bin/sh\nset -e\ndeb-systemd-helper unmask pve-cluster.service\n"
-             "deb-systemd-helper enable pve-cluster.service\n"
-             "systemctl daemon-reload\ndeb-systemd-invoke restart pve-cluster.service\n"),
-            ("DEBIAN/prerm", 0o755,
-             '#!/bin/sh\nset -e\n[ "$1" != remove ] || deb-systemd-invoke stop pve-cluster.service\n'),
-            ("DEBIAN/postrm", 0o755,
-             '#!/bin/sh\nset -e\n[ "$1" != remove ] || deb-systemd-helper mask pve-cluster.service\n'),
-            ("usr/bin/pmxcfs", 0o755,
-             f"#!/bin/sh\n# the original {version}\nsleep infinity &\necho $! >/run/pve-cluster.pid\n"),
-            ("usr/share/man/man8/pmxcfs.8.gz", 0o644, f"page of the original {version}\n"),
-            ("usr/share/perl5/PVE/Cluster.pm", 0o644, "1;\n"),
-            # Packages for Debian 12 have it in /lib, and later ones in /usr/lib, which is the same place.
-            (("" if version == "9.0" else "usr/") + "lib/systemd/system/pve-cluster.service", 0o644,
-             f"[Unit]\nDescription=the original {version}\n[Service]\nType=forking\n"
-             "PIDFile=/run/pve-cluster.pid\nExecStart=/usr/bin/pmxcfs\n"
-             "[Install]\nWantedBy=multi-user.target\n")):
-        os.makedirs(os.path.dirname(f"{root}/{name}"), exist_ok=True)
-        with open(f"{root}/{name}", "w") as file:
-            file.write(text)
-        os.chmod(f"{root}/{name}", mode)
-    target = f"{folder}/original-{version}.deb"
-    cfs.run("dpkg-deb", "--root-owner-group", "--build", root, target, check=True)
-    shutil.rmtree(root)
-
 
 def make_config_db(path, name, content):
     """A database of the original with one file."""
@@ -126,10 +58,10 @@ def folder(tmp_path_factory):
     assert why_not() is None, why_not()
     path = str(tmp_path_factory.mktemp("packages"))
     for name in ("cfsgate", "cfsgate-pmxcfs"):
-        shutil.copy(find_package(name), f"{path}/{name}.deb")
-        rebuild(f"{path}/{name}.deb", f"{path}/{name}-next.deb", add_to_version("+next"))
+        shutil.copy(packages.find(name), f"{path}/{name}.deb")
+        packages.repack(f"{path}/{name}.deb", f"{path}/{name}-next.deb", "+next")
     for version in ("9.0", "9.1"):
-        make_original(path, version)
+        packages.build_pve_cluster(f"{path}/original-{version}.deb", version)
     make_config_db(f"{path}/config.db", "datacenter.cfg", b"keyboard: de\n")
     return path
 
@@ -137,7 +69,7 @@ def folder(tmp_path_factory):
 @pytest.fixture
 def host(folder):
     """A clean system, booted."""
-    with debian_guest.DebianGuest(debian_guest.disk(find_package("cfsgate")), folder) as guest:
+    with debian_guest.DebianGuest(debian_guest.disk(packages.find("cfsgate")), folder) as guest:
         yield Host(guest)
         # For whoever reads of a failure.
         print(guest.run("journalctl -b --no-pager -u cfsgated -u pve-cluster | tail -n 60").stdout)
@@ -381,9 +313,9 @@ def test_containers_go_on_over_an_upgrade(host):
 @pytest.mark.needs(prerequisites.path_in("CFSGATE_OLD_PACKAGES", "a directory with older packages"))
 def test_the_first_upgrade_that_keeps_the_mount(host, folder):
     """A daemon of before that must be stopped once more; from the next one on its mount stays."""
-    old = find_package("cfsgate", OLD_FOLDER)
+    old = packages.find("cfsgate", OLD_FOLDER)
     assert old, f"no package in {OLD_FOLDER}"
-    rebuild(old, f"{folder}/cfsgate-old.deb", add_to_version("~old"))
+    packages.repack(old, f"{folder}/cfsgate-old.deb", "~old")
     host(f"{APT} /host/cfsgate-old.deb")
     host("echo kept >/etc/pve/kept; systemd-run --unit holder --working-directory=/etc/pve sleep infinity")
     host(f"{APT} /host/cfsgate.deb")
@@ -557,5 +489,5 @@ def test_lintian_finds_no_errors():
     # The address is whoever's who builds packages for others (CFSGATE_MAINTAINER).
     done = cfs.run("lintian", "--fail-on", "error", "--suppress-tags",
                    "bogus-mail-host,bogus-mail-host-in-debian-changelog",
-                   find_package("cfsgate"), find_package("cfsgate-pmxcfs"), timeout=600)
+                   packages.find("cfsgate"), packages.find("cfsgate-pmxcfs"), timeout=600)
     assert done.returncode == 0, done.stdout

@@ -1,0 +1,92 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Reads procedures from the manual and runs them on the hosts of a lab.
+
+A procedure is a section with `console` blocks, and is named like a link: "cluster.md#add-a-link".
+In these blocks, `root@HOST:~# COMMAND` is a command, and the lines after it are its exact output.
+A token, abbreviated as `KIND:...`, is the command's input if its last argument is `-`.
+"""
+import dataclasses
+import pathlib
+import re
+
+import cfs
+from harness.profiles import ROOT_PASSWORD
+
+DOCS = pathlib.Path(cfs.HERE).parents[1] / "docs"
+PAGES = ("install.md", "migrate.md", "upgrade.md", "cluster.md")
+
+# Only ssh-copy-id gets its questions answered. Any other SSH connection must work without.
+ANSWER_SSH_PROMPTS = f"""printf '%s\\n' '#!/bin/sh' \\
+    'case $1 in *yes/no*) echo yes ;; *) echo {ROOT_PASSWORD} ;; esac' >/root/askpass
+chmod +x /root/askpass
+export SSH_ASKPASS=/root/askpass SSH_ASKPASS_REQUIRE=force
+"""
+
+
+@dataclasses.dataclass
+class Command:
+    host: str
+    text: str
+    lines: list  # shown after it
+
+
+def procedures(page):
+    """The commands of each procedure on the page, by the procedure's name."""
+    found = {}
+    name = fence = commands = None
+    for number, line in enumerate((DOCS / page).read_text().splitlines(), 1):
+        text = line.strip()
+        if text.startswith("```"):
+            fence = text[3:] if fence is None else None
+            commands = []
+        elif fence is None and re.match(r"#+ ", line):
+            title = line.lstrip("#").strip().lower()
+            name = f"{page}#{re.sub(r'[^a-z0-9_ -]', '', title).replace(' ', '-')}"
+        elif fence == "console" and (prompt := re.fullmatch(r"root@(\w+):~# (.+)", text)):
+            commands.append(Command(prompt[1], prompt[2], []))
+            found.setdefault(name, []).append(commands[-1])
+        elif fence == "console":
+            assert commands, f"{page}:{number}: expected a prompt such as root@n1:~#"
+            commands[-1].lines.append(text)
+    return found
+
+
+def follow(lab, name, replace=None, only=None):
+    """Runs a procedure. Each command must succeed. Returns their outputs.
+
+    `replace` maps words of the example, such as a host name or an address, to this test's.
+    `only` selects the commands of these hosts, for a procedure that repeats a step on each.
+    """
+    def adapt(text):
+        if not replace:
+            return text
+        words = "|".join(map(re.escape, replace))
+        return re.sub(rf"(?<![\w.])({words})(?![\w.])", lambda word: replace[word[0]], text)
+
+    outputs = []
+    for command in procedures(name.partition("#")[0])[name]:
+        if only is None or command.host in only:
+            adapted = Command(adapt(command.host), adapt(command.text),
+                              [adapt(line) for line in command.lines])
+            outputs.append(_run(lab.hosts[adapted.host], adapted, outputs))
+    assert outputs, f"{name} has no command for {only}"
+    return outputs
+
+
+def _token(example, outputs):
+    kind = example.partition(":")[0]
+    token = re.search(rf"{re.escape(kind)}:\S+", "\n".join(outputs))
+    assert token, f"expected a {kind} token in {outputs}"
+    return token[0]
+
+
+def _run(host, command, earlier_outputs):
+    prefix = ANSWER_SSH_PROMPTS if command.text.startswith("ssh-copy-id ") else ""
+    if command.text.endswith(" -"):
+        return host(command.text, _token(command.lines[0], earlier_outputs) + "\n")
+    output = host(prefix + command.text)
+    if command.lines and command.lines[0].endswith("..."):
+        _token(command.lines[0], [output])
+    elif command.lines:
+        assert output.splitlines() == command.lines, f"{host}: {command.text}"
+    return output
