@@ -150,6 +150,11 @@ cfsgate_test(replication_core_test
     replication/core/state_sync_test.cc
   LIBRARIES cfsgate_replication_core cfsgate_store cfsgate_test_support)
 
+cfsgate_test(released_formats_test
+  SOURCES
+    released_formats_test.cc
+  LIBRARIES cfsgate_clients cfsgate_fuse)
+
 cfsgate_test(values_test
   SOURCES
     replication/values/log_test.cc
