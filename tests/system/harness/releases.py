@@ -1,0 +1,61 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The listings in tests/data/releases/, which record the interface of each release.
+
+In memory a listing is a dictionary of sets: the entries below each heading.
+"""
+import pathlib
+
+import cfs
+
+DIRECTORY = pathlib.Path(cfs.DATA, "releases")
+NAMES = sorted(path.name for path in DIRECTORY.iterdir() if path.is_dir())
+
+
+def read(path):
+    """Headings start in the first column, and their entries are indented. `#` starts a comment."""
+    listing, entries = {}, None
+    for line in path.read_text(encoding="utf-8").splitlines():
+        text = line.strip()
+        if not text or text.startswith("#"):
+            continue
+        if line.startswith(" "):
+            entries.add(text)
+        else:
+            entries = listing.setdefault(text, set())
+    return listing
+
+
+def write(path, listing):
+    lines = []
+    for heading, entries in sorted(listing.items()):
+        lines += [heading, *(f"    {entry}" for entry in sorted(entries))]
+    path.write_text("\n".join(lines) + "\n", encoding="utf-8")
+
+
+def load(release, name):
+    return read(DIRECTORY / release / f"{name}.txt")
+
+
+def exceptions(release):
+    """The entries of a release's output.txt that later releases deliberately do not keep."""
+    path = DIRECTORY / release / "exceptions.txt"
+    return read(path) if path.exists() else {}
+
+
+def merge(listings):
+    merged = {}
+    for listing in listings:
+        for heading, entries in listing.items():
+            merged.setdefault(heading, set()).update(entries)
+    return merged
+
+
+def missing(released, observed):
+    """The headings and entries of `released` that `observed` lacks, one line each."""
+    lines = []
+    for heading, entries in released.items():
+        if heading in observed:
+            lines += [f"{heading}: {entry}" for entry in entries - observed[heading]]
+        else:
+            lines.append(heading)
+    return sorted(lines)
