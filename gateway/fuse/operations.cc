@@ -185,6 +185,12 @@ void do_setattr(fuse_req_t request, fuse_ino_t ino, struct stat* values, int to_
     set_times(adapter, caller, reply, node, *values, to_set);
 }
 
+/// No entry has extended attributes. Backup programs count an error here as a failure.
+void do_listxattr(fuse_req_t request, fuse_ino_t, std::size_t size) {
+    begin(request);
+    size == 0 ? fuse_reply_xattr(request, 0) : fuse_reply_buf(request, nullptr, 0);
+}
+
 void do_statfs(fuse_req_t request, fuse_ino_t) {
     const FileSystemStatistics statistics = begin(request).files.statfs();
     struct statvfs out {};
@@ -306,6 +312,7 @@ fuse_lowlevel_ops make_operations() {
     ops.forget_multi = Callback<do_forget_multi>::run;
     ops.getattr = Callback<do_getattr>::run;
     ops.setattr = Callback<do_setattr>::run;
+    ops.listxattr = Callback<do_listxattr>::run;
     ops.readlink = Callback<do_readlink>::run;
     ops.mkdir = Callback<do_mkdir>::run;
     ops.unlink = Callback<do_unlink>::run;

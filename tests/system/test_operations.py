@@ -435,8 +435,7 @@ def test_no_extended_attributes(folder, file):
             os.setxattr(path, "user.a", b"b")
         with raises(errno.EOPNOTSUPP):
             os.getxattr(path, "user.a")
-        with raises(errno.EOPNOTSUPP):
-            os.listxattr(path)
+        assert os.listxattr(path) == []
         with raises(errno.EOPNOTSUPP):
             os.removexattr(path, "user.a")
 
