@@ -14,14 +14,13 @@ namespace cfsgate::gateway::fuse {
 namespace {
 
 // The kernel's interface, as far as it is younger than the headers of Debian 12.
-constexpr int kSendAgain = 7;                                  // FUSE_NOTIFY_RESEND
-constexpr std::uint64_t kSentAgain = 1ULL << 63;               // in the number of such a request
-constexpr std::uint64_t kBeingWritten = 1;                     // no request has this number
-constexpr std::uint32_t kStepOfNumbers = 2;                    // FUSE_REQ_ID_STEP
-constexpr std::size_t kHeaderBytes = 4096;                     // before the data of a write
-constexpr std::size_t kWriteBytesMax = limits::kFileBytesMax;  // of one request
-constexpr std::uint32_t kEndsMax = 5;     // of processes that had the same request
-constexpr std::uint32_t kMissesMax = 10;  // processes that served without it
+constexpr int kSendAgain = 7;                     // FUSE_NOTIFY_RESEND
+constexpr std::uint64_t kSentAgain = 1ULL << 63;  // in the number of such a request
+constexpr std::uint64_t kBeingWritten = 1;        // no request has this number
+constexpr std::uint32_t kStepOfNumbers = 2;       // FUSE_REQ_ID_STEP
+constexpr std::size_t kHeaderBytes = 4096;        // before the data of a write
+constexpr std::uint32_t kEndsMax = 5;             // of processes that had the same request
+constexpr std::uint32_t kMissesMax = 10;          // processes that served without it
 constexpr std::uint64_t kUnnoticedMax =
     64;  // requests that a process may have read and not written down
 constexpr std::uint32_t kLooksMax = 16;  // for a request's slot

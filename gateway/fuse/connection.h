@@ -35,6 +35,9 @@ struct RequestName {
 /// Threads: any.
 class Connection {
 public:
+    /// The most data in one write request; receive() sizes its buffer for it.
+    static constexpr unsigned kWriteBytesMax = limits::kFileBytesMax;
+
     using Change = UncommittedChange;
 
     /// Mounts on a directory. Errors: what the system says.

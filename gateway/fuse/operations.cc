@@ -3,6 +3,7 @@
 // out.
 #include <sys/stat.h>
 
+#include <algorithm>
 #include <cerrno>
 
 #include "gateway/fuse/callback.h"
@@ -298,6 +299,8 @@ void do_fsyncdir(fuse_req_t request, fuse_ino_t, int, fuse_file_info*) {
 }
 
 void do_init(void*, fuse_conn_info* connection) {
+    // libfuse offers 256 pages. The kernel rejects reads into a buffer smaller than that offer.
+    connection->max_write = std::min(connection->max_write, Connection::kWriteBytesMax);
     // See held_truncations.h: with it the kernel itself shows size 0 from open to the first write.
     connection->want &= ~static_cast<unsigned>(FUSE_CAP_ATOMIC_O_TRUNC);
     connection->want |= connection->capable & (FUSE_CAP_READDIRPLUS | FUSE_CAP_AUTO_INVAL_DATA |

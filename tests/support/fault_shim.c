@@ -6,6 +6,7 @@
 // FAULT_BOOT_ID names a file that is read in the place of the kernel's boot id: a machine that was
 // switched off. FAULT_MAP_BYTES: the size of LMDB's map, whatever the daemon asks for. FAULT_NO_IPV6: a
 // kernel without IPv6.
+// FAULT_PAGE_BYTES: the page size that libfuse sees.
 #define _GNU_SOURCE
 #include <dlfcn.h>
 #include <errno.h>
@@ -106,6 +107,11 @@ int posix_fallocate(int fd, off_t offset, off_t bytes) {
 
 int posix_fallocate64(int fd, off64_t offset, off64_t bytes) {
     return posix_fallocate(fd, offset, bytes);
+}
+
+int getpagesize(void) {
+    const char* asked = getenv("FAULT_PAGE_BYTES");
+    return asked != NULL ? atoi(asked) : (int)sysconf(_SC_PAGESIZE);
 }
 
 int socket(int family, int type, int protocol) {
