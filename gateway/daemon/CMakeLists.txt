@@ -62,6 +62,7 @@ add_library(cfsgate_daemon STATIC
   daemon/probe.cc
   daemon/start_check.cc
   daemon/start_report.cc
+  daemon/start_time.cc
   daemon/status_report.cc
   daemon/stop_signals.cc
   daemon/succession.cc

@@ -25,6 +25,7 @@
 #include "gateway/daemon/mount_point.h"
 #include "gateway/daemon/node.h"
 #include "gateway/daemon/patience.h"
+#include "gateway/daemon/start_time.h"
 #include "gateway/daemon/status_report.h"
 #include "gateway/daemon/succession.h"
 #include "gateway/file_system/await.h"
@@ -338,7 +339,8 @@ Status Daemon::open_store() {
     options.tree_bytes_max = options_.tree_bytes_max;
     options.entries_max = options_.entries_max;
     options.deadline = options_.deadline;
-    options.start_time = start_time_;
+    options.start_time =
+        next_start_time(start_time_, {options_.run_directory, options_.state_directory}, log_);
     options.debug_enabled = [this] { return logging_.debug(); };
     options.set_debug = [this](bool on) { logging_.set_debug(on); };
     options.cluster = [this]() -> std::optional<replication::ClusterStatus> {
