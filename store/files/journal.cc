@@ -46,6 +46,14 @@ Result<UniqueFd> make_zeroed(const std::string& path, std::uint64_t bytes) {
     return fd;
 }
 
+/// Makes a reserved file a durable, empty segment. OpenZFS does not log growth by fallocate, so only
+/// a write to the last byte makes the size survive a power failure.
+Status initialize_segment(int fd, SegmentHeader& header, const std::string& path) {
+    CFSGATE_TRY(write_all(fd, std::string(1, '\0'), header.file_bytes - 1, path));
+    CFSGATE_TRY(write_all(fd, encode_segment_header(header), 0, path));
+    return sync_data(fd, path);
+}
+
 }  // namespace
 
 Status Journal::make_segment(const JournalOptions& options, std::uint64_t number, Sequence first) {
@@ -55,8 +63,7 @@ Status Journal::make_segment(const JournalOptions& options, std::uint64_t number
                          .number = number,
                          .first = first,
                          .file_bytes = options.segment_bytes};
-    CFSGATE_TRY(write_all(fd.get(), encode_segment_header(header), 0, path));
-    CFSGATE_TRY(sync_data(fd.get(), path));
+    CFSGATE_TRY(initialize_segment(fd.get(), header, path));
     return sync_directory(options.directory);
 }
 
@@ -247,8 +254,7 @@ Status Journal::begin_segment(std::uint64_t number, std::uint64_t bytes_min) {
                          .number = number,
                          .first = Sequence(committed_next_),
                          .file_bytes = bytes};
-    CFSGATE_TRY(write_all(fd.get(), encode_segment_header(header), 0, path));
-    CFSGATE_TRY(sync_data(fd.get(), path));
+    CFSGATE_TRY(initialize_segment(fd.get(), header, path));
     CFSGATE_TRY(sync_directory(options_.directory));
     const FileIdentity identity = CFSGATE_TRY(file_identity(fd.get(), path));
     if (options_.announce) {

@@ -7,6 +7,8 @@
 // switched off. FAULT_MAP_BYTES: the size of LMDB's map, whatever the daemon asks for. FAULT_NO_IPV6: a
 // kernel without IPv6.
 // FAULT_PAGE_BYTES: the page size that libfuse sees.
+// FAULT_UNLOGGED_FALLOCATE: a file keeps only the size that writes gave it, as on OpenZFS after a
+// power failure.
 #define _GNU_SOURCE
 #include <dlfcn.h>
 #include <errno.h>
@@ -100,6 +102,7 @@ int fsync(int fd) {
 int posix_fallocate(int fd, off_t offset, off_t bytes) {
     const int code = fault_of_descriptor("write", fd);
     if (code != 0) return code;
+    if (getenv("FAULT_UNLOGGED_FALLOCATE") != NULL) return 0;
     int (*real)(int, off_t, off_t) = NULL;
     *(void**)&real = dlsym(RTLD_NEXT, "posix_fallocate");
     return real(fd, offset, bytes);
