@@ -45,6 +45,7 @@ add_library(cfsgate_store STATIC
   change/replay.cc
   change/take_over.cc
   files/directory_lock.cc
+  files/disk_space.cc
   files/exchange.cc
   files/file_io.cc
   files/file_sum.cc

@@ -60,6 +60,7 @@ add_library(cfsgate_daemon STATIC
   daemon/patient_log.cc
   daemon/previous_program.cc
   daemon/probe.cc
+  daemon/space_check.cc
   daemon/start_check.cc
   daemon/start_report.cc
   daemon/start_time.cc

@@ -3,10 +3,9 @@
 
 #include <algorithm>
 #include <ctime>
-#include <filesystem>
-#include <system_error>
 #include <utility>
 
+#include "store/files/disk_space.h"
 #include "store/files/layout.h"
 #include "store/files/state_file.h"
 
@@ -18,11 +17,12 @@ constexpr std::uint64_t kSpaceLeftMin = 32ULL << 20;
 
 /// The copy must not take the space that the store needs.
 Status check_space(const std::string& directory, const store::ReadView& tree) {
-    const std::uint64_t needed = tree.usage().content_bytes + kSpaceLeftMin;
-    std::error_code error;
-    const auto space = std::filesystem::space(directory, error);
-    if (error || space.available >= needed) return {};
-    return fail(Errno::NoSpace, directory + ": " + std::to_string(space.available >> 20) +
+    const auto space = store::disk_space(directory);
+    if (!space) return {};
+    const std::uint64_t needed =
+        tree.usage().content_bytes + std::min(kSpaceLeftMin, space->capacity / 8);
+    if (space->available >= needed) return {};
+    return fail(Errno::NoSpace, directory + ": " + std::to_string(space->available >> 20) +
                                     " MiB are free, and a copy is made where there are " +
                                     std::to_string((needed >> 20) + 1));
 }

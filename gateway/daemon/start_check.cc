@@ -8,6 +8,7 @@
 #include "gateway/daemon/database_choice.h"
 #include "gateway/daemon/node.h"
 #include "gateway/daemon/probe.h"
+#include "gateway/daemon/space_check.h"
 #include "gateway/daemon/succession.h"
 #include "store/base/directories.h"
 #include "store/base/mount_table.h"
@@ -104,12 +105,21 @@ Status check_store(const Options& options) {
     return {};
 }
 
+Result<bool> imports_config_db(const Options& options) {
+    if (!store::Store::exists(options.state_directory)) return true;
+    if (options.use == DatabaseChoice::Store) return false;
+    return CFSGATE_TRY(store::peek_at_config_db(options.state_directory)) ==
+           store::ConfigDbState::Unknown;
+}
+
 }  // namespace
 
 Status check_start(const Options& options) {
     CFSGATE_TRY(check_node(options));
     CFSGATE_TRY(check_directories(options));
     CFSGATE_TRY(check_store(options));
+    const bool imports = CFSGATE_TRY(imports_config_db(options));
+    CFSGATE_TRY(check_start_space(options.state_directory, imports));
     return check_mount_of_running(options.pid_file);
 }
 

@@ -13,6 +13,7 @@
 
 #include "store/base/check.h"
 #include "store/base/files.h"
+#include "store/files/disk_space.h"
 #include "store/files/file_io.h"
 
 namespace cfsgate::store {
@@ -46,6 +47,13 @@ Result<UniqueFd> make_zeroed(const std::string& path, std::uint64_t bytes) {
     return fd;
 }
 
+/// The spare's space is already allocated, so it is used even if less is free by now.
+std::uint64_t next_segment_bytes(const JournalOptions& options) {
+    const std::uint64_t spare = file_bytes(options.directory + "/" + std::string(kSpareName));
+    const std::uint64_t scaled = scaled_segment_bytes(options.directory, options.segment_bytes);
+    return spare <= options.segment_bytes ? std::max(spare, scaled) : scaled;
+}
+
 /// Makes a reserved file a durable, empty segment. OpenZFS does not log growth by fallocate, so only
 /// a write to the last byte makes the size survive a power failure.
 Status initialize_segment(int fd, SegmentHeader& header, const std::string& path) {
@@ -58,11 +66,10 @@ Status initialize_segment(int fd, SegmentHeader& header, const std::string& path
 
 Status Journal::make_segment(const JournalOptions& options, std::uint64_t number, Sequence first) {
     const std::string path = segment_path(options.directory, number);
-    const UniqueFd fd = CFSGATE_TRY(make_reserved(path, options.segment_bytes));
-    SegmentHeader header{.store_id = options.store_id,
-                         .number = number,
-                         .first = first,
-                         .file_bytes = options.segment_bytes};
+    const std::uint64_t bytes = scaled_segment_bytes(options.directory, options.segment_bytes);
+    const UniqueFd fd = CFSGATE_TRY(make_reserved(path, bytes));
+    SegmentHeader header{
+        .store_id = options.store_id, .number = number, .first = first, .file_bytes = bytes};
     CFSGATE_TRY(initialize_segment(fd.get(), header, path));
     return sync_directory(options.directory);
 }
@@ -246,7 +253,7 @@ Result<UniqueFd> Journal::make_file(const std::string& path, std::uint64_t bytes
 
 Status Journal::begin_segment(std::uint64_t number, std::uint64_t bytes_min) {
     const std::string path = segment_path(options_.directory, number);
-    const std::uint64_t bytes = std::max(options_.segment_bytes, bytes_min);
+    const std::uint64_t bytes = std::max(next_segment_bytes(options_), bytes_min);
     UniqueFd fd = CFSGATE_TRY(make_file(path, bytes));
     // Nothing counts any more that is written to the segment before, also if this one cannot be begun now.
     size_ = offset_;
@@ -454,8 +461,9 @@ Status Journal::prepare_spare() {
     spare_wanted_ = false;
     const std::string path = options_.directory + "/" + std::string(kSpareName);
     const std::string temporary = path + ".tmp";
+    const std::uint64_t bytes = scaled_segment_bytes(options_.directory, options_.segment_bytes);
     const auto make = options_.flushes_often ? make_zeroed : make_reserved;
-    if (const auto made = make(temporary, options_.segment_bytes); !made) {
+    if (const auto made = make(temporary, bytes); !made) {
         // Half of it would keep its room, perhaps on a disk that is full.
         static_cast<void>(::unlink(temporary.c_str()));
         return tl::unexpected(made.error());

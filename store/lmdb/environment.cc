@@ -38,6 +38,8 @@ constexpr std::uint64_t kMemoryPart = 64;
 constexpr std::uint64_t kRoomStep = 8 << 20;
 constexpr std::uint64_t kRoomStepPart = 16;
 constexpr std::uint64_t kRoomForOthers = 16 << 20;
+/// One step takes at most a quarter of the free space.
+constexpr std::uint64_t kRoomForOthersFactor = 3;
 constexpr const char* kTableNames[kTables] = {nullptr, "inode", "content", "dirent", "child"};
 
 struct MemoryLimits {
@@ -172,8 +174,9 @@ bool Environment::Handle::reserve(std::uint64_t upto) {
     if (::fstat(descriptor(), &status) != 0 || ::fstatvfs(descriptor(), &disk) != 0) return false;
     const std::uint64_t has = std::uint64_t(status.st_blocks) * 512;
     // A call that fails keeps what it has got.
-    if (disk.f_bavail * disk.f_frsize < wanted - std::min(wanted, has) + kRoomForOthers)
-        return false;
+    const std::uint64_t growth = wanted - std::min(wanted, has);
+    const std::uint64_t for_others = std::max(kRoomForOthers, kRoomForOthersFactor * growth);
+    if (disk.f_bavail * disk.f_frsize < growth + for_others) return false;
     if (::fallocate(descriptor(), FALLOC_FL_KEEP_SIZE, 0, static_cast<off_t>(wanted)) == 0) {
         reserved = wanted;
         return true;

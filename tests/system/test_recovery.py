@@ -245,7 +245,7 @@ def test_a_full_disk_changes_nothing(store, tmp_path):
     place = tmp_path / "disk"
     place.mkdir()
     used = sum(os.path.getsize(os.path.join(store.state, name)) for name in os.listdir(store.state))
-    cfs.run("mount", "-t", "tmpfs", "-o", f"mode=755,size={used // 1024 + 2048}k", "none", place, check=True)
+    cfs.run("mount", "-t", "tmpfs", "-o", f"mode=755,size={used // 1024 + 128}k", "none", place, check=True)
     try:
         for name in os.listdir(store.state):
             shutil.copy2(os.path.join(store.state, name), place / name)
