@@ -128,6 +128,7 @@ add_library(cfsgate_clients STATIC
   openssl_objects.cc
   question.cc
   read_input.cc
+  status_client.cc
   text/change.cc
   text/cluster.cc
   text/diff.cc
@@ -141,7 +142,7 @@ add_library(cfsgate_clients STATIC
   text/top.cc
   who.cc)
 target_link_libraries(cfsgate_clients
-  PUBLIC cfsgate_store cfsgate_config_db nlohmann_json::nlohmann_json
+  PUBLIC cfsgate_store cfsgate_config_db cfsgate_responses nlohmann_json::nlohmann_json
   PRIVATE Boost::program_options PkgConfig::CRYPTO PkgConfig::LIBNFS)
 
 add_executable(cfsgate main.cc)

@@ -5,13 +5,10 @@
 
 #include "clients/host_names.h"
 #include "clients/text/cluster.h"
-#include "clients/text/json_fields.h"
 #include "clients/text/output.h"
 
 namespace cfsgate::clients {
 namespace {
-
-using nlohmann::json;
 
 constexpr std::uint64_t kMebibyte = 1ULL << 20;
 constexpr std::uint64_t kFreeWarning = 256 * kMebibyte;
@@ -201,19 +198,19 @@ bool corosync_listens(std::string_view sockets) {
     return false;
 }
 
-Diagnosis check_corosync(bool listens, const json& status) {
+Diagnosis check_corosync(bool listens, responses::GroupState state) {
     if (!listens) {
         return {Level::Problem, "corosync",
                 "it does not run here: journalctl -u corosync says why. If corosync.conf is the "
                 "reason: cfsgate doctor --mend"};
     }
-    const json& mode = field(status, {"cluster", "configuration", "mode"});
-    if (mode == "not connected") {
+    if (state == responses::GroupState::Disconnected) {
         return {Level::Problem, "corosync",
                 "it runs, and the daemon is not connected: the log of cfsgated says why"};
     }
     return {Level::Ok, "corosync",
-            mode.is_null() ? "it runs" : "it runs, and the daemon is connected"};
+            state == responses::GroupState::Unknown ? "it runs"
+                                                    : "it runs, and the daemon is connected"};
 }
 
 Diagnosis check_clock(const ClockState& clock) {
@@ -230,24 +227,24 @@ Diagnosis check_clock(const ClockState& clock) {
     return {Level::Ok, "clock", "synchronised here; nothing in the tree is from the future"};
 }
 
-Diagnosis check_quorum(const json& status) {
-    if (is_true(status, {"cluster", "quorate"})) {
-        const std::string forced = forced_votes_text(status);
-        if (forced.empty()) return {Level::Ok, "quorum", quorum_text(status)};
+Diagnosis check_quorum(const responses::Cluster& cluster) {
+    if (cluster.quorate) {
+        if (!cluster.has_lowered_expected_votes())
+            return {Level::Ok, "quorum", quorum_text(cluster)};
         return {Level::Warning, "quorum",
-                "it is forced: corosync expects " + forced +
+                "it is forced: corosync expects " + forced_votes_text(cluster) +
                     ", so missing nodes are not counted, and must not run; to end it: "
                     "cfsgate cluster force-quorum --end"};
     }
     return {Level::Problem, "quorum",
-            quorum_text(status) + "; nothing can be changed until enough nodes are here"};
+            quorum_text(cluster) + "; nothing can be changed until enough nodes are here"};
 }
 
-Diagnosis check_members(const json& status) {
-    const auto& nodes = list_field(status, {"cluster", "nodes"});
+Diagnosis check_members(const responses::Cluster& cluster) {
+    const auto& nodes = cluster.nodes;
     std::vector<std::string> offline;
-    for (const json& node : nodes) {
-        if (!is_true(node, {"online"})) offline.push_back(text_field(node, {"name"}));
+    for (const responses::Node& node : nodes) {
+        if (!node.online) offline.push_back(node.name);
     }
     if (nodes.empty()) return {Level::Problem, "members", "the node list is not known yet"};
     if (offline.empty()) {
@@ -258,24 +255,23 @@ Diagnosis check_members(const json& status) {
                 "; see there whether corosync and the daemon run, and reach the others"};
 }
 
-Diagnosis check_groups(const json& status) {
-    const std::string mode = text_field(status, {"cluster", "configuration", "mode"});
-    if (mode == "synced") return {Level::Ok, "synchronisation", "this node has the cluster's tree"};
-    const std::string missing = text_field(status, {"cluster", "configuration", "waits_for"});
-    if (!missing.empty()) {
-        return {Level::Problem, "synchronisation",
-                "everybody waits for " + missing + "; restart the daemon there, or corosync"};
+Diagnosis check_groups(const responses::Cluster& cluster) {
+    if (cluster.is_in_sync())
+        return {Level::Ok, "synchronisation", "this node has the cluster's tree"};
+    const responses::Group& group = cluster.configuration;
+    if (group.waits_for) {
+        return {
+            Level::Problem, "synchronisation",
+            "everybody waits for " + *group.waits_for + "; restart the daemon there, or corosync"};
     }
-    const std::string why = text_field(status, {"cluster", "configuration", "last_leave"});
     return {Level::Problem, "synchronisation",
-            "the configuration group is: " + mode + (why.empty() ? "" : "; last left: " + why) +
+            "the configuration group is: " + group_state_text(group.state) +
+                (group.last_leave ? "; last left: " + *group.last_leave : "") +
                 "; changes wait. If it stays so, see the log of cfsgated"};
 }
 
-Diagnosis check_protocol(const json& status) {
-    for (const char* const group : {"configuration", "values"}) {
-        const std::string why = text_field(status, {"cluster", group, "last_leave"});
-        if (why.find("newer protocol") == std::string::npos) continue;
+Diagnosis check_protocol(const responses::Cluster& cluster) {
+    if (cluster.configuration.newer_protocol || cluster.values.newer_protocol) {
         return {Level::Problem, "protocol",
                 "a member speaks a newer protocol; this node stays out until it is upgraded and "
                 "restarted"};
@@ -283,19 +279,19 @@ Diagnosis check_protocol(const json& status) {
     return {Level::Ok, "protocol", "no member with a newer one was met"};
 }
 
-Diagnosis check_verification(const json& status) {
-    const json& last = field(status, {"cluster", "last_verification"});
-    if (last.is_null()) return {Level::Ok, "verification", "none yet"};
-    if (is_true(last, {"equal"})) return {Level::Ok, "verification", "the last one was equal"};
+Diagnosis check_verification(const responses::Cluster& cluster) {
+    const auto& last = cluster.last_verification;
+    if (!last) return {Level::Ok, "verification", "none yet"};
+    if (last->equal) return {Level::Ok, "verification", "the last one was equal"};
     return {Level::Problem, "verification",
             "this node's tree differs from the cluster's; stop the daemon, keep a copy of the "
             "state directory, and start again: it then takes the cluster's tree"};
 }
 
-Diagnosis check_store(const json& status) {
-    const std::string failure = text_field(status, {"store", "failure"});
-    if (failure.empty()) return {Level::Ok, "store", "it takes changes"};
-    return {Level::Problem, "store", failure + "; mend the cause; service returns by itself"};
+Diagnosis check_store(const responses::Store& store) {
+    if (!store.failure) return {Level::Ok, "store", "it takes changes"};
+    return {Level::Problem, "store",
+            *store.failure + "; mend the cause; service returns by itself"};
 }
 
 }  // namespace cfsgate::clients

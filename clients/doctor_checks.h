@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "clients/corosync_settings.h"
-#include "store/base/json.h"
+#include "gateway/control/responses.h"
 #include "store/base/result.h"
 
 namespace cfsgate::clients {
@@ -66,8 +66,8 @@ Diagnosis check_space(const std::string& directory, const Result<std::uint64_t>&
 
 /// Whether corosync's sockets are in `sockets`, the text of /proc/net/unix.
 bool corosync_listens(std::string_view sockets);
-/// `status`: the daemon's answer, null without one.
-Diagnosis check_corosync(bool listens, const nlohmann::json& status);
+/// `state`: the daemon's state in the configuration group; Unknown if no daemon reports one.
+Diagnosis check_corosync(bool listens, responses::GroupState state);
 
 struct ClockState {
     bool synchronised = false;  ///< by NTP or the like, as the kernel says
@@ -78,12 +78,12 @@ struct ClockState {
 Diagnosis check_clock(const ClockState& clock);
 
 /// Checks of a daemon in a cluster.
-Diagnosis check_quorum(const nlohmann::json& status);
-Diagnosis check_members(const nlohmann::json& status);
-Diagnosis check_groups(const nlohmann::json& status);
-Diagnosis check_protocol(const nlohmann::json& status);
-Diagnosis check_verification(const nlohmann::json& status);
+Diagnosis check_quorum(const responses::Cluster& cluster);
+Diagnosis check_members(const responses::Cluster& cluster);
+Diagnosis check_groups(const responses::Cluster& cluster);
+Diagnosis check_protocol(const responses::Cluster& cluster);
+Diagnosis check_verification(const responses::Cluster& cluster);
 /// Checks of any daemon.
-Diagnosis check_store(const nlohmann::json& status);
+Diagnosis check_store(const responses::Store& store);
 
 }  // namespace cfsgate::clients

@@ -10,7 +10,7 @@
 #include "clients/cluster/member_ssh.h"
 #include "clients/cluster/ssh.h"
 #include "clients/command_process.h"
-#include "clients/control_client.h"
+#include "clients/status_client.h"
 #include "clients/text/json_fields.h"
 #include "clients/text/listing.h"
 #include "store/base/numbers.h"
@@ -31,11 +31,9 @@ ChangeKey key_of(const json& record) {
 }
 
 /// The address under which the others reach it, else its name.
-std::string address_of(const json& status, const std::string& node) {
-    for (const json& known : list_field(status, {"cluster", "nodes"})) {
-        if (text_field(known, {"name"}) != node) continue;
-        const std::string address = text_field(known, {"ip"});
-        return address.empty() ? node : address;
+std::string address_of(const responses::Status& status, const std::string& node) {
+    for (const responses::Node& known : status.nodes()) {
+        if (known.name == node) return known.ip.value_or(node);
     }
     return node;
 }
@@ -88,13 +86,13 @@ std::vector<std::string> ask_who(const Arguments& arguments, const std::string& 
         question.until = std::max(question.until, time);
     }
     if (questions.empty()) return {};
-    const Answer status = ask(arguments.control, requests::Status{});
+    const auto status = ask_status(arguments.control).status;
     const SshClient ssh = load_member_ssh(arguments);
     std::vector<std::string> missing;
     for (const auto& [node, question] : questions) {
         // Its own changes from before this version, or of a time that its journal does not have.
-        if (status.response && text_field(*status.response, {"node"}) == node) continue;
-        const std::string host = status.response ? address_of(*status.response, node) : node;
+        if (status && status->node == node) continue;
+        const std::string host = status ? address_of(*status, node) : node;
         const std::string why = ask_node(ssh, host, path, question, records.size() + kMore);
         if (!why.empty()) missing.push_back(node + " was not asked: " + why);
     }

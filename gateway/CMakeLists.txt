@@ -47,7 +47,7 @@ add_library(cfsgate_ipc STATIC
   ipc/server.cc
   ipc/service.cc
   ipc/shared_file.cc)
-target_link_libraries(cfsgate_ipc PUBLIC cfsgate_gateway nlohmann_json::nlohmann_json)
+target_link_libraries(cfsgate_ipc PUBLIC cfsgate_gateway)
 
 # The 9P server.
 add_library(cfsgate_p9 STATIC
@@ -60,6 +60,10 @@ add_library(cfsgate_p9 STATIC
   p9/session.cc
   p9/truncation.cc)
 target_link_libraries(cfsgate_p9 PUBLIC cfsgate_net)
+
+# The status response, shared by the daemon and its clients.
+add_library(cfsgate_responses STATIC control/responses.cc control/responses_legacy.cc)
+target_link_libraries(cfsgate_responses PUBLIC cfsgate_base nlohmann_json::nlohmann_json)
 
 # Answers by HTTP.
 add_library(cfsgate_http STATIC http/server.cc)

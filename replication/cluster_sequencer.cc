@@ -38,7 +38,7 @@ constexpr const char* kRunningConfigKey = "totem.config_version";
 
 Votes to_votes(const VoteFacts& facts) {
     return {facts.expected, facts.total,        facts.needed,
-            facts.device,   facts.device_state, facts.shrinks};
+            facts.device,   facts.device_flags, facts.shrinks};
 }
 
 /// Whether `.members` would read otherwise.
@@ -257,7 +257,7 @@ Status Cluster::verify() {
     {
         const MutexLock lock(mutex_);
         const auto& members = published_.configuration.members;
-        if (published_.configuration.mode != "synced" || members.empty()) {
+        if (published_.configuration.state != GroupState::InSync || members.empty()) {
             return fail(Errno::Busy, "this node is not in the group, or not in sync with it");
         }
         if (members.front() != published_.self) {

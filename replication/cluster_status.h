@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "replication/cluster_states.h"
 #include "store/base/ids.h"
 
 namespace cfsgate::replication {
@@ -26,9 +27,9 @@ struct NodeStatus {
 struct Votes {
     std::uint32_t expected = 0;
     std::uint32_t total = 0;
-    std::uint32_t needed = 0;  ///< the quorum
-    std::string device;        ///< of the quorum device; empty: none
-    std::string device_state;  ///< such as "registered, alive, voting"
+    std::uint32_t needed = 0;                  ///< the quorum
+    std::string device;                        ///< of the quorum device; empty: none
+    std::optional<QDeviceFlags> device_flags;  ///< empty if no QDevice is registered
     bool shrinks = false;  ///< corosync expects fewer by itself when nodes fail (last_man_standing)
 };
 
@@ -48,10 +49,11 @@ struct LostTree {
 
 /// One group, as this node sees it.
 struct GroupStatus {
-    std::string mode;
+    GroupState state = GroupState::Disconnected;
     std::vector<NodeId> members;
     std::uint64_t leaves = 0;
-    std::string last_leave;  ///< why; empty: never
+    std::string last_leave;       ///< why; empty: never
+    bool newer_protocol = false;  ///< left until upgraded, because a member uses a newer protocol
     std::uint64_t unsent = 0;
     std::uint64_t queued = 0;  ///< waits for the end of a state sync
     std::string waits_for;     ///< whom a state sync waits for, and for how long; empty: nobody

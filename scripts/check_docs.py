@@ -36,7 +36,7 @@ WIRE = "replication/core/WIRE.md"
 INSTALLED = "/usr/share/doc/cfsgate/"
 NAMED = re.compile(rf"({INSTALLED}|\bdocs/)([\w/-]+\.md)")
 REQUESTS = "gateway/control/requests.h"
-STATUS = "gateway/daemon/status_report.cc"
+STATUS = "gateway/control/responses.h"
 
 
 # --- Numbers ---
@@ -178,8 +178,7 @@ def check_status(source, text):
     """The keys of the status that have no row in docs/reference/api.md, under the heading of the status."""
     text = text.partition("## Status fields\n")[2].partition("\n## ")[0]
     rows = " ".join(re.findall(r"^\| (`[^|]*) \|", text, re.MULTILINE))
-    first = source.partition("json status = {")[2].partition("};")[0]
-    names = re.findall(r'\{"(\w+)",', first) + re.findall(r'status\["(\w+)"\] =', source)
+    names = re.findall(r'(?:field\(|\bk\w+ = )"(\w+)"', source.partition("struct Status {")[2])
     if not names:
         return [(1, f"{STATUS} has no keys that this check can read")]
     return [(1, f"`{name}` of {STATUS} has no row") for name in names if f"`{name}`" not in rows]
@@ -244,7 +243,7 @@ constexpr int kOther = kBytes;
     wrong = [number for number, _ in check_messages("\n".join(names), lambda name: name == "docs/a.md")]
     if wrong != [2, 3] or len(check_requests('kCommand = "a"; field("b", b)', "`b`\n## Control socket\n`a`")) != 1:
         sys.exit(f"self-test: messages {wrong}, or requests")
-    status = 'json status = {{"a", 1},\n {"b", x()}};\nstatus["c"] = {{"in_c", 1}};\nstatus["d"] = y();'
+    status = 'field("e", e); struct Status { kD = "d"; field("a", a); field("b", b); field("c", c);'
     wrong = check_status(status, "| `d` | |\n## Status fields\n| `a`, `b` | and `d` |\n| `c` | |\n")
     if [message.split()[0] for _, message in wrong] != ["`d`"]:
         sys.exit(f"self-test: status {wrong}")

@@ -37,7 +37,8 @@ OURS = {
     "store/rescue/": ["store/"],
     "replication/core/": ["store/base/", "store/model/"],
     "replication/corosync/": ["replication/core/group_connection.h",
-                              "replication/core/cluster_config.h", "store/base/"],
+                              "replication/core/cluster_config.h",
+                              "replication/cluster_states.h", "store/base/"],
     "replication/values/": ["store/base/", "store/model/", "replication/core/"],
     "replication/node/": ["store/base/", "store/model/", "replication/core/",
                           "replication/values/", "replication/apply/prepare.h",
@@ -64,7 +65,7 @@ OURS = {
     "gateway/control/": ["store/", "replication/", "gateway/file_system/",
                          "gateway/nfs/service.h", "gateway/net/"],
     "gateway/daemon/": ["store/", "replication/", "gateway/"],
-    "clients/": ["store/", "gateway/control/requests.h"],
+    "clients/": ["store/", "gateway/control/requests.h", "gateway/control/responses.h"],
     "clients/cluster/invite_main.cc": ["store/", "clients/", "gateway/http/"],
     "clients/console/": ["store/", "clients/", "gateway/http/"],
     "tests/": ["store/", "replication/", "gateway/", "clients/", "tests/"],
@@ -75,9 +76,7 @@ NEVER = {"clients/": ["store/lmdb/"], "gateway/control/": ["store/lmdb/"],
 
 # Headers of ours that cost much to compile: who may include them.
 COSTLY = {"store/base/json.h": ["store/base/json.cc", "gateway/control/", "gateway/daemon/",
-                                "gateway/nfs/service.h", "gateway/ipc/service.h",
-                                "gateway/p9/service.h",
-                                "clients/", "tests/"]}
+                                "gateway/nfs/service.h", "clients/", "tests/"]}
 
 # Library (start of the name in <...>): who may include it. Every other header in <...> belongs to
 # the standard library or the system.

@@ -17,14 +17,12 @@
 #include "clients/cluster/tree_keys.h"
 #include "clients/commands.h"
 #include "clients/control_client.h"
-#include "clients/text/json_fields.h"
+#include "clients/status_client.h"
 #include "clients/text/output.h"
 #include "store/base/base64.h"
 
 namespace cfsgate::clients {
 namespace {
-
-using nlohmann::json;
 
 constexpr Option kMinutes{.name = "minutes",
                           .value = "MINUTES",
@@ -48,15 +46,15 @@ Result<std::string> make_secret() {
 }
 
 /// The places where those members answer that are there; this one comes first.
-std::vector<std::string> places_in(const json& status) {
-    const std::string own = text_field(status, {"node"});
-    const std::string port = text_field(status, {"invite_port"});
+std::vector<std::string> places_in(const responses::Status& status) {
+    if (!status.invite_port) return {};
+    const std::string port = std::to_string(*status.invite_port);
     std::vector<std::string> places;
-    for (const json& node : list_field(status, {"cluster", "nodes"})) {
-        std::string address = text_field(node, {"ip"});
-        if (!is_true(node, {"online"}) || address.empty()) continue;
+    for (const responses::Node& node : status.nodes()) {
+        std::string address = node.ip.value_or("");
+        if (!node.online || address.empty()) continue;
         if (address.find(':') != std::string::npos) address = "[" + address + "]";
-        const bool is_own = text_field(node, {"name"}) == own;
+        const bool is_own = node.name == status.node;
         places.insert(is_own ? places.begin() : places.end(), address + ":" + port);
     }
     places.resize(std::min(places.size(), kMembersInLineMax));
@@ -65,8 +63,8 @@ std::vector<std::string> places_in(const json& status) {
 
 Result<Invitation> make_invitation(const Arguments& arguments, const Host& host,
                                    const TreeFiles& tree) {
-    const Answer answer = ask(arguments.control, requests::Status{});
-    if (!answer.response) return fail(Errno::InputOutput, answer.error.text);
+    const StatusAnswer answer = ask_status(arguments.control);
+    if (!answer.status) return fail(Errno::InputOutput, answer.error.text);
     const std::string authority = CFSGATE_TRY(tree.read(tree_keys::kAuthority));
     if (authority.empty()) {
         return fail(Errno::NotFound,
@@ -75,7 +73,7 @@ Result<Invitation> make_invitation(const Arguments& arguments, const Host& host,
     Invitation invitation;
     invitation.node = arguments.operands[0];
     invitation.cluster = cluster_name_of(*host.tree).value_or("the cluster");
-    invitation.members = places_in(*answer.response);
+    invitation.members = places_in(*answer.status);
     invitation.pin = CFSGATE_TRY(certificate_pin(authority));
     invitation.secret = CFSGATE_TRY(make_secret());
     invitation.until = std::time(nullptr) + Moment{60} * arguments.number(kMinutes);

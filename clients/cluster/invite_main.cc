@@ -21,7 +21,7 @@
 #include "clients/cluster/tree_keys.h"
 #include "clients/command_process.h"
 #include "clients/control_client.h"
-#include "clients/text/json_fields.h"
+#include "clients/status_client.h"
 #include "gateway/http/server.h"
 #include "store/base/base64.h"
 #include "store/base/default_paths.h"
@@ -90,8 +90,8 @@ private:
     static bool has_quorum() {
         const auto end = std::chrono::steady_clock::now() + kForQuorum;
         for (;;) {
-            const Answer status = ask(default_paths::kControl, requests::Status{});
-            if (status.response && is_true(*status.response, {"quorate"})) return true;
+            const auto status = ask_status(default_paths::kControl).status;
+            if (status && status->quorate) return true;
             if (std::chrono::steady_clock::now() > end) return false;
             std::this_thread::sleep_for(kBetweenLooks);
         }

@@ -29,6 +29,7 @@
 #include "clients/command_process.h"
 #include "clients/corosync_settings.h"
 #include "clients/host_names.h"
+#include "clients/text/cluster.h"
 #include "clients/text/json_fields.h"
 #include "store/base/base64.h"
 #include "store/base/default_paths.h"
@@ -120,9 +121,8 @@ std::optional<std::string> tree_file(const std::string& control, const std::stri
     return std::move(*text);
 }
 
-bool is_in_step(const json& status) {
-    return is_true(status, {"cluster", "quorate"}) &&
-           text_field(status, {"cluster", "configuration", "mode"}) == "synced";
+bool is_in_step(const responses::Status& status) {
+    return status.cluster && status.cluster->quorate && status.cluster->is_in_sync();
 }
 
 std::vector<std::string> guests_in(const std::optional<std::string>& vmlist) {
@@ -133,32 +133,24 @@ std::vector<std::string> guests_in(const std::optional<std::string>& vmlist) {
     return guests;
 }
 
-std::string device_state(const json& status) {
-    return text_field(status, {"cluster", "votes", "device_state"});
-}
-
-bool device_votes(const json& status) {
-    return device_state(status).find(", alive, voting") != std::string::npos;
-}
-
-std::vector<std::string> online_in(const json& status) {
+std::vector<std::string> online_in(const responses::Status& status) {
     std::vector<std::string> names;
-    for (const json& node : list_field(status, {"cluster", "nodes"})) {
-        if (is_true(node, {"online"})) names.push_back(text_field(node, {"name"}));
+    for (const responses::Node& node : status.nodes()) {
+        if (node.online) names.push_back(node.name);
     }
     return names;
 }
 
 /// Names of the members that corosync reaches by any link, whether their daemons run or not.
-std::vector<std::string> reached_in(const json& status) {
-    std::set<std::uint64_t> reached;
-    for (const json& link : list_field(status, {"cluster", "links"})) {
-        if (is_true(link, {"connected"})) reached.insert(number_field(link, {"node"}).value_or(0));
+std::vector<std::string> reached_in(const responses::Status& status) {
+    if (!status.cluster || !status.cluster->links) return {};
+    std::set<std::uint32_t> reached;
+    for (const responses::Link& link : *status.cluster->links) {
+        if (link.connected) reached.insert(link.node);
     }
     std::vector<std::string> names;
-    for (const json& node : list_field(status, {"cluster", "nodes"})) {
-        if (reached.contains(number_field(node, {"id"}).value_or(0)))
-            names.push_back(text_field(node, {"name"}));
+    for (const responses::Node& node : status.nodes()) {
+        if (reached.contains(node.id)) names.push_back(node.name);
     }
     return names;
 }
@@ -188,7 +180,7 @@ std::size_t connected_by(unsigned link, const std::string& text) {
 }
 
 /// The name of the first of these nodes that is not online; empty: none.
-std::string first_offline(const json& status, const NamedAddresses& nodes) {
+std::string first_offline(const responses::Status& status, const NamedAddresses& nodes) {
     const auto online = online_in(status);
     for (const auto& [name, address] : nodes) {
         if (std::find(online.begin(), online.end(), name) == online.end()) return name;
@@ -258,8 +250,8 @@ struct Machine::Performer : TreeActions {
             }
         }
         const std::string lost = wait_until(kForQuorum, [this]() -> std::string {
-            const Answer status = machine.status();
-            return status.response && is_in_step(*status.response) ? "" : "no quorum";
+            const StatusAnswer answer = machine.status();
+            return answer.status && is_in_step(*answer.status) ? "" : "no quorum";
         });
         if (lost.empty()) return {};
         return fail(Errno::TimedOut, "with this corosync.conf the cluster has no quorum");
@@ -318,7 +310,7 @@ struct Machine::Performer : TreeActions {
         // Before its token is lost, a node that stands alone still seems to be there.
         std::this_thread::sleep_for(kUntilTokenIsLost);
         const auto missing = [&](const std::string& told) {
-            const auto online = online_in(machine.status().response.value_or(json::object()));
+            const auto online = online_in(machine.status().status.value_or(responses::Status()));
             std::string names;
             for (const auto& [name, address] : await.nodes) {
                 if (std::find(online.begin(), online.end(), name) != online.end()) continue;
@@ -339,8 +331,8 @@ struct Machine::Performer : TreeActions {
         std::string lost;
         const std::string missing = wait_until(kForLinks, [&]() -> std::string {
             // Then the change is taken back at once: high availability resets a node that is apart for a minute.
-            const Answer status = machine.status();
-            if (status.response) lost = first_offline(*status.response, await.nodes);
+            const StatusAnswer answer = machine.status();
+            if (answer.status) lost = first_offline(*answer.status, await.nodes);
             if (!lost.empty()) return "";
             if (!is_connected(output_of(kShowLinks).value_or(""), await.links, await.nodes.size()))
                 return "this node";
@@ -365,11 +357,11 @@ struct Machine::Performer : TreeActions {
     }
     Status operator()(const AwaitDevice&) const {
         const std::string missing = wait_until(kForMember, [&]() -> std::string {
-            const Answer status = machine.status();
-            if (!status.response) return status.error.text;
-            if (device_votes(*status.response)) return "";
-            const std::string state = device_state(*status.response);
-            return "the quorum device: " + (state.empty() ? "not registered yet" : state);
+            const StatusAnswer answer = machine.status();
+            if (!answer.status) return answer.error.text;
+            const auto device = answer.status->qdevice();
+            if (device && device->is_voting()) return "";
+            return "the quorum device: " + (device ? qdevice_text(*device) : "not registered yet");
         });
         if (missing.empty()) return {};
         return fail(Errno::TimedOut,
@@ -386,12 +378,12 @@ struct Machine::Performer : TreeActions {
     }
     Status operator()(const AwaitMember&) const {
         const std::string missing = wait_until(kForMember, [this]() -> std::string {
-            const Answer status = machine.status();
-            if (!status.response) return status.error.text;
-            if (!field(*status.response, {"cluster"}).is_object()) return "it is not a member yet";
-            if (is_in_step(*status.response)) return "";
-            const std::string why = text_field(*status.response, {"cluster", "why_not_quorate"});
-            return why.empty() ? "it has not got the cluster's tree yet" : why;
+            const StatusAnswer answer = machine.status();
+            if (!answer.status) return answer.error.text;
+            if (!answer.status->cluster) return "it is not a member yet";
+            if (is_in_step(*answer.status)) return "";
+            return answer.status->cluster->why_not_quorate.value_or(
+                "it has not got the cluster's tree yet");
         });
         if (missing.empty()) return {};
         return fail(
@@ -408,9 +400,9 @@ private:
     }
 
     std::string who_lacks(std::uint64_t version) const {
-        const Answer status = machine.status();
-        if (!status.response) return status.error.text;
-        return machine.who_lacks(*status.response, version, version);
+        const StatusAnswer answer = machine.status();
+        if (!answer.status) return answer.error.text;
+        return machine.who_lacks(*answer.status, version, version);
     }
 
     /// The file of this host is newer than the tree's after a change that was taken back without quorum. The daemon
@@ -434,16 +426,16 @@ private:
     /// A node that is not in the ring, or whose corosync runs with neither version; empty: none.
     std::string who_is_not_back(const NamedAddresses& others, std::uint64_t version,
                                 std::uint64_t before) const {
-        const Answer status = machine.status();
-        if (!status.response) return status.error.text;
-        if (!is_in_step(*status.response)) return "this node has no quorum";
-        const std::string away = first_offline(*status.response, others);
+        const StatusAnswer answer = machine.status();
+        if (!answer.status) return answer.error.text;
+        if (!is_in_step(*answer.status)) return "this node has no quorum";
+        const std::string away = first_offline(*answer.status, others);
         if (!away.empty()) {
             return away +
                    " is not there; when it runs again, do this on it: cfsgate cluster join " +
-                   text_field(*status.response, {"node"});
+                   answer.status->node;
         }
-        return machine.who_lacks(*status.response, version, before);
+        return machine.who_lacks(*answer.status, version, before);
     }
 
     Status bring_back(const RestoreConfiguration& before) const {
@@ -492,15 +484,14 @@ Machine::Machine(const Arguments& arguments) : Machine(arguments, load_member_ss
 
 TreeFiles Machine::tree() const { return TreeFiles(arguments_.control); }
 
-Answer Machine::status() const { return ask(arguments_.control, requests::Status{}); }
+StatusAnswer Machine::status() const { return ask_status(arguments_.control); }
 
 /// The version that corosync on a member runs with, asked there; 0: not known.
-std::uint64_t Machine::version_on(const json& status, const std::string& node) const {
-    for (const json& one : list_field(status, {"cluster", "nodes"})) {
-        const auto& addresses = list_field(one, {"addresses"});
-        if (text_field(one, {"name"}) != node || addresses.empty()) continue;
-        const auto text = output_on(addresses.front().get<std::string>(),
-                                    {"corosync-cmapctl", "-g", "totem.config_version"});
+std::uint64_t Machine::version_on(const responses::Status& status, const std::string& node) const {
+    for (const responses::Node& one : status.nodes()) {
+        if (one.name != node || one.addresses.empty()) continue;
+        const auto text =
+            output_on(one.addresses.front(), {"corosync-cmapctl", "-g", "totem.config_version"});
         const std::size_t at = text ? text->find("= ") : std::string::npos;
         return at == std::string::npos ? 0 : std::strtoull(text->c_str() + at + 2, nullptr, 10);
     }
@@ -508,12 +499,12 @@ std::uint64_t Machine::version_on(const json& status, const std::string& node) c
 }
 
 /// Members of the original do not tell, but may have told before they ran it.
-std::string Machine::who_lacks(const json& status, std::uint64_t version,
+std::string Machine::who_lacks(const responses::Status& status, std::uint64_t version,
                                std::uint64_t before) const {
     const auto has_it = [&](std::uint64_t running) {
         return running >= version || running == before;
     };
-    if (!has_it(number_field(status, {"cluster", "config_version"}).value_or(0))) {
+    if (!has_it(status.cluster ? status.cluster->config_version : 0)) {
         return "corosync here still runs with the version before";
     }
     const auto online = online_in(status);
@@ -549,16 +540,16 @@ Host Machine::look() const {
     if (::statvfs(arguments_.state.c_str(), &disk) == 0) {
         host.free_bytes = std::uint64_t{disk.f_bavail} * disk.f_frsize;
     }
-    const Answer answer = status();
-    if (answer.response) {
-        const json& status = *answer.response;
+    const StatusAnswer answer = status();
+    if (answer.status) {
+        const responses::Status& status = *answer.status;
         host.daemon = true;
-        host.name = text_field(status, {"node"});
-        host.member = field(status, {"cluster"}).is_object();
-        host.quorate = is_true(status, {"cluster", "quorate"});
+        host.name = status.node;
+        host.member = status.cluster.has_value();
+        host.quorate = status.cluster && status.cluster->quorate;
         host.in_step = is_in_step(status);
-        host.device_votes = device_votes(status);
-        host.running_version = number_field(status, {"cluster", "config_version"}).value_or(0);
+        host.device_votes = status.cluster && status.cluster->has_qdevice_vote();
+        host.running_version = status.cluster ? status.cluster->config_version : 0;
         host.online = online_in(status);
         host.reached = reached_in(status);
         // One that is just ending answers one question and not the next.
@@ -679,9 +670,9 @@ Peer Machine::look_at(const std::string& host) const {
     peer.manager = Peer::Manager::Cfsgate;
     if (const Status seen = look_at_world(host, peer.world); !seen)
         peer.error = seen.error().detail;
-    const json facts = json::parse(*status, nullptr, false);
+    const responses::Status facts = parse_status(*status).value_or(responses::Status());
     peer.in_step = is_in_step(facts);
-    peer.name = text_field(facts, {"node"});
+    peer.name = facts.node;
     if (auto tree = output_on(host, {"cfsgate", "cat", kConfiguration})) {
         peer.tree = std::move(*tree);
     }

@@ -14,6 +14,7 @@
 #include "clients/cluster/remote_hosts.h"
 #include "clients/cluster/tree_files.h"
 #include "clients/control_client.h"
+#include "clients/status_client.h"
 #include "store/base/json.h"
 #include "store/base/result.h"
 
@@ -46,10 +47,10 @@ public:
 private:
     struct Performer;
 
-    Answer status() const;
-    std::uint64_t version_on(const nlohmann::json& status, const std::string& node) const;
+    StatusAnswer status() const;
+    std::uint64_t version_on(const responses::Status& status, const std::string& node) const;
     /// A member that runs with an older corosync.conf than this version, and not with `before`; empty: none.
-    std::string who_lacks(const nlohmann::json& status, std::uint64_t version,
+    std::string who_lacks(const responses::Status& status, std::uint64_t version,
                           std::uint64_t before) const;
     /// Files that are missing count as empty.
     Status look_at_world(const std::string& host, GuestWorld& world) const;

@@ -16,7 +16,7 @@
 #include "clients/commands.h"
 #include "clients/control_client.h"
 #include "clients/host_names.h"
-#include "clients/text/json_fields.h"
+#include "clients/status_client.h"
 #include "store/base/unique_fd.h"
 
 namespace cfsgate::clients {
@@ -36,10 +36,8 @@ constexpr unsigned kPorts = 50;
 constexpr int kForConnectionMs = 30'000;
 
 bool has_quorum(const Arguments& arguments) {
-    const Answer answer = ask(arguments.control, requests::Status{});
-    if (!answer.response) return false;
-    return !field(*answer.response, {"cluster"}).is_object() ||
-           is_true(*answer.response, {"cluster", "quorate"});
+    const auto status = ask_status(arguments.control).status;
+    return status && (!status->cluster || status->cluster->quorate);
 }
 
 /// Empty where no network is set.

@@ -2,13 +2,14 @@
 // The members that there should be, and which of them are there.
 #include <functional>
 #include <future>
+#include <map>
 
 #include "clients/cluster/member_ssh.h"
 #include "clients/cluster/run.h"
 #include "clients/cluster/ssh.h"
 #include "clients/command_process.h"
 #include "clients/commands.h"
-#include "clients/control_client.h"
+#include "clients/status_client.h"
 #include "clients/text/json_fields.h"
 #include "clients/text/output.h"
 #include "clients/text/table.h"
@@ -18,71 +19,87 @@ namespace {
 
 using nlohmann::json;
 
-std::string addresses_of(const json& node) {
-    std::string text;
-    for (const json& address : list_field(node, {"addresses"})) {
-        text += (text.empty() ? "" : ", ") + address.get<std::string>();
-    }
-    return text;
-}
-
 constexpr Option kAskNodes{.name = "ask",
                            .help = "ask each member for its versions and its lag (by ssh)"};
 constexpr std::chrono::seconds kForItsStatus{30};
 
-json versions_in(const json& status) {
-    return {{"version", field(status, {"version"})},
-            {"tree", field(status, {"tree", "version"})},
-            {"lag_ms", field(status, {"cluster", "apply_lag_ms"})}};
-}
+struct MemberStatus {
+    std::optional<responses::Status> status;
+    std::string error;  ///< set if there is no status
+};
+/// By node name.
+using MemberStatuses = std::map<std::string, MemberStatus>;
 
-json ask_member(const SshClient& ssh, const std::string& host) {
+MemberStatus ask_member(const SshClient& ssh, const std::string& host) {
     const auto done = ssh.run(host, {"cfsgate", "status", "--json"}, kForItsStatus);
-    if (!done) return {{"error", done.error().detail}};
-    const json status = json::parse(done->output, nullptr, false);
-    return status.is_object() ? versions_in(status) : json{{"error", done->errors}};
+    if (!done) return {{}, done.error().detail};
+    return {parse_status(done->output), done->errors};
 }
 
-/// Adds to each member that is there what it says of itself, or why it says nothing.
-void ask_members(const SshClient& ssh, const json& own, json& nodes) {
-    std::vector<std::pair<json*, std::future<json>>> asked;
-    for (json& node : nodes) {
-        if (text_field(node, {"name"}) == text_field(own, {"node"})) {
-            node["asked"] = versions_in(own);
-        } else if (is_true(node, {"online"})) {
-            const std::string address = text_field(node, {"ip"});
-            const std::string host = address.empty() ? text_field(node, {"name"}) : address;
-            asked.emplace_back(&node,
-                               std::async(std::launch::async, ask_member, std::cref(ssh), host));
+/// Asks the online members in parallel.
+MemberStatuses ask_members(const SshClient& ssh, const responses::Status& own) {
+    MemberStatuses members;
+    std::map<std::string, std::future<MemberStatus>> pending;
+    for (const responses::Node& node : own.nodes()) {
+        if (node.name == own.node) {
+            members[node.name].status = own;
+        } else if (node.online) {
+            pending[node.name] = std::async(std::launch::async, ask_member, std::cref(ssh),
+                                            node.ip.value_or(node.name));
         }
     }
-    for (auto& [node, answer] : asked) (*node)["asked"] = answer.get();
+    for (auto& [name, answer] : pending) members[name] = answer.get();
+    return members;
+}
+
+json member_json(const MemberStatus& member) {
+    if (!member.status) return {{"error", member.error}};
+    const responses::Status& status = *member.status;
+    return {{"version", status.version},
+            {"tree", status.tree.version},
+            {"lag_ms", status.cluster ? json(status.cluster->apply_lag_ms) : json()}};
+}
+
+/// Prints the node list as received, so that the keys of a newer daemon are kept.
+void print_nodes_as_json(const StatusAnswer& answer, const MemberStatuses& members) {
+    json nodes = field(answer.document, {responses::Status::kCluster, responses::Cluster::kNodes});
+    const auto decoded = answer.status->nodes();
+    for (std::size_t i = 0; i < decoded.size(); ++i) {
+        const auto member = members.find(decoded[i].name);
+        if (member != members.end()) nodes[i]["asked"] = member_json(member->second);
+    }
+    print_json({{"ok", true}, {"nodes", std::move(nodes)}});
+}
+
+/// The cells VERSION, TREE and LAG.
+TableRow member_cells(const MemberStatuses& members, const std::string& name) {
+    const auto member = members.find(name);
+    if (member == members.end() || !member->second.status) return {"-", "-", "-"};
+    const responses::Status& status = *member->second.status;
+    return {or_dash(status.version), std::to_string(status.tree.version),
+            status.cluster ? std::to_string(status.cluster->apply_lag_ms) + " ms" : "-"};
 }
 
 int run_cluster_nodes(const Arguments& arguments) {
-    const Answer answer = ask(arguments.control, requests::Status{});
-    if (!answer.response) return report(answer.error);
-    const json& cluster = field(*answer.response, {"cluster"});
-    if (!cluster.is_object()) return refuse(arguments, "this node is in no cluster", kFailed);
-    json nodes = field(cluster, {"nodes"});
-    if (arguments.has(kAskNodes)) ask_members(load_member_ssh(arguments), *answer.response, nodes);
+    const StatusAnswer answer = ask_status(arguments.control);
+    if (!answer.status) return report(answer.error);
+    if (!answer.status->cluster) return refuse(arguments, "this node is in no cluster", kFailed);
+    MemberStatuses members;
+    if (arguments.has(kAskNodes)) members = ask_members(load_member_ssh(arguments), *answer.status);
     if (arguments.json) {
-        print_json({{"ok", true}, {"nodes", std::move(nodes)}});
+        print_nodes_as_json(answer, members);
         return kOk;
     }
     std::vector<TableRow> rows{{"NODE", "ID", "VOTES", "STATE", "ADDRESSES"}};
     if (arguments.has(kAskNodes)) {
         rows[0].insert(rows[0].end(), {"VERSION", "TREE", "LAG"});
     }
-    for (const json& node : nodes) {
-        rows.push_back({text_field(node, {"name"}), text_field(node, {"id"}),
-                        text_field(node, {"votes"}),
-                        is_true(node, {"online"}) ? "online" : "OFFLINE", addresses_of(node)});
+    for (const responses::Node& node : answer.status->nodes()) {
+        rows.push_back({node.name, std::to_string(node.id), std::to_string(node.votes),
+                        node.online ? "online" : "OFFLINE", joined(node.addresses)});
         if (!arguments.has(kAskNodes)) continue;
-        const std::string lag = text_field(node, {"asked", "lag_ms"});
-        rows.back().insert(rows.back().end(), {or_dash(text_field(node, {"asked", "version"})),
-                                               or_dash(text_field(node, {"asked", "tree"})),
-                                               lag.empty() ? "-" : lag + " ms"});
+        const TableRow cells = member_cells(members, node.name);
+        rows.back().insert(rows.back().end(), cells.begin(), cells.end());
     }
     print_lines(table_lines(std::move(rows)));
     return kOk;

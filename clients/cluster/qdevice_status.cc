@@ -13,32 +13,23 @@
 #include "clients/cluster/ssh.h"
 #include "clients/command_process.h"
 #include "clients/commands.h"
-#include "clients/text/json_fields.h"
+#include "clients/status_client.h"
 #include "clients/text/output.h"
 #include "clients/text/table.h"
 
 namespace cfsgate::clients {
 
-DeviceState read_device_state(std::string_view text) {
-    const auto says = [&](std::string_view word) {
-        return (", " + std::string(text) + ",").find(", " + std::string(word) + ",") !=
-               std::string::npos;
-    };
-    return {says("registered"), says("alive"), says("voting"), says("master wins")};
-}
-
 std::string flags_of(const DeviceState& state) {
-    if (!state.registered) return "NR";
-    return std::string(state.alive ? "A" : "NA") + (state.votes ? ",V" : ",NV") +
-           (state.master_wins ? ",MW" : ",NMW");
+    if (!state) return "NR";
+    return std::string(state->alive ? "A" : "NA") + (state->casts_vote ? ",V" : ",NV") +
+           (state->master_wins ? ",MW" : ",NMW");
 }
 
-std::string meaning_of(const DeviceState& state) {
-    if (!state.registered)
-        return "not registered: corosync-qdevice does not run, or begins just now";
-    std::string text = state.alive ? "alive" : "not alive: the witness is not reached";
-    text += state.votes ? ", votes for this node" : ", does not vote for this node";
-    return text + (state.master_wins ? ", and its side wins with any number of nodes" : "");
+std::string describe_device(const DeviceState& state) {
+    if (!state) return "not registered: corosync-qdevice does not run, or begins just now";
+    std::string text = state->alive ? "alive" : "not alive: the witness is not reached";
+    text += state->casts_vote ? ", votes for this node" : ", does not vote for this node";
+    return text + (state->master_wins ? ", and its side wins with any number of nodes" : "");
 }
 
 namespace {
@@ -54,14 +45,8 @@ struct DeviceReport {
     bool lacks_keys = false;  ///< for the witness: the node was installed anew
     DeviceState state;
 
-    bool is_good() const { return error.empty() && runs && state.alive && state.votes; }
+    bool is_good() const { return error.empty() && runs && state && state->is_voting(); }
 };
-
-DeviceState state_in(const json& status) {
-    return read_device_state(text_field(status, {"cluster", "votes", "device"}).empty()
-                                 ? ""
-                                 : text_field(status, {"cluster", "votes", "device_state"}));
-}
 
 Result<ProgramOutput> run_on_member(const Host& host, const ListedNode& member,
                                     const std::vector<std::string>& words) {
@@ -93,7 +78,7 @@ DeviceReport report_of(const Arguments& arguments, const Host& host, const Liste
     report.runs =
         exit_code_on(host, member, {"systemctl", "--quiet", "is-active", "corosync-qdevice"}) == 0;
     report.lacks_keys = exit_code_on(host, member, {"test", "-e", kDeviceKeys}) == 1;
-    report.state = state_in(json::parse(said->output, nullptr, false));
+    if (const auto parsed = parse_status(said->output)) report.state = parsed->qdevice();
     return report;
 }
 
@@ -122,7 +107,7 @@ void print_reports(const ConfSection& device, const std::vector<DeviceReport>& r
     for (const DeviceReport& report : reports) {
         if (report.error.empty()) {
             rows.push_back({report.node, report.runs ? "runs" : "STOPPED", flags_of(report.state),
-                            meaning_of(report.state)});
+                            describe_device(report.state)});
         } else {
             rows.push_back({report.node, "-", "-", "unknown: " + report.error});
         }

@@ -6,7 +6,7 @@
 
 #include "clients/cluster/run.h"
 #include "clients/commands.h"
-#include "clients/control_client.h"
+#include "clients/status_client.h"
 #include "clients/text/json_fields.h"
 #include "clients/text/output.h"
 #include "store/base/files.h"
@@ -31,9 +31,10 @@ void print_totem(const ConfSection& totem) {
 
 int run_cluster_status(const Arguments& arguments) {
     if (arguments.json) {
-        const Answer answer = ask(arguments.control, requests::Status{});
-        if (!answer.response) return report(answer.error);
-        print_json({{"ok", true}, {"cluster", field(*answer.response, {"cluster"})}});
+        const StatusAnswer answer = ask_status(arguments.control);
+        if (!answer.status) return report(answer.error);
+        print_json(
+            {{"ok", true}, {"cluster", field(answer.document, {responses::Status::kCluster})}});
         return kOk;
     }
     const std::string corosync_conf = arguments.text(kCorosyncConf);

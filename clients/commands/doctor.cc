@@ -17,6 +17,7 @@
 #include "clients/control_client.h"
 #include "clients/doctor_checks.h"
 #include "clients/host_names.h"
+#include "clients/status_client.h"
 #include "clients/text/json_fields.h"
 #include "clients/text/output.h"
 #include "store/base/base64.h"
@@ -64,7 +65,7 @@ public:
             found_.push_back(check_node_name(name_, resolve(name_)));
             look_at_corosync();
             found_.push_back(check_clock(clock()));
-            if (field(status_, {"cluster"}).is_object()) look_at_cluster();
+            if (cluster() != nullptr) look_at_cluster(*cluster());
         } else {
             found_.push_back({Level::Ok, "cluster", "this node is in none: nothing more to check"});
         }
@@ -72,19 +73,23 @@ public:
     }
 
 private:
+    /// Null in local mode, or if no daemon answers.
+    const responses::Cluster* cluster() const {
+        return status_ && status_->cluster ? &*status_->cluster : nullptr;
+    }
+
     void look_at_daemon() {
-        Answer answer = ask(arguments_.control, requests::Status{});
-        if (!answer.response) {
+        StatusAnswer answer = ask_status(arguments_.control);
+        if (!answer.status) {
             found_.push_back({Level::Problem, "daemon", answer.error.text});
             return;
         }
-        status_ = std::move(*answer.response);
-        const std::string name = text_field(status_, {"node"});
-        if (!name.empty()) name_ = name;
+        status_ = std::move(answer.status);
+        if (!status_->node.empty()) name_ = status_->node;
         found_.push_back({Level::Ok, "daemon",
-                          "it runs, version " + text_field(status_, {"version"}) + ", mode " +
-                              text_field(status_, {"mode"})});
-        found_.push_back(check_store(status_));
+                          "it runs, version " + status_->version + ", mode " +
+                              std::string(identifier(status_->mode))});
+        found_.push_back(check_store(status_->store));
         const Answer conf = ask(arguments_.control, requests::Get{"corosync.conf"});
         if (!conf.response) return;
         if (auto text = decode_base64(text_field(*conf.response, {"data"}))) {
@@ -93,15 +98,16 @@ private:
     }
 
     bool is_in_cluster() const {
-        return conf_in_tree_ || field(status_, {"cluster"}).is_object() ||
-               ::access(corosync_conf_.c_str(), F_OK) == 0;
+        return conf_in_tree_ || cluster() != nullptr || ::access(corosync_conf_.c_str(), F_OK) == 0;
     }
 
     void look_at_corosync() {
         const auto sockets = read_small_file("/proc/net/unix", kSocketTableMax);
         const bool listens = sockets && corosync_listens(*sockets);
-        found_.push_back(check_corosync(listens, status_));
-        if (text_field(status_, {"mode"}) == "local") {
+        found_.push_back(check_corosync(listens, cluster() != nullptr
+                                                     ? cluster()->configuration.state
+                                                     : responses::GroupState::Unknown));
+        if (status_ && status_->mode == responses::DaemonMode::Local) {
             found_.push_back({Level::Warning, "mode",
                               "the daemon runs in local mode beside a corosync.conf: other nodes "
                               "see none of its changes"});
@@ -151,12 +157,12 @@ private:
         found_.push_back(check_timeouts(settings));
     }
 
-    void look_at_cluster() {
-        found_.push_back(check_quorum(status_));
-        found_.push_back(check_members(status_));
-        found_.push_back(check_groups(status_));
-        found_.push_back(check_protocol(status_));
-        found_.push_back(check_verification(status_));
+    void look_at_cluster(const responses::Cluster& status) {
+        found_.push_back(check_quorum(status));
+        found_.push_back(check_members(status));
+        found_.push_back(check_groups(status));
+        found_.push_back(check_protocol(status));
+        found_.push_back(check_verification(status));
     }
 
     /// A change carries the time of the node that made it: the only trace of others' clocks here.
@@ -164,10 +170,10 @@ private:
         ClockState clock;
         clock.synchronised = is_synchronised();
         std::vector<std::string> directories{"", "nodes", "priv/lock"};
-        for (const json& node : list_field(status_, {"cluster", "nodes"})) {
-            directories.push_back("nodes/" + text_field(node, {"name"}));
+        if (cluster() != nullptr) {
+            for (const auto& node : cluster()->nodes) directories.push_back("nodes/" + node.name);
         }
-        if (!status_.is_null()) {
+        if (status_) {
             for (const std::string& directory : directories) add_times(directory, clock);
         }
         clock.now = static_cast<std::uint32_t>(std::time(nullptr));
@@ -189,7 +195,7 @@ private:
 
     const Arguments& arguments_;
     const std::string corosync_conf_;
-    json status_;  // null: no daemon answers
+    std::optional<responses::Status> status_;  // empty: no daemon answers
     std::string name_ = host_name();
     std::optional<std::string> conf_in_tree_;
     std::vector<Diagnosis> found_;

@@ -8,6 +8,7 @@
 
 #include "clients/commands.h"
 #include "clients/control_client.h"
+#include "clients/status_client.h"
 #include "clients/text/json_fields.h"
 #include "clients/text/listing.h"
 #include "clients/text/moment.h"
@@ -75,11 +76,11 @@ Answer ask_with_progress(const Arguments& arguments, const requests::Restore& re
     bool drawn = false;
     while (answer.wait_for(kBetweenRestoreLooks) != std::future_status::ready) {
         if (!visible) continue;
-        const Answer status = ask(arguments.control, requests::Status{});
-        if (!status.response || !is_true(*status.response, {"restore", "running"})) continue;
+        const auto status = ask_status(arguments.control).status;
+        if (!status || !status->restore || !status->restore->running) continue;
         std::fprintf(stderr, "\r\033[Krestoring: %s of %s operations",
-                     text_field(*status.response, {"restore", "done"}).c_str(),
-                     text_field(*status.response, {"restore", "total"}).c_str());
+                     std::to_string(status->restore->done).c_str(),
+                     std::to_string(status->restore->total).c_str());
         drawn = true;
     }
     if (drawn) std::fputs("\r\033[K", stderr);

@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "clients/text/status.h"
 
+#include <algorithm>
 #include <cstdio>
 #include <utility>
 #include <vector>
 
 #include "clients/commands.h"
-#include "clients/control_client.h"
+#include "clients/status_client.h"
 #include "clients/text/cluster.h"
 #include "clients/text/output.h"
 #include "clients/text/table.h"
@@ -34,13 +35,27 @@ void print_status(const nlohmann::json& part, const std::string& prefix) {
     }
 }
 
-void print_all(nlohmann::json status) {
-    const auto cluster = cluster_lines(status);
-    status.erase("cluster");
-    print_status(status, "");
-    if (cluster.empty()) return;
+/// Prints the values in `cluster` that cluster_lines() cannot know: those of a newer daemon.
+void print_unknown_fields(const responses::Status& status, const nlohmann::json& cluster) {
+    const nlohmann::json known =
+        responses::encode(status).at(responses::Status::kCluster).flatten();
+    const nlohmann::json received = cluster.flatten();
+    for (const auto& [pointer, value] : received.items()) {
+        if (known.contains(pointer)) continue;
+        std::string key = responses::Status::kCluster + pointer;
+        std::replace(key.begin(), key.end(), '/', '.');
+        print_line(key + ": " + to_text(value));
+    }
+}
+
+void print_all(const responses::Status& status, nlohmann::json document) {
+    const nlohmann::json cluster = std::move(document[responses::Status::kCluster]);
+    document.erase(responses::Status::kCluster);
+    print_status(document, "");
+    if (!status.cluster) return;
+    print_unknown_fields(status, cluster);
     std::puts("");
-    print_lines(cluster);
+    print_lines(cluster_lines(status));
 }
 
 nlohmann::json to_json(const std::vector<Trouble>& troubles) {
@@ -54,17 +69,17 @@ nlohmann::json to_json(const std::vector<Trouble>& troubles) {
 /// Fails if something is wrong, for scripts. Not with --json: there the answer says it, and a caller that
 /// has got one has got what it asked for.
 int run_status(const Arguments& arguments) {
-    Answer answer = ask(arguments.control, requests::Status{.checksum = arguments.has(kChecksum)});
-    if (!answer.response) return report(answer.error);
-    nlohmann::json& status = *answer.response;
+    StatusAnswer answer = ask_status(arguments.control, {.checksum = arguments.has(kChecksum)});
+    if (!answer.status) return report(answer.error);
+    const responses::Status& status = *answer.status;
     const std::vector<Trouble> troubles = find_trouble(status);
     if (arguments.json) {
-        status["problems"] = to_json(troubles);
-        print_json(status);
+        answer.document["problems"] = to_json(troubles);
+        print_json(answer.document);
         return kOk;
     }
     if (arguments.has(kAll) || arguments.has(kChecksum)) {
-        print_all(std::move(status));
+        print_all(status, std::move(answer.document));
     } else {
         print_lines(status_lines(status));
     }

@@ -8,7 +8,7 @@
 #include <thread>
 
 #include "clients/commands.h"
-#include "clients/control_client.h"
+#include "clients/status_client.h"
 #include "clients/text/table.h"
 
 namespace cfsgate::clients {
@@ -29,12 +29,12 @@ constexpr Option kRounds{.name = "count,n",
 constexpr const char* kClearScreen = "\033[H\033[2J";
 
 struct Sample {
-    Answer answer;
+    StatusAnswer answer;
     Clock::time_point at;
 };
 
 Sample take_sample(const Arguments& arguments) {
-    return {ask(arguments.control, requests::Status{}), Clock::now()};
+    return {ask_status(arguments.control), Clock::now()};
 }
 
 void show(const Sample& before, const Sample& now, bool first) {
@@ -44,20 +44,20 @@ void show(const Sample& before, const Sample& now, bool first) {
     } else if (!first) {
         std::puts("");
     }
-    print_lines(top_lines(*before.answer.response, *now.answer.response, passed.count()));
+    print_lines(top_lines(*before.answer.status, *now.answer.status, passed.count()));
     std::fflush(stdout);
 }
 
 /// Ends by itself after `count` blocks, or when the daemon or the reader of stdout has gone.
 int run_top(const Arguments& arguments) {
     Sample before = take_sample(arguments);
-    if (!before.answer.response) return report(before.answer.error);
+    if (!before.answer.status) return report(before.answer.error);
     const std::uint32_t count = arguments.number(kRounds);
     const std::chrono::seconds interval(arguments.number(kInterval));
     for (std::uint32_t shown = 0; count == 0 || shown < count; ++shown) {
         std::this_thread::sleep_for(interval);
         Sample now = take_sample(arguments);
-        if (!now.answer.response) return report(now.answer.error);
+        if (!now.answer.status) return report(now.answer.error);
         show(before, now, shown == 0);
         before = std::move(now);
     }

@@ -5,51 +5,49 @@
 
 #include "clients/commands.h"
 #include "clients/control_client.h"
+#include "clients/status_client.h"
 #include "clients/text/json_fields.h"
 #include "clients/text/output.h"
 
 namespace cfsgate::clients {
 namespace {
 
-using nlohmann::json;
 using Clock = std::chrono::steady_clock;
 
 constexpr std::chrono::seconds kVerifyPatience{30};
 constexpr std::chrono::milliseconds kBetweenVerifyLooks{100};
 
-Answer status_of(const Arguments& arguments) { return ask(arguments.control, requests::Status{}); }
-
-json last_of(const Answer& status) {
-    return field(*status.response, {"cluster", "last_verification"});
+std::optional<responses::Verification> last_of(const responses::Status& status) {
+    return status.cluster ? status.cluster->last_verification : std::nullopt;
 }
 
-/// The first result that is another one than `before`.
-Answer wait_for_result(const Arguments& arguments, const json& before) {
+/// The first status with another result than `before`.
+StatusAnswer wait_for_result(const Arguments& arguments,
+                             const std::optional<responses::Verification>& before) {
     const auto end = Clock::now() + kVerifyPatience;
     while (Clock::now() < end) {
-        const Answer status = status_of(arguments);
-        if (!status.response) return status;
-        json last = last_of(status);
-        if (last.is_object() && last != before) return {std::move(last), {}};
+        StatusAnswer answer = ask_status(arguments.control);
+        if (!answer.status) return answer;
+        if (const auto last = last_of(*answer.status); last && last != before) return answer;
         std::this_thread::sleep_for(kBetweenVerifyLooks);
     }
-    return {{}, {kFailed, "no result within 30 s; it may still come, see cfsgate status --all"}};
-}
-
-Answer verify(const Arguments& arguments) {
-    const Answer status = status_of(arguments);
-    if (!status.response) return status;
-    const Answer asked = ask(arguments.control, requests::Verify{});
-    return asked.response ? wait_for_result(arguments, last_of(status)) : asked;
+    return {
+        {}, {kFailed, "no result within 30 s; it may still come, see cfsgate status --all"}, {}};
 }
 
 int run_verify(const Arguments& arguments) {
-    Answer result = verify(arguments);
-    if (!result.response) return report(result.error);
-    const bool equal = is_true(*result.response, {"equal"});
+    const StatusAnswer before = ask_status(arguments.control);
+    if (!before.status) return report(before.error);
+    const Answer asked = ask(arguments.control, requests::Verify{});
+    if (!asked.response) return report(asked.error);
+    const StatusAnswer result = wait_for_result(arguments, last_of(*before.status));
+    if (!result.status) return report(result.error);
+    const bool equal = last_of(*result.status)->equal;
     if (arguments.json) {
-        (*result.response)["ok"] = true;
-        print_json(*result.response);
+        nlohmann::json printed = field(
+            result.document, {responses::Status::kCluster, responses::Cluster::kLastVerification});
+        printed["ok"] = true;
+        print_json(printed);
     } else {
         std::puts(equal ? "equal" : "different");
     }

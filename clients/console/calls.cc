@@ -5,6 +5,8 @@
 #include <array>
 #include <sstream>
 
+#include "clients/status_client.h"
+
 namespace cfsgate::console {
 namespace {
 
@@ -78,6 +80,13 @@ Status add_option(const std::string& name, const json& value, std::vector<std::s
 Result<Request> read_request(json object) {
     const Asker asker = CFSGATE_TRY(find_known(kRequests, object));
     return Request{std::move(object), asker};
+}
+
+json response_for_page(const json& request, json response) {
+    if (request.at("command") != requests::Status::kCommand) return response;
+    json completed = responses::encode(responses::decode_status(response));
+    completed.update(response, /*merge_objects=*/true);
+    return completed;
 }
 
 Result<CommandCall> read_command(const json& object, const std::vector<std::string>& places) {

@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "store/base/json.h"
+#include "gateway/control/responses.h"
 
 namespace cfsgate::clients {
 
@@ -14,10 +14,10 @@ struct Trouble {
     std::string advice;  ///< what to do, or what happens by itself
 };
 
-/// Problems that an administrator should know now, the worst first. `status`: the daemon's whole answer.
-std::vector<Trouble> find_trouble(const nlohmann::json& status);
+/// Problems that an administrator should know now, the worst first.
+std::vector<Trouble> find_trouble(const responses::Status& status);
 
 /// The whole text: a few lines each on cluster, tree, store and doors.
-std::vector<std::string> status_lines(const nlohmann::json& status);
+std::vector<std::string> status_lines(const responses::Status& status);
 
 }  // namespace cfsgate::clients

@@ -5,13 +5,13 @@
 #include <string>
 #include <vector>
 
-#include "store/base/json.h"
+#include "gateway/control/responses.h"
 
 namespace cfsgate::clients {
 
 /// Compares two answers to `status`, `seconds` apart. An unknown rate is "-", for instance after a
 /// restart of the daemon.
-std::vector<std::string> top_lines(const nlohmann::json& before, const nlohmann::json& now,
+std::vector<std::string> top_lines(const responses::Status& before, const responses::Status& now,
                                    double seconds);
 
 }  // namespace cfsgate::clients

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // The daemon's numbers for Prometheus. They come from the answer to `cfsgate status`, so that there is
-// one list of them. docs/metrics.md explains the table here.
+// one list of them. docs/metrics.md explains each.
 #pragma once
 
 #include <string>
@@ -12,6 +12,6 @@ namespace cfsgate::gateway::daemon {
 inline constexpr const char* kMetricsType = "text/plain; version=0.0.4; charset=utf-8";
 
 /// Leaves out what a status does not have: a daemon in local mode has no votes.
-std::string metrics_text(const nlohmann::json& status);
+std::string metrics_text(const nlohmann::json& response);
 
 }  // namespace cfsgate::gateway::daemon

@@ -110,7 +110,7 @@ std::chrono::seconds ClusterIdMaker::look() {
 /// Corosync is only asked where nothing else speaks against it.
 bool ClusterIdMaker::is_turn() const {
     const replication::ClusterStatus status = sources_.status();
-    if (status.configuration.mode != "synced") return false;
+    if (status.configuration.state != replication::GroupState::InSync) return false;
     ClusterView view;
     for (const auto& node : status.nodes) view.configured.push_back(node.id);
     view.group = status.configuration.members;

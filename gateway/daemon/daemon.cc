@@ -593,7 +593,7 @@ void Daemon::await_cluster() const {
         const auto status = cluster_->cluster_status();
         const auto& votes = status.votes;
         if (votes && !status.quorate && votes->total < votes->needed) return;
-        if (status.quorate && status.configuration.mode == "synced") {
+        if (status.quorate && status.configuration.state == replication::GroupState::InSync) {
             const auto caught_up = await<void>(
                 [this](FileSystem::Done<void> done) { files_->catch_up(std::move(done)); },
                 std::chrono::ceil<std::chrono::milliseconds>(deadline - now), {});

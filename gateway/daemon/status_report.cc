@@ -8,6 +8,7 @@
 #include <filesystem>
 #include <system_error>
 
+#include "gateway/control/responses.h"
 #include "gateway/daemon/certificate_times.h"
 #include "gateway/file_system/lock_table.h"
 #include "store/base/contain.h"
@@ -17,8 +18,6 @@
 
 namespace cfsgate::gateway::daemon {
 namespace {
-
-using nlohmann::json;
 
 double now_in_seconds() {
     const auto now = std::chrono::system_clock::now().time_since_epoch();
@@ -32,140 +31,214 @@ bool is_own_program_installed() {
     return !file.ends_with(" (deleted)");
 }
 
-json mount_part(const StatusSources& sources) {
-    const fuse::MountCounters counters = sources.mount.counters();
-    return {
-        {"point", sources.options.mount_point},    {"fuse_connection", sources.mount.connection()},
-        {"requests", counters.requests},           {"interrupted", counters.interrupted},
-        {"notifications", counters.notifications}, {"held_truncations", counters.held_truncations}};
+std::optional<std::string> unless_empty(const std::string& text) {
+    if (text.empty()) return {};
+    return text;
 }
 
-Result<json> tree_part(const StatusSources& sources, bool with_checksum) {
+responses::Mount mount_part(const StatusSources& sources) {
+    const fuse::MountCounters counters = sources.mount.counters();
+    return {.point = sources.options.mount_point,
+            .fuse_connection = sources.mount.connection(),
+            .requests = counters.requests,
+            .interrupted = counters.interrupted,
+            .notifications = counters.notifications,
+            .held_truncations = counters.held_truncations};
+}
+
+/// Fills the members that the NFS and 9P servers have in common.
+template <class Server>
+void describe_running(const Server& server, responses::NetworkServer& part) {
+    part.on = true;
+    for (const SocketAddress& address : server.addresses()) {
+        part.addresses.push_back(address.to_string());
+    }
+    const auto& counters = server.counters();
+    part.connections = counters.connections;
+    part.accepted = counters.accepted;
+    part.refused = counters.refused;
+    part.dropped = counters.dropped;
+    part.requests = counters.requests;
+    part.malformed = counters.malformed;
+    part.beyond_proof = counters.beyond_proof;
+}
+
+responses::NfsServer nfs_part(const StatusSources& sources) {
+    responses::NfsServer part;
+    part.enabled = sources.options.nfs.on;
+    const nfs::Server* const server = sources.nfs.server();
+    if (server == nullptr) {
+        part.error = sources.nfs.why_off();
+        return part;
+    }
+    describe_running(*server, part);
+    const nfs::ServerCounters& counters = server->counters();
+    part.bad_arguments = counters.bad_arguments;
+    part.repeats_replayed = counters.repeats_replayed;
+    part.repeats_dropped = counters.repeats_dropped;
+    part.late = counters.late;
+    return part;
+}
+
+responses::P9Server p9_part(const StatusSources& sources) {
+    responses::P9Server part;
+    part.enabled = sources.options.p9.on;
+    part.error = sources.p9.start_error();
+    if (const p9::Server* const server = sources.p9.server()) {
+        describe_running(*server, part);
+        part.socket = sources.options.p9.socket;
+    }
+    return part;
+}
+
+std::optional<responses::IpcServer> ipc_part(const StatusSources& sources) {
+    if (sources.ipc == nullptr) return {};
+    const ipc::Server& server = sources.ipc->server();
+    const ipc::ServerCounters& counters = server.counters();
+    return responses::IpcServer{.service = sources.ipc->name(),
+                                .open = server.open_connections(),
+                                .connections = counters.connections,
+                                .refused = counters.refused,
+                                .requests = counters.requests,
+                                .broken = counters.broken,
+                                .unread = counters.unread};
+}
+
+Result<responses::Tree> tree_part(const StatusSources& sources, bool with_checksum) {
     const auto view = CFSGATE_TRY(sources.store.read());
     const store::Usage usage = view->usage();
-    json tree = {{"version", view->head().version.value()},
-                 {"entries", usage.entries},
-                 {"entries_max", sources.options.entries_max},
-                 {"bytes", usage.content_bytes},
-                 {"bytes_max", sources.options.tree_bytes_max}};
-    if (with_checksum) tree["checksum"] = to_hex(CFSGATE_TRY(sources.store.tree_checksum()));
+    responses::Tree tree{.version = view->head().version.value(),
+                         .entries = usage.entries,
+                         .entries_max = sources.options.entries_max,
+                         .bytes = usage.content_bytes,
+                         .bytes_max = sources.options.tree_bytes_max,
+                         .checksum = {}};
+    if (with_checksum) tree.checksum = to_hex(CFSGATE_TRY(sources.store.tree_checksum()));
     return tree;
 }
 
-/// The reader that keeps old pages of tree.mdb.
-json reader_part(const StatusSources& sources) {
+std::optional<responses::OldestReader> reader_part(const StatusSources& sources) {
     const auto reader = sources.store.oldest_reader();
     if (!reader) return {};
-    return {{"age_ms", reader->age.count()}, {"purpose", reader->purpose}};
+    return responses::OldestReader{.age_ms = reader->age.count(), .purpose = reader->purpose};
 }
 
-json to_json(const Durations& durations) {
-    return {{"counts", durations.counts}, {"seconds", durations.seconds}};
+responses::Histogram histogram_part(const Durations& durations) {
+    return {.counts = {durations.counts.begin(), durations.counts.end()},
+            .seconds = durations.seconds};
 }
 
-json store_part(const StatusSources& sources) {
+responses::Store store_part(const StatusSources& sources) {
     const store::JournalStatus journal = sources.store.journal_status();
     const bool durable = sources.options.durability == store::Durability::Durable;
-    const auto failure = sources.store.failure();
-    const auto trouble = sources.store.trouble();
-    return {{"state", sources.options.state_directory},
-            {"durability", durable ? "durable" : "relaxed"},
-            {"start", std::string(to_string(sources.store.start_kind()))},
-            {"failure", failure ? json(*failure) : json()},
-            {"trouble", trouble ? json(*trouble) : json()},
-            {"oldest_reader", reader_part(sources)},
-            {"journal",
-             {{"appended", journal.appended.value()},
-              {"synced", journal.synced.value()},
-              {"in_tree", journal.in_tree.value()},
-              {"segments", journal.segments},
-              {"bytes", journal.bytes},
-              {"flushes", to_json(journal.flushes)}}}};
+    return {.directory = sources.options.state_directory,
+            .durability = durable ? responses::Durability::Durable : responses::Durability::Relaxed,
+            .start = std::string(to_string(sources.store.start_kind())),
+            .failure = sources.store.failure(),
+            .trouble = sources.store.trouble(),
+            .oldest_reader = reader_part(sources),
+            .journal = {.appended = journal.appended.value(),
+                        .synced = journal.synced.value(),
+                        .in_tree = journal.in_tree.value(),
+                        .segments = journal.segments,
+                        .bytes = journal.bytes,
+                        .flushes = histogram_part(journal.flushes)}};
 }
 
-json config_db_part(const StatusSources& sources) {
-    if (sources.config_db == nullptr) return {};
+/// Empty if the file does not exist.
+std::optional<std::int64_t> modification_time(const std::string& file) {
     struct stat info {};
+    if (::stat(file.c_str(), &info) != 0) return {};
+    return info.st_mtime;
+}
+
+std::optional<responses::ConfigDb> config_db_part(const StatusSources& sources) {
+    if (sources.config_db == nullptr) return {};
     const std::string file = store::config_db_path(sources.options.state_directory);
-    const bool is_there = ::stat(file.c_str(), &info) == 0;
-    const auto failure = sources.config_db->failure();
-    return {{"written", is_there ? json(info.st_mtime) : json()},
-            {"failure", failure ? json(*failure) : json()}};
+    return responses::ConfigDb{.written = modification_time(file),
+                               .failure = sources.config_db->failure()};
 }
 
 /// None where no timer has ever made one.
-json backup_part(const StatusSources& sources) {
-    struct stat info {};
-    const std::string file = sources.options.state_directory + "/" + kLastBackupFile;
-    if (::stat(file.c_str(), &info) != 0) return {};
-    return {{"time", info.st_mtime}};
+std::optional<responses::Backup> backup_part(const StatusSources& sources) {
+    const auto time = modification_time(sources.options.state_directory + "/" + kLastBackupFile);
+    if (!time) return {};
+    return responses::Backup{.time = *time};
 }
 
-json guard_part(const StatusSources& sources) {
+std::optional<responses::MassRemoval> mass_removal_part(const StatusSources& sources) {
     const auto burst = sources.store.past().last_removal_burst();
     if (!burst) return {};
-    return {{"time", burst->time},
-            {"removed", burst->removed},
-            {"path", burst->path},
-            {"snapshot", burst->snapshot.empty() ? json() : json(burst->snapshot)}};
+    return responses::MassRemoval{.time = burst->time,
+                                  .removed = burst->removed,
+                                  .path = burst->path,
+                                  .snapshot = unless_empty(burst->snapshot)};
 }
 
-json metrics_part(const StatusSources& sources) {
+std::optional<responses::MetricFiles> metric_files_part(const StatusSources& sources) {
     if (sources.metric_files == nullptr) return {};
-    return {{"written", sources.metric_files->written()},
-            {"failed", sources.metric_files->failed()}};
+    return responses::MetricFiles{.written = sources.metric_files->written(),
+                                  .failed = sources.metric_files->failed()};
 }
 
-json sequencer_part(const StatusSources& sources) {
+responses::Sequencer sequencer_part(const StatusSources& sources) {
     const replication::SequencerStatus status = sources.sequencer.status();
-    return {{"submitted", status.submitted},
-            {"completed", status.completed},
-            {"batches", status.batches},
-            {"flushes", status.flushes},
-            {"oldest_waiting_ms", status.oldest_waiting_ms}};
+    return {.submitted = status.submitted,
+            .completed = status.completed,
+            .batches = status.batches,
+            .flushes = status.flushes,
+            .oldest_waiting_ms = status.oldest_waiting_ms};
 }
 
-json node_ids(const std::vector<NodeId>& nodes) {
-    json ids = json::array();
+std::vector<std::uint32_t> node_ids(const std::vector<NodeId>& nodes) {
+    std::vector<std::uint32_t> ids;
+    ids.reserve(nodes.size());
     for (const NodeId node : nodes) ids.push_back(node.value());
     return ids;
 }
 
-json group_part(const replication::GroupStatus& group) {
-    return {{"mode", group.mode},
-            {"members", node_ids(group.members)},
-            {"leaves", group.leaves},
-            {"last_leave", group.last_leave.empty() ? json() : json(group.last_leave)},
-            {"unsent", group.unsent},
-            {"queued", group.queued},
-            {"waits_for", group.waits_for.empty() ? json() : json(group.waits_for)},
-            {"plain_members", node_ids(group.plain_members)}};
+responses::Node node_part(const replication::NodeStatus& node) {
+    return {.id = node.id.value(),
+            .name = node.name,
+            .votes = node.votes,
+            .addresses = node.addresses,
+            .online = node.online,
+            .offline_since = node.offline_since,
+            .ip = unless_empty(node.ip)};
 }
 
-json votes_part(const replication::Votes& votes, std::uint32_t configured) {
-    return {{"expected", votes.expected},
-            {"configured", configured},
-            {"total", votes.total},
-            {"needed", votes.needed},
-            {"device", votes.device.empty() ? json() : json(votes.device)},
-            {"device_state", votes.device_state.empty() ? json() : json(votes.device_state)},
-            {"last_man_standing", votes.shrinks}};
+responses::Group group_part(const replication::GroupStatus& group) {
+    return {.state = group.state,
+            .members = node_ids(group.members),
+            .leaves = group.leaves,
+            .last_leave = unless_empty(group.last_leave),
+            .newer_protocol = group.newer_protocol,
+            .unsent = group.unsent,
+            .queued = group.queued,
+            .waits_for = unless_empty(group.waits_for),
+            .plain_members = node_ids(group.plain_members)};
 }
 
-json verification_part(const replication::Verification& verification) {
-    return {
-        {"number", verification.number}, {"equal", verification.equal}, {"at", verification.at}};
+responses::Votes votes_part(const replication::Votes& votes, std::uint32_t configured) {
+    responses::Votes part{.expected = votes.expected,
+                          .configured = configured,
+                          .total = votes.total,
+                          .needed = votes.needed,
+                          .device = unless_empty(votes.device),
+                          .device_flags = {},
+                          .last_man_standing = votes.shrinks};
+    if (votes.device_flags) part.device_flags = responses::DeviceFlags{*votes.device_flags};
+    return part;
 }
 
-json links_part(const StatusSources& sources) {
+std::optional<std::vector<responses::Link>> links_part(const StatusSources& sources) {
     const auto links = sources.links != nullptr ? sources.links->links() : std::nullopt;
     if (!links) return {};
-    json answer = json::array();
+    std::vector<responses::Link> part;
     for (const replication::LinkState& link : *links) {
-        answer.push_back(
-            {{"node", link.node.value()}, {"link", link.link}, {"connected", link.connected}});
+        part.push_back({.node = link.node.value(), .link = link.link, .connected = link.connected});
     }
-    return answer;
+    return part;
 }
 
 /// Until somebody deletes it, and with it says that all has been seen.
@@ -173,142 +246,139 @@ bool has_file(const StatusSources& sources, const std::string& name) {
     return ::access((sources.options.state_directory + "/" + name).c_str(), F_OK) == 0;
 }
 
-json lost_tree_part(const StatusSources& sources, const replication::LostTree& lost) {
+std::optional<responses::LostTree> lost_tree_part(const StatusSources& sources,
+                                                  const replication::LostTree& lost) {
     if (!has_file(sources, lost.snapshot)) return {};
-    return {{"at", lost.at},
-            {"winner", lost.winner.value()},
-            {"entries", lost.entries},
-            {"snapshot", lost.snapshot}};
+    return responses::LostTree{.at = lost.at,
+                               .winner = lost.winner.value(),
+                               .entries = lost.entries,
+                               .snapshot = lost.snapshot};
 }
 
-json forced_quorum_part(const StatusSources& sources) {
+std::optional<responses::ForcedQuorum> forced_quorum_part(const StatusSources& sources) {
     if (sources.forced_quorum == nullptr) return {};
     const auto period = sources.forced_quorum->last();
     if (!period) return {};
-    return {{"since", period->since},
-            {"until", period->until},
-            {"ended", period->ended == 0 ? json() : json(period->ended)},
-            {"snapshot", period->snapshot}};
+    responses::ForcedQuorum part{
+        .since = period->since, .until = period->until, .ended = {}, .snapshot = period->snapshot};
+    if (period->ended != 0) part.ended = period->ended;
+    return part;
 }
 
-json cluster_part(const StatusSources& sources) {
+std::optional<responses::Cluster> cluster_part(const StatusSources& sources) {
     if (sources.cluster == nullptr) return {};
     const replication::ClusterStatus cluster = sources.cluster->cluster_status();
-    json nodes = json::array();
-    for (const auto& node : cluster.nodes) {
-        nodes.push_back({{"id", node.id.value()},
-                         {"name", node.name},
-                         {"votes", node.votes},
-                         {"addresses", node.addresses},
-                         {"online", node.online},
-                         {"offline_since", node.offline_since ? json(*node.offline_since) : json()},
-                         {"ip", node.ip.empty() ? json() : json(node.ip)}});
+    responses::Cluster part;
+    part.name = cluster.name;
+    part.config_version = cluster.config_version;
+    part.node_id = cluster.self.value();
+    for (const auto& node : cluster.nodes) part.nodes.push_back(node_part(node));
+    part.quorate = cluster.quorate;
+    part.quorate_since = cluster.quorate_since;
+    part.why_not_quorate = unless_empty(cluster.why_not_quorate);
+    if (cluster.votes) {
+        part.votes = votes_part(*cluster.votes, replication::configured_votes(cluster).all);
     }
-    return {{"name", cluster.name},
-            {"config_version", cluster.config_version},
-            {"node_id", cluster.self.value()},
-            {"nodes", std::move(nodes)},
-            {"quorate", cluster.quorate},
-            {"quorate_since", cluster.quorate_since},
-            {"why_not_quorate",
-             cluster.why_not_quorate.empty() ? json() : json(cluster.why_not_quorate)},
-            {"votes", cluster.votes
-                          ? votes_part(*cluster.votes, replication::configured_votes(cluster).all)
-                          : json()},
-            {"nodes_that_may_fail", replication::nodes_that_may_fail(cluster)},
-            {"links", links_part(sources)},
-            {"configuration", group_part(cluster.configuration)},
-            {"values", group_part(cluster.values)},
-            {"awaiting_rotation", cluster.awaiting_rotation},
-            {"rotations", cluster.rotations},
-            {"last_leader", cluster.last_leader ? json(cluster.last_leader->value()) : json()},
-            {"last_verification",
-             cluster.last_verification ? verification_part(*cluster.last_verification) : json()},
-            {"in_flight", cluster.in_flight},
-            {"held", cluster.held},
-            {"apply_waiting", cluster.apply_waiting},
-            {"apply_lag_ms", cluster.apply_lag_ms},
-            {"lost_tree", cluster.lost_tree ? lost_tree_part(sources, *cluster.lost_tree) : json()},
-            {"forced_quorum", forced_quorum_part(sources)}};
+    part.nodes_that_may_fail = replication::nodes_that_may_fail(cluster);
+    part.links = links_part(sources);
+    part.configuration = group_part(cluster.configuration);
+    part.values = group_part(cluster.values);
+    part.awaiting_rotation = cluster.awaiting_rotation;
+    part.rotations = cluster.rotations;
+    if (cluster.last_leader) part.last_leader = cluster.last_leader->value();
+    if (const auto& last = cluster.last_verification) {
+        part.last_verification = {.number = last->number, .equal = last->equal, .at = last->at};
+    }
+    part.in_flight = cluster.in_flight;
+    part.held = cluster.held;
+    part.apply_waiting = cluster.apply_waiting;
+    part.apply_lag_ms = cluster.apply_lag_ms;
+    if (cluster.lost_tree) part.lost_tree = lost_tree_part(sources, *cluster.lost_tree);
+    part.forced_quorum = forced_quorum_part(sources);
+    return part;
 }
 
-json files_part(const StatusSources& sources) {
-    const FileSystemCounters counters = sources.files.counters();
-    return {{"open", counters.open_files},
-            {"pinned", counters.pinned_files},
-            {"pinned_bytes", counters.pinned_bytes},
-            {"timed_out", counters.timed_out},
-            {"ignored_chmods", counters.ignored_chmods}};
+responses::Files files_part(const FileSystemCounters& counters) {
+    return {.open = counters.open_files,
+            .pinned = counters.pinned_files,
+            .pinned_bytes = counters.pinned_bytes,
+            .timed_out = counters.timed_out,
+            .ignored_chmods = counters.ignored_chmods};
 }
 
-json operations_part(const StatusSources& sources) {
-    json operations = json::array();
-    for (const OperationCount& count : sources.files.counters().operations) {
-        operations.push_back(
-            {{"name", count.name}, {"done", to_json(count.done)}, {"failed", count.failed}});
+std::vector<responses::OperationCounts> operations_part(const FileSystemCounters& counters) {
+    std::vector<responses::OperationCounts> operations;
+    for (const OperationCount& count : counters.operations) {
+        operations.push_back({.name = std::string(count.name),
+                              .done = histogram_part(count.done),
+                              .failed = count.failed});
     }
     return operations;
 }
 
-json certificates_part(const StatusSources& sources) {
+std::optional<std::vector<responses::Certificate>> certificates_part(const StatusSources& sources) {
     const auto view = sources.store.read();
     if (!view) return {};
-    json certificates = json::array();
+    std::vector<responses::Certificate> certificates;
     for (const CertificateTime& one : read_certificate_times(**view, sources.node_name)) {
-        certificates.push_back({{"path", one.path}, {"end", one.end}});
+        certificates.push_back({.path = one.path, .end = one.end});
     }
     return certificates;
 }
 
-json locks_part(const StatusSources& sources) {
+responses::Locks locks_part(const StatusSources& sources) {
     const LockTable::Totals totals = sources.files.locks().totals();
-    return {{"held", totals.locks}, {"waiting", totals.waiting}};
+    return {.held = totals.locks, .waiting = totals.waiting};
 }
 
-json probe_part(const StatusSources& sources) {
+std::optional<responses::Probe> probe_part(const StatusSources& sources) {
     const auto last = sources.watchdog != nullptr ? sources.watchdog->last() : std::nullopt;
     if (!last) return {};
     const auto age = std::chrono::steady_clock::now() - last->at;
-    return {{"ok", last->ok},
-            {"seconds_ago", std::chrono::duration_cast<std::chrono::seconds>(age).count()}};
+    return responses::Probe{
+        .ok = last->ok,
+        .seconds_ago = std::chrono::duration_cast<std::chrono::seconds>(age).count()};
 }
 
 }  // namespace
 
-Result<json> make_status(const StatusSources& sources, const ControlCounters& control,
-                         bool with_checksum) {
-    json status = {{"version", CFSGATE_VERSION},
-                   {"mode", sources.cluster == nullptr ? "local" : "cluster"},
-                   {"node", sources.node_name},
-                   {"pid", ::getpid()},
-                   {"is_installed", is_own_program_installed()},
-                   {"started", sources.start_time},
-                   {"time", now_in_seconds()},
-                   {"quorate", sources.sequencer.quorate()},
-                   {"internal_errors", contained_exceptions()}};
-    status["tree"] = CFSGATE_TRY(tree_part(sources, with_checksum));
-    status["store"] = store_part(sources);
-    status["config_db"] = config_db_part(sources);
-    status["backup"] = backup_part(sources);
-    status["guard"] = guard_part(sources);
-    status["mount"] = mount_part(sources);
-    status["nfs"] = sources.nfs.status();
-    status["9p"] = sources.p9.status();
-    status["ipc"] = sources.ipc != nullptr ? sources.ipc->status() : json();
-    status["metrics"] = metrics_part(sources);
-    status["sequencer"] = sequencer_part(sources);
-    status["cluster"] = cluster_part(sources);
-    status["invite_port"] = sources.options.invite_port;
-    status["files"] = files_part(sources);
-    status["operations"] = operations_part(sources);
-    status["certificates"] = certificates_part(sources);
-    status["locks"] = locks_part(sources);
-    status["probe"] = probe_part(sources);
-    status["control"] = {{"connections", control.connections.load()},
-                         {"refused", control.refused.load()},
-                         {"requests", control.requests.load()},
-                         {"bad_requests", control.bad_requests.load()}};
-    return status;
+Result<nlohmann::json> make_status(const StatusSources& sources, const ControlCounters& control,
+                                   bool with_checksum) {
+    responses::Status status;
+    status.version = CFSGATE_VERSION;
+    status.mode =
+        sources.cluster == nullptr ? responses::DaemonMode::Local : responses::DaemonMode::Cluster;
+    status.node = sources.node_name;
+    status.pid = ::getpid();
+    status.is_installed = is_own_program_installed();
+    status.started = sources.start_time;
+    status.time = now_in_seconds();
+    status.quorate = sources.sequencer.quorate();
+    status.internal_errors = contained_exceptions();
+    status.tree = CFSGATE_TRY(tree_part(sources, with_checksum));
+    status.store = store_part(sources);
+    status.config_db = config_db_part(sources);
+    status.backup = backup_part(sources);
+    status.mass_removal = mass_removal_part(sources);
+    status.mount = mount_part(sources);
+    status.nfs = nfs_part(sources);
+    status.p9 = p9_part(sources);
+    status.ipc = ipc_part(sources);
+    status.metric_files = metric_files_part(sources);
+    status.sequencer = sequencer_part(sources);
+    status.cluster = cluster_part(sources);
+    status.invite_port = sources.options.invite_port;
+    const FileSystemCounters counters = sources.files.counters();
+    status.files = files_part(counters);
+    status.operations = operations_part(counters);
+    status.certificates = certificates_part(sources);
+    status.locks = locks_part(sources);
+    status.probe = probe_part(sources);
+    status.control = {.connections = control.connections,
+                      .refused = control.refused,
+                      .requests = control.requests,
+                      .bad_requests = control.bad_requests};
+    return responses::encode(status);
 }
 
 }  // namespace cfsgate::gateway::daemon

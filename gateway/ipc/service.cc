@@ -16,15 +16,4 @@ Result<std::unique_ptr<Service>> Service::start(const std::string& name, gid_t r
     return service;
 }
 
-nlohmann::json Service::status() const {
-    const ServerCounters& counters = server_->counters();
-    return {{"service", name_},
-            {"open", server_->open_connections()},
-            {"connections", counters.connections.load()},
-            {"refused", counters.refused.load()},
-            {"requests", counters.requests.load()},
-            {"broken", counters.broken.load()},
-            {"unread", counters.unread.load()}};
-}
-
 }  // namespace cfsgate::gateway::ipc

@@ -11,7 +11,6 @@
 
 #include "gateway/ipc/requests.h"
 #include "gateway/ipc/server.h"
-#include "store/base/json.h"
 #include "store/base/log.h"
 #include "store/base/unique_fd.h"
 
@@ -27,7 +26,8 @@ public:
                                                   UniqueFd kept);
     /// As Server::when_listening().
     void when_listening(std::function<void(int)> use) { server_->when_listening(std::move(use)); }
-    nlohmann::json status() const;
+    const std::string& name() const { return name_; }
+    const Server& server() const { return *server_; }
 
 private:
     Service(std::string name, const FileSystem& files, const store::Store& store,

@@ -152,29 +152,6 @@ std::string NfsService::addresses() const {
     return text;
 }
 
-json NfsService::status() const {
-    const nfs::Server* const server = this->server();
-    if (server == nullptr) return {{"on", false}, {"why", why_off()}};
-    json addresses = json::array();
-    for (const SocketAddress& address : server->addresses()) {
-        addresses.push_back(address.to_string());
-    }
-    const nfs::ServerCounters& counters = server->counters();
-    return {{"on", true},
-            {"addresses", std::move(addresses)},
-            {"connections", counters.connections.load()},
-            {"accepted", counters.accepted.load()},
-            {"refused", counters.refused.load()},
-            {"dropped", counters.dropped.load()},
-            {"requests", counters.requests.load()},
-            {"malformed", counters.malformed.load()},
-            {"bad_arguments", counters.bad_arguments.load()},
-            {"beyond_proof", counters.beyond_proof.load()},
-            {"repeats_replayed", counters.repeats_replayed.load()},
-            {"repeats_dropped", counters.repeats_dropped.load()},
-            {"late", counters.late.load()}};
-}
-
 Result<json> NfsService::clients() const {
     const nfs::Server* const server = this->server();
     if (server == nullptr) {

@@ -39,7 +39,10 @@ public:
     NfsService(FileSystem& files, const NfsOptions& options, std::chrono::milliseconds deadline,
                Logger log);
 
-    nlohmann::json status() const;
+    /// Null where it is off.
+    const nfs::Server* server() const CFSGATE_EXCLUDES(mutex_);
+    /// The reason why there is no server, for display.
+    std::string why_off() const CFSGATE_EXCLUDES(mutex_);
     /// Errors: TimedOut; NotSupported where it is off.
     Result<nlohmann::json> clients() const;
     /// "127.0.0.1:2049 and [::1]:2049"; empty where it is off.
@@ -47,9 +50,6 @@ public:
 
 private:
     bool start(const nfs::ServerOptions& options) CFSGATE_EXCLUDES(mutex_);
-    /// Null where it is off.
-    const nfs::Server* server() const CFSGATE_EXCLUDES(mutex_);
-    std::string why_off() const CFSGATE_EXCLUDES(mutex_);
 
     FileSystem& files_;
     const Logger log_;

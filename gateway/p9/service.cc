@@ -3,8 +3,6 @@
 
 namespace cfsgate::gateway::daemon {
 
-using nlohmann::json;
-
 Result<p9::ServerOptions> to_server_options(const P9Options& options) {
     p9::ServerOptions out;
     out.socket = options.socket;
@@ -18,41 +16,18 @@ Result<p9::ServerOptions> to_server_options(const P9Options& options) {
     return out;
 }
 
-P9Service::P9Service(FileSystem& files, const P9Options& options, const Logger& log)
-    : socket_(options.socket) {
-    if (!options.on) {
-        why_off_ = "switched off";
-        return;
-    }
+P9Service::P9Service(FileSystem& files, const P9Options& options, const Logger& log) {
+    if (!options.on) return;
     auto started = [&]() -> Result<std::unique_ptr<p9::Server>> {
         return p9::Server::start(files, CFSGATE_TRY(to_server_options(options)), log);
     }();
     if (started) {
         server_ = std::move(*started);
-        log->info("serving 9P at {}", socket_);
+        log->info("serving 9P at {}", options.socket);
         return;
     }
-    why_off_ = started.error().detail;
-    log->error("9P is not served: {}", why_off_);
-}
-
-json P9Service::status() const {
-    if (!server_) return {{"on", false}, {"why", why_off_}};
-    json addresses = json::array();
-    for (const SocketAddress& address : server_->addresses()) {
-        addresses.push_back(address.to_string());
-    }
-    const p9::ServerCounters& counters = server_->counters();
-    return {{"on", true},
-            {"socket", socket_},
-            {"addresses", std::move(addresses)},
-            {"connections", counters.connections.load()},
-            {"accepted", counters.accepted.load()},
-            {"refused", counters.refused.load()},
-            {"dropped", counters.dropped.load()},
-            {"requests", counters.requests.load()},
-            {"malformed", counters.malformed.load()},
-            {"beyond_proof", counters.beyond_proof.load()}};
+    start_error_ = started.error().detail;
+    log->error("9P is not served: {}", start_error_);
 }
 
 }  // namespace cfsgate::gateway::daemon

@@ -8,7 +8,6 @@
 
 #include "gateway/file_system/file_system.h"
 #include "gateway/p9/server.h"
-#include "store/base/json.h"
 #include "store/base/log.h"
 
 namespace cfsgate::gateway::daemon {
@@ -30,12 +29,14 @@ public:
     /// Borrows the façade.
     P9Service(FileSystem& files, const P9Options& options, const Logger& log);
 
-    nlohmann::json status() const;
+    /// Null if 9P is disabled or could not start.
+    const p9::Server* server() const { return server_.get(); }
+    /// The reason why the server could not start, for display.
+    const std::string& start_error() const { return start_error_; }
 
 private:
     std::unique_ptr<p9::Server> server_;
-    std::string socket_;
-    std::string why_off_;
+    std::string start_error_;
 };
 
 }  // namespace cfsgate::gateway::daemon

@@ -36,13 +36,11 @@ struct QuorumSource::Handles {
 
 namespace {
 
-std::string device_state(std::uint32_t flags) {
+std::optional<QDeviceFlags> to_device_flags(std::uint32_t flags) {
     if ((flags & VOTEQUORUM_INFO_QDEVICE_REGISTERED) == 0) return {};
-    std::string state = "registered";
-    state += (flags & VOTEQUORUM_INFO_QDEVICE_ALIVE) != 0 ? ", alive" : ", not alive";
-    state += (flags & VOTEQUORUM_INFO_QDEVICE_CAST_VOTE) != 0 ? ", voting" : ", not voting";
-    if ((flags & VOTEQUORUM_INFO_QDEVICE_MASTER_WINS) != 0) state += ", master wins";
-    return state;
+    return QDeviceFlags{.alive = (flags & VOTEQUORUM_INFO_QDEVICE_ALIVE) != 0,
+                        .casts_vote = (flags & VOTEQUORUM_INFO_QDEVICE_CAST_VOTE) != 0,
+                        .master_wins = (flags & VOTEQUORUM_INFO_QDEVICE_MASTER_WINS) != 0};
 }
 
 VoteFacts to_facts(const votequorum_info& info) {
@@ -53,8 +51,8 @@ VoteFacts to_facts(const votequorum_info& info) {
     facts.needed = info.quorum;
     facts.quorate = (info.flags & VOTEQUORUM_INFO_QUORATE) != 0;
     facts.shrinks = (info.flags & VOTEQUORUM_INFO_LAST_MAN_STANDING) != 0;
-    facts.device_state = device_state(info.flags);
-    if (!facts.device_state.empty()) {
+    facts.device_flags = to_device_flags(info.flags);
+    if (facts.device_flags) {
         facts.device.assign(info.qdevice_name,
                             strnlen(info.qdevice_name, sizeof(info.qdevice_name)));
         facts.device_votes = info.qdevice_votes;

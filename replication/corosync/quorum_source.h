@@ -5,9 +5,11 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
+#include "replication/cluster_states.h"
 #include "store/base/ids.h"
 #include "store/base/result.h"
 
@@ -22,8 +24,8 @@ struct VoteFacts {
     bool quorate = false;
     bool shrinks =
         false;  ///< corosync expects fewer votes by itself when nodes fail (last_man_standing)
-    std::string device;        ///< name of the quorum device; empty: none has registered
-    std::string device_state;  ///< such as "registered, alive, voting"
+    std::string device;  ///< name of the quorum device; empty: none has registered
+    std::optional<QDeviceFlags> device_flags;  ///< empty if no QDevice is registered
     std::uint32_t device_votes = 0;
 };
 

@@ -26,6 +26,19 @@ std::string names_of(const GroupMachine& machine, const std::vector<Member>& mem
     return text;
 }
 
+GroupState state_of(const GroupMachine& machine) {
+    struct State {
+        GroupState operator()(const Joining&) const { return GroupState::Joining; }
+        GroupState operator()(const CollectingIndexes&) const {
+            return GroupState::CollectingIndexes;
+        }
+        GroupState operator()(const AwaitingUpdates&) const { return GroupState::AwaitingUpdates; }
+        GroupState operator()(const Synced&) const { return GroupState::InSync; }
+        GroupState operator()(const Left&) const { return GroupState::Left; }
+    };
+    return machine.takes_over() ? GroupState::ApplyingUpdates : std::visit(State(), machine.mode());
+}
+
 }  // namespace
 
 SteadyTime ReturnDelay::left(SteadyTime now) {
@@ -321,10 +334,8 @@ std::vector<NodeId> GroupLink::last_members() const {
 
 GroupStatus GroupLink::describe() const {
     GroupStatus status;
-    const bool there = machine_ && connected();
-    status.mode = "not connected";
-    if (there) {
-        status.mode = machine_->takes_over() ? "taking updates over" : to_string(machine_->mode());
+    if (machine_ && connected()) {
+        status.state = state_of(*machine_);
         status.queued = machine_->queued();
         for (const Member& member : machine_->plain_members()) {
             status.plain_members.push_back(member.node);
@@ -333,6 +344,7 @@ GroupStatus GroupLink::describe() const {
     status.members = members();
     status.leaves = leaves_;
     status.last_leave = last_leave_;
+    status.newer_protocol = is_out_for_good();
     status.unsent = unsent();
     status.waits_for = waits_for();
     return status;

@@ -350,13 +350,14 @@ void Process::boundary() {
 
 std::string Process::describe() const {
     const ClusterStatus status = node_.describe();
-    return status.configuration.mode + (node_.configuration().joined() ? "" : ", not joined") +
+    return std::string(identifier(status.configuration.state)) +
+           (node_.configuration().joined() ? "" : ", not joined") +
            (status.quorate ? "" : ", no quorum") + ", version " + std::to_string(tree_->version) +
            ", works " + std::to_string(works_.size()) + ", unsent " +
            std::to_string(status.configuration.unsent) + ", queued " +
            std::to_string(status.configuration.queued) + ", in flight " +
            std::to_string(status.in_flight) + ", held " + std::to_string(status.held) +
-           ", values group " + status.values.mode;
+           ", values group " + std::string(identifier(status.values.state));
 }
 
 // --- Scheduling ---

@@ -41,6 +41,7 @@ cfsgate_test(gateway_daemon_test
     gateway/control/forced_quorum_test.cc
     gateway/control/metrics_text_test.cc
     gateway/control/purge_worker_test.cc
+    gateway/control/responses_test.cc
     gateway/control/server_test.cc
     gateway/daemon/cluster_id_maker_test.cc
     gateway/daemon/config_db_keeper_test.cc

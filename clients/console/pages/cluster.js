@@ -114,7 +114,7 @@ function syncRows(cluster) {
   const rows = [
     [
       t("cluster.state"),
-      t(cluster.configuration.mode === "synced" ? "cluster.synced" : "cluster.not_synced", {
+      t(cluster.configuration.state === "in_sync" ? "cluster.synced" : "cluster.not_synced", {
         mode: cluster.configuration.mode,
       }),
     ],

@@ -32,7 +32,7 @@ Status can_order(const replication::ClusterSequencer* cluster) {
     if (!cluster->quorate()) {
         return fail(Errno::NoAccess, "this node has no quorum: " + status.why_not_quorate);
     }
-    if (status.configuration.mode != "synced") {
+    if (status.configuration.state != replication::GroupState::InSync) {
         return fail(Errno::Busy, "this node is not in the group, or not in sync with it");
     }
     return {};

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "gateway/control/command.h"
+#include "gateway/control/responses.h"
 
 namespace cfsgate::gateway::daemon {
 namespace {
@@ -9,13 +10,11 @@ using nlohmann::json;
 Result<json> answer_status(ControlContext& context, const requests::Status& request,
                            const std::stop_token&) {
     json status = CFSGATE_TRY(context.status(request.checksum));
-    const RestoreProgress& restore = context.restore;
-    status["restore"] = nullptr;
-    if (restore.ever) {
-        status["restore"] = {{"running", restore.running.load()},
-                             {"done", restore.done.load()},
-                             {"total", restore.total.load()}};
+    std::optional<responses::Restore> restore;
+    if (const RestoreProgress& progress = context.restore; progress.ever) {
+        restore = {.running = progress.running, .done = progress.done, .total = progress.total};
     }
+    status[responses::Status::kRestore] = responses::encode(restore);
     return status;
 }
 

@@ -310,7 +310,7 @@ TEST_F(ClusterSequencerTest, ADamagedTreeCostsItsNodeTheMembershipAndNobodyElse)
     run_until([this] { return group().leaves > 0; }, "the damaged one has left");
     EXPECT_NE(group().last_leave.find("damaged"), std::string::npos) << group().last_leave;
     run_until([&] { return other.machine.is_synced(); }, "the other one goes on");
-    run_until([&] { return group().mode == "synced" && group().members.size() == 2; },
+    run_until([&] { return group().state == GroupState::InSync && group().members.size() == 2; },
               "the damaged one is mended, and back");
     EXPECT_EQ(test::content_of(*store, "in-service"), secret);
     EXPECT_EQ(group().leaves, 1U);

@@ -45,11 +45,12 @@ TEST(PlanQdevice, WithALineNobodyLogsInToTheWitness) {
 }
 
 TEST(DeviceState, HasTheFlagsOfCorosync) {
-    EXPECT_EQ(flags_of(read_device_state("")), "NR");
-    EXPECT_EQ(flags_of(read_device_state("registered, alive, voting")), "A,V,NMW");
-    EXPECT_EQ(flags_of(read_device_state("registered, not alive, not voting")), "NA,NV,NMW");
-    EXPECT_EQ(flags_of(read_device_state("registered, alive, voting, master wins")), "A,V,MW");
-    EXPECT_NE(meaning_of({true, true, false, false}).find("does not vote"), std::string::npos);
+    using Flags = responses::QDeviceFlags;
+    EXPECT_EQ(flags_of(std::nullopt), "NR");
+    EXPECT_EQ(flags_of(Flags{true, true, false}), "A,V,NMW");
+    EXPECT_EQ(flags_of(Flags{}), "NA,NV,NMW");
+    EXPECT_EQ(flags_of(Flags{true, true, true}), "A,V,MW");
+    EXPECT_NE(describe_device(Flags{true, false, false}).find("does not vote"), std::string::npos);
 }
 
 }  // namespace

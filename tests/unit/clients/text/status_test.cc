@@ -30,14 +30,22 @@ json well() {
             "last_verification": {"number": 3, "equal": true, "at": 1700000100}}})");
 }
 
+std::vector<Trouble> trouble_in(const json& status) {
+    return find_trouble(responses::decode_status(status));
+}
+
+std::vector<std::string> lines_of(const json& status) {
+    return status_lines(responses::decode_status(status));
+}
+
 std::string text_of(const json& status) {
     std::string text;
-    for (const std::string& line : status_lines(status)) text += line + "\n";
+    for (const std::string& line : lines_of(status)) text += line + "\n";
     return text;
 }
 
 TEST(StatusTextTest, TheFirstLineSaysThatAllIsWell) {
-    EXPECT_EQ(status_lines(well()).front(), "n1: all is well");
+    EXPECT_EQ(lines_of(well()).front(), "n1: all is well");
     EXPECT_THAT(
         text_of(well()),
         AllOf(HasSubstr("Cluster lab"), HasSubstr("3 of 3 votes, 2 needed; 1 more may be lost"),
@@ -45,7 +53,7 @@ TEST(StatusTextTest, TheFirstLineSaysThatAllIsWell) {
               HasSubstr("/etc/pve, NFS 127.0.0.1:2049, IPC pve2")));
     json alone = well();
     alone["cluster"] = nullptr;
-    EXPECT_EQ(status_lines(alone).front(), "n1: all is well");
+    EXPECT_EQ(lines_of(alone).front(), "n1: all is well");
 }
 
 TEST(StatusTextTest, SaysThatAnotherProgramWaitsForARestart) {
@@ -66,7 +74,9 @@ TEST(StatusTextTest, EachTroubleIsNamedWithAWayOut) {
         {{{"cluster", {{"configuration", {{"mode", "left"}, {"last_leave", "a bad message"}}}}}},
          "left because: a bad message"},
         {{{"cluster", {{"last_verification", {{"equal", false}}}}}}, "differed from the others"},
-        {{{"nfs", {{"why", "port 2049 is taken"}}}}, "no NFS export: port 2049"},
+        {{{"nfs", {{"on", false}, {"why", "port 2049 is taken"}}}}, "no NFS export: port 2049"},
+        {{{"9p", {{"on", false}, {"why", "no socket"}}}}, "9P is not served: no socket"},
+        {{{"store", {{"failure", 5}}}}, "fields of the daemon's status: store.failure"},
         {{{"probe", {{"ok", false}}}}, "mount does not answer"},
         {{{"config_db", {{"failure", "disk is full"}}}}, "not the newest tree: disk is full"},
         {{{"cluster", {{"nodes", json::parse(R"([{"id": 1, "name": "n1", "online": true},
@@ -86,23 +96,23 @@ TEST(StatusTextTest, EachTroubleIsNamedWithAWayOut) {
     for (const auto& [change, expected] : cases) {
         json status = well();
         status.merge_patch(change);
-        const auto found = find_trouble(status);
+        const auto found = trouble_in(status);
         ASSERT_EQ(found.size(), 1U) << expected;
         EXPECT_THAT(found[0].what, HasSubstr(expected));
         EXPECT_FALSE(found[0].advice.empty());
-        EXPECT_EQ(status_lines(status).front(), "n1: something is wrong");
+        EXPECT_EQ(lines_of(status).front(), "n1: something is wrong");
     }
 }
 
 TEST(StatusTextTest, WhoIsOfflineIsSaidOnlyWhereItIsKnownAndNews) {
     json status = well();
     status["cluster"]["nodes"][2]["online"] = false;
-    EXPECT_EQ(find_trouble(status).size(), 1U);
+    EXPECT_EQ(trouble_in(status).size(), 1U);
     status["cluster"]["quorate"] = false;  // whose reason names the missing votes
-    EXPECT_EQ(find_trouble(status).size(), 1U);
+    EXPECT_EQ(trouble_in(status).size(), 1U);
     status["cluster"]["quorate"] = true;
     status["cluster"]["nodes"][0]["online"] = false;  // this node is in no group yet
-    EXPECT_TRUE(find_trouble(status).empty());
+    EXPECT_TRUE(trouble_in(status).empty());
 }
 
 TEST(StatusTextTest, WithoutQuorumTheMissingVotesAreNamed) {
@@ -114,7 +124,7 @@ TEST(StatusTextTest, WithoutQuorumTheMissingVotesAreNamed) {
         status["cluster"]["nodes"][node].update(
             {{"online", false}, {"votes", node}, {"offline_since", 1700000000U}});
     }
-    const auto found = find_trouble(status);
+    const auto found = trouble_in(status);
     ASSERT_EQ(found.size(), 1U);
     EXPECT_THAT(found[0].what, AllOf(HasSubstr("missing: n2 (1 vote, since 2023-11-1"),
                                      HasSubstr("n3 (2 votes, since"),
@@ -128,26 +138,26 @@ TEST(StatusTextTest, AForcedQuorumIsRememberedWithWhatHasChanged) {
                                           {"until", 1700003600},
                                           {"ended", 1700001000},
                                           {"snapshot", "before"}};
-    EXPECT_TRUE(find_trouble(status).empty());
+    EXPECT_TRUE(trouble_in(status).empty());
     EXPECT_THAT(text_of(status), HasSubstr("cfsgate diff @before"));
 }
 
 TEST(StatusTextTest, AQuorumThatAnotherNodeHasForcedIsNamed) {
     json status = well();
-    EXPECT_TRUE(find_trouble(status).empty());
+    EXPECT_TRUE(trouble_in(status).empty());
     status["cluster"]["votes"]["expected"] = 2U;
-    ASSERT_EQ(find_trouble(status).size(), 1U);
-    EXPECT_THAT(find_trouble(status)[0].what, HasSubstr("expects 2 of 3 votes"));
+    ASSERT_EQ(trouble_in(status).size(), 1U);
+    EXPECT_THAT(trouble_in(status)[0].what, HasSubstr("expects 2 of 3 votes"));
     status["cluster"]["forced_quorum"] = {{"until", 1700003600}, {"ended", nullptr}};
-    ASSERT_EQ(find_trouble(status).size(), 1U);
-    EXPECT_THAT(find_trouble(status)[0].what, HasSubstr("forced until"));
+    ASSERT_EQ(trouble_in(status).size(), 1U);
+    EXPECT_THAT(trouble_in(status)[0].what, HasSubstr("forced until"));
 }
 
 TEST(StatusTextTest, ANodeThatIsGoneForGoodIsRemovedWithItsKeys) {
     json status = well();
     status["cluster"]["nodes"][2]["online"] = false;
-    ASSERT_EQ(find_trouble(status).size(), 1U);
-    EXPECT_THAT(find_trouble(status)[0].advice, HasSubstr("cfsgate cluster remove n3"));
+    ASSERT_EQ(trouble_in(status).size(), 1U);
+    EXPECT_THAT(trouble_in(status)[0].advice, HasSubstr("cfsgate cluster remove n3"));
 }
 
 TEST(StatusTextTest, AMassRemovalIsShownWithTheCommandThatUndoesIt) {
@@ -163,8 +173,8 @@ TEST(StatusTextTest, AMassRemovalIsShownWithTheCommandThatUndoesIt) {
 }
 
 TEST(StatusTextTest, AnAnswerOfAnotherVersionEndsNothing) {
-    EXPECT_FALSE(status_lines(json::object()).empty());
-    EXPECT_FALSE(status_lines(json{{"cluster", {{"nodes", 3}}}, {"tree", "x"}}).empty());
+    EXPECT_FALSE(lines_of(json::object()).empty());
+    EXPECT_FALSE(lines_of(json{{"cluster", {{"nodes", 3}}}, {"tree", "x"}}).empty());
 }
 
 }  // namespace

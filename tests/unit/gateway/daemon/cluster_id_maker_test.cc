@@ -108,7 +108,7 @@ TEST_F(ProvideClusterIdTest, TheLowestNodeGivesTheClusterOne) {
     for (const std::uint32_t id : {1U, 2U, 3U}) status.nodes.emplace_back().id = NodeId(id);
     status.self = NodeId(2);
     status.quorate = true;
-    status.configuration.mode = "synced";
+    status.configuration.state = replication::GroupState::InSync;
     status.configuration.members = all;
     const ClusterIdMaker maker(*store, *sequencer,
                                {.status = [status] { return status; },

@@ -1,0 +1,127 @@
+// SPDX-License-Identifier: Apache-2.0
+// The status response of the control socket, shared by the daemon and its clients.
+//
+// Each struct lists its JSON keys once, in fields(). Times are seconds since 1970. An empty optional
+// is sent as null. Decide on enums, booleans and numbers only: a member marked "for display" can be
+// reworded in any version.
+//
+// An enum starts with Unknown, has consecutive values, and has an identifier() function that gives
+// the JSON value of each. Identifiers never change.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "gateway/control/responses_cluster.h"
+#include "gateway/control/responses_frontends.h"
+#include "gateway/control/responses_store.h"
+#include "store/base/json.h"
+
+namespace cfsgate::responses {
+
+enum class DaemonMode : std::uint8_t { Unknown, Local, Cluster };
+
+constexpr std::string_view identifier(DaemonMode mode) {
+    switch (mode) {
+        case DaemonMode::Unknown: return "unknown";
+        case DaemonMode::Local: return "local";
+        case DaemonMode::Cluster: return "cluster";
+    }
+    return {};
+}
+
+struct Status {
+    // For code that adds to a response, or prints a part of it unchanged.
+    static constexpr const char* kCluster = "cluster";
+    static constexpr const char* kRestore = "restore";
+
+    std::string version;
+    DaemonMode mode = DaemonMode::Unknown;
+    std::string node;
+    std::int64_t pid = 0;
+    bool is_installed = true;  ///< false if an upgrade has replaced the running program's file
+    std::int64_t started = 0;
+    std::optional<double> time;
+    bool quorate = false;  ///< always true in local mode
+    std::uint64_t internal_errors = 0;
+    Tree tree;
+    Store store;
+    std::optional<ConfigDb> config_db;
+    std::optional<Backup> backup;
+    std::optional<MassRemoval> mass_removal;
+    std::optional<Restore> restore;
+    Mount mount;
+    NfsServer nfs;
+    P9Server p9;
+    std::optional<IpcServer> ipc;
+    std::optional<MetricFiles> metric_files;
+    Sequencer sequencer;
+    std::optional<Cluster> cluster;  ///< empty in local mode
+    std::optional<std::uint16_t> invite_port;
+    Files files;
+    std::vector<OperationCounts> operations;
+    std::optional<std::vector<Certificate>> certificates;
+    Locks locks;
+    std::optional<Probe> probe;
+    ControlSocket control;
+
+    /// Not sent. The keys that decode_status() ignored because of their type, as "tree.version".
+    std::vector<std::string> malformed_fields;
+
+    /// The cluster's nodes; empty in local mode.
+    std::span<const Node> nodes() const {
+        return cluster ? std::span(cluster->nodes) : std::span<const Node>();
+    }
+
+    /// Empty in local mode, and if no QDevice is registered.
+    std::optional<QDeviceFlags> qdevice() const {
+        return cluster ? cluster->qdevice() : std::nullopt;
+    }
+
+    static void fields(auto& self, auto&& field) {
+        field("version", self.version);
+        field("mode", self.mode);
+        field("node", self.node);
+        field("pid", self.pid);
+        field("is_installed", self.is_installed);
+        field("started", self.started);
+        field("time", self.time);
+        field("quorate", self.quorate);
+        field("internal_errors", self.internal_errors);
+        field("tree", self.tree);
+        field("store", self.store);
+        field("config_db", self.config_db);
+        field("backup", self.backup);
+        field("guard", self.mass_removal);
+        field(kRestore, self.restore);
+        field("mount", self.mount);
+        field("nfs", self.nfs);
+        field("9p", self.p9);
+        field("ipc", self.ipc);
+        field("metrics", self.metric_files);
+        field("sequencer", self.sequencer);
+        field(kCluster, self.cluster);
+        field("invite_port", self.invite_port);
+        field("files", self.files);
+        field("operations", self.operations);
+        field("certificates", self.certificates);
+        field("locks", self.locks);
+        field("probe", self.probe);
+        field("control", self.control);
+    }
+};
+
+/// Also writes the text fields that released clients depend on.
+nlohmann::json encode(const Status& status);
+nlohmann::json encode(const std::optional<Restore>& restore);
+
+/// Reads the response of a daemon of any version, and never fails. A key that is missing or
+/// malformed leaves its member at the default, which never claims quorum, sync or a vote. Unknown
+/// keys are ignored, and an unknown identifier reads as Unknown.
+Status decode_status(const nlohmann::json& response);
+
+}  // namespace cfsgate::responses

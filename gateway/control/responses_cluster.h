@@ -1,0 +1,224 @@
+// SPDX-License-Identifier: Apache-2.0
+// The `cluster` object of the status response. responses.h describes the conventions.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "replication/cluster_states.h"
+
+namespace cfsgate::responses {
+
+using GroupState = replication::GroupState;
+using QDeviceFlags = replication::QDeviceFlags;
+
+struct Node {
+    std::uint32_t id = 0;
+    std::string name;
+    std::uint32_t votes = 0;
+    std::vector<std::string> addresses;  ///< one for each link, as configured
+    bool online = false;                 ///< its daemon is a member of the values group
+    std::optional<std::int64_t> offline_since;
+    std::optional<std::string> ip;  ///< as announced by the node
+
+    static void fields(auto& self, auto&& field) {
+        field("id", self.id);
+        field("name", self.name);
+        field("votes", self.votes);
+        field("addresses", self.addresses);
+        field("online", self.online);
+        field("offline_since", self.offline_since);
+        field("ip", self.ip);
+    }
+};
+
+struct Link {
+    std::uint32_t node = 0;
+    std::uint32_t link = 0;
+    bool connected = false;
+
+    static void fields(auto& self, auto&& field) {
+        field("node", self.node);
+        field("link", self.link);
+        field("connected", self.connected);
+    }
+};
+
+/// Replication's flags, with their keys.
+struct DeviceFlags : QDeviceFlags {
+    static void fields(auto& self, auto&& field) {
+        field("alive", self.alive);
+        field("casts_vote", self.casts_vote);
+        field("master_wins", self.master_wins);
+    }
+};
+
+struct Votes {
+    std::uint32_t expected = 0;
+    std::optional<std::uint32_t> configured;  ///< by corosync.conf, without the QDevice
+    std::uint32_t total = 0;
+    std::uint32_t needed = 0;
+    std::optional<std::string> device;        ///< the QDevice's name
+    std::optional<DeviceFlags> device_flags;  ///< empty if no QDevice is registered
+    bool last_man_standing = false;
+
+    static void fields(auto& self, auto&& field) {
+        field("expected", self.expected);
+        field("configured", self.configured);
+        field("total", self.total);
+        field("needed", self.needed);
+        field("device", self.device);
+        field("device_flags", self.device_flags);
+        field("last_man_standing", self.last_man_standing);
+    }
+};
+
+struct Group {
+    static constexpr const char* kLastLeave = "last_leave";
+
+    GroupState state = GroupState::Unknown;
+    std::vector<std::uint32_t> members;
+    std::uint64_t leaves = 0;
+    std::optional<std::string> last_leave;  ///< the reason, for display
+    bool newer_protocol = false;  ///< left until upgraded, because a member uses a newer protocol
+    std::uint64_t unsent = 0;
+    std::uint64_t queued = 0;
+    std::optional<std::string> waits_for;      ///< the members that delay a state sync, for display
+    std::vector<std::uint32_t> plain_members;  ///< cannot read packed messages
+
+    static void fields(auto& self, auto&& field) {
+        field("state", self.state);
+        field("members", self.members);
+        field("leaves", self.leaves);
+        field(kLastLeave, self.last_leave);
+        field("newer_protocol", self.newer_protocol);
+        field("unsent", self.unsent);
+        field("queued", self.queued);
+        field("waits_for", self.waits_for);
+        field("plain_members", self.plain_members);
+    }
+};
+
+struct Verification {
+    std::uint64_t number = 0;
+    bool equal = false;
+    std::int64_t at = 0;
+
+    friend bool operator==(const Verification&, const Verification&) = default;
+
+    static void fields(auto& self, auto&& field) {
+        field("number", self.number);
+        field("equal", self.equal);
+        field("at", self.at);
+    }
+};
+
+/// This node's tree had diverged and was replaced by another node's.
+struct LostTree {
+    std::int64_t at = 0;
+    std::uint32_t winner = 0;
+    std::uint64_t entries = 0;
+    std::string snapshot;  ///< empty if the tree could not be saved
+
+    static void fields(auto& self, auto&& field) {
+        field("at", self.at);
+        field("winner", self.winner);
+        field("entries", self.entries);
+        field("snapshot", self.snapshot);
+    }
+};
+
+/// The last period in which this node forced quorum.
+struct ForcedQuorum {
+    std::int64_t since = 0;
+    std::int64_t until = 0;
+    std::optional<std::int64_t> ended;  ///< empty while quorum is forced
+    std::string snapshot;
+
+    static void fields(auto& self, auto&& field) {
+        field("since", self.since);
+        field("until", self.until);
+        field("ended", self.ended);
+        field("snapshot", self.snapshot);
+    }
+};
+
+struct Cluster {
+    // For commands that print a part of a response unchanged.
+    static constexpr const char* kNodes = "nodes";
+    static constexpr const char* kLastVerification = "last_verification";
+
+    std::string name;  ///< empty until the node list is known
+    std::uint64_t config_version = 0;
+    std::uint32_t node_id = 0;
+    std::vector<Node> nodes;
+    bool quorate = false;
+    std::int64_t quorate_since = 0;              ///< the last change of `quorate`
+    std::optional<std::string> why_not_quorate;  ///< for display
+    std::optional<Votes> votes;
+    std::optional<std::uint32_t> nodes_that_may_fail;
+    std::optional<std::vector<Link>> links;
+    Group configuration;
+    Group values;
+    std::uint64_t awaiting_rotation = 0;
+    std::uint64_t rotations = 0;
+    std::optional<std::uint32_t> last_leader;
+    std::optional<Verification> last_verification;
+    std::uint64_t in_flight = 0;
+    std::uint64_t held = 0;
+    std::uint64_t apply_waiting = 0;
+    std::uint64_t apply_lag_ms = 0;
+    std::optional<LostTree> lost_tree;
+    std::optional<ForcedQuorum> forced_quorum;
+
+    bool is_in_sync() const { return configuration.state == GroupState::InSync; }
+    /// Empty if no QDevice is registered.
+    std::optional<QDeviceFlags> qdevice() const {
+        if (!votes || !votes->device_flags) return {};
+        return *votes->device_flags;
+    }
+    bool has_qdevice_vote() const { return qdevice().value_or(QDeviceFlags{}).is_voting(); }
+    /// Whether corosync expects fewer votes than are configured because some node forced quorum.
+    bool has_lowered_expected_votes() const {
+        return votes && !votes->last_man_standing &&
+               votes->expected < votes->configured.value_or(0);
+    }
+    /// Null if the node list has no such node.
+    const Node* find_node(std::uint32_t id) const {
+        for (const Node& node : nodes) {
+            if (node.id == id) return &node;
+        }
+        return nullptr;
+    }
+
+    static void fields(auto& self, auto&& field) {
+        field("name", self.name);
+        field("config_version", self.config_version);
+        field("node_id", self.node_id);
+        field(kNodes, self.nodes);
+        field("quorate", self.quorate);
+        field("quorate_since", self.quorate_since);
+        field("why_not_quorate", self.why_not_quorate);
+        field("votes", self.votes);
+        field("nodes_that_may_fail", self.nodes_that_may_fail);
+        field("links", self.links);
+        field("configuration", self.configuration);
+        // 455f11f has the values group only as `status`, 56b277a only as `values`.
+        field("status", self.values);
+        field("values", self.values);
+        field("awaiting_rotation", self.awaiting_rotation);
+        field("rotations", self.rotations);
+        field("last_leader", self.last_leader);
+        field(kLastVerification, self.last_verification);
+        field("in_flight", self.in_flight);
+        field("held", self.held);
+        field("apply_waiting", self.apply_waiting);
+        field("apply_lag_ms", self.apply_lag_ms);
+        field("lost_tree", self.lost_tree);
+        field("forced_quorum", self.forced_quorum);
+    }
+};
+
+}  // namespace cfsgate::responses

@@ -1,0 +1,188 @@
+// SPDX-License-Identifier: Apache-2.0
+// The frontends' part of the status response. responses.h describes the conventions.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "gateway/control/responses_store.h"
+
+namespace cfsgate::responses {
+
+struct Mount {
+    std::string point;
+    std::uint32_t fuse_connection = 0;
+    std::uint64_t requests = 0;
+    std::uint64_t interrupted = 0;
+    std::uint64_t notifications = 0;
+    std::uint64_t held_truncations = 0;
+
+    static void fields(auto& self, auto&& field) {
+        field("point", self.point);
+        field("fuse_connection", self.fuse_connection);
+        field("requests", self.requests);
+        field("interrupted", self.interrupted);
+        field("notifications", self.notifications);
+        field("held_truncations", self.held_truncations);
+    }
+};
+
+/// The fields common to the NFS and 9P servers. Addresses and counters are sent only while `on`.
+struct NetworkServer {
+    static constexpr const char* kWhy = "why";
+
+    bool enabled = false;  ///< by the configuration
+    bool on = false;       ///< serving
+    std::string error;     ///< why an enabled server is not serving, for display
+    std::vector<std::string> addresses;
+    std::uint64_t connections = 0;
+    std::uint64_t accepted = 0;
+    std::uint64_t refused = 0;
+    std::uint64_t dropped = 0;
+    std::uint64_t requests = 0;
+    std::uint64_t malformed = 0;
+    std::uint64_t beyond_proof = 0;
+
+    bool has_failed() const { return enabled && !on; }
+
+    static void fields(auto& self, auto&& field) {
+        field("enabled", self.enabled);
+        field("on", self.on);
+        if (!self.on) {
+            field(kWhy, self.error);
+            return;
+        }
+        field("addresses", self.addresses);
+        field("connections", self.connections);
+        field("accepted", self.accepted);
+        field("refused", self.refused);
+        field("dropped", self.dropped);
+        field("requests", self.requests);
+        field("malformed", self.malformed);
+        field("beyond_proof", self.beyond_proof);
+    }
+};
+
+struct NfsServer : NetworkServer {
+    std::uint64_t bad_arguments = 0;
+    std::uint64_t repeats_replayed = 0;
+    std::uint64_t repeats_dropped = 0;
+    std::uint64_t late = 0;
+
+    static void fields(auto& self, auto&& field) {
+        NetworkServer::fields(self, field);
+        if (!self.on) return;
+        field("bad_arguments", self.bad_arguments);
+        field("repeats_replayed", self.repeats_replayed);
+        field("repeats_dropped", self.repeats_dropped);
+        field("late", self.late);
+    }
+};
+
+struct P9Server : NetworkServer {
+    std::string socket;
+
+    static void fields(auto& self, auto&& field) {
+        NetworkServer::fields(self, field);
+        if (!self.on) return;
+        field("socket", self.socket);
+    }
+};
+
+struct IpcServer {
+    std::string service;
+    std::uint64_t open = 0;         ///< current connections
+    std::uint64_t connections = 0;  ///< since the start
+    std::uint64_t refused = 0;
+    std::uint64_t requests = 0;
+    std::uint64_t broken = 0;
+    std::uint64_t unread = 0;
+
+    static void fields(auto& self, auto&& field) {
+        field("service", self.service);
+        field("open", self.open);
+        field("connections", self.connections);
+        field("refused", self.refused);
+        field("requests", self.requests);
+        field("broken", self.broken);
+        field("unread", self.unread);
+    }
+};
+
+struct ControlSocket {
+    std::uint64_t connections = 0;
+    std::uint64_t refused = 0;
+    std::uint64_t requests = 0;
+    std::uint64_t bad_requests = 0;
+
+    static void fields(auto& self, auto&& field) {
+        field("connections", self.connections);
+        field("refused", self.refused);
+        field("requests", self.requests);
+        field("bad_requests", self.bad_requests);
+    }
+};
+
+/// Updates of the RRD files.
+struct MetricFiles {
+    std::uint64_t written = 0;
+    std::uint64_t failed = 0;
+
+    static void fields(auto& self, auto&& field) {
+        field("written", self.written);
+        field("failed", self.failed);
+    }
+};
+
+struct Files {
+    std::uint64_t open = 0;
+    std::uint64_t pinned = 0;  ///< removed but still open
+    std::uint64_t pinned_bytes = 0;
+    std::uint64_t timed_out = 0;
+    std::uint64_t ignored_chmods = 0;
+
+    static void fields(auto& self, auto&& field) {
+        field("open", self.open);
+        field("pinned", self.pinned);
+        field("pinned_bytes", self.pinned_bytes);
+        field("timed_out", self.timed_out);
+        field("ignored_chmods", self.ignored_chmods);
+    }
+};
+
+struct OperationCounts {
+    std::string name;
+    Histogram done;
+    std::uint64_t failed = 0;
+
+    static void fields(auto& self, auto&& field) {
+        field("name", self.name);
+        field("done", self.done);
+        field("failed", self.failed);
+    }
+};
+
+struct Locks {
+    std::uint64_t held = 0;
+    std::uint64_t waiting = 0;
+
+    static void fields(auto& self, auto&& field) {
+        field("held", self.held);
+        field("waiting", self.waiting);
+    }
+};
+
+/// The watchdog's last check of the mount.
+struct Probe {
+    bool ok = false;
+    std::int64_t seconds_ago = 0;
+
+    static void fields(auto& self, auto&& field) {
+        field("ok", self.ok);
+        field("seconds_ago", self.seconds_ago);
+    }
+};
+
+}  // namespace cfsgate::responses

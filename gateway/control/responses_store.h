@@ -1,0 +1,170 @@
+// SPDX-License-Identifier: Apache-2.0
+// The store's part of the status response. responses.h describes the conventions.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace cfsgate::responses {
+
+enum class Durability : std::uint8_t { Unknown, Durable, Relaxed };
+
+constexpr std::string_view identifier(Durability durability) {
+    switch (durability) {
+        case Durability::Unknown: return "unknown";
+        case Durability::Durable: return "durable";
+        case Durability::Relaxed: return "relaxed";
+    }
+    return {};
+}
+
+struct Histogram {
+    std::vector<std::uint64_t> counts;  ///< one for each of kDurationBounds, and one for the rest
+    double seconds = 0;                 ///< the sum
+
+    static void fields(auto& self, auto&& field) {
+        field("counts", self.counts);
+        field("seconds", self.seconds);
+    }
+};
+
+struct Tree {
+    std::uint64_t version = 0;
+    std::uint64_t entries = 0;
+    std::uint64_t entries_max = 0;
+    std::uint64_t bytes = 0;
+    std::uint64_t bytes_max = 0;
+    std::optional<std::string> checksum;  ///< only on request
+
+    static void fields(auto& self, auto&& field) {
+        field("version", self.version);
+        field("entries", self.entries);
+        field("entries_max", self.entries_max);
+        field("bytes", self.bytes);
+        field("bytes_max", self.bytes_max);
+        field.omit_if_empty("checksum", self.checksum);
+    }
+};
+
+struct Journal {
+    std::uint64_t appended = 0;
+    std::uint64_t synced = 0;
+    std::uint64_t in_tree = 0;
+    std::uint64_t segments = 0;
+    std::uint64_t bytes = 0;
+    std::optional<Histogram> flushes;
+
+    static void fields(auto& self, auto&& field) {
+        field("appended", self.appended);
+        field("synced", self.synced);
+        field("in_tree", self.in_tree);
+        field("segments", self.segments);
+        field("bytes", self.bytes);
+        field("flushes", self.flushes);
+    }
+};
+
+/// The read transaction that keeps old pages of tree.mdb in use.
+struct OldestReader {
+    std::int64_t age_ms = 0;
+    std::string purpose;
+
+    static void fields(auto& self, auto&& field) {
+        field("age_ms", self.age_ms);
+        field("purpose", self.purpose);
+    }
+};
+
+struct Store {
+    std::string directory;
+    Durability durability = Durability::Unknown;
+    std::string start;                   ///< how the store was opened, for display
+    std::optional<std::string> failure;  ///< set while the store refuses all changes
+    std::optional<std::string> trouble;  ///< set if the last change could not be stored
+    std::optional<OldestReader> oldest_reader;
+    Journal journal;
+
+    static void fields(auto& self, auto&& field) {
+        field("state", self.directory);
+        field("durability", self.durability);
+        field("start", self.start);
+        field("failure", self.failure);
+        field("trouble", self.trouble);
+        field("oldest_reader", self.oldest_reader);
+        field("journal", self.journal);
+    }
+};
+
+struct ConfigDb {
+    std::optional<std::int64_t> written;
+    std::optional<std::string> failure;  ///< set while config.db is out of date
+
+    static void fields(auto& self, auto&& field) {
+        field("written", self.written);
+        field("failure", self.failure);
+    }
+};
+
+/// The last successful backup job.
+struct Backup {
+    std::int64_t time = 0;
+
+    static void fields(auto& self, auto&& field) { field("time", self.time); }
+};
+
+struct MassRemoval {
+    std::int64_t time = 0;
+    std::uint64_t removed = 0;
+    std::string path;                     ///< the common parent; empty for the root
+    std::optional<std::string> snapshot;  ///< the tree before the removal
+
+    static void fields(auto& self, auto&& field) {
+        field("time", self.time);
+        field("removed", self.removed);
+        field("path", self.path);
+        field("snapshot", self.snapshot);
+    }
+};
+
+struct Restore {
+    bool running = false;
+    std::uint64_t done = 0;
+    std::uint64_t total = 0;
+
+    static void fields(auto& self, auto&& field) {
+        field("running", self.running);
+        field("done", self.done);
+        field("total", self.total);
+    }
+};
+
+struct Sequencer {
+    std::uint64_t submitted = 0;
+    std::uint64_t completed = 0;
+    std::uint64_t batches = 0;
+    std::uint64_t flushes = 0;
+    std::uint64_t oldest_waiting_ms = 0;
+
+    static void fields(auto& self, auto&& field) {
+        field("submitted", self.submitted);
+        field("completed", self.completed);
+        field("batches", self.batches);
+        field("flushes", self.flushes);
+        field("oldest_waiting_ms", self.oldest_waiting_ms);
+    }
+};
+
+struct Certificate {
+    std::string path;
+    std::int64_t end = 0;
+
+    static void fields(auto& self, auto&& field) {
+        field("path", self.path);
+        field("end", self.end);
+    }
+};
+
+}  // namespace cfsgate::responses

@@ -1,0 +1,49 @@
+// SPDX-License-Identifier: Apache-2.0
+// Cluster states that replication reports and that the daemon and its clients act on.
+#pragma once
+
+#include <cstdint>
+#include <string_view>
+
+namespace cfsgate::replication {
+
+/// This node's state in a corosync process group.
+enum class GroupState : std::uint8_t {
+    Unknown,       ///< only in a decoded status: missing, or added by a later version
+    Disconnected,  ///< no connection to corosync
+    Joining,
+    CollectingIndexes,
+    AwaitingUpdates,
+    ApplyingUpdates,
+    InSync,
+    Left,
+};
+
+/// A stable identifier, used in the status response. Empty for a value outside the enumeration.
+constexpr std::string_view identifier(GroupState state) {
+    switch (state) {
+        case GroupState::Unknown: return "unknown";
+        case GroupState::Disconnected: return "disconnected";
+        case GroupState::Joining: return "joining";
+        case GroupState::CollectingIndexes: return "collecting_indexes";
+        case GroupState::AwaitingUpdates: return "awaiting_updates";
+        case GroupState::ApplyingUpdates: return "applying_updates";
+        case GroupState::InSync: return "in_sync";
+        case GroupState::Left: return "left";
+    }
+    return {};
+}
+
+/// The votequorum flags of a registered QDevice, as seen by one node.
+struct QDeviceFlags {
+    bool alive = false;        ///< corosync-qdevice polls corosync in time
+    bool casts_vote = false;   ///< the witness has given its vote to this partition
+    bool master_wins = false;  ///< the partition with the vote is quorate, whatever its size
+
+    /// Whether the vote counts. A device whose witness is unreachable is still alive.
+    bool is_voting() const { return alive && casts_vote; }
+
+    friend bool operator==(const QDeviceFlags&, const QDeviceFlags&) = default;
+};
+
+}  // namespace cfsgate::replication
