@@ -74,6 +74,7 @@ add_library(cfsgate_store STATIC
   live/live_tree.cc
   live/past.cc
   live/recovery.cc
+  live/small_disk.cc
   live/start.cc
   live/tree_watch.cc
   lmdb/environment.cc

@@ -3,7 +3,6 @@
 
 #include <fcntl.h>
 
-#include <bit>
 #include <chrono>
 #include <future>
 #include <mutex>
@@ -12,10 +11,10 @@
 #include "store/base/contain.h"
 #include "store/change/record.h"
 #include "store/change/take_over.h"
-#include "store/files/disk_space.h"
 #include "store/files/file_sum.h"
 #include "store/files/space_probe.h"
 #include "store/live/create.h"
+#include "store/live/small_disk.h"
 #include "store/live/start.h"
 #include "store/live/store_impl.h"
 #include "store/lmdb/scrub.h"
@@ -390,26 +389,6 @@ Status StoreImpl::close() {
     if (!left) return fail(left.error().code, "not marked clean: " + left.error().detail);
     return {};
 }
-
-namespace {
-
-/// With the default limits, the history would fill a small file system before any of it is pruned.
-/// Depends on the capacity: a disk that is only temporarily full must not lose its history.
-void fit_history_to_disk(StoreOptions& options, const Logger& log) {
-    constexpr std::uint64_t kSmallDiskBytes = 512ULL << 20;
-    const auto space = disk_space(options.directory);
-    if (!space || space->capacity >= kSmallDiskBytes) return;
-    const std::uint64_t step =
-        std::max(std::bit_floor(space->capacity / 16), kScaledSegmentBytesMin);
-    options.segment_bytes = std::min(options.segment_bytes, step / 2);
-    options.snapshot_after_bytes = std::min(options.snapshot_after_bytes, step);
-    if (options.journal_keep_bytes <= space->capacity / 4) return;
-    options.journal_keep_bytes = space->capacity / 4;
-    log->info("history limited to {} KiB: the file system of {} has only {} KiB",
-              options.journal_keep_bytes >> 10, options.directory, space->capacity >> 10);
-}
-
-}  // namespace
 
 Result<std::unique_ptr<Store>> Store::open(StoreOptions options, Logger log) {
     fit_history_to_disk(options, log);

@@ -64,6 +64,23 @@ def test_history_does_not_fill_a_small_disk(make_daemon):
         daemon.check()
 
 
+@pytest.mark.parametrize("reason", ["configured limit", "history from a larger disk"])
+def test_a_small_disk_does_not_shorten_promised_history(make_daemon, reason):
+    with disks.tmpfs(1024 if reason == "history from a larger disk" else 128) as disk:
+        arguments = ["--history-mib", "100"] if reason == "configured limit" else []
+        daemon = make_daemon(state=f"{disk}/s", arguments=arguments).start()
+        cfs.write(daemon.path("file"), b"first")
+        first = daemon.status()["tree"]["version"]
+        daemon.stop()
+        cfs.run("mount", "-o", "remount,size=128m", disk, check=True)
+        daemon.start()
+        for _ in range(48):  # more than a quarter of the disk
+            cfs.write(daemon.path("file"), os.urandom(MIB // 2) * 2)
+        daemon.restart()
+        assert daemon.client("show", f"file@{first}").stdout == "first"
+        assert "history may fill the file system" in daemon.log()
+
+
 @pytest.mark.parametrize("count, size", [(1, 10), (4000, 0), (600, 2100), (2, MIB)])
 def test_the_least_space_that_check_start_accepts_is_enough(make_daemon, count, size):
     files = [os.urandom(size) or None for _ in range(count)]
