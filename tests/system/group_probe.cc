@@ -184,9 +184,13 @@ private:
             std::printf("failed %s\n", votes.error().detail.c_str());
             return;
         }
+        std::string flags;
+        if (const auto& device = votes->device_flags) {
+            flags = std::string("registered") + (device->alive ? ", alive" : "") +
+                    (device->casts_vote ? ", voting" : "");
+        }
         std::printf("votes expected=%u total=%u needed=%u device=%s (%s)\n", votes->expected,
-                    votes->total, votes->needed, votes->device.c_str(),
-                    votes->device_state.c_str());
+                    votes->total, votes->needed, votes->device.c_str(), flags.c_str());
     }
 
     void print_nodes() {
