@@ -3,7 +3,7 @@
 //
 // A change takes three steps: a Batch applies operations in one write transaction; commit() appends
 // their journal records and publishes the new tree; sync() puts the journal on stable storage.
-// Files in the directory: tree.mdb, journal.*, snapshot.*, lost.*, state. See ARCHITECTURE.md, "The store".
+// Files in the directory: tree.mdb, journal.*, snapshot.*, lost.*, state. See docs/internals/store.md.
 #pragma once
 
 #include <chrono>

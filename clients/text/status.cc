@@ -30,9 +30,9 @@ std::uint64_t percent_full(const responses::Tree& tree) {
 
 void add_store_trouble(const responses::Status& status, std::vector<Trouble>& found) {
     if (status.store.failure) {
-        found.push_back(
-            {"The store refuses changes: " + *status.store.failure,
-             "Mend the cause; service returns by itself (/usr/share/doc/cfsgate/faults.md)"});
+        found.push_back({"The store refuses changes: " + *status.store.failure,
+                         "Mend the cause; service returns by itself "
+                         "(/usr/share/doc/cfsgate/reference/faults.md)"});
     } else if (status.store.trouble) {
         found.push_back({"The last change could not be stored: " + *status.store.trouble,
                          "Make room or mend the disk; the next change that succeeds ends this"});

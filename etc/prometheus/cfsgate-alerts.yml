@@ -1,4 +1,4 @@
-# Alerts for Prometheus. What each means and what to do: /usr/share/doc/cfsgate/metrics.md.
+# Alerts for Prometheus. What each means and what to do: /usr/share/doc/cfsgate/reference/metrics.md.
 # They ask for nothing that a cluster of this kind cannot have: two nodes without a quorum device never have one to
 # spare, so nobody is told of that.
 groups:
@@ -74,7 +74,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} cannot store changes"
-          action: "cfsgate status says why; see /usr/share/doc/cfsgate/faults.md"
+          action: "cfsgate status says why; see /usr/share/doc/cfsgate/reference/faults.md"
 
       - alert: CfsgateMountSilent
         # systemd ends such a daemon half a minute after the first silence.

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // The requests of the control socket, for both ends of it: `cfsgate` fills in such a struct, and the
-// daemon gets it back. So the name of a field is written once. docs/command.md has them for others.
+// daemon gets it back. So the name of a field is written once. docs/reference/api.md has them for others.
 //
 // A text must be there; an optional one need not be. A switch that is missing is off, a number that is
 // missing what it is here.

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // The socket for the command `cfsgate`: one JSON object per line, request and response in turn.
-// docs/command.md describes the requests.
+// docs/reference/api.md describes the requests.
 #pragma once
 
 #include <atomic>

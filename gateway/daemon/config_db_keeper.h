@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // Keeps config.db in the state directory a copy of the tree, for the original's tools and for people
-// who copy that file every night. docs/config-db.md.
+// who copy that file every night. docs/migrate.md.
 #pragma once
 
 #include <atomic>

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// The daemon's life: start in a fixed order, serve, end in the opposite order. docs/daemon.md.
+// The daemon's life: start in a fixed order, serve, end in the opposite order. docs/internals/daemon.md.
 #pragma once
 
 #include <atomic>

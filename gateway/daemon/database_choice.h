@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // Decides what the tree comes from, where a state directory may hold our store, the original's
-// config.db, or both. docs/config-db.md has the whole table.
+// config.db, or both. docs/internals/daemon.md has the whole table.
 #pragma once
 
 #include <memory>

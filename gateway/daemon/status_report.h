@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// The answer to `cfsgate status`. docs/command.md describes its keys.
+// The answer to `cfsgate status`. docs/reference/api.md describes its keys.
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// The formats are those that existing clients parse, byte for byte: docs/virtual-files.md.
+// The formats are those that existing clients parse, byte for byte: docs/reference/files.md.
 #include "gateway/file_system/virtual_files.h"
 
 #include "replication/values/text.h"

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // The requests of the management stack to the service `pve2`: fields, checks and answer of each.
-// Bytes and errors are the original's; docs/ipc.md lists them.
+// Bytes and errors are the original's; docs/reference/api.md lists them.
 #pragma once
 
 #include <sys/types.h>

@@ -282,7 +282,7 @@ void GroupLink::join() {
     const Status joined = group_->join();
     if (joined && std::exchange(may_haunt_, false)) {
         // Corosync has ended while this process was in the group, and the others may not have been told
-        // (WIRE.md, "Silent members"). Then nobody but this process hears that it joins. If it leaves once
+        // (WIRE.md, "Unresponsive members"). Then nobody but this process hears that it joins. If it leaves once
         // more, they do.
         group_.reset();
     } else if (joined) {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // The one deterministic function that performs an operation. The same operations with the same
-// stamps give the same tree on every node. Rules and the order of checks: docs/operations.md.
+// stamps give the same tree on every node. Rules and the order of checks: docs/internals/store.md.
 #pragma once
 
 #include <cstdint>

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // The old database (SQLite, one table `tree`): read it, write one that the original can open.
-// docs/config-db.md describes the table.
+// docs/reference/compatibility.md describes the table.
 #pragma once
 
 #include <functional>

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// The store's answer to errors, and its way back to service. docs/faults.md has the whole table.
+// The store's answer to errors, and its way back to service. docs/reference/faults.md has the whole table.
 // Which tree.mdb is believed: docs/internals/store.md.
 #include <algorithm>
 

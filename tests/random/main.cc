@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// Runs random sequences of acts on a daemon and its store. See --help and docs/random.md.
+// Runs random sequences of acts on a daemon and its store. See --help and docs/internals/testing.md.
 #include <chrono>
 #include <cstdio>
 #include <cstdlib>

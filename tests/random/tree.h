@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// What the tree must be: names and contents, by the rules of docs/operations.md and of a mount.
+// What the tree must be: names and contents, by the rules of docs/internals/store.md and of a mount.
 #pragma once
 
 #include <cstdint>

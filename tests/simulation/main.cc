@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// Runs seeded histories of a simulated cluster. See --help and docs/simulation.md.
+// Runs seeded histories of a simulated cluster. See --help and docs/internals/testing.md.
 #include <sys/wait.h>
 #include <unistd.h>
 

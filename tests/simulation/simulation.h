@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // One seeded history: nodes, callers, faults, a scheduler that picks what happens next, and the
-// checks. The same options give the same history. docs/simulation.md says what is modelled.
+// checks. The same options give the same history. docs/internals/testing.md says what is modelled.
 #pragma once
 
 #include <cstdint>

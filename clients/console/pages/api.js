@@ -69,7 +69,7 @@ const checked = (answer) => {
   throw new AskError("refused", answer.error, answer.code);
 };
 
-// `request`: {command: "ls", path: "..."}, see docs/command.md.
+// `request`: {command: "ls", path: "..."}, see docs/reference/api.md.
 export const ask = async (request) => checked(await follow(await post("ask", request), () => {}));
 
 // `call`: {command: "cluster join", operands, options, input}. Returns {code, output, errors}; `say` gets the output as

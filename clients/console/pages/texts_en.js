@@ -195,7 +195,7 @@ export default {
   "alert.CfsgateNodesDiffer": "The trees of the nodes differed when {node} compared them",
   "alert.CfsgateNodesDiffer.do": "The node takes over that of the others; what it had is kept: cfsgate snapshot list",
   "alert.CfsgateStoreFailed": "{node} cannot store changes",
-  "alert.CfsgateStoreFailed.do": "cfsgate status says why; see /usr/share/doc/cfsgate/faults.md",
+  "alert.CfsgateStoreFailed.do": "cfsgate status says why; see /usr/share/doc/cfsgate/reference/faults.md",
   "alert.CfsgateMountSilent": "The mount of {node} does not answer",
   "alert.CfsgateMountSilent.do": "systemd restarts the daemon; without it: cfsgate abort",
   "alert.CfsgateChangesTimedOut": "Changes on {node} were not done in time",

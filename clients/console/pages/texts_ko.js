@@ -195,7 +195,7 @@ export default {
   "alert.CfsgateNodesDiffer.do":
     "이 노드는 다른 노드의 트리를 받아들입니다. 원래 트리는 보관되어 있습니다: cfsgate snapshot list",
   "alert.CfsgateStoreFailed": "{node}이(가) 변경을 저장하지 못합니다",
-  "alert.CfsgateStoreFailed.do": "이유는 cfsgate status가 알려 줍니다. /usr/share/doc/cfsgate/faults.md를 보십시오",
+  "alert.CfsgateStoreFailed.do": "이유는 cfsgate status가 알려 줍니다. /usr/share/doc/cfsgate/reference/faults.md를 보십시오",
   "alert.CfsgateMountSilent": "{node}의 마운트가 응답하지 않습니다",
   "alert.CfsgateMountSilent.do": "systemd가 데몬을 다시 시작합니다. systemd가 없다면: cfsgate abort",
   "alert.CfsgateChangesTimedOut": "{node}에서 변경이 제때 끝나지 않았습니다",

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// Each rule of docs/operations.md, in the order of its checks.
+// Each rule of docs/internals/store.md, in the order of its checks.
 #include <cerrno>
 
 #include <gtest/gtest.h>
