@@ -118,6 +118,7 @@ add_library(cfsgate_clients STATIC
   doctor_checks.cc
   encryption.cc
   host_names.cc
+  known_path.cc
   mount_place.cc
   nfs/commands.cc
   nfs/connection.cc
@@ -126,6 +127,7 @@ add_library(cfsgate_clients STATIC
   nfs/rpc_session.cc
   offline_store.cc
   openssl_objects.cc
+  pasted_token.cc
   question.cc
   read_input.cc
   status_client.cc
@@ -140,6 +142,7 @@ add_library(cfsgate_clients STATIC
   text/status.cc
   text/table.cc
   text/top.cc
+  tree_path.cc
   who.cc)
 target_link_libraries(cfsgate_clients
   PUBLIC cfsgate_store cfsgate_config_db cfsgate_responses nlohmann_json::nlohmann_json

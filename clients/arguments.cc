@@ -5,7 +5,6 @@
 #include <charconv>
 #include <cstdlib>
 #include <filesystem>
-#include <fstream>
 #include <optional>
 #include <sstream>
 #include <stdexcept>
@@ -15,6 +14,7 @@
 #include <boost/program_options.hpp>
 
 #include "clients/exit_code.h"
+#include "store/base/config_file.h"
 #include "store/base/instance_file.h"
 
 namespace cfsgate::clients {
@@ -97,24 +97,21 @@ EarlyExit help(const Command& command, const po::options_description& options) {
 
 // --- What files say ---
 
-using Settings = std::map<std::string, Texts, std::less<>>;
+struct Setting {
+    Texts values;
+    std::string origin = {};  ///< for errors: "FILE:LINE: KEY" or "--OPTION"
+};
+using Settings = std::map<std::string, Setting, std::less<>>;
 
 /// The daemon complains of keys that it does not know; here only some matter.
 Settings read_settings(const std::string& file, bool required) {
-    std::ifstream stream(file);
-    std::error_code error;
-    if (!stream && (required || std::filesystem::exists(file, error))) {
-        throw std::runtime_error(file + ": cannot be read");
-    }
+    const auto entries = read_config_file(file, required);
+    if (!entries) throw std::runtime_error(entries.error().detail);
     Settings settings;
-    try {
-        const auto parsed = po::parse_config_file(stream, po::options_description(), true);
-        for (const auto& entry : parsed.options) {
-            Texts& values = settings[entry.string_key];
-            values.insert(values.end(), entry.value.begin(), entry.value.end());
-        }
-    } catch (const po::error& refused) {
-        throw std::runtime_error(file + ": " + refused.what());
+    for (const ConfigEntry& entry : *entries) {
+        Setting& setting = settings[entry.key];
+        setting.values.push_back(entry.value);
+        setting.origin = entry.location + ": " + entry.key;
     }
     return settings;
 }
@@ -128,8 +125,8 @@ Settings settings_of_directory(const std::string& directory) {
     if (hidden) throw std::runtime_error(file + ": " + hidden.message());
     Settings settings;
     if (is_there) settings = read_settings(file, true);
-    settings["state"] = {directory};
-    settings.try_emplace("control", Texts{directory + "/control"});
+    settings["state"] = Setting{{directory}};
+    settings.try_emplace("control", Setting{{directory + "/control"}});
     return settings;
 }
 
@@ -170,26 +167,27 @@ std::optional<std::uint32_t> to_number(const std::string& text) {
     return value;
 }
 
-void check_number(const Option& option, const std::string& text) {
+void check_number(const Option& option, const Setting& setting) {
+    const std::string& text = setting.values.back();
     const auto value = to_number(text);
     if (value && *value >= option.min && *value <= option.max) return;
-    throw std::runtime_error("--" + long_name(option) + ": '" + text + "' is no number from " +
+    throw std::runtime_error(setting.origin + ": '" + text + "' is no number from " +
                              std::to_string(option.min) + " to " + std::to_string(option.max));
 }
 
 /// The call wins over the file, and the file over the initial value.
-std::optional<Texts> value_of(const Option& option, const po::variables_map& values,
-                              const Settings& settings) {
+std::optional<Setting> value_of(const Option& option, const po::variables_map& values,
+                                const Settings& settings) {
     const std::string name = long_name(option);
     const bool said = values.count(name) > 0;
-    if (option.value == nullptr && said) return Texts{};
-    if (said && !values[name].defaulted()) return values[name].as<Texts>();
+    if (option.value == nullptr && said) return Setting{};
+    if (said && !values[name].defaulted()) return Setting{values[name].as<Texts>(), "--" + name};
     if (option.file_key != nullptr) {
         if (const auto found = settings.find(option.file_key); found != settings.end()) {
             return found->second;
         }
     }
-    if (option.initial != nullptr) return Texts{option.initial};
+    if (option.initial != nullptr) return Setting{{option.initial}, "--" + name};
     return {};
 }
 
@@ -219,11 +217,11 @@ std::variant<Arguments, EarlyExit> parse(const Command& command, const Texts& wo
     for (const Option& option : options) {
         auto value = value_of(option, values, settings);
         if (!value) continue;
-        if (!option.repeats && value->size() > 1) {
-            throw std::runtime_error("--" + long_name(option) + " is given more than once");
+        if (!option.repeats && value->values.size() > 1) {
+            throw std::runtime_error(value->origin + " is given more than once");
         }
-        if (option.max > 0) check_number(option, value->back());
-        arguments.set(option, std::move(*value));
+        if (option.max > 0) check_number(option, *value);
+        arguments.set(option, std::move(value->values));
     }
     arguments.control = arguments.text(kControl);
     arguments.state = arguments.text(kState);
@@ -289,14 +287,6 @@ std::variant<Arguments, EarlyExit> parse_arguments(const Command& command,
         return EarlyExit{
             kUsage, {}, std::string(refused.what()) + "; see cfsgate " + command.name + " --help"};
     }
-}
-
-std::string tree_path(const Arguments& arguments, const std::string& operand) {
-    if (operand == arguments.mount) return "";
-    if (operand.starts_with(arguments.mount + "/")) {
-        return operand.substr(arguments.mount.size() + 1);
-    }
-    return operand;
 }
 
 }  // namespace cfsgate::clients

@@ -81,7 +81,4 @@ inline constexpr Option kCorosyncConf{.name = "corosync-conf",
 std::variant<Arguments, EarlyExit> parse_arguments(const Command& command,
                                                    const std::vector<std::string>& words);
 
-/// A path inside the tree. One below the mount point may be given whole.
-std::string tree_path(const Arguments& arguments, const std::string& operand);
-
 }  // namespace cfsgate::clients

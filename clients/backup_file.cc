@@ -7,6 +7,7 @@
 #include "clients/encryption.h"
 #include "clients/host_names.h"
 #include "clients/offline_store.h"
+#include "clients/read_input.h"
 #include "store/files/file_io.h"
 #include "store/rescue/scratch_tree.h"
 
@@ -50,12 +51,14 @@ Answer take_backup(const Arguments& arguments) {
 }
 
 Result<store::Backup> open_backup(const Arguments& arguments, const std::string& file) {
-    const std::string bytes = CFSGATE_TRY(store::read_file(file));
-    if (!is_encrypted(bytes)) return store::decode_backup(bytes, file);
+    constexpr std::size_t kStartBytes = 32;
+    const auto size = encrypted_size(CFSGATE_TRY(store::read_file(file, kStartBytes)));
+    if (!size) return store::read_backup(file);
     if (!arguments.has(kBackupKey)) {
         return fail(Errno::Invalid, file + ": encrypted; name the private key with --key");
     }
-    const std::string key = CFSGATE_TRY(store::read_file(arguments.text(kBackupKey)));
+    const std::string key = CFSGATE_TRY(read_pem_file(arguments.text(kBackupKey)));
+    const std::string bytes = CFSGATE_TRY(store::read_file(file, *size));
     auto plain = decrypt_with(key, bytes);
     if (!plain) return fail(plain.error().code, file + ": " + plain.error().detail);
     return store::decode_backup(*plain, file);

@@ -12,6 +12,7 @@
 #include <string_view>
 
 #include "clients/text/output.h"
+#include "store/base/json_bytes.h"
 #include "store/base/unique_fd.h"
 
 namespace cfsgate::clients {
@@ -58,9 +59,9 @@ Status receive_more(const UniqueFd& socket, std::string& text) {
 }
 
 /// The response, and the bytes behind it.
-Result<std::pair<json, std::string>> converse(const UniqueFd& socket, const json& request) {
-    CFSGATE_TRY(
-        send_all(socket, request.dump(-1, ' ', false, json::error_handler_t::replace) + "\n"));
+Result<std::pair<json, std::string>> converse(const UniqueFd& socket, json request) {
+    encode_byte_strings(request);
+    CFSGATE_TRY(send_all(socket, request.dump() + "\n"));
     std::string text;
     std::size_t end = std::string::npos;
     for (std::size_t searched = 0; end == std::string::npos; end = text.find('\n', searched)) {
@@ -71,6 +72,7 @@ Result<std::pair<json, std::string>> converse(const UniqueFd& socket, const json
     json response =
         json::parse(text.begin(), text.begin() + static_cast<std::ptrdiff_t>(end), nullptr, false);
     text.erase(0, end + 1);
+    if (request.contains(requests::kByteStrings)) decode_byte_strings(response);
     const std::size_t wanted =
         response.is_object() ? response.value("body_bytes", std::size_t{0}) : 0;
     while (text.size() < wanted) CFSGATE_TRY(receive_more(socket, text));

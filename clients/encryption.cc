@@ -30,10 +30,22 @@ Result<std::string> encrypt_for(const std::string& certificate, const std::strin
     return written_by([&](BIO* out) { return ::i2d_CMS_bio(out, message.get()); }, "encryption");
 }
 
-/// In DER it is a sequence with a length in several bytes; a backup begins with its name.
-bool is_encrypted(std::string_view bytes) {
-    return bytes.size() > 2 && bytes[0] == '\x30' &&
-           (static_cast<unsigned char>(bytes[1]) & 0x80U) != 0;
+/// A CMS message is an ASN.1 sequence that starts with an object identifier below 1.2.840.113549.1.
+std::optional<std::uint64_t> encrypted_size(std::string_view start) {
+    if (start.size() < 2 || start[0] != '\x30') return {};
+    const auto form = static_cast<unsigned char>(start[1]);
+    if (form < 0x80 || form > 0x85) return {};
+    const std::size_t header = 2 + (form & 0x7fU);
+    if (start.size() < header + 2 || start[header] != '\x06' ||
+        !start.substr(header + 2).starts_with("\x2a\x86\x48\x86\xf7\x0d\x01")) {
+        return {};
+    }
+    if (form == 0x80) return UINT64_MAX;
+    std::uint64_t length = 0;
+    for (const char byte : start.substr(2, header - 2)) {
+        length = length << 8U | static_cast<unsigned char>(byte);
+    }
+    return header + length;
 }
 
 Result<std::string> decrypt_with(const std::string& key, const std::string& bytes) {

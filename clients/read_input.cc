@@ -7,6 +7,7 @@
 #include <array>
 #include <cerrno>
 
+#include "store/base/files.h"
 #include "store/base/unique_fd.h"
 #include "store/model/limits.h"
 
@@ -34,6 +35,15 @@ Result<std::string> read_input(const std::string& name) {
     const UniqueFd file(::open(name.c_str(), O_RDONLY | O_CLOEXEC));
     if (!file.valid()) return fail_posix(errno, name);
     return read_to_end(file.get(), name);
+}
+
+Result<std::string> read_pem_file(const std::string& path) {
+    constexpr std::size_t kPemBytesMax = 1UL << 20;
+    std::string content = CFSGATE_TRY(read_small_file(path, kPemBytesMax + 1));
+    if (content.size() <= kPemBytesMax) return content;
+    return fail(
+        Errno::FileTooBig,
+        "cannot read " + path + ": it is too large for a PEM key or certificate; check the path");
 }
 
 }  // namespace cfsgate::clients

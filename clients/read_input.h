@@ -11,4 +11,7 @@ namespace cfsgate::clients {
 /// Errors: FileTooBig; what the system says, with the name in the detail.
 Result<std::string> read_input(const std::string& name);
 
+/// Reads a key or a certificate. Errors: FileTooBig; system errors.
+Result<std::string> read_pem_file(const std::string& path);
+
 }  // namespace cfsgate::clients

@@ -21,8 +21,9 @@ namespace {
 using nlohmann::json;
 
 constexpr std::chrono::seconds kForOneNode{30};
-/// The other node may have records that this one has not, of changes before a state sync.
-constexpr std::size_t kMore = 100;
+/// The other node may have records that this one has not, of changes before a state sync. It
+/// also returns the records of adjacent pages that fall in the same second.
+constexpr std::size_t kMore = 5000;
 
 /// The same change has the same of these on every node.
 using ChangeKey = std::pair<std::uint64_t, std::string>;

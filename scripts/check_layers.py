@@ -75,7 +75,8 @@ NEVER = {"clients/": ["store/lmdb/"], "gateway/control/": ["store/lmdb/"],
          "gateway/daemon/": ["store/lmdb/"]}
 
 # Headers of ours that cost much to compile: who may include them.
-COSTLY = {"store/base/json.h": ["store/base/json.cc", "gateway/control/", "gateway/daemon/",
+COSTLY = {"store/base/json.h": ["store/base/json.cc", "store/base/json_bytes.",
+                                "gateway/control/", "gateway/daemon/",
                                 "gateway/nfs/service.h", "clients/", "tests/"]}
 
 # Library (start of the name in <...>): who may include it. Every other header in <...> belongs to

@@ -2,15 +2,18 @@
 add_library(cfsgate_base STATIC
   base/base64.cc
   base/check.cc
+  base/config_file.cc
   base/contain.cc
   base/crc32c.cc
   base/directories.cc
   base/errno.cc
   base/files.cc
   base/json.cc
+  base/json_bytes.cc
   base/log.cc
   base/mailbox.cc
   base/mount_table.cc
+  base/quoting.cc
   base/reading.cc
   base/result.cc
   base/worker.cc)
@@ -68,6 +71,7 @@ add_library(cfsgate_store STATIC
   history/removal_guard.cc
   history/restore_plan.cc
   history/snapshots.cc
+  history/undo_command.cc
   live/checkpoints.cc
   live/create.cc
   live/live_state.cc

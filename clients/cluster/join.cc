@@ -23,7 +23,7 @@
 #include "clients/cluster/store_swap.h"
 #include "clients/commands.h"
 #include "clients/host_names.h"
-#include "clients/read_input.h"
+#include "clients/pasted_token.h"
 #include "store/base/default_paths.h"
 #include "store/base/files.h"
 #include "store/model/limits.h"
@@ -421,12 +421,11 @@ Result<Peer> look_at_member(const Arguments& arguments, const Named& named, Mach
 
 int run_cluster_join(const Arguments& arguments) {
     Machine machine(arguments);
-    std::string text = arguments.operands[0];
-    if (text == "-") {
-        auto line = read_input("-");
-        if (!line) return refuse(arguments, line.error().detail, kFailed);
-        text = line->substr(0, line->find_first_of("\r\n"));
-    }
+    const auto token = read_token(arguments.operands[0], "join token", [](std::string_view text) {
+        return read_invitation(text) || read_join_text(text);
+    });
+    if (!token) return refuse(arguments, token.error().detail);
+    const std::string& text = *token;
     const auto member = member_named(text, machine);
     if (!member) return refuse(arguments, member.error().detail);
     const auto alone = lock_membership();

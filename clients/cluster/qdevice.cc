@@ -13,7 +13,7 @@
 #include "clients/cluster/ssh.h"
 #include "clients/command_process.h"
 #include "clients/commands.h"
-#include "clients/read_input.h"
+#include "clients/pasted_token.h"
 
 namespace cfsgate::clients {
 namespace {
@@ -256,12 +256,11 @@ Host with_votes_for_all(Host host) {
 }
 
 int run_qdevice_setup(const Arguments& arguments) {
-    std::string named = arguments.operands[0];
-    if (named == "-") {
-        auto input = read_input("-");
-        if (!input) return refuse(arguments, input.error().detail, kFailed);
-        named = input->substr(0, input->find_first_of("\r\n"));
-    }
+    const auto token =
+        read_token(arguments.operands[0], "QDevice token",
+                   [](std::string_view text) { return read_witness(text).has_value(); });
+    if (!token) return refuse(arguments, token.error().detail);
+    const std::string& named = *token;
     if (is_witness_text(named)) {
         const auto line = read_witness(named);
         if (!line) return refuse(arguments, line.error().detail);

@@ -9,6 +9,7 @@
 
 #include "clients/cluster/lists.h"
 #include "clients/text/json_fields.h"
+#include "store/base/quoting.h"
 
 namespace cfsgate::clients {
 namespace {
@@ -159,11 +160,6 @@ std::string ssh_failure(const Result<ProgramOutput>& done) {
     return done->code == kSshFailed ? reason_of_ssh(*done) : "";
 }
 
-std::string quoted(const std::string& word) {
-    std::string text = "'";
-    for (const char letter : word)
-        text += letter == '\'' ? std::string("'\\''") : std::string(1, letter);
-    return text + "'";
-}
+std::string quoted(const std::string& word) { return shell_quote(word); }
 
 }  // namespace cfsgate::clients

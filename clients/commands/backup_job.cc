@@ -16,6 +16,7 @@
 #include "clients/command_process.h"
 #include "clients/commands.h"
 #include "clients/encryption.h"
+#include "clients/read_input.h"
 #include "clients/text/output.h"
 #include "store/base/files.h"
 #include "store/base/last_backup.h"
@@ -131,7 +132,7 @@ int run_backup_job(const Arguments& arguments) {
                        "backup.certificate is missing: the tree holds keys and passwords, so "
                        "backups are encrypted; see /usr/share/doc/cfsgate/backup.md"});
     }
-    const auto certificate = store::read_file(arguments.text(kCertificate));
+    const auto certificate = read_pem_file(arguments.text(kCertificate));
     if (!certificate) return report({kFailed, certificate.error().detail});
     Answer backup = take_backup(arguments);
     if (!backup.response) return report(backup.error);

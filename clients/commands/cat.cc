@@ -3,8 +3,11 @@
 
 #include "clients/commands.h"
 #include "clients/offline_store.h"
+#include "clients/text/json_fields.h"
 #include "clients/text/output.h"
+#include "clients/tree_path.h"
 #include "store/base/base64.h"
+#include "store/model/limits.h"
 
 namespace cfsgate::clients {
 namespace {
@@ -39,11 +42,27 @@ int print_cat(const Arguments& arguments, const std::string& path, const nlohman
     return kOk;
 }
 
+/// Daemons of earlier releases truncate virtual files at the size limit of stored files.
+bool is_truncated(const Arguments& arguments, const std::string& path,
+                  const nlohmann::json& response) {
+    const auto content = decode_base64(response.value("data", ""));
+    if (!content || content->size() != limits::kFileBytesMax) return false;
+    const Answer listed = ask(arguments.control, requests::Ls{.path = path});
+    if (!listed.response) return false;
+    const auto& entries = list_field(*listed.response, {"entries"});
+    return !entries.empty() &&
+           number_field(entries.front(), {"size"}).value_or(0) > content->size();
+}
+
 int run_cat(const Arguments& arguments) {
     const std::string path = tree_path(arguments, arguments.operands[0]);
     Answer answer;
     if (is_for_files(arguments, encode(requests::Get{path}), answer)) {
         answer = read_offline(arguments, path);
+    } else if (answer.response && is_truncated(arguments, path, *answer.response)) {
+        return report({kFailed, "cannot read " + path +
+                                    ": the running daemon truncates it at 1 MiB; read it from " +
+                                    arguments.mount + " or upgrade the daemon"});
     }
     return answer.response ? print_cat(arguments, path, *answer.response) : report(answer.error);
 }

@@ -10,8 +10,8 @@
 #include "clients/commands.h"
 #include "clients/control_client.h"
 #include "clients/text/json_fields.h"
-#include "clients/text/moment.h"
 #include "clients/text/output.h"
+#include "clients/tree_path.h"
 #include "store/base/base64.h"
 
 namespace cfsgate::clients {
@@ -66,12 +66,12 @@ std::string text_of(const json& change, const std::string& at, const std::string
 constexpr Option kNames{.name = "names", .help = "only which entries differ"};
 
 int run_diff(const Arguments& arguments) {
-    const PathAt one = split_position(tree_path(arguments, arguments.operands[0]));
+    const PathAt one = tree_path_at(arguments, arguments.operands[0]);
     PathAt other = one;
     other.position.clear();
     if (arguments.operands.size() > 1) {
-        other = split_position(tree_path(arguments, arguments.operands[1]));
-        if (other.path.empty()) other.path = one.path;
+        other = tree_path_at(arguments, arguments.operands[1]);
+        if (split_position(arguments.operands[1]).path.empty()) other.path = one.path;
     }
     if (one.position.empty() || (arguments.operands.size() > 1 && other.position.empty())) {
         return report({kUsage,
@@ -85,7 +85,9 @@ int run_diff(const Arguments& arguments) {
                            .names = arguments.has(kNames)};
     if (!other.position.empty()) request.other_at = other.position;
     int code = kOk;
-    const auto response = ask_and_report(arguments, request, code);
+    const auto response = report(
+        arguments,
+        with_path_hint(arguments, arguments.operands[0], ask(arguments.control, request)), code);
     if (!response || arguments.json) return code;
     for (const json& change : list_field(*response, {"changes"})) {
         if (request.names) {

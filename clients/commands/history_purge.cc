@@ -3,8 +3,10 @@
 
 #include "clients/commands.h"
 #include "clients/control_client.h"
+#include "clients/known_path.h"
 #include "clients/text/json_fields.h"
 #include "clients/text/output.h"
+#include "clients/tree_path.h"
 
 namespace cfsgate::clients {
 namespace {
@@ -57,8 +59,14 @@ int run_history_purge(const Arguments& arguments) {
         arguments, requests::HistoryPurge{.path = path, .all_nodes = arguments.has(kAllNodes)},
         code);
     if (!response) return code;
-    if (!arguments.json) print_purged(arguments, *response, path);
-    code = report_missed(*response);
+    // Checked afterwards, because other nodes may have history that this one lacks.
+    if (number_field(*response, {"records"}).value_or(0) == 0 &&
+        list_field(*response, {"snapshots"}).empty()) {
+        code = require_known_path(arguments, path, arguments.operands[0]);
+    }
+    if (!arguments.json && (code == kOk || arguments.has(kAllNodes)))
+        print_purged(arguments, *response, path);
+    if (const int missed = report_missed(*response); missed != kOk) code = missed;
     for (const json& file : list_field(*response, {"unreadable"})) {
         code = report({kFailed, file.get<std::string>() +
                                     ": is damaged, and may still hold what should go; delete it "

@@ -2,15 +2,19 @@
 #include <algorithm>
 #include <cstdio>
 #include <ctime>
+#include <set>
+#include <utility>
 
 #include "clients/commands.h"
 #include "clients/control_client.h"
+#include "clients/known_path.h"
 #include "clients/text/change.h"
 #include "clients/text/json_fields.h"
 #include "clients/text/listing.h"
 #include "clients/text/moment.h"
 #include "clients/text/output.h"
 #include "clients/text/table.h"
+#include "clients/tree_path.h"
 #include "clients/who.h"
 
 namespace cfsgate::clients {
@@ -42,12 +46,16 @@ TableRow row_of(const json& record) {
             change_text(record)};
 }
 
-/// False where the text is no time.
-bool take_moment(const std::string& text, std::uint32_t& target) {
-    if (text.empty()) return true;
-    const auto moment = parse_moment(text, std::time(nullptr));
-    if (moment) target = *moment;
-    return moment.has_value();
+/// Leaves `target` unchanged if the option is not given.
+Status read_time_option(const Arguments& arguments, const Option& option, std::uint32_t& target) {
+    if (!arguments.has(option)) return {};
+    const auto moment = parse_moment(arguments.text(option), std::time(nullptr));
+    if (!moment) {
+        return fail(Errno::Invalid, "invalid value '" + arguments.text(option) + "' for --" +
+                                        option.name + ": " + moment.error().detail);
+    }
+    target = *moment;
+    return {};
 }
 
 /// The records that the journal has lost.
@@ -68,41 +76,89 @@ int report_gaps(const json& gaps) {
     return code;
 }
 
-int run_log(const Arguments& arguments) {
-    requests::Log request{.oldest_first = arguments.has(kReverse)};
-    if (!arguments.operands.empty()) request.path = tree_path(arguments, arguments.operands[0]);
-    if (!take_moment(arguments.text(kSince), request.since) ||
-        !take_moment(arguments.text(kUntil), request.until)) {
-        return report({kUsage, "--since, --until: no time; see /usr/share/doc/cfsgate/history.md"});
+/// Prints one page at a time, so that memory use does not depend on the number of records.
+class LogPrinter {
+public:
+    explicit LogPrinter(bool as_json) : as_json_(as_json) {}
+
+    void print(const json& records) {
+        if (!as_json_) {
+            std::vector<TableRow> rows;
+            for (const json& record : records) rows.push_back(row_of(record));
+            return print_lines(table_lines(std::move(rows)));
+        }
+        if (!std::exchange(started_, true)) std::fputs("{\n  \"records\": [", stdout);
+        for (const json& record : records) {
+            std::printf("%s\n    %s", std::exchange(separator_, ","),
+                        indented(record, "    ").c_str());
+        }
     }
-    json records = json::array();
+
+    /// Closes the JSON object, if one was started.
+    void finish(const json& gaps, bool ok) const {
+        if (!started_) return;
+        std::printf("\n  ],\n  \"gaps\": %s,\n  \"ok\": %s\n}\n", indented(gaps, "  ").c_str(),
+                    ok ? "true" : "false");
+    }
+
+private:
+    static std::string indented(const json& value, const char* margin) {
+        std::string text;
+        for (const char byte : value.dump(2, ' ', false, json::error_handler_t::replace)) {
+            text += byte;
+            if (byte == '\n') text += margin;
+        }
+        return printable_json(text);
+    }
+
+    bool as_json_;
+    bool started_ = false;
+    const char* separator_ = "";
+};
+
+int print_log(const Arguments& arguments, requests::Log request) {
+    LogPrinter printer(arguments.json);
     json gaps = json::array();
-    for (std::uint64_t left = arguments.number(kCount); left > 0;) {
+    std::set<std::string> who_errors;
+    bool found_path = false;
+    for (std::uint64_t left = arguments.number(kCount); left > 0 && std::ferror(stdout) == 0;) {
         request.count = std::min(left, requests::Log::kCountMax);
         const Answer answer = ask(arguments.control, request);
-        if (!answer.response) return report(answer.error);
-        const auto& page = list_field(*answer.response, {"records"});
-        for (const json& record : page) records.push_back(record);
+        if (!answer.response) {
+            printer.finish(gaps, false);
+            return report(answer.error);
+        }
+        json page = list_field(*answer.response, {"records"});
         for (const json& gap : list_field(*answer.response, {"gaps"})) {
             // Two pages can end in the same segment.
             if (std::find(gaps.begin(), gaps.end(), gap) == gaps.end()) gaps.push_back(gap);
         }
+        for (const json& record : page) found_path = found_path || record.contains("path");
+        if (arguments.has(kWho)) {
+            for (const std::string& why : ask_who(arguments, request.path.value_or(""), page)) {
+                if (who_errors.insert(why).second) report({kFailed, why});
+            }
+        }
+        printer.print(page);
         left -= std::min<std::uint64_t>(left, page.size());
         if (page.size() < request.count) break;
         request.from = number_field(page.back(), {"sequence"}).value_or(0);
     }
-    if (arguments.has(kWho)) {
-        for (const std::string& why : ask_who(arguments, request.path.value_or(""), records))
-            report({kFailed, why});
+    printer.finish(gaps, true);
+    if (std::fflush(stdout) != 0 || std::ferror(stdout) != 0) {
+        return report({kFailed, "cannot write to standard output; the list is incomplete"});
     }
-    if (arguments.json) {
-        print_json({{"ok", true}, {"records", records}, {"gaps", gaps}});
-        return report_gaps(gaps);
-    }
-    std::vector<TableRow> rows;
-    for (const json& record : records) rows.push_back(row_of(record));
-    print_lines(table_lines(rows));
-    return report_gaps(gaps);
+    if (!gaps.empty() || found_path || !request.path) return report_gaps(gaps);
+    return require_known_path(arguments, *request.path, arguments.operands[0]);
+}
+
+int run_log(const Arguments& arguments) {
+    requests::Log request{.oldest_first = arguments.has(kReverse)};
+    if (!arguments.operands.empty()) request.path = tree_path(arguments, arguments.operands[0]);
+    Status valid = read_time_option(arguments, kSince, request.since);
+    if (valid) valid = read_time_option(arguments, kUntil, request.until);
+    if (!valid) return report({kUsage, valid.error().detail});
+    return print_log(arguments, std::move(request));
 }
 
 }  // namespace

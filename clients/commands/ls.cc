@@ -6,6 +6,7 @@
 #include "clients/offline_store.h"
 #include "clients/text/listing.h"
 #include "clients/text/output.h"
+#include "clients/tree_path.h"
 #include "store/model/mode.h"
 
 namespace cfsgate::clients {

@@ -2,6 +2,7 @@
 #include "clients/commands.h"
 #include "clients/control_client.h"
 #include "clients/read_input.h"
+#include "clients/tree_path.h"
 #include "store/base/base64.h"
 
 namespace cfsgate::clients {

@@ -13,6 +13,7 @@
 #include "clients/text/listing.h"
 #include "clients/text/moment.h"
 #include "clients/text/output.h"
+#include "clients/tree_path.h"
 
 namespace cfsgate::clients {
 namespace {
@@ -39,8 +40,8 @@ constexpr std::chrono::seconds kBetweenRestoreLooks{1};
 std::optional<requests::Restore> make_request(const Arguments& arguments) {
     requests::Restore request{.dry_run = arguments.has(kDryRun),
                               .move_guests = arguments.has(kMoveGuests)};
-    const auto refuse = [](const char* why) -> std::optional<requests::Restore> {
-        report({kUsage, std::string("restore: ") + why + "; see cfsgate restore --help"});
+    const auto refuse = [](const std::string& why) -> std::optional<requests::Restore> {
+        report({kUsage, "restore: " + why + "; see cfsgate restore --help"});
         return {};
     };
     if (!arguments.has(kWholeTree)) {
@@ -48,7 +49,7 @@ std::optional<requests::Restore> make_request(const Arguments& arguments) {
         if (arguments.has(kAt) || arguments.has(kVersion)) {
             return refuse("--at and --version are for --all");
         }
-        const PathAt wanted = split_position(tree_path(arguments, arguments.operands[0]));
+        const PathAt wanted = tree_path_at(arguments, arguments.operands[0]);
         if (wanted.position.empty()) return refuse("a position is missing: PATH@POSITION");
         request.path = wanted.path;
         request.at = wanted.position;
@@ -63,8 +64,14 @@ std::optional<requests::Restore> make_request(const Arguments& arguments) {
         request.at = arguments.text(kVersion);
         return request;
     }
-    const auto moment = parse_moment(arguments.text(kAt), std::time(nullptr));
-    if (!moment) return refuse("--at: no time");
+    const std::time_t now = std::time(nullptr);
+    const auto moment = parse_moment(arguments.text(kAt), now);
+    const std::string invalid = "invalid value '" + arguments.text(kAt) + "' for --at: ";
+    if (!moment) return refuse(invalid + moment.error().detail);
+    if (*moment > now) {
+        return refuse(invalid + time_text(*moment) +
+                      " is in the future; include the date, as in 'yesterday 23:50'");
+    }
     request.time = *moment;
     return request;
 }
@@ -117,7 +124,8 @@ void print_restore(const json& answer, bool dry_run) {
 int run_restore(const Arguments& arguments) {
     const auto request = make_request(arguments);
     if (!request) return kUsage;
-    const Answer answer = ask_with_progress(arguments, *request);
+    Answer answer = ask_with_progress(arguments, *request);
+    if (request->path) answer = with_path_hint(arguments, arguments.operands[0], std::move(answer));
     if (!answer.response) return report(answer.error);
     if (arguments.json) {
         print_json(*answer.response);

@@ -3,9 +3,10 @@
 
 #include "clients/commands.h"
 #include "clients/control_client.h"
+#include "clients/known_path.h"
 #include "clients/text/json_fields.h"
-#include "clients/text/moment.h"
 #include "clients/text/output.h"
+#include "clients/tree_path.h"
 
 namespace cfsgate::clients {
 namespace {
@@ -23,13 +24,17 @@ std::string found_text(const json& found) {
 int run_search(const Arguments& arguments) {
     requests::Search request{.text = arguments.operands[0], .count = requests::Search::kCountMax};
     if (arguments.operands.size() > 1) {
-        const PathAt wanted = split_position(tree_path(arguments, arguments.operands[1]));
+        const PathAt wanted = tree_path_at(arguments, arguments.operands[1]);
         request.path = wanted.path;
         if (!wanted.position.empty()) request.at = wanted.position;
     }
     int code = kOk;
     const auto response = ask_and_report(arguments, request, code);
-    if (!response || arguments.json) return code;
+    if (!response) return code;
+    if (request.path && list_field(*response, {"found"}).empty()) {
+        return require_known_path(arguments, *request.path, arguments.operands[1]);
+    }
+    if (arguments.json) return code;
     for (const json& found : list_field(*response, {"found"})) print_line(found_text(found));
     if (is_true(*response, {"more"}))
         return report({kFailed, "there is more; search below a PATH"});

@@ -5,8 +5,8 @@
 #include "clients/control_client.h"
 #include "clients/text/json_fields.h"
 #include "clients/text/listing.h"
-#include "clients/text/moment.h"
 #include "clients/text/table.h"
+#include "clients/tree_path.h"
 #include "store/base/base64.h"
 
 namespace cfsgate::clients {
@@ -38,16 +38,18 @@ void print_directory(const json& directory) {
 }
 
 int run_show(const Arguments& arguments) {
-    const PathAt wanted = split_position(tree_path(arguments, arguments.operands[0]));
+    const PathAt wanted = tree_path_at(arguments, arguments.operands[0]);
     if (wanted.position.empty()) {
         return report({kUsage,
                        "show: a position is missing: PATH@VERSION, PATH@#RECORD or "
                        "PATH@SNAPSHOT; see cfsgate log"});
     }
     int code = kOk;
-    const auto response = ask_and_report(
+    const requests::Show request{
+        .path = wanted.path, .at = wanted.position, .change = arguments.json};
+    const auto response = report(
         arguments,
-        requests::Show{.path = wanted.path, .at = wanted.position, .change = arguments.json}, code);
+        with_path_hint(arguments, arguments.operands[0], ask(arguments.control, request)), code);
     if (!response || arguments.json) return code;
     if (text_field(*response, {"kind"}) == "file") return print_file(*response, wanted.path);
     print_directory(*response);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "clients/commands.h"
 #include "clients/control_client.h"
+#include "clients/tree_path.h"
 
 namespace cfsgate::clients {
 namespace {

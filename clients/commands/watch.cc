@@ -14,6 +14,7 @@
 #include "clients/text/json_fields.h"
 #include "clients/text/listing.h"
 #include "clients/text/output.h"
+#include "clients/tree_path.h"
 #include "store/base/files.h"
 
 namespace cfsgate::clients {

@@ -1,25 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
-// Operands that name a place in the past.
+// Parses the times that `log` and `restore` accept.
 #pragma once
 
 #include <cstdint>
 #include <ctime>
-#include <optional>
-#include <string>
 #include <string_view>
+
+#include "store/base/result.h"
 
 namespace cfsgate::clients {
 
-/// A time, in seconds since 1970: "2026-01-31 13:45:00" or "2026-01-31T13:45" (local; with "Z" at the
-/// end UTC), "2026-01-31" (its first second), "13:45" (today), "90m ago" or "90m" (s, m, h, d), or
-/// the seconds with "@" before them. Nothing where it is none of that, or cannot be.
-std::optional<std::uint32_t> parse_moment(std::string_view text, std::time_t now);
-
-/// "a/b@17" is the path "a/b" at the position "17". The last '@' counts; behind it is no slash.
-struct PathAt {
-    std::string path;
-    std::string position;  ///< empty: none was named
-};
-PathAt split_position(std::string_view operand);
+/// Returns seconds since 1970 for an RFC 3339 time or a timestamp as in systemd.time(7). A time span
+/// without a sign, such as "90m", is in the past. Fractions of a second are dropped.
+/// Changes $TZ temporarily, so no other thread may be running.
+/// Errors: Invalid, also for a local time that a daylight saving change skips or repeats.
+Result<std::uint32_t> parse_moment(std::string_view text, std::time_t now);
 
 }  // namespace cfsgate::clients

@@ -1,92 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "clients/text/output.h"
 
-#include <array>
-#include <cstdint>
 #include <cstdio>
 #include <utility>
 
 namespace cfsgate::clients {
-namespace {
-
-struct Character {
-    std::size_t bytes = 1;
-    char32_t code = 0;
-    bool valid = false;
-};
-
-/// The first character of a text that is not empty. What is no UTF-8 is one byte.
-Character first_of(std::string_view text) {
-    const auto byte = [&](std::size_t i) { return static_cast<unsigned char>(text[i]); };
-    if (byte(0) < 0x80) return {1, byte(0), true};
-    const std::size_t bytes = byte(0) >= 0xf0 ? 4 : byte(0) >= 0xe0 ? 3 : 2;
-    if (byte(0) < 0xc2 || byte(0) > 0xf4 || text.size() < bytes) return {};
-    char32_t code = byte(0) & (0x7fU >> bytes);
-    for (std::size_t i = 1; i < bytes; ++i) {
-        if ((byte(i) & 0xc0U) != 0x80) return {};
-        code = code << 6U | (byte(i) & 0x3fU);
-    }
-    constexpr std::array<char32_t, 5> kSmallest{0, 0, 0x80, 0x800, 0x10000};
-    const bool surrogate = code >= 0xd800 && code < 0xe000;
-    return {bytes, code, code >= kSmallest.at(bytes) && code <= 0x10ffff && !surrogate};
-}
-
-bool is_harmless(char32_t code) {
-    const bool control = code < 0x20 || (code >= 0x7f && code < 0xa0);
-    const bool line = code == 0x2028 || code == 0x2029;
-    const bool direction = (code >= 0x202a && code <= 0x202e) || (code >= 0x2066 && code <= 0x2069);
-    return !control && !line && !direction;
-}
-
-std::string hex(char32_t value, int digits) {
-    std::string text;
-    while (digits-- > 0) text += "0123456789abcdef"[value >> (4 * digits) & 0xfU];
-    return text;
-}
-
-/// `escape` appends what is not harmless.
-template <class Escape>
-std::string replace_harmful(std::string_view text, const Escape& escape) {
-    std::string clean;
-    clean.reserve(text.size());
-    while (!text.empty()) {
-        Character character = first_of(text);
-        if (!character.valid) character.bytes = 1;
-        const std::string_view bytes = text.substr(0, character.bytes);
-        if (character.valid && is_harmless(character.code)) {
-            clean += bytes;
-        } else {
-            escape(clean, bytes, character.code);
-        }
-        text.remove_prefix(character.bytes);
-    }
-    return clean;
-}
-
-}  // namespace
-
-std::string printable(std::string_view text) {
-    return replace_harmful(text, [](std::string& clean, std::string_view bytes, char32_t) {
-        for (const char byte : bytes) {
-            clean += "\\x" + hex(static_cast<unsigned char>(byte), 2);
-        }
-    });
-}
 
 void print_line(std::string_view text) { std::printf("%s\n", printable(text).c_str()); }
 
 void print_json(const nlohmann::json& answer) {
     const std::string text = answer.dump(2, ' ', false, nlohmann::json::error_handler_t::replace);
-    // Between the values there are blanks and line feeds; inside of them dump() escapes those.
-    const std::string clean =
-        replace_harmful(text, [](std::string& to, std::string_view bytes, char32_t code) {
-            if (bytes == "\n") {
-                to += bytes;
-            } else {
-                to += "\\u" + hex(code, 4);
-            }
-        });
-    std::printf("%s\n", clean.c_str());
+    std::printf("%s\n", printable_json(text).c_str());
 }
 
 std::string joined(const std::vector<std::string>& words, std::string_view between) {

@@ -8,13 +8,9 @@
 #include <vector>
 
 #include "store/base/json.h"
+#include "store/base/quoting.h"
 
 namespace cfsgate::clients {
-
-/// `text` with every byte that a terminal might obey as "\x1b": control characters, also those of
-/// ISO 8859 and of Unicode, marks that turn the direction of writing, and what is no UTF-8. Done always,
-/// like git and unlike ls, since also a pipe mostly ends on a terminal (`| less`, `| head`).
-std::string printable(std::string_view text);
 
 /// The words with `between` between them.
 std::string joined(const std::vector<std::string>& words, std::string_view between = ", ");

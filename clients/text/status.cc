@@ -7,6 +7,7 @@
 #include "clients/text/listing.h"
 #include "clients/text/output.h"
 #include "clients/text/table.h"
+#include "store/history/undo_command.h"
 
 namespace cfsgate::clients {
 namespace {
@@ -212,9 +213,7 @@ std::string mass_removal_text(const responses::MassRemoval& removal) {
     const std::string text = "Last mass removal: " + std::to_string(removal.removed) +
                              " entries below /" + removal.path + " at " + time_text(removal.time);
     if (!removal.snapshot) return text + "; the log says whether the tree before that is kept";
-    return text + "; to undo all of it: cfsgate restore " +
-           (removal.path.empty() ? "--all --version " + *removal.snapshot
-                                 : "'" + removal.path + "@" + *removal.snapshot + "'");
+    return text + "; to undo all of it: " + store::undo_command(removal.path, *removal.snapshot);
 }
 
 /// After an upgrade whose program could not serve, or has not been started.

@@ -290,6 +290,9 @@ struct ClusterLog {
     }
 };
 
+/// A request with this field set accepts byte strings (store/base/json_bytes.h) in its response.
+inline constexpr const char* kByteStrings = "byte_strings";
+
 /// As it goes over the socket.
 template <class Request>
 nlohmann::json encode(const Request& request) {
@@ -301,6 +304,10 @@ nlohmann::json encode(const Request& request) {
             object[key] = value;
         }
     });
+    if constexpr (
+        requires { request.path; } || requires { request.paths; }) {
+        object[kByteStrings] = true;
+    }
     return object;
 }
 

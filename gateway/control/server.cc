@@ -12,8 +12,10 @@
 #include <cerrno>
 #include <system_error>
 
+#include "gateway/control/requests.h"
 #include "gateway/net/listening_socket.h"
 #include "store/base/contain.h"
+#include "store/base/json_bytes.h"
 
 namespace cfsgate::gateway::daemon {
 namespace {
@@ -71,15 +73,22 @@ std::string make_response(Result<json> result) {
 
 std::string answer_line(std::string_view line, const ControlHandler& handler,
                         const std::stop_token& stop, ControlCounters& counters) {
-    const json request = json::parse(line.begin(), line.end(), nullptr, false);
+    json request = json::parse(line.begin(), line.end(), nullptr, false);
     if (!request.is_object() || !request.contains("command") || !request["command"].is_string()) {
         ++counters.bad_requests;
         return make_response(
             fail(Errno::BadMessage, "a request is one JSON object with a text \"command\""));
     }
     ++counters.requests;
-    return make_response(contain("answering a request of the control socket",
-                                 [&] { return handler(request, stop); }));
+    decode_byte_strings(request);
+    const auto flag = request.find(requests::kByteStrings);
+    const bool wants_byte_strings =
+        flag != request.end() && flag->is_boolean() && flag->get<bool>();
+    return make_response(contain("answering a request of the control socket", [&] {
+        auto response = handler(request, stop);
+        if (response && wants_byte_strings) encode_byte_strings(*response);
+        return response;
+    }));
 }
 
 Result<std::unique_ptr<ControlServer>> ControlServer::start(const std::string& path,

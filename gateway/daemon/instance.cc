@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "gateway/daemon/instance.h"
 
+#include "store/base/config_file.h"
 #include "store/base/files.h"
 #include "store/base/instance_file.h"
 
@@ -9,7 +10,7 @@ namespace cfsgate::gateway::daemon {
 Status write_instance_file(const Options& options, const std::string& nfs_addresses) {
     std::string text = "# Written by cfsgated at each start, for cfsgate --instance.\n";
     const auto add = [&](const char* key, const std::string& value) {
-        text += std::string(key) + " = " + value + "\n";
+        text += std::string(key) + " = " + quote_config_value(value) + "\n";
     };
     add("control", options.control);
     add("mount", options.mount_point);

@@ -82,7 +82,15 @@ int say_whether_it_starts(const daemon_ns::Options& options) {
     return leave(options.identity, exit);
 }
 
+void log_configuration_warnings(const daemon_ns::Options& options) {
+    if (options.warnings.empty()) return;
+    daemon_ns::Logging logging(options.identity, true, false);
+    const cfsgate::Logger log = logging.part("main");
+    for (const std::string& warning : options.warnings) log->warn("configuration: {}", warning);
+}
+
 int run(const daemon_ns::Options& options, Legacy legacy) {
+    log_configuration_warnings(options);
     if (options.check_start) return say_whether_it_starts(options);
     if (options.unmount_dead) return unmount_dead(options);
     daemon_ns::StartReport report;

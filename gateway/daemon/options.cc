@@ -1,16 +1,21 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "gateway/daemon/options.h"
 
+#include <strings.h>
+
 #include <filesystem>
-#include <fstream>
 #include <optional>
+#include <span>
 #include <sstream>
 #include <system_error>
 
 #include <boost/program_options.hpp>
 
 #include "gateway/http/server.h"
+#include "store/base/config_file.h"
+#include "store/base/files.h"
 #include "store/base/numbers.h"
+#include "store/base/quoting.h"
 
 namespace cfsgate::gateway::daemon {
 namespace {
@@ -162,6 +167,21 @@ bool is_second(const po::variables_map& values, const char* key, const std::stri
     return text == second;
 }
 
+bool is_enabled(const po::variables_map& values, const char* key) {
+    const auto& text = values[key].as<std::string>();
+    if (const auto enabled = parse_boolean(text)) return *enabled;
+    throw BadValue{std::string(key) + ": invalid value '" + text + "': expected on or off"};
+}
+
+/// Returns the name of the IPC service, or "" for none.
+std::string select_ipc_service(const std::string& value, const std::string& mount_point) {
+    const bool is_auto = ::strcasecmp(value.c_str(), "auto") == 0;
+    const std::optional<bool> enabled =
+        is_auto ? mount_point == default_paths::kMountPoint : parse_boolean(value);
+    if (!enabled) return value;
+    return *enabled ? default_paths::kIpcService : "";
+}
+
 /// Tools and procedures of the original expect its database, if the program stands in for it.
 ConfigDbUse config_db_use(const po::variables_map& values, bool is_original) {
     if (values.count("config-db") == 0) {
@@ -174,7 +194,7 @@ ConfigDbUse config_db_use(const po::variables_map& values, bool is_original) {
 /// Callers from the network are judged by the same rules as those of NFS.
 P9Options p9_options(const po::variables_map& values, const Options& others) {
     P9Options options;
-    options.on = !is_second(values, "9p", "on", "off");
+    options.on = is_enabled(values, "9p");
     options.socket = std::filesystem::path(others.control).replace_filename("9p");
     if (values.count("9p-listen") > 0) {
         options.listen = values["9p-listen"].as<std::vector<std::string>>();
@@ -218,13 +238,7 @@ Options to_options(const po::variables_map& values, const CommandLine& line) {
     options.tree_bytes_max = number_within(values, "tree-bytes-max", 1, 4ULL << 30);
     options.entries_max = number_within(values, "entries-max", 1, 16ULL << 20);
     options.deadline = std::chrono::seconds(number_within(values, "deadline", 1, 3600));
-    options.ipc = values["ipc"].as<std::string>();
-    if (options.ipc == "auto") {
-        const bool usual = options.mount_point == default_paths::kMountPoint;
-        options.ipc = usual ? default_paths::kIpcService : "";
-    } else if (options.ipc == "off") {
-        options.ipc.clear();
-    }
+    options.ipc = select_ipc_service(values["ipc"].as<std::string>(), options.mount_point);
     options.metrics_directory = absolute(values["metrics"].as<std::string>(), "metrics");
     if (values.count("metrics-listen") > 0) {
         options.metrics_listen = values["metrics-listen"].as<std::string>();
@@ -234,13 +248,13 @@ Options to_options(const po::variables_map& values, const CommandLine& line) {
     }
     options.invite_port =
         static_cast<std::uint16_t>(number_within(values, "invite-port", 1, 65535));
-    options.nfs.on = !is_second(values, "nfs", "on", "off");
+    options.nfs.on = is_enabled(values, "nfs");
     options.nfs.port = static_cast<std::uint16_t>(number_within(values, "nfs-port", 0, 65535));
     if (values.count("nfs-listen") > 0) {
         options.nfs.listen = values["nfs-listen"].as<std::vector<std::string>>();
     }
     options.nfs.grace = std::chrono::seconds(number_within(values, "nfs-grace", 0, 3600));
-    options.nfs.rpcbind = is_second(values, "nfs-rpcbind", "off", "on");
+    options.nfs.rpcbind = is_enabled(values, "nfs-rpcbind");
     options.nfs.state_directory = options.state_directory;
     if (values.count("export.allow") > 0) {
         options.nfs.allow = values["export.allow"].as<std::vector<std::string>>();
@@ -248,8 +262,7 @@ Options to_options(const po::variables_map& values, const CommandLine& line) {
     if (is_second(values, "export.beyond-proof", "refuse", "squash")) {
         options.nfs.beyond_proof = BeyondProof::Squash;
     }
-    options.nfs.root_from_high_ports =
-        is_second(values, "export.root-from-high-ports", "off", "on");
+    options.nfs.root_from_high_ports = is_enabled(values, "export.root-from-high-ports");
     if (const auto checked = to_server_options(options.nfs, options.deadline); !checked) {
         throw BadValue{checked.error().detail};
     }
@@ -286,26 +299,76 @@ std::string why_unknown(const std::string& key) {
            "]; move it above the first section";
 }
 
-/// Values of the command line stay; a file that may be missing leaves the defaults.
-void read_config(const std::string& file, bool required, po::variables_map& values) {
-    std::ifstream stream(file);
-    if (!stream) {
-        std::error_code error;
-        const bool missing = !std::filesystem::exists(file, error) && !error;
-        if (!missing || required) {
-            throw BadValue{file + ": cannot be read; correct its path or its permissions"};
-        }
-    }
+/// Values from the command line take precedence over `entries`.
+Options apply_config(std::span<const ConfigEntry> entries, po::variables_map values,
+                     const CommandLine& line) {
     const auto keys = config_keys();
+    po::parsed_options parsed(&keys);
+    for (const ConfigEntry& entry : entries) {
+        parsed.options.emplace_back(entry.key, std::vector{entry.value});
+    }
     try {
-        const auto parsed = po::parse_config_file(stream, keys, true);
-        for (const auto& option : parsed.options) {
-            if (option.unregistered) throw BadValue{file + ": " + why_unknown(option.string_key)};
-        }
         po::store(parsed, values);
     } catch (const po::error& error) {
-        throw BadValue{file + ": " + error.what()};
+        throw BadValue{error.what()};
     }
+    return to_options(values, line);
+}
+
+/// Finds the entry that causes `error`: the one that reproduces it when added to those before it.
+/// Returns null if the command line causes it.
+const ConfigEntry* find_cause(const BadValue& error, std::span<const ConfigEntry> entries,
+                              const po::variables_map& values, const CommandLine& line) {
+    for (std::size_t count = 0; count <= entries.size(); ++count) {
+        try {
+            apply_config(entries.first(count), values, line);
+        } catch (const BadValue& partial) {
+            if (partial.text == error.text) return count == 0 ? nullptr : &entries[count - 1];
+        }
+    }
+    return nullptr;
+}
+
+Options apply_config_with_locations(std::span<const ConfigEntry> entries,
+                                    const po::variables_map& values, const CommandLine& line) {
+    try {
+        return apply_config(entries, values, line);
+    } catch (const BadValue& error) {
+        const ConfigEntry* const cause = find_cause(error, entries, values, line);
+        if (cause == nullptr) throw;
+        const std::string key = error.text.starts_with(cause->key + ":") ? "" : cause->key + ": ";
+        throw BadValue{cause->location + ": " + key + printable(error.text)};
+    }
+}
+
+Options load_options(const std::string& file, bool required, const po::variables_map& values,
+                     const CommandLine& line) {
+    const auto entries = read_config_file(file, required);
+    if (!entries) throw BadValue{entries.error().detail};
+    const auto keys = config_keys();
+    std::vector<ConfigEntry> used;
+    std::vector<std::string> warnings;
+    std::string empty_local;
+    for (const ConfigEntry& entry : *entries) {
+        const std::string prefix = entry.location + ": ";
+        if (entry.key.empty() || keys.find_nothrow(entry.key, false) == nullptr) {
+            throw BadValue{prefix + printable(why_unknown(entry.key))};
+        }
+        if (!entry.warning.empty()) warnings.push_back(prefix + entry.warning);
+        if (entry.value.empty() && (entry.key == "local" || entry.key == "debug")) {
+            warnings.push_back(prefix + entry.key + ": missing value; write yes or no");
+            if (entry.key == "local") empty_local = warnings.back();
+        } else {
+            used.push_back(entry);
+        }
+    }
+    Options options = apply_config_with_locations(used, values, line);
+    // Earlier releases read an empty value as yes. On a cluster node, neither guess is safe.
+    if (!empty_local.empty() && !options.local && exists(options.corosync_conf)) {
+        throw BadValue{empty_local};
+    }
+    options.warnings = std::move(warnings);
+    return options;
 }
 
 CommandLine describe(const std::string& program) {
@@ -362,8 +425,8 @@ std::variant<Options, EarlyExit> parse(const std::vector<std::string>& arguments
         return EarlyExit{kExitStartFailed, {}, "'" + first + "' is no option; see --help"};
     }
     const bool named = values.count("config") > 0;
-    read_config(named ? values["config"].as<std::string>() : default_config, named, values);
-    return to_options(values, line);
+    return load_options(named ? values["config"].as<std::string>() : default_config, named, values,
+                        line);
 }
 
 }  // namespace

@@ -69,7 +69,8 @@ struct Options {
     std::string metrics_directory = default_paths::kMetrics;
     /// Prometheus is answered there: an address with a port, or the path of a UNIX socket. Empty: nowhere.
     std::string metrics_listen;
-    std::uint16_t invite_port = 8010;  ///< TCP; in a cluster, while an invitation holds
+    std::vector<std::string> warnings;  ///< about the configuration file, to be logged at startup
+    std::uint16_t invite_port = 8010;   ///< TCP; in a cluster, while an invitation holds
 };
 
 /// `arguments[0]` is the program's name; a basename of `pmxcfs` admits the original's options and --check-start alone.

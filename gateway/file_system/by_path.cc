@@ -104,7 +104,8 @@ Result<std::string> TreeAccess::get(const std::string& path) const {
     }
     const std::shared_ptr<OpenFile> file =
         CFSGATE_TRY(about(path, files_.open(kRoot, entry.id, {.read = true, .write = false})));
-    return about(path, files_.read(*file, 0, limits::kFileBytesMax));
+    // Virtual files such as .vmlist can exceed the size limit of stored files.
+    return about(path, files_.read(*file, 0, std::string::npos));
 }
 
 Result<std::shared_ptr<OpenFile>> TreeAccess::open_for_put(const Place& place,

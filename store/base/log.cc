@@ -7,6 +7,8 @@
 #include <string>
 #include <utility>
 
+#include "store/base/quoting.h"
+
 namespace cfsgate {
 namespace {
 
@@ -30,7 +32,7 @@ Log::Log(std::shared_ptr<spdlog::logger> to) : to_(std::move(to)) {
 Log::~Log() = default;
 
 void Log::write(LogLevel level, fmt::string_view text, fmt::format_args args) {
-    if (writes(level)) to_->log(to_spdlog(level), fmt::vformat(text, args));
+    if (writes(level)) to_->log(to_spdlog(level), printable(fmt::vformat(text, args)));
 }
 
 Logger null_logger() {

@@ -8,6 +8,7 @@
 #include <unordered_set>
 #include <utility>
 
+#include "store/base/quoting.h"
 #include "store/model/path.h"
 
 namespace cfsgate::store {
@@ -155,16 +156,7 @@ private:
 }  // namespace
 
 std::string printable(std::string_view text) {
-    constexpr std::string_view kDigits = "0123456789abcdef";
-    std::string out;
-    for (const char c : text.substr(0, kPrintedBytesMax)) {
-        const auto byte = static_cast<unsigned char>(c);
-        if (byte >= 0x20 && byte != 0x7f) {
-            out.push_back(c);
-        } else {
-            out.append({'\\', 'x', kDigits[byte >> 4], kDigits[byte & 0xf]});
-        }
-    }
+    std::string out = cfsgate::printable(text.substr(0, kPrintedBytesMax));
     if (text.size() > kPrintedBytesMax) out.append("...");
     return out;
 }

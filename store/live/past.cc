@@ -16,6 +16,7 @@
 #include "store/files/snapshot.h"
 #include "store/history/notes.h"
 #include "store/history/purge.h"
+#include "store/history/undo_command.h"
 
 namespace cfsgate::store {
 namespace {
@@ -81,11 +82,6 @@ std::uint64_t finished_bytes_behind(const std::vector<SegmentSpan>& segments, Se
         if (segments[i].first > record) bytes += segments[i].bytes;
     }
     return bytes;
-}
-
-std::string undo_command(const RemovalBurst& burst, const std::string& snapshot) {
-    if (burst.path.empty()) return "cfsgate restore --all --version " + snapshot;
-    return "cfsgate restore '" + burst.path + "@" + snapshot + "'";
 }
 
 }  // namespace
@@ -289,7 +285,7 @@ void PastImpl::keep_tree_before_burst() {
         "many entries were removed: {} below '{}' within {} s; {}", burst->removed, burst->path,
         options_.guard.seconds,
         name ? "the tree before that is kept as snapshot " + *name +
-                   "; to undo all of it: " + undo_command(*burst, *name)
+                   "; to undo all of it: " + undo_command(burst->path, *name)
              : "the tree before that could not be kept as a snapshot: " + name.error().detail);
 }
 

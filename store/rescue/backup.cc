@@ -14,6 +14,7 @@
 #include "store/files/file_io.h"
 #include "store/model/corosync_conf.h"
 #include "store/model/entry_codec.h"
+#include "store/model/limits.h"
 
 namespace cfsgate::store {
 namespace {
@@ -216,6 +217,25 @@ Result<Backup> decode_backup(std::string_view bytes, const std::string& path) {
 }
 
 Result<Backup> read_backup(const std::string& path) {
+    const std::string start = CFSGATE_TRY(read_file(path, kBackupChunkBytes));
+    if (start.size() < kBackupChunkBytes || !start.starts_with(kBackupMagic)) {
+        return decode_backup(start, path);
+    }
+    ByteReader in(std::string_view(start).substr(kBackupMagic.size()));
+    if (in.take<std::uint32_t>() != kBackupFormat) {
+        return fail(Errno::Corrupt,
+                    path + ": unknown backup format; the file is corrupt or needs a newer cfsgate");
+    }
+    const BackupHeader header = take_header(in);
+    // An entry needs less than this in addition to its content.
+    constexpr std::uint64_t kEntryBytesMax = limits::kNameBytesStoredMax + 256;
+    const std::uint64_t size = file_bytes(path);
+    if (in.failed() || header.content_bytes > size || header.entries > size ||
+        size - header.content_bytes > kBackupChunkBytes + header.entries * kEntryBytesMax) {
+        return fail(
+            Errno::Corrupt,
+            path + ": the backup is truncated or corrupt: its size does not match its header");
+    }
     return decode_backup(CFSGATE_TRY(read_file(path)), path);
 }
 

@@ -66,6 +66,7 @@ Result<BackupHeader> write_backup(const BackupTarget& target, BackupHeader heade
 
 /// Checks the whole of it before anything is believed. Errors: Corrupt, which says what is wrong.
 Result<Backup> decode_backup(std::string_view bytes, const std::string& path);
+/// Checks the header and the size first, so that a large unrelated file is not read into memory.
 Result<Backup> read_backup(const std::string& path);
 /// The bytes that write_backup() writes.
 std::string encode_backup(const Backup& backup);

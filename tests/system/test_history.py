@@ -126,7 +126,8 @@ def test_log_says_who_when_and_what(daemon):
     assert log(daemon, "--since", f"@{end + 1}") == records[:2]
     assert log(daemon, "--until", f"@{end}") == records[2:]
     assert log(daemon, "--since", "1h") == records
-    assert log(daemon, "none") == []
+    unknown = ask(daemon, "log", "none", "--json", check=False)
+    assert unknown.returncode == 1 and json.loads(unknown.stdout)["records"] == []
     text = ask(daemon, "log", "d/f").stdout.splitlines()
     assert "write" in text[2] and "d/f (7 bytes at 0" in text[2]
     assert "1500000000" not in text[1] and "2017-07-14" in text[1]
@@ -151,7 +152,7 @@ def test_log_says_what_it_cannot_read(daemon):
     cfs.write(daemon.path("before"), b"")
     cfs.write(daemon.path("f"), b"the damaged one")
     [segment] = glob.glob(f"{daemon.state}/journal.*")
-    ask(daemon, "history", "purge", "nothing")  # ends the segment
+    ask(daemon, "history", "purge", "nothing", check=False)  # ends the segment
     cfs.write(daemon.path("behind"), b"")
     content = cfs.read(segment)
     with open(segment, "r+b") as file:
@@ -219,7 +220,8 @@ def test_search_finds_names_and_lines_now_and_then(daemon):
         return ask(daemon, "search", "NEEDLE", *words).stdout.splitlines()
     assert found() == ["needles"]
     assert found(f"@{then}") == found(f"nodes/n9@{then}") == ["nodes/n9/config:2: The Needle is here"]
-    assert found("nodes/n") == []
+    prefix = ask(daemon, "search", "NEEDLE", f"nodes/n@{then}", check=False)
+    assert (prefix.returncode, prefix.stdout) == (1, "")
     assert daemon.request("search", text="n", count=1)["more"]
     assert ask(daemon, "search", "", check=False).returncode == 1
 

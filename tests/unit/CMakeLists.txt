@@ -2,6 +2,7 @@ cfsgate_test(store_base_test
   SOURCES
     store/base/base64_test.cc
     store/base/bytes_test.cc
+    store/base/config_file_test.cc
     store/base/contain_test.cc
     store/base/crc32c_test.cc
     store/base/directories_test.cc
@@ -9,6 +10,7 @@ cfsgate_test(store_base_test
     store/base/files_test.cc
     store/base/histogram_test.cc
     store/base/mount_table_test.cc
+    store/base/quoting_test.cc
     store/base/result_test.cc
     store/base/worker_test.cc
   LIBRARIES cfsgate_base)
@@ -239,6 +241,8 @@ cfsgate_test(clients_test
     clients/host_names_test.cc
     clients/nfs/mount_options_test.cc
     clients/nfs/path_test.cc
+    clients/pasted_token_test.cc
+    clients/tree_path_test.cc
     clients/text/cluster_test.cc
     clients/text/diff_test.cc
     clients/text/moment_test.cc

@@ -215,6 +215,18 @@ TEST_F(OptionsTest, TheConfigurationFileSetsWhatTheCommandLineLeavesOpen) {
     EXPECT_EQ(accept({}, "pmxcfs").durability, store::Durability::Relaxed);
 }
 
+TEST_F(OptionsTest, IpcAcceptsBooleans) {
+    EXPECT_EQ(accept({"--ipc", "on", "--mount", "/m"}).ipc, "pve2");
+    EXPECT_EQ(accept({"--ipc", "No"}).ipc, "");
+}
+
+TEST_F(OptionsTest, AnEmptyLocalOnlyWarnsOnAStandaloneHost) {
+    write_config("local =\n");
+    const Options options = accept({"--corosync-conf", directory.file("missing")});
+    EXPECT_FALSE(options.local);
+    EXPECT_EQ(options.warnings.size(), 1U);
+}
+
 TEST_F(OptionsTest, AnUnknownKeyIsNamedWithItsFile) {
     write_config("mount = /m\ndurabilty = relaxed\n");
     const EarlyExit exit = refuse({});
@@ -226,9 +238,9 @@ TEST_F(OptionsTest, AnUnknownKeyIsNamedWithItsFile) {
 TEST_F(OptionsTest, AKeyBelowASectionIsToldWhereItBelongs) {
     write_config("[backup]\nkeep = 3\ndeadline = 20\n");
     EXPECT_EQ(refuse({}).error,
-              config + ": 'deadline' stands below [backup]; move it above the first section");
+              config + ":3: 'deadline' stands below [backup]; move it above the first section");
     write_config("[backup]\nkept = 3\n");
-    EXPECT_EQ(refuse({}).error, config + ": unknown key 'backup.kept'");
+    EXPECT_EQ(refuse({}).error, config + ":2: unknown key 'backup.kept'");
 }
 
 TEST_F(OptionsTest, WhatBelongsToTheCommandLineAloneIsNoKey) {
