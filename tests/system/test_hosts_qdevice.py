@@ -26,6 +26,18 @@ def add_qdevice(lab, nodes):
     await_votes(nodes, 3, 3)
 
 
+def two_nodes_with_qdevice(lab):
+    add_qdevice(lab, scenarios.start(lab, scenarios.two_nodes, "n1", "n2"))
+
+
+def start(lab):
+    lab.restore(two_nodes_with_qdevice)
+    _, *nodes = lab.boot("qnetd", "n1", "n2")
+    outcomes.await_cluster(nodes)
+    await_votes(nodes, 3, 3)
+    return nodes
+
+
 def prepare_third_host(lab, members):
     n3, = lab.boot("n3")
     n3("apt install -y corosync-qdevice")
@@ -75,3 +87,72 @@ def test_changes_that_would_kill_the_qdevice_are_refused(debian):
     lose_second_node(n1, n2)
     assert is_refused(n3, "join 192.0.2.1", [n1])
     assert outcomes.is_writable(n3) and not n3.succeeds("test -e /etc/pve/corosync.conf")
+
+
+@pytest.mark.package
+def test_add_a_qdevice_with_a_token(lab):
+    n1, n2 = scenarios.start(lab, scenarios.two_nodes, "n1", "n2")
+    lab.add("qnetd")
+    follow(lab, "cluster.md#add-a-qdevice-with-a-token")
+    await_votes([n1, n2], 3, 3)
+    lose_second_node(n1, n2)
+
+
+@pytest.mark.package
+def test_remove_a_qdevice_whose_server_is_lost(lab):
+    nodes = start(lab)
+    lab.hosts["qnetd"].cut_power()
+    follow(lab, "cluster.md#remove-the-qdevice")
+    await_votes(nodes, 2, 2)
+    outcomes.await_cluster(nodes)
+    for host in nodes:
+        assert host.unit("corosync-qdevice", "MainPID") == "0"
+        assert host.unit("corosync-qdevice", "UnitFileState") == "disabled"
+
+
+@pytest.mark.package
+def test_replace_a_dead_node(lab):
+    n1, n2 = start(lab)
+    scenarios.add_guest(n2, 102)
+    outcomes.await_cluster([n1, n2])
+    lose_second_node(n1, n2)
+    n3, = lab.boot("n3")
+    scenarios.prepare_join(lab, n3, [n1])
+    follow(lab, "cluster.md#replace-a-dead-node-in-a-cluster-with-a-qdevice")
+    scenarios.finish_join(lab, n3)
+    follow(lab, "cluster.md#add-a-qdevice", {"n2": "n3"})
+    outcomes.await_cluster([n1, n3])
+    await_votes([n1, n3], 3, 3)
+    assert outcomes.guests(n3) == {102: "n1"}
+
+
+@pytest.mark.package
+@outcomes.known_defect("join is refused while the cluster has a QDevice")
+def test_join_with_a_qdevice(lab):
+    nodes = start(lab)
+    n3 = prepare_third_host(lab, nodes)
+    outcomes.expect_fixed(not is_refused(n3, "join 192.0.2.1", nodes))
+    outcomes.await_cluster([*nodes, n3])
+    await_votes([*nodes, n3], 3, 3)
+
+
+@pytest.mark.package
+@outcomes.known_defect("leave is refused while the cluster has a QDevice")
+def test_leave_with_a_qdevice(lab):
+    n1, n2 = start(lab)
+    outcomes.expect_fixed(not is_refused(n2, "leave", [n1, n2]))
+    outcomes.await_cluster([n1])
+    outcomes.assert_standalone(n2)
+
+
+@pytest.mark.package
+@outcomes.known_defect("a replacement cannot join until the QDevice is removed manually")
+def test_replace_a_dead_node_without_removing_the_qdevice(lab):
+    n1, n2 = start(lab)
+    lose_second_node(n1, n2)
+    n1("cfsgate cluster remove n2")
+    outcomes.await_cluster([n1])
+    n3 = prepare_third_host(lab, [n1])
+    outcomes.expect_fixed(not is_refused(n3, "join 192.0.2.1", [n1]))
+    outcomes.await_cluster([n1, n3])
+    await_votes([n1, n3], 3, 3)

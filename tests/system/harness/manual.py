@@ -5,6 +5,7 @@ A procedure is a section with `console` blocks, and is named like a link: "clust
 In these blocks, `root@HOST:~# COMMAND` is a command, and the lines after it are its exact output.
 A token, abbreviated as `KIND:...`, is the command's input if its last argument is `-`.
 """
+import contextlib
 import dataclasses
 import pathlib
 import re
@@ -14,6 +15,10 @@ from harness.profiles import ROOT_PASSWORD
 
 DOCS = pathlib.Path(cfs.HERE).parents[1] / "docs"
 PAGES = ("install.md", "migrate.md", "upgrade.md", "cluster.md")
+
+# The daemon polls for what these report, so they can lag behind the change before them.
+POLLED = ("cfsgate status", "cfsgate cluster qdevice-status")
+POLLED_SECONDS = 30
 
 # Only ssh-copy-id gets its questions answered. Any other SSH connection must work without.
 ANSWER_SSH_PROMPTS = f"""printf '%s\\n' '#!/bin/sh' \\
@@ -80,10 +85,19 @@ def _token(example, outputs):
     return token[0]
 
 
+def _output_if_successful(host, script):
+    done = host.run(script)
+    return done.stdout.strip() if done.returncode == 0 else None
+
+
 def _run(host, command, earlier_outputs):
     prefix = ANSWER_SSH_PROMPTS if command.text.startswith("ssh-copy-id ") else ""
     if command.text.endswith(" -"):
         return host(command.text, _token(command.lines[0], earlier_outputs) + "\n")
+    if command.text in POLLED:
+        with contextlib.suppress(cfs.NotInTime):  # The run below reports the failure.
+            return cfs.wait_for(lambda: _output_if_successful(host, command.text), command.text,
+                                POLLED_SECONDS, every=0.5)
     output = host(prefix + command.text)
     if command.lines and command.lines[0].endswith("..."):
         _token(command.lines[0], [output])

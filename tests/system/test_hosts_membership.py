@@ -1,0 +1,256 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The procedures of cluster.md that add, remove and rename nodes, on real hosts."""
+import json
+
+import pytest
+
+from harness import outcomes, profiles, scenarios
+from harness.lab import PREREQUISITES
+from harness.manual import follow
+
+pytest_plugins = ["harness.lab_fixtures"]
+pytestmark = [pytest.mark.package, pytest.mark.lane("cluster"), pytest.mark.needs(*PREREQUISITES),
+              pytest.mark.seconds(900)]
+
+
+def two_nodes_and_a_host(lab):
+    members = scenarios.start(lab, scenarios.two_nodes, "n1", "n2")
+    return [*members, *lab.boot("n3")]
+
+
+def three_nodes(lab):
+    return scenarios.start(lab, scenarios.three_nodes, *scenarios.NODES)
+
+
+# --- Joining ---
+
+def test_join_with_a_token(lab):
+    n1, n2, n3 = two_nodes_and_a_host(lab)
+    assert not n3.succeeds("ssh -o BatchMode=yes root@192.0.2.1 true")
+    token = n1("cfsgate cluster invite n3 | grep -o 'cfsgate-invitation:[^ ]*'")
+    follow(lab, "cluster.md#revoke-a-join-token", {"n4": "n3"})
+    assert n3.run("cfsgate cluster join -", token).returncode == 1
+    assert outcomes.node_list(n1) == {"n1", "n2"}
+
+    follow(lab, "cluster.md#join-with-a-token", {"n4": "n3"})
+    scenarios.finish_join(lab, n3)
+    outcomes.await_cluster([n1, n2, n3])
+    outcomes.assert_manageable(lab, [n1, n2, n3])
+
+
+def test_join_with_the_join_information(lab):
+    n1, n2, n3 = two_nodes_and_a_host(lab)
+    scenarios.prepare_join(lab, n3, [n1, n2])
+    follow(lab, "cluster.md#join-with-the-join-information")
+    outcomes.await_cluster([n1, n2, n3])
+
+
+def test_join_a_node_that_has_guests(proxmox):
+    n1, n2, n3 = two_nodes_and_a_host(proxmox)
+    scenarios.add_guest(n1, 100, "local-lvm")
+    scenarios.add_guest(n3, 103)
+    scenarios.prepare_join(proxmox, n3, [n1, n2])
+    follow(proxmox, "cluster.md#join-a-node-that-has-guests", {"n2": "n3"})
+    outcomes.await_cluster([n1, n2, n3])
+    assert outcomes.guests(n2) == {100: "n1", 103: "n3"}
+    # Only a blank line ends a section.
+    sections = {text.split()[1]: text for text in n2("cat /etc/pve/storage.cfg").split("\n\n")}
+    assert list(sections) == ["local", "local-lvm", "shared"]
+    assert "nodes n3" in sections["shared"] and "nodes" not in sections["local-lvm"]
+
+
+def test_a_node_that_was_off_catches_up(lab):
+    """It needs SSH before corosync starts, to get the new node list and authkey."""
+    n1, n2, n3 = three_nodes(lab)
+    n3.power_off()
+    outcomes.await_cluster([n1, n2], offline=["n3"])
+    n1("cfsgate cluster votes n1 2")
+    n1("cfsgate cluster rekey --allow absent")
+    n3.boot()
+    outcomes.await_cluster([n1, n2, n3])
+    outcomes.authkey([n1, n2, n3])
+    assert outcomes.votes(n3) == (4, 4)
+
+
+def join_without_further_commands(lab):
+    n1, n2, n3 = two_nodes_and_a_host(lab)
+    scenarios.prepare_join(lab, n3, [n1, n2])
+    follow(lab, "cluster.md#join-over-ssh", only=["n3"])
+    outcomes.await_cluster([n1, n2, n3])
+    return n1, n2, n3
+
+
+@outcomes.known_defect("join does not publish the node's SSH keys")
+def test_guests_can_migrate_after_a_join(proxmox):
+    n1, n2, n3 = join_without_further_commands(proxmox)
+    assert outcomes.can_migrate(n1, n2)
+    outcomes.expect_fixed(outcomes.can_migrate(n2, n3) and outcomes.can_migrate(n3, n2))
+
+
+@outcomes.known_defect("join does not reload pveproxy and pvedaemon")
+def test_the_api_has_the_new_certificate_after_a_join(proxmox):
+    _, n2, n3 = join_without_further_commands(proxmox)
+    assert outcomes.serves_current_certificate(n2)
+    outcomes.expect_fixed(outcomes.serves_current_certificate(n3))
+
+
+# --- Removing ---
+
+def test_leave_the_cluster(lab):
+    n1, n2, n3 = three_nodes(lab)
+    scenarios.add_guest(n1, 100, "local-lvm")
+    scenarios.add_guest(n3, 103, "local-lvm")
+    key = outcomes.authkey([n1, n2, n3])
+    follow(lab, "cluster.md#leave-the-cluster")
+    scenarios.reload_services(lab, [n3])
+    outcomes.await_cluster([n1, n2])
+    outcomes.assert_standalone(n3)
+    assert (outcomes.guests(n2), outcomes.guests(n3)) == ({100: "n1"}, {103: "n3"})
+    assert outcomes.authkey([n1, n2]) != key
+    assert n3("cat /etc/pve/pve-root-ca.pem") != n1("cat /etc/pve/pve-root-ca.pem")
+    outcomes.assert_manageable(lab, [n1, n2])
+    outcomes.assert_manageable(lab, [n3])
+
+
+@outcomes.known_defect("leave does not reload pveproxy and pvedaemon")
+def test_the_api_has_the_new_certificate_after_leaving(proxmox):
+    _, _, n3 = three_nodes(proxmox)
+    assert outcomes.serves_current_certificate(n3)
+    follow(proxmox, "cluster.md#leave-the-cluster")
+    outcomes.expect_fixed(outcomes.serves_current_certificate(n3))
+
+
+def delete_and_clean(lab):
+    n1, n2, n3 = three_nodes(lab)
+    scenarios.add_guest(n3, 103, "local-lvm")
+    follow(lab, "cluster.md#delete-a-node-from-the-node-list")
+    outcomes.await_cluster([n1, n2])
+    assert outcomes.guests(n1) == {103: "n3"}
+    assert not outcomes.is_writable(n3)
+    follow(lab, "cluster.md#clean-a-removed-node")
+    n3.reboot()
+    outcomes.assert_standalone(n3)
+    outcomes.await_cluster([n1, n2])
+    return n3
+
+
+def test_delete_and_clean_a_node(lab):
+    assert outcomes.guests(delete_and_clean(lab)) == {103: "n3"}
+
+
+@outcomes.known_defect("corosync.service fails at each boot after clean")
+def test_a_cleaned_node_boots_without_failures(debian):
+    outcomes.expect_fixed(delete_and_clean(debian).unit("corosync") != "failed")
+
+
+def test_replace_a_dead_node_by_one_of_the_same_name(lab):
+    n1, n2, n3 = three_nodes(lab)
+    scenarios.add_guest(n3, 103)
+    n3.cut_power()
+    outcomes.await_cluster([n1, n2], offline=["n3"])
+    follow(lab, "cluster.md#replace-a-dead-node")
+    outcomes.await_cluster([n1, n2])
+
+    scenarios.install_cfsgate(lab, lab.add("n3"))
+    if lab.profile is profiles.DEBIAN:
+        for member in (n1, n2):
+            follow(lab, "cluster.md#revoke-a-removed-debian-nodes-ssh-keys", {"n1": member.name})
+    scenarios.join(lab, n3, [n1, n2])
+    assert outcomes.guests(n3) == {103: "n1"}
+    outcomes.assert_manageable(lab, [n1, n2, n3])
+    follow(lab, "cluster.md#rotate-the-cluster-keys")
+    outcomes.await_cluster([n1, n2, n3])
+
+
+def remove_and_boot_again(lab):
+    n1, n2, n3 = three_nodes(lab)
+    n3.power_off()
+    outcomes.await_cluster([n1, n2], offline=["n3"])
+    follow(lab, "cluster.md#replace-a-dead-node")
+    n3.boot()
+    outcomes.await_cluster([n1, n2])
+    assert not outcomes.is_writable(n3)
+    return n1, n3
+
+
+def can_log_in(source, target):
+    return source.succeeds(
+        f"ssh -o BatchMode=yes -o StrictHostKeyChecking=accept-new root@{target.address} true")
+
+
+def test_a_removed_node_is_locked_out(lab):
+    n1, n3 = remove_and_boot_again(lab)
+    if lab.profile is profiles.DEBIAN:
+        follow(lab, "cluster.md#revoke-a-removed-debian-nodes-ssh-keys")
+    assert can_log_in(lab.hosts["n2"], n1) and not can_log_in(n3, n1)
+    follow(lab, "cluster.md#clean-a-removed-node")
+    outcomes.assert_standalone(n3)
+
+
+@outcomes.known_defect("remove does not revoke the node's SSH key on plain Debian")
+def test_remove_revokes_the_ssh_key(debian):
+    n1, n3 = remove_and_boot_again(debian)
+    outcomes.expect_fixed(not can_log_in(n3, n1))
+
+
+# --- Loss of quorum ---
+
+def lose_majority(n1, *others):
+    for host in others:
+        host.cut_power()
+    outcomes.wait_for(lambda: outcomes.votes(n1) == (1, 3) and outcomes.online(n1) is None,
+                      "n1 has lost quorum")
+    assert not outcomes.is_writable(n1)
+
+
+def test_force_quorum_until_the_nodes_return(lab):
+    n1, n2, n3 = three_nodes(lab)
+    lose_majority(n1, n2, n3)
+    follow(lab, "cluster.md#force-quorum")
+    scenarios.add_guest(n1, 100)
+    lab.boot("n2", "n3")
+    outcomes.await_cluster([n1, n2, n3])
+    assert outcomes.guests(n3) == {100: "n1"}
+    assert outcomes.votes(n1) == (3, 3)
+
+
+def test_remove_a_lost_majority(lab):
+    n1, n2, n3 = three_nodes(lab)
+    scenarios.add_guest(n2, 102)
+    scenarios.add_guest(n3, 103)
+    outcomes.await_cluster([n1, n2, n3])
+    lose_majority(n1, n2, n3)
+    follow(lab, "cluster.md#remove-a-lost-majority")
+    n1.reboot()
+    outcomes.await_cluster([n1])
+    assert outcomes.guests(n1) == {102: "n1", 103: "n1"}
+
+
+# --- Renaming ---
+
+def rename(lab):
+    n1, n2, n3 = three_nodes(lab)
+    scenarios.add_guest(n3, 103)
+    follow(lab, "cluster.md#rename-a-node")
+    assert n3("hostname") == "alpha"
+    outcomes.await_cluster([n1, n2, n3])
+    return n1, n2, n3
+
+
+def test_rename_a_node(lab):
+    n1, n2, n3 = rename(lab)
+    scenarios.reload_services(lab, [n3])
+    outcomes.assert_manageable(lab, [n1, n2, n3])
+    assert outcomes.guests(n1) == {103: "alpha"}
+    assert n1("getent hosts alpha").split()[0] == n3.address
+    n3.reboot()
+    outcomes.await_cluster([n1, n2, n3])
+    assert "alpha" in json.loads(n1("cat /etc/pve/.members"))["nodelist"]
+
+
+@outcomes.known_defect("rename-node does not restart idle HA services, which keep the old name")
+def test_ha_services_use_the_new_name(proxmox):
+    _, _, n3 = rename(proxmox)
+    started = int(n3.unit("pve-ha-lrm", "ActiveEnterTimestampMonotonic"))
+    daemon_restarted = int(n3.unit("pve-cluster", "InactiveExitTimestampMonotonic"))
+    outcomes.expect_fixed(started > daemon_restarted)
