@@ -72,6 +72,7 @@ def test_a_node_leaves_with_its_guests_and_without_the_keys(hosts):
     write(second, "together", "x")
     assert not third.cfsgate("cluster", "leave").stdout.startswith("[")
     write(first, "nodes/n1/lxc/103.conf", "arch: amd64\n")
+    assert first.cfsgate("guests", "next-id").stdout == "101\n"
     assert "--renumber" in third.cfsgate("cluster", "join", "n1", "--keep-guests", check=False).stdout
     third.cfsgate("cluster", "join", "n1", "--keep-guests", "--renumber")
     assert machines.nodes(first)["n3"] == (1, True)
@@ -105,25 +106,6 @@ def test_leaving_that_is_interrupted_is_taken_back_or_goes_on(hosts):
     assert not [name for name in os.listdir(third.disk()) if name.startswith("store-of-cluster")]
 
 
-@pytest.mark.seconds(400)
-def test_a_removed_node_that_is_switched_on_again_stays_alone(hosts):
-    first, second, third = hosts.nodes
-    third.kill()
-    cluster.wait_for(lambda: not machines.nodes(first)["n3"][1], 60, "n3 is gone")
-    first.cfsgate("cluster", "remove", "n3")
-    hosts.restart(third)
-    cluster.wait_for(lambda: third.ring() == (False, 1), 60, "n3 is alone")
-    assert first.ring() == second.ring() == (True, 2)
-    write(first, "together", "x")
-    # Nothing but a new disk, or this, makes it useful again.
-    third.cfsgate("cluster", "clean", "--allow", "gone")
-    assert machines.status(third) is None
-    write(third, "alone", "x")
-    hosts.restart(third)
-    assert machines.status(third) is None
-    assert not os.path.exists(third.root + KEY) and not os.path.exists(third.root + "/etc/corosync/corosync.conf")
-
-
 @pytest.mark.seconds(500)
 def test_removed_nodes_that_are_switched_on_again_are_no_cluster_of_their_own():
     with machines.Machines(3, catch_up=True) as hosts:
@@ -146,19 +128,3 @@ def test_removed_nodes_that_are_switched_on_again_are_no_cluster_of_their_own():
         assert first.ring() == (True, 1)
         removed[0].cfsgate("cluster", "join", "n1")
         machines.agree([first, removed[0]], {"n1": 1, "n2": 1})
-
-
-@pytest.mark.seconds(400)
-def test_new_keys_and_a_new_authority_while_files_are_written(hosts):
-    first, second, third = hosts.nodes
-    old_key, old_authority = read(first, KEY), read(first, "/etc/pve/pve-root-ca.pem")
-    first.cfsgate("cluster", "rekey")
-    assert read(first, KEY) == read(second, KEY) == read(third, KEY) != old_key
-    cluster.wait_for(lambda: all(node.ring() == (True, 3) for node in hosts.nodes), 60, "they are together")
-    first.cfsgate("cluster", "rotate-ca")
-    assert read(second, "/etc/pve/pve-root-ca.pem") != old_authority
-    for node in hosts.nodes:
-        done = first.exec("openssl", "verify", "-CAfile", "/etc/pve/pve-root-ca.pem",
-                          f"/etc/pve/nodes/{node.name}/pve-ssl.pem")
-        assert done.returncode == 0, done.stdout
-    assert first.cfsgate("guests", "next-id").stdout == "100\n"

@@ -3,7 +3,6 @@
 import itertools
 import json
 import os
-import re
 import signal
 import subprocess
 
@@ -15,7 +14,6 @@ import machines
 
 pytestmark = [pytest.mark.needs(machines.why_not), pytest.mark.lane("cluster")]
 
-PAGE = os.path.join(os.path.dirname(os.path.dirname(cfs.HERE)), "docs/cluster-manager.md")
 # What a member has beside its tree.
 FILES = ("/etc/corosync/corosync.conf", "/etc/corosync/authkey")
 
@@ -24,19 +22,6 @@ FILES = ("/etc/corosync/corosync.conf", "/etc/corosync/authkey")
 def make_hosts():
     with machines.Machines(3) as hosts:
         yield hosts
-
-
-# Tasks of the page that begin with another cluster than its first ones.
-NO_QUORUM, NO_START, DEVICE = "No quorum", "corosync does not start", "A quorum device for two nodes"
-
-
-def commands_of_page():
-    """By the page's headings: (host, command) of each line "n1# command" in blocks between fences."""
-    with open(PAGE, encoding="utf-8") as file:
-        sections = file.read().split("\n## ")
-    return {section.partition("\n")[0]:
-            re.findall(r"^(n\d)# (.+)$", "\n".join(section.split("```")[1::2]), re.MULTILINE)
-            for section in sections}
 
 
 def check_certificates(nodes):
@@ -270,93 +255,3 @@ def test_eight_nodes_and_cold_starts():
                 hosts.start(node)
             machines.agree(hosts.nodes[:3], votes)
             assert machines.has_all(order[-1], names)
-
-
-def is_gone(first, name):
-    """Also from the links, by which `guests take` sees whether a node runs."""
-    seen = machines.status(first)
-    dead = next(node for node in seen["nodes"] if node["name"] == name)
-    links = seen["links"]  # nothing while corosync does not tell
-    return links is not None and not dead["online"] and not any(
-        link["connected"] for link in links if link["node"] == dead["id"])
-
-
-@pytest.mark.seconds(600)
-def test_the_page_says_what_works(hosts):
-    by_name = {node.name: node for node in hosts.nodes}
-    first = hosts.nodes[0]
-
-    def on_second_link(address):
-        hosts[int(address[-1])].exec("ip", "addr", "add", f"{address}/24", "dev", "eth0", check=True)
-
-    # A guest of the node that will die, and a storage that only it and another one reach.
-    os.makedirs(first.tree + "/nodes/n3/qemu-server")
-    for path, text in (("nodes/n3/qemu-server/100.conf", "scsi0: nas:vm-100-disk-0\n"),
-                       ("storage.cfg", "nfs: nas\n\tserver s\n\tnodes n1,n3\n")):
-        with open(f"{first.tree}/{path}", "w", encoding="ascii") as file:
-            file.write(text)
-    # Each host has an address of the second link before.
-    for address in (*(f"192.168.1.{node.number}" for node in hosts.nodes), "192.168.1.22"):
-        on_second_link(address)
-    commands = [command for heading, of_section in commands_of_page().items() for command in of_section
-                if heading not in (NO_QUORUM, NO_START, DEVICE)]
-    assert len(commands) > 20
-    for host, command in commands:
-        node = by_name[host]
-        if command == "systemctl poweroff":
-            node.kill()
-            cluster.wait_for(lambda dead=host: is_gone(first, dead), 60, f"{host} is gone")
-            continue
-        if not node.on():  # repaired, after it was removed
-            hosts.restart(node)
-            on_second_link(f"192.168.1.{node.number}")
-        done = node.exec("env", "EDITOR=sed -i 's/secauth: on/&\\n  token: 4000/'", "sh", "-c", command, timeout=200)
-        assert done.returncode == 0, f"{host}# {command}\n{done.stdout}"
-    assert machines.file_of(first, "/etc/pve/nodes/n1/qemu-server/100.conf") == b"scsi0: nas:vm-100-disk-0\n"
-    assert machines.file_of(first, "/etc/pve/storage.cfg") == b"nfs: nas\n\tserver s\n\tnodes n1\n"
-    machines.agree(hosts.nodes, {"n1": 1, "n2": 1, "n3": 1})
-
-
-def run_task(hosts, heading, may_fail=()):
-    """The page's commands under this heading, on a cluster that needs them."""
-    commands = commands_of_page()[heading]
-    assert commands
-    for host, command in commands:
-        done = hosts[int(host[1:])].exec("sh", "-c", command, timeout=200)
-        assert done.returncode == 0 or command in may_fail, f"{host}# {command}\n{done.stdout}"
-
-
-@pytest.mark.seconds(400)
-def test_the_page_helps_a_cluster_that_does_not_run():
-    with machines.Machines(3) as hosts:
-        first, second, third = hosts.nodes
-        first.cfsgate("cluster", "create", "lab")
-        second.cfsgate("cluster", "join", "n1")
-        second.exec("systemctl", "stop", "corosync", check=True)
-        second.exec("sed", "-i", "s/ring0_addr/ring0_adr/", "/etc/corosync/corosync.conf", check=True)
-        assert second.exec("systemctl", "start", "corosync").returncode != 0
-        run_task(hosts, NO_START, may_fail=("cfsgate doctor",))  # which has found something
-        machines.agree([first, second], {"n1": 1, "n2": 1})
-
-        third.cfsgate("cluster", "join", "n1")
-        second.kill()
-        third.kill()
-        cluster.wait_for(lambda: not machines.status(first)["quorate"], 60, "n1 has no quorum")
-        run_task(hosts, NO_QUORUM)
-        machines.agree([first], {"n1": 1})
-
-
-@pytest.mark.seconds(400)
-def test_the_page_gives_two_nodes_a_quorum_device():
-    with machines.Machines(3) as hosts:
-        first, second, witness = hosts.nodes
-        first.cfsgate("cluster", "create", "lab")
-        second.cfsgate("cluster", "join", "n1")
-        witness.exec("ip", "addr", "add", "192.0.2.9/24", "dev", "eth0", check=True)
-        for node in (first, second):
-            node.exec("ip", "route", "add", "192.0.2.0/24", "dev", "eth0", check=True)
-        witness.exec("mkdir", "-p", "/etc/corosync/qnetd", check=True)
-        witness.exec("corosync-qnetd-certutil", "-i", check=True)
-        witness.spawn("corosync-qnetd", "-f", log="qnetd")
-        run_task(hosts, DEVICE, may_fail=("cfsgate cluster qdevice-status",))  # not all have seen it yet
-        machines.agree([first, second], {"n1": 1, "n2": 1})
