@@ -69,6 +69,7 @@ add_library(cfsgate_clients STATIC
   cluster/web_texts.cc
   cluster/witness.cc
   command_process.cc
+  command_table.cc
   commands/abort.cc
   commands/backup.cc
   commands/backup_job.cc
@@ -117,6 +118,7 @@ add_library(cfsgate_clients STATIC
   curl.cc
   doctor_checks.cc
   encryption.cc
+  help.cc
   host_names.cc
   known_path.cc
   mount_place.cc

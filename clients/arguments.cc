@@ -14,6 +14,7 @@
 #include <boost/program_options.hpp>
 
 #include "clients/exit_code.h"
+#include "clients/help.h"
 #include "store/base/config_file.h"
 #include "store/base/instance_file.h"
 
@@ -25,28 +26,28 @@ using Texts = std::vector<std::string>;
 
 constexpr const char* kInstanceVariable = "CFSGATE_INSTANCE";
 
-constexpr Option kHelp{.name = "help,h", .help = "print this text"};
-constexpr Option kConfig{
-    .name = "config", .value = "FILE", .help = "the daemon's configuration file"};
-constexpr Option kInstance{
-    .name = "instance",
-    .value = "DIR|NAME",
-    .help =
-        "another daemon than the usual one: its state directory, or the NAME of its file "
-        "/etc/cfsgate/NAME.conf (default: $CFSGATE_INSTANCE)"};
+constexpr Option kHelp{.name = "help,h", .help = "print this help"};
+constexpr Option kConfig{.name = "config",
+                         .value = "FILE",
+                         .help = "read settings from FILE instead of /etc/cfsgate/cfsgate.conf"};
+constexpr Option kInstance{.name = "instance",
+                           .value = "DIR|NAME",
+                           .help =
+                               "select a daemon by its state directory or by "
+                               "/etc/cfsgate/NAME.conf (default: $CFSGATE_INSTANCE)"};
 constexpr Option kControl{.name = "control",
                           .value = "PATH",
-                          .help = "the daemon's control socket",
+                          .help = "control socket of the daemon",
                           .initial = default_paths::kControl,
                           .file_key = "control"};
 constexpr Option kState{.name = "state",
-                        .value = "PATH",
-                        .help = "directory of the store",
+                        .value = "DIR",
+                        .help = "state directory",
                         .initial = default_paths::kState,
                         .file_key = "state"};
 constexpr Option kMount{.name = "mount",
-                        .value = "PATH",
-                        .help = "where the tree is mounted",
+                        .value = "DIR",
+                        .help = "mount point",
                         .initial = default_paths::kMountPoint,
                         .file_key = "mount"};
 constexpr std::array kPlaces{kControl, kState, kMount};
@@ -56,14 +57,9 @@ constexpr Option kPidFile{.name = "pid-file",
                           .initial = default_paths::kPidFile,
                           .file_key = "pid-file"};
 
-/// As help shows them.
 std::vector<Option> options_of(const Command& command) {
-    std::vector<Option> options{kHelp, kConfig, kInstance};
-    if (command.common == Common::Daemon) options.push_back(kJson);
+    std::vector<Option> options = global_options(command);
     options.insert(options.end(), command.options.begin(), command.options.end());
-    if (command.common != Common::NfsServer) {
-        options.insert(options.end(), kPlaces.begin(), kPlaces.end());
-    }
     return options;
 }
 
@@ -75,24 +71,30 @@ std::string long_name(const Option& option) {
 po::options_description describe(const std::vector<Option>& options) {
     po::options_description described("Options");
     for (const Option& option : options) {
-        if (option.value == nullptr) {
-            described.add_options()(option.name, option.help);
-            continue;
+        for (const char* const name : {option.name, option.alias}) {
+            if (name == nullptr) continue;
+            if (option.value == nullptr) {
+                described.add_options()(name, option.help);
+                continue;
+            }
+            auto* value = po::value<Texts>();
+            if (option.initial != nullptr) value->default_value({option.initial}, option.initial);
+            described.add_options()(name, value, option.help);
         }
-        auto* value = po::value<Texts>()->value_name(option.value);
-        if (option.initial != nullptr) value->default_value({option.initial}, option.initial);
-        described.add_options()(option.name, value, option.help);
     }
     return described;
 }
 
-EarlyExit help(const Command& command, const po::options_description& options) {
-    std::ostringstream text;
-    text << "Usage: cfsgate " << command.name << " [OPTION...] " << command.operands << "\n"
-         << command.summary << "\n\n";
-    // Two spaces before each text: scripts/man_pages.py and the completion look for them.
-    options.print(text, options.get_option_column_width() + 1);
-    return {kOk, text.str(), {}};
+/// Replaces each alias with the option's current name.
+po::parsed_options resolve_aliases(po::parsed_options parsed, const std::vector<Option>& options) {
+    for (po::option& given : parsed.options) {
+        for (const Option& option : options) {
+            if (option.alias != nullptr && given.string_key == option.alias) {
+                given.string_key = long_name(option);
+            }
+        }
+    }
+    return parsed;
 }
 
 // --- What files say ---
@@ -138,8 +140,9 @@ Settings settings_of_instance(const std::string& instance) {
     const std::string file = folder / (instance + ".conf");
     std::error_code error;
     if (std::filesystem::exists(file, error)) return read_settings(file, true);
-    throw std::runtime_error("no instance " + instance + ": there is no " + file +
-                             "; a state directory is named with a slash, such as ./" + instance);
+    throw std::runtime_error(
+        "unknown instance " + instance + ": " + file +
+        " does not exist; to select a state directory, include a slash, as in ./" + instance);
 }
 
 Settings find_settings(const po::variables_map& values) {
@@ -149,7 +152,7 @@ Settings find_settings(const po::variables_map& values) {
     };
     const auto config = given(kConfig);
     const auto instance = given(kInstance);
-    if (config && instance) throw std::runtime_error("--config and --instance exclude each other");
+    if (config && instance) throw std::runtime_error("--config and --instance cannot be combined");
     if (config) return read_settings(*config, true);
     const char* const variable = std::getenv(kInstanceVariable);
     const bool is_set = variable != nullptr && *variable != '\0';
@@ -171,8 +174,11 @@ void check_number(const Option& option, const Setting& setting) {
     const std::string& text = setting.values.back();
     const auto value = to_number(text);
     if (value && *value >= option.min && *value <= option.max) return;
-    throw std::runtime_error(setting.origin + ": '" + text + "' is no number from " +
-                             std::to_string(option.min) + " to " + std::to_string(option.max));
+    const std::string invalid = "invalid value '" + text + "'";
+    const std::string where = setting.origin.starts_with("--") ? invalid + " for " + setting.origin
+                                                               : setting.origin + ": " + invalid;
+    throw std::runtime_error(where + ": expected an integer from " + std::to_string(option.min) +
+                             " to " + std::to_string(option.max));
 }
 
 /// The call wins over the file, and the file over the initial value.
@@ -193,20 +199,19 @@ std::optional<Setting> value_of(const Option& option, const po::variables_map& v
 
 std::variant<Arguments, EarlyExit> parse(const Command& command, const Texts& words) {
     std::vector<Option> options = options_of(command);
-    const auto visible = describe(options);
-    po::options_description all;
-    all.add(visible).add_options()("operand", po::value<Texts>());
+    po::options_description all = describe(options);
+    all.add_options()("operand", po::value<Texts>());
     po::positional_options_description positions;
     positions.add("operand", -1);
     namespace style = po::command_line_style;
     po::variables_map values;
-    po::store(po::command_line_parser(words)
-                  .options(all)
-                  .positional(positions)
-                  .style(style::unix_style & ~style::allow_guessing)
-                  .run(),
-              values);
-    if (values.count("help") > 0) return help(command, visible);
+    const auto parsed = po::command_line_parser(words)
+                            .options(all)
+                            .positional(positions)
+                            .style(style::unix_style & ~style::allow_guessing)
+                            .run();
+    po::store(resolve_aliases(parsed, options), values);
+    if (values.count("help") > 0) return EarlyExit{kOk, command_help(command), {}};
     const Settings settings = find_settings(values);
     // Commands need places that they have no option for.
     if (command.common == Common::NfsServer) {
@@ -274,6 +279,17 @@ void Arguments::set(const Option& option, std::vector<std::string> values) {
     values_[option.name] = std::move(values);
 }
 
+std::vector<Option> global_options(const Command& command) {
+    std::vector<Option> options;
+    if (command.common == Common::Daemon) options.push_back(kJson);
+    options.insert(options.end(), {kConfig, kInstance});
+    if (command.common != Common::NfsServer) {
+        options.insert(options.end(), kPlaces.begin(), kPlaces.end());
+    }
+    options.push_back(kHelp);
+    return options;
+}
+
 std::variant<Arguments, EarlyExit> parse_arguments(const Command& command,
                                                    const std::vector<std::string>& words) {
     try {
@@ -282,7 +298,9 @@ std::variant<Arguments, EarlyExit> parse_arguments(const Command& command,
         if (arguments == nullptr || fits(command.operands, arguments->operands.size())) {
             return parsed;
         }
-        throw std::runtime_error("usage: cfsgate " + command.name + " " + command.operands);
+        throw std::runtime_error(command.operands.empty()
+                                     ? "this command takes no arguments"
+                                     : "wrong number of arguments: expected " + command.operands);
     } catch (const std::exception& refused) {
         return EarlyExit{
             kUsage, {}, std::string(refused.what()) + "; see cfsgate " + command.name + " --help"};

@@ -25,6 +25,7 @@ struct Option {
     std::uint32_t max = 0;           ///< the value is a number from min to max; 0: it is text
     bool repeats = false;            ///< may be given more than once
     const char* file_key = nullptr;  ///< the key of the configuration file that sets it too
+    const char* alias = nullptr;     ///< a former name, accepted but not shown in help
 };
 
 /// The words of a call, and the address of its daemon.
@@ -60,8 +61,13 @@ enum class Common : std::uint8_t {
 
 struct Command {
     std::string name;
-    std::string operands = {};  ///< as help shows them, such as "FILE" or "PATH [FILE]"
-    std::string summary;
+    std::string alias = {};               ///< a former name, accepted but not shown in help
+    std::string operands = {};            ///< as help shows them, such as "FILE" or "PATH [FILE]"
+    std::vector<std::string> forms = {};  ///< usage lines, if `operands` alone would mislead
+    std::string summary;                  ///< imperative, at most 60 characters, no final period
+    std::string description =
+        {};  ///< one paragraph; states the effect of a command that changes something
+    std::vector<std::string> examples = {};  ///< complete command lines
     std::vector<Option> options = {};
     int (*run)(const Arguments&) = nullptr;  ///< prints its own messages, returns an ExitCode
     Common common = Common::Daemon;
@@ -69,13 +75,17 @@ struct Command {
 
 // --- Options of several commands ---
 
-inline constexpr Option kJson{.name = "json", .help = "print the answer as JSON"};
-inline constexpr Option kDryRun{.name = "dry-run", .help = "say what would be done; do nothing"};
+inline constexpr Option kJson{.name = "json", .help = "print the result as JSON"};
+inline constexpr Option kDryRun{.name = "dry-run",
+                                .help = "show what would be done without changing anything"};
 inline constexpr Option kCorosyncConf{.name = "corosync-conf",
                                       .value = "PATH",
-                                      .help = "corosync's configuration",
+                                      .help = "local corosync configuration file",
                                       .initial = default_paths::kCorosyncConf,
                                       .file_key = "corosync-conf"};
+
+/// The options that `command` accepts in addition to its own.
+std::vector<Option> global_options(const Command& command);
 
 /// `words` follow the command's name.
 std::variant<Arguments, EarlyExit> parse_arguments(const Command& command,

@@ -55,7 +55,8 @@ Result<store::Backup> open_backup(const Arguments& arguments, const std::string&
     const auto size = encrypted_size(CFSGATE_TRY(store::read_file(file, kStartBytes)));
     if (!size) return store::read_backup(file);
     if (!arguments.has(kBackupKey)) {
-        return fail(Errno::Invalid, file + ": encrypted; name the private key with --key");
+        return fail(Errno::Invalid,
+                    file + ": the backup is encrypted; specify the private key with --key");
     }
     const std::string key = CFSGATE_TRY(read_pem_file(arguments.text(kBackupKey)));
     const std::string bytes = CFSGATE_TRY(store::read_file(file, *size));

@@ -13,10 +13,10 @@ namespace cfsgate::clients {
 
 inline constexpr Option kNodeOfBackup{.name = "node-name",
                                       .value = "NAME",
-                                      .help = "whose backup it is, where no daemon says it",
+                                      .help = "node name to record if the daemon is not running",
                                       .file_key = "node-name"};
 inline constexpr Option kBackupKey{
-    .name = "key", .value = "FILE", .help = "the private key, for an encrypted backup"};
+    .name = "key", .value = "FILE", .help = "private key for an encrypted backup"};
 
 nlohmann::json to_json(const store::BackupHeader& header);
 

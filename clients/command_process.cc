@@ -83,7 +83,7 @@ Result<int> run(const std::vector<std::string>& words, std::chrono::seconds limi
         wait_for(child, kToDie);
     }
     return fail(Errno::TimedOut,
-                words[0] + ": not done within " + std::to_string(limit.count()) + " s");
+                words[0] + ": timed out after " + std::to_string(limit.count()) + " s");
 }
 
 std::string content_of(const UniqueFd& file, std::size_t from = 0) {
@@ -105,7 +105,7 @@ Result<UniqueFd> make_memory_file(std::string_view content) {
                             ::write(file.get(), content.data(), content.size()) ==
                                 static_cast<ssize_t>(content.size()) &&
                             ::lseek(file.get(), 0, SEEK_SET) == 0;
-    if (!is_written) return fail_posix(errno, "memory for a program's input or output");
+    if (!is_written) return fail_posix(errno, "cannot buffer the input or output of a subprocess");
     return file;
 }
 

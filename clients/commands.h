@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // All commands. Each is defined in the file of its name: in commands/, and those of `cluster` and `guests` in cluster/.
+// command_table.cc must list each of them.
 #pragma once
-
-#include <array>
 
 #include "clients/arguments.h"
 
@@ -87,88 +86,5 @@ extern const Command kClusterProbeCommand;
 extern const Command kClusterUpdateCertsCommand;
 extern const Command kGuestsTakeCommand;
 extern const Command kGuestsNextIdCommand;
-
-/// In the order in which help shows them.
-inline const std::array kCommands{
-    &kStatusCommand,
-    &kTopCommand,
-    &kMetricsCommand,
-    &kDoctorCommand,
-    &kWebCommand,
-    &kSyncCommand,
-    &kVerifyCommand,
-    &kValuesCommand,
-    &kClusterLogCommand,
-    &kLsCommand,
-    &kCatCommand,
-    &kGetCommand,
-    &kPutCommand,
-    &kRmCommand,
-    &kMvCommand,
-    &kMkdirCommand,
-    &kCheckCommand,
-    &kSearchCommand,
-    &kLogCommand,
-    &kWatchCommand,
-    &kShowCommand,
-    &kDiffCommand,
-    &kRestoreCommand,
-    &kSnapshotCommand,
-    &kSnapshotCreateCommand,
-    &kSnapshotListCommand,
-    &kSnapshotDeleteCommand,
-    &kHistoryPurgeCommand,
-    &kRepairCommand,
-    &kBackupCommand,
-    &kBackupJobCommand,
-    &kRecoverCommand,
-    &kImportCommand,
-    &kExportCommand,
-    &kAbortCommand,
-    &kMountNfsCommand,
-    &kMount9pCommand,
-    &kNfsLsCommand,
-    &kNfsCatCommand,
-    &kNfsPutCommand,
-    &kNfsRmCommand,
-    &kNfsMvCommand,
-    &kNfsStatCommand,
-    &kNfsClientsCommand,
-    &kClusterCreateCommand,
-    &kClusterJoinCommand,
-    &kClusterJoinInfoCommand,
-    &kClusterInviteCommand,
-    &kClusterInvitationsCommand,
-    &kClusterNodesCommand,
-    &kClusterNetworksCommand,
-    &kClusterStatusCommand,
-    &kClusterVotesCommand,
-    &kClusterCatchUpCommand,
-    &kClusterExpectedCommand,
-    &kClusterForceQuorumCommand,
-    &kClusterAddNodeCommand,
-    &kClusterDelNodeCommand,
-    &kClusterRemoveCommand,
-    &kClusterRenameNodeCommand,
-    &kClusterLeaveCommand,
-    &kClusterCleanCommand,
-    &kClusterRekeyCommand,
-    &kClusterRotateCaCommand,
-    &kClusterLinkAddCommand,
-    &kClusterLinkRemoveCommand,
-    &kClusterLinkPriorityCommand,
-    &kClusterLinkAddressCommand,
-    &kClusterEditCommand,
-    &kClusterQdeviceSetupCommand,
-    &kClusterQdeviceRemoveCommand,
-    &kClusterQdeviceStatusCommand,
-    &kClusterWitnessCommand,
-    &kClusterKeygenCommand,
-    &kClusterMtunnelCommand,
-    &kClusterProbeCommand,
-    &kClusterUpdateCertsCommand,
-    &kGuestsTakeCommand,
-    &kGuestsNextIdCommand,
-};
 
 }  // namespace cfsgate::clients

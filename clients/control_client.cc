@@ -53,7 +53,8 @@ Status receive_more(const UniqueFd& socket, std::string& text) {
         count = ::recv(socket.get(), piece.data(), piece.size(), 0);
     } while (count < 0 && errno == EINTR);
     if (count < 0) return fail_posix(errno, "receive");
-    if (count == 0) return fail(Errno::InputOutput, "the daemon closed without an answer");
+    if (count == 0)
+        return fail(Errno::InputOutput, "the daemon closed the connection without a response");
     text.append(piece.data(), static_cast<std::size_t>(count));
     return {};
 }
@@ -65,7 +66,8 @@ Result<std::pair<json, std::string>> converse(const UniqueFd& socket, json reque
     std::string text;
     std::size_t end = std::string::npos;
     for (std::size_t searched = 0; end == std::string::npos; end = text.find('\n', searched)) {
-        if (text.size() > kResponseBytesMax) return fail(Errno::BadMessage, "too long an answer");
+        if (text.size() > kResponseBytesMax)
+            return fail(Errno::BadMessage, "the response is too large");
         searched = text.size();
         CFSGATE_TRY(receive_more(socket, text));
     }
@@ -86,14 +88,14 @@ Answer failed(ExitCode code, std::string text) { return {{}, {code, std::move(te
 Answer ask_encoded(const std::string& control, const json& request) {
     const auto socket = connect_to(control);
     if (!socket) {
-        return failed(kNotReachable, "no daemon answers on " + control + " (" +
-                                         socket.error().detail +
-                                         "); is cfsgated running, and are you root?");
+        return failed(kNotReachable, "cannot connect to the daemon: " + socket.error().detail +
+                                         "; check that cfsgated is running, and run this as root");
     }
     auto answer = converse(*socket, request);
     if (!answer) return failed(kNotReachable, control + ": " + answer.error().detail);
     json& response = answer->first;
-    if (!response.is_object()) return failed(kNotReachable, control + ": the answer is no JSON");
+    if (!response.is_object())
+        return failed(kNotReachable, control + ": the response is not valid JSON");
     if (response.value("ok", false)) {
         return {std::move(response), {}, std::move(answer->second)};
     }

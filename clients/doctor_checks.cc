@@ -50,19 +50,19 @@ const char* to_string(Level level) {
 
 Diagnosis check_node_name(const std::string& name,
                           const Result<std::vector<std::string>>& addresses) {
-    const std::string cure = "; give it its own address in /etc/hosts, on every node";
+    const std::string cure = "; map it to the node's address in /etc/hosts on every node";
     if (!addresses) {
         return {Level::Problem, "node name",
-                name + " has no address (" + addresses.error().detail + ")" + cure};
+                "cannot resolve " + name + " (" + addresses.error().detail + ")" + cure};
     }
     const auto loopbacks = std::count_if(addresses->begin(), addresses->end(), is_loopback);
-    const std::string found = name + " is " + joined(*addresses);
+    const std::string found = name + " resolves to " + joined(*addresses);
     if (loopbacks == std::ssize(*addresses)) {
-        return {Level::Problem, "node name", found + ", which others cannot reach" + cure};
+        return {Level::Problem, "node name", found + ", which other nodes cannot reach" + cure};
     }
     if (loopbacks > 0) {
         return {Level::Warning, "node name",
-                found + ": take the loopback address away in /etc/hosts"};
+                found + "; remove the loopback address from /etc/hosts"};
     }
     return {Level::Ok, "node name", found};
 }
@@ -71,12 +71,12 @@ Diagnosis check_node_list(const std::string& name, const CorosyncSettings& setti
     const auto& names = settings.node_names;
     if (std::find(names.begin(), names.end(), name) != names.end()) {
         return {Level::Ok, "node list",
-                name + " is one of " + std::to_string(names.size()) + " nodes of the cluster " +
+                name + " is one of " + std::to_string(names.size()) + " nodes in cluster " +
                     settings.cluster_name};
     }
     return {Level::Problem, "node list",
             name + " is not in the node list of corosync.conf (" + joined(names) +
-                "); names there must be those of the machines"};
+                "); node names must match the host names"};
 }
 
 Diagnosis check_links(const std::string& name, const std::vector<OwnLink>& links,
@@ -86,8 +86,8 @@ Diagnosis check_links(const std::string& name, const std::vector<OwnLink>& links
         const std::string where = "link " + std::to_string(link.number) + ": ";
         if (!link.is) {
             return {Level::Problem, "links",
-                    where + link.address + " has no address (" + link.is.error().detail +
-                        "), and corosync does not start; write the address into corosync.conf"};
+                    where + "cannot resolve " + link.address + " (" + link.is.error().detail +
+                        "), so corosync cannot start; use an IP address in corosync.conf"};
         }
         const bool is_here =
             std::any_of(link.is->begin(), link.is->end(), [&](const std::string& one) {
@@ -96,8 +96,8 @@ Diagnosis check_links(const std::string& name, const std::vector<OwnLink>& links
         if (!is_here) {
             return {Level::Problem, "links",
                     where + "no interface of this host has " + link.address +
-                        ", so corosync cannot reach others; give it back, or change it on another "
-                        "member: cfsgate cluster link-address " +
+                        ", so corosync cannot reach the other nodes; restore the address, or "
+                        "change it from another member: cfsgate cluster link-address " +
                         std::to_string(link.number) + " " + name + "=ADDRESS"};
         }
         found += (found.empty() ? "" : ", ") + link.address;
@@ -113,60 +113,61 @@ Diagnosis check_timeouts(const CorosyncSettings& settings) {
     if (sum <= kWatchdogMs / 2) return {Level::Ok, "timeouts", found};
     return {sum < kWatchdogMs ? Level::Warning : Level::Problem, "timeouts",
             found +
-                ": a lost member stops all others for longer than half of a watchdog's 60 s; "
-                "lower token or token_coefficient (125) in the tree's corosync.conf"};
+                ": a node failure would stall the cluster for more than half of the 60 s watchdog "
+                "timeout; lower token or token_coefficient (125) in /etc/pve/corosync.conf"};
 }
 
 Diagnosis check_conf_copies(const std::string& path, std::string_view in_file,
                             const std::optional<std::string>& in_tree, const std::string& fault) {
     if (!in_tree) {
-        return {Level::NotChecked, "corosync.conf", "the tree's cannot be read without the daemon"};
+        return {Level::NotChecked, "corosync.conf",
+                "cannot compare with /etc/pve/corosync.conf: the daemon is not responding"};
     }
     const std::string versions = "version " + std::to_string(version_of(in_file)) + " in " + path +
-                                 ", " + std::to_string(version_of(*in_tree)) + " in the tree";
-    if (in_file == *in_tree) return {Level::Ok, "corosync.conf", "both copies are the same"};
+                                 ", " + std::to_string(version_of(*in_tree)) + " in /etc/pve";
+    if (in_file == *in_tree) return {Level::Ok, "corosync.conf", "both copies are identical"};
     if (version_of(in_file) > version_of(*in_tree)) {
         return {Level::Problem, "corosync.conf",
                 versions +
-                    ": the tree's is never written over a newer file; put the right text "
-                    "into the tree with a higher config_version"};
+                    ": the daemon does not overwrite a newer local file; save the correct "
+                    "configuration as /etc/pve/corosync.conf with a higher config_version"};
     }
     if (version_of(in_file) < version_of(*in_tree)) {
         return {Level::Problem, "corosync.conf",
                 versions +
-                    ": the daemon could not write it; the log of cfsgated says why, and a restart "
-                    "of it tries again"};
+                    ": the daemon could not update the local file; check its log for the cause, "
+                    "then restart it"};
     }
     if (!fault.empty()) {
         return {Level::Problem, "corosync.conf",
-                versions + ": with the tree's corosync would not start here (" + fault +
-                    "); to give the file to all members: cfsgate doctor --mend"};
+                versions + ": corosync cannot start on this node with the copy in /etc/pve (" +
+                    fault + "); to distribute the local file: cfsgate doctor --fix"};
     }
     return {Level::Problem, "corosync.conf",
             versions +
-                ": somebody has changed the file. To give it to all members: cfsgate cluster edit "
+                ": the local file was edited. To distribute it: cfsgate cluster edit "
                 "--file " +
-                path + "; to have the tree's here: systemctl restart cfsgated"};
+                path + "; to discard the edit: systemctl restart cfsgated"};
 }
 
 Diagnosis check_key(const CorosyncSettings& settings, const Result<KeyFile>& key) {
     const std::string& path = settings.key_file;
     if (!settings.encrypted) {
         return {Level::Warning, "key",
-                "corosync.conf asks for no encryption: whoever reaches the network is a member"};
+                "corosync.conf does not enable encryption, so any host on the network can join"};
     }
     if (settings.key_in_text) {
         return {Level::Warning, "key",
-                "it stands in corosync.conf, which many may read; use a keyfile"};
+                "the key is stored in corosync.conf, which other users can read; use a keyfile"};
     }
     if (!key) {
         return {Level::Problem, "key",
-                key.error().detail + "; copy it from a node of the cluster (0400, root)"};
+                key.error().detail + "; copy it from another member (0400, root)"};
     }
     if (key->bytes < kKeyBytesMin) {
         return {Level::Problem, "key",
-                path + " has " + std::to_string(key->bytes) + " bytes, corosync wants " +
-                    std::to_string(kKeyBytesMin) + "; copy it from a node of the cluster"};
+                path + " has " + std::to_string(key->bytes) + " bytes, but corosync requires " +
+                    std::to_string(kKeyBytesMin) + "; copy it from another member"};
     }
     if (key->owner != 0 || is_open_to_others(key->mode)) {
         return {Level::Warning, "key",
@@ -175,16 +176,15 @@ Diagnosis check_key(const CorosyncSettings& settings, const Result<KeyFile>& key
     }
     return {Level::Ok, "key",
             path + " has fingerprint " + key->fingerprint +
-                ", which must be the same on every node: run cfsgate doctor there"};
+                ", which must match the output of 'cfsgate doctor' on every other node"};
 }
 
 Diagnosis check_space(const std::string& directory, const Result<std::uint64_t>& free_bytes) {
     if (!free_bytes) return {Level::NotChecked, "disk", free_bytes.error().detail};
-    const std::string found =
-        std::to_string(*free_bytes / kMebibyte) + " MiB are free at " + directory;
+    const std::string found = std::to_string(*free_bytes / kMebibyte) + " MiB free in " + directory;
     if (*free_bytes >= kFreeWarning) return {Level::Ok, "disk", found};
     return {*free_bytes < kFreeProblem ? Level::Problem : Level::Warning, "disk",
-            found + ": make room before changes are refused"};
+            found + "; free up space before writes start to fail"};
 }
 
 bool corosync_listens(std::string_view sockets) {
@@ -201,30 +201,31 @@ bool corosync_listens(std::string_view sockets) {
 Diagnosis check_corosync(bool listens, responses::GroupState state) {
     if (!listens) {
         return {Level::Problem, "corosync",
-                "it does not run here: journalctl -u corosync says why. If corosync.conf is the "
-                "reason: cfsgate doctor --mend"};
+                "not running; see 'journalctl -u corosync'. If corosync.conf is the cause: cfsgate "
+                "doctor --fix"};
     }
     if (state == responses::GroupState::Disconnected) {
         return {Level::Problem, "corosync",
-                "it runs, and the daemon is not connected: the log of cfsgated says why"};
+                "running, but the daemon is not connected; check the daemon's log"};
     }
     return {Level::Ok, "corosync",
-            state == responses::GroupState::Unknown ? "it runs"
-                                                    : "it runs, and the daemon is connected"};
+            state == responses::GroupState::Unknown ? "running"
+                                                    : "running, and the daemon is connected"};
 }
 
 Diagnosis check_clock(const ClockState& clock) {
     if (clock.newest > clock.now + kSkewSeconds) {
         return {Level::Warning, "clock",
-                clock.newest_in + " was changed " + std::to_string(clock.newest - clock.now) +
-                    " s in the future: this clock is late, or another node's is early; run an NTP "
+                clock.newest_in + " has a modification time " +
+                    std::to_string(clock.newest - clock.now) +
+                    " s in the future: this node's clock is behind, or another node's is ahead; "
+                    "run an NTP "
                     "service on every node"};
     }
     if (!clock.synchronised) {
-        return {Level::Warning, "clock",
-                "no NTP service keeps this node's clock; run one on every node"};
+        return {Level::Warning, "clock", "not synchronized; run an NTP service on every node"};
     }
-    return {Level::Ok, "clock", "synchronised here; nothing in the tree is from the future"};
+    return {Level::Ok, "clock", "synchronized; no modification times in the future"};
 }
 
 Diagnosis check_quorum(const responses::Cluster& cluster) {
@@ -232,12 +233,12 @@ Diagnosis check_quorum(const responses::Cluster& cluster) {
         if (!cluster.has_lowered_expected_votes())
             return {Level::Ok, "quorum", quorum_text(cluster)};
         return {Level::Warning, "quorum",
-                "it is forced: corosync expects " + forced_votes_text(cluster) +
-                    ", so missing nodes are not counted, and must not run; to end it: "
+                "forced: corosync expects " + forced_votes_text(cluster) +
+                    ", so missing nodes are not counted and must stay powered off; to end it: "
                     "cfsgate cluster force-quorum --end"};
     }
     return {Level::Problem, "quorum",
-            quorum_text(cluster) + "; nothing can be changed until enough nodes are here"};
+            quorum_text(cluster) + "; /etc/pve is read-only until enough nodes are online"};
 }
 
 Diagnosis check_members(const responses::Cluster& cluster) {
@@ -252,46 +253,46 @@ Diagnosis check_members(const responses::Cluster& cluster) {
     }
     return {Level::Warning, "members",
             "offline: " + joined(offline) +
-                "; see there whether corosync and the daemon run, and reach the others"};
+                "; check corosync, the daemon and the network on those nodes"};
 }
 
 Diagnosis check_groups(const responses::Cluster& cluster) {
-    if (cluster.is_in_sync())
-        return {Level::Ok, "synchronisation", "this node has the cluster's tree"};
+    if (cluster.is_in_sync()) return {Level::Ok, "synchronisation", "in sync with the cluster"};
     const responses::Group& group = cluster.configuration;
     if (group.waits_for) {
-        return {
-            Level::Problem, "synchronisation",
-            "everybody waits for " + *group.waits_for + "; restart the daemon there, or corosync"};
+        return {Level::Problem, "synchronisation",
+                "all nodes are waiting for " + *group.waits_for +
+                    "; restart the daemon or corosync on that node"};
     }
     return {Level::Problem, "synchronisation",
-            "the configuration group is: " + group_state_text(group.state) +
-                (group.last_leave ? "; last left: " + *group.last_leave : "") +
-                "; changes wait. If it stays so, see the log of cfsgated"};
+            "not in sync: " + group_state_text(group.state) +
+                (group.last_leave ? "; last left the group: " + *group.last_leave : "") +
+                "; writes are blocked. If this persists, check the daemon's log"};
 }
 
 Diagnosis check_protocol(const responses::Cluster& cluster) {
     if (cluster.configuration.newer_protocol || cluster.values.newer_protocol) {
         return {Level::Problem, "protocol",
-                "a member speaks a newer protocol; this node stays out until it is upgraded and "
-                "restarted"};
+                "a member uses a newer protocol; upgrade cfsgate on this node and restart the "
+                "daemon to rejoin"};
     }
-    return {Level::Ok, "protocol", "no member with a newer one was met"};
+    return {Level::Ok, "protocol", "no incompatible member detected"};
 }
 
 Diagnosis check_verification(const responses::Cluster& cluster) {
     const auto& last = cluster.last_verification;
     if (!last) return {Level::Ok, "verification", "none yet"};
-    if (last->equal) return {Level::Ok, "verification", "the last one was equal"};
+    if (last->equal)
+        return {Level::Ok, "verification", "checksums matched at the last verification"};
     return {Level::Problem, "verification",
-            "this node's tree differs from the cluster's; stop the daemon, keep a copy of the "
-            "state directory, and start again: it then takes the cluster's tree"};
+            "this node's replica differs from the cluster's; stop the daemon, copy the state "
+            "directory, then start the daemon to resync"};
 }
 
 Diagnosis check_store(const responses::Store& store) {
-    if (!store.failure) return {Level::Ok, "store", "it takes changes"};
+    if (!store.failure) return {Level::Ok, "store", "writable"};
     return {Level::Problem, "store",
-            *store.failure + "; mend the cause; service returns by itself"};
+            *store.failure + "; fix the cause; writes resume automatically"};
 }
 
 }  // namespace cfsgate::clients

@@ -26,7 +26,7 @@ Result<std::string> encrypt_for(const std::string& certificate, const std::strin
     CFSGATE_TRY(check(recipients && sk_X509_push(recipients.get(), recipient.get()) > 0, "memory"));
     const Message message(
         ::CMS_encrypt(recipients.get(), reader(bytes).get(), ::EVP_aes_256_gcm(), CMS_BINARY));
-    CFSGATE_TRY(check(message != nullptr, "the backup cannot be encrypted"));
+    CFSGATE_TRY(check(message != nullptr, "cannot encrypt the backup"));
     return written_by([&](BIO* out) { return ::i2d_CMS_bio(out, message.get()); }, "encryption");
 }
 
@@ -51,12 +51,12 @@ std::optional<std::uint64_t> encrypted_size(std::string_view start) {
 Result<std::string> decrypt_with(const std::string& key, const std::string& bytes) {
     const Key read = CFSGATE_TRY(read_private_key(key));
     const Message message(::d2i_CMS_bio(reader(bytes).get(), nullptr));
-    CFSGATE_TRY(check(message != nullptr, "the encryption is not known, or the file is damaged"));
+    CFSGATE_TRY(check(message != nullptr, "cannot decrypt: unknown format or corrupt file"));
     return written_by(
         [&](BIO* out) {
             return ::CMS_decrypt(message.get(), read.get(), nullptr, nullptr, out, CMS_BINARY);
         },
-        "it is encrypted to another key, or damaged");
+        "cannot decrypt: wrong key or corrupt file");
 }
 
 }  // namespace cfsgate::clients

@@ -3,7 +3,7 @@
 
 namespace cfsgate::clients {
 
-/// Documented in docs/command.md.
+/// Documented in docs/reference/cli.md.
 enum ExitCode : int {
     kOk = 0,
     kFailed = 1,        ///< what was asked failed, or a check found something

@@ -123,7 +123,8 @@ Result<std::string> address_in(const std::string& network,
     const std::size_t size = read_address(network.substr(0, slash), wanted);
     const auto bits = parse_number(network.substr(std::min(slash + 1, network.size())));
     if (size == 0 || !bits || *bits > size * 8) {
-        return fail(Errno::Invalid, network + ": no network such as 192.0.2.0/24");
+        return fail(Errno::Invalid, "invalid network '" + network +
+                                        "': expected CIDR notation such as 192.0.2.0/24");
     }
     std::string found;
     for (const std::string& address : addresses) {

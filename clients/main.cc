@@ -9,30 +9,16 @@
 
 #include "clients/arguments.h"
 #include "clients/cluster/pvecm.h"
-#include "clients/commands.h"
+#include "clients/command_table.h"
+#include "clients/control_client.h"
 #include "clients/exit_code.h"
+#include "clients/help.h"
+#include "clients/text/output.h"
 
 namespace {
 
 using namespace cfsgate::clients;  // NOLINT(google-build-using-namespace): this file is its user
 using cfsgate::EarlyExit;
-
-/// The commands whose names begin so.
-void print_help(std::FILE* stream, const std::string& group = "") {
-    std::fputs("Usage: cfsgate COMMAND [OPTION...] [OPERAND...]\n\n", stream);
-    std::size_t width = 0;
-    for (const Command* command : kCommands) width = std::max(width, command->name.size() + 2);
-    for (const Command* command : kCommands) {
-        if (!command->name.starts_with(group)) continue;
-        std::fprintf(stream, "  %-*s%s\n", static_cast<int>(width), command->name.c_str(),
-                     command->summary.c_str());
-    }
-    std::fputs(
-        "\ncfsgate COMMAND --help tells the options. Exit codes: 0 done, 1 failed,\n"
-        "2 wrong usage, 3 no daemon or server answers, 4 the store is in use,\n"
-        "5 repaired, backed up or exported, and something is lost.\n",
-        stream);
-}
 
 int run(const Command& command, const std::vector<std::string>& words) {
     const auto parsed = parse_arguments(command, words);
@@ -44,35 +30,59 @@ int run(const Command& command, const std::vector<std::string>& words) {
     return command.run(std::get<Arguments>(parsed));
 }
 
-/// Null if there is none.
-const Command* find_command(const std::string& name) {
-    const auto* const found =
-        std::find_if(kCommands.begin(), kCommands.end(),
-                     [&](const Command* command) { return command->name == name; });
-    return found == kCommands.end() ? nullptr : *found;
-}
-
-/// Whether names of two words begin with this one.
-bool is_group(const std::string& word) {
-    return std::any_of(kCommands.begin(), kCommands.end(), [&](const Command* command) {
-        return command->name.starts_with(word + " ");
-    });
-}
+bool is_help(const std::string& word) { return word == "--help" || word == "-h" || word == "help"; }
 
 /// The command's name, of one word or two; taken off the words.
 std::string take_name(std::vector<std::string>& words) {
     if (words.empty()) return "";
-    // "snapshot --json" is a command, "nfs --help" is none.
-    const bool alone =
-        words.size() == 1 || (words[1].starts_with('-') && find_command(words[0]) != nullptr);
-    const bool two = !alone && is_group(words[0]);
+    // "snapshot --json" and "nfs --help" have no second word.
+    const bool alone = words.size() == 1 || words[1].starts_with('-') || is_help(words[1]);
+    const bool two = !alone && is_command_group(words[0]);
     const std::size_t count = two ? 2 : 1;
     const std::string name = two ? words[0] + " " + words[1] : words[0];
     words.erase(words.begin(), words.begin() + static_cast<std::ptrdiff_t>(count));
     return name;
 }
 
-bool is_help(const std::string& word) { return word == "--help" || word == "-h" || word == "help"; }
+int print_output(const std::string& text) {
+    std::fputs(text.c_str(), stdout);
+    return kOk;
+}
+
+int report_unknown(const std::string& name) {
+    const std::string group = first_word(name);
+    const std::string program = is_command_group(group) ? "cfsgate " + group : "cfsgate";
+    const std::vector<std::string> similar = similar_commands(name);
+    const std::string hint = similar.empty() ? "see '" + program + " --help'"
+                                             : "did you mean '" + joined(similar, "' or '") + "'?";
+    return report({kUsage, "unknown command '" + name + "'; " + hint});
+}
+
+/// `cfsgate help [COMMAND]`
+int print_help(std::vector<std::string> words) {
+    const std::string name = take_name(words);
+    if (name.empty() || name.starts_with('-') || is_help(name))
+        return print_output(overview_help());
+    if (is_command_group(name)) return print_output(group_help(name));
+    const Command* const command = find_command(name);
+    return command == nullptr ? report_unknown(name) : print_output(command_help(*command));
+}
+
+int dispatch(std::vector<std::string> words) {
+    const std::string name = take_name(words);
+    if (is_help(name)) return print_help(std::move(words));
+    if (name == "--version") return print_output("cfsgate " CFSGATE_VERSION "\n");
+    if (name == "--help-json") return print_output(help_json());
+    const bool is_group = is_command_group(name);
+    if (is_group && !words.empty() && is_help(words[0])) {
+        words[0] = name;
+        return print_help(std::move(words));
+    }
+    if (const Command* const command = find_command(name)) return run(*command, words);
+    if (!name.empty() && !is_group) return report_unknown(name);
+    std::fputs((is_group ? group_help(name) : overview_help()).c_str(), stderr);
+    return kUsage;
+}
 
 }  // namespace
 
@@ -90,27 +100,5 @@ int main(int argc, char** argv) {
         }
         words = std::move(*meant);
     }
-    const std::string name = take_name(words);
-    const std::string first = name.substr(0, name.find(' '));
-    const std::string group = is_group(first) ? first : "";
-    if (is_help(name.substr(name.rfind(' ') + 1))) {
-        print_help(stdout, group.empty() ? "" : group + " ");
-        return kOk;
-    }
-    if (name == "--version") {
-        std::puts("cfsgate " CFSGATE_VERSION);
-        return kOk;
-    }
-    const Command* const command = find_command(name);
-    if (command == nullptr) {
-        if (name.empty() || name == group) {
-            print_help(stderr, group.empty() ? "" : group + " ");
-            return kUsage;
-        }
-        const std::string known = group.empty() ? "cfsgate" : "cfsgate " + group;
-        std::fprintf(stderr, "cfsgate: '%s': unknown command; '%s --help' lists all\n",
-                     name.c_str(), known.c_str());
-        return kUsage;
-    }
-    return run(*command, words);
+    return dispatch(std::move(words));
 }

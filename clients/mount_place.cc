@@ -13,7 +13,7 @@ namespace {
 Status check_directory(const std::string& place) {
     struct stat found {};
     if (::stat(place.c_str(), &found) != 0) return fail_posix(errno, place);
-    if (!S_ISDIR(found.st_mode)) return fail(Errno::NotDirectory, place + ": is no directory");
+    if (!S_ISDIR(found.st_mode)) return fail(Errno::NotDirectory, place + ": not a directory");
     return {};
 }
 
@@ -25,7 +25,7 @@ Result<std::string> free_place(const std::string& directory) {
     const MountTable table = CFSGATE_TRY(read_mount_table());
     if (const MountEntry* mount = find_mount(table, place)) {
         return fail(Errno::Busy,
-                    place + ": is a mount already, of " + mount->source + " (" + mount->type + ")");
+                    place + ": already mounted from " + mount->source + " (" + mount->type + ")");
     }
     CFSGATE_TRY(check_directory(place));
     return place;

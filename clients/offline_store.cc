@@ -17,7 +17,7 @@ std::string holder(const Arguments& arguments) {
     auto pid = read_small_file(arguments.pid_file, 32);
     if (!pid || pid->empty()) return "by another process";
     if (pid->back() == '\n') pid->pop_back();
-    return "by the daemon with pid " + *pid + ", as " + arguments.pid_file + " says";
+    return "by the daemon with pid " + *pid + " (from " + arguments.pid_file + ")";
 }
 
 bool same_directory(const std::string& one, const std::string& other) {
@@ -30,7 +30,9 @@ bool same_directory(const std::string& one, const std::string& other) {
 OfflineAccess lock_state(const Arguments& arguments) {
     std::error_code error;
     if (!std::filesystem::is_directory(arguments.state, error)) {
-        return {{}, {kFailed, arguments.state + ": there is no such directory (--state)"}};
+        return {{},
+                {kFailed, "cannot open the store in " + arguments.state +
+                              ": no such directory; check --state"}};
     }
     auto lock = store::DirectoryLock::acquire(arguments.state, std::chrono::seconds(0));
     if (lock) return {std::move(*lock), {}};
@@ -45,7 +47,7 @@ OfflineTree read_state(const Arguments& arguments) {
     auto lock = store::DirectoryLock::share(arguments.state);
     if (!lock && lock.error().code == Errno::Busy) {
         tree.error = {kInUse, arguments.state + ": the store is in use " + holder(arguments) +
-                                  ", which does not answer on " + arguments.control};
+                                  ", which is not responding on " + arguments.control};
         return tree;
     }
     if (!lock) {
@@ -55,7 +57,7 @@ OfflineTree read_state(const Arguments& arguments) {
     tree.lock = std::move(*lock);
     if (store::exchange_is_under_way(arguments.state)) {
         tree.error = {kFailed, arguments.state +
-                                   ": a new store is being put in place, and that has not ended; "
+                                   ": a store replacement was interrupted; "
                                    "start the daemon or run cfsgate repair"};
         return tree;
     }
@@ -68,7 +70,8 @@ OfflineTree read_state(const Arguments& arguments) {
     }
     if (!found->is_well()) {
         std::fprintf(stderr,
-                     "cfsgate: %s is damaged: this is of %s, version %llu; see cfsgate repair "
+                     "cfsgate: the store in %s is corrupt; using data from %s, version %llu; see "
+                     "cfsgate repair "
                      "--dry-run\n",
                      arguments.state.c_str(), found->source.c_str(),
                      static_cast<unsigned long long>(found->tree.head.version.value()));

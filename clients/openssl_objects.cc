@@ -24,13 +24,13 @@ Bio reader(const std::string& bytes) {
 
 Result<Key> read_private_key(const std::string& pem) {
     Key key(::PEM_read_bio_PrivateKey(reader(pem).get(), nullptr, nullptr, nullptr));
-    if (!key) return openssl_error("no private key");
+    if (!key) return openssl_error("invalid private key");
     return key;
 }
 
 Result<Certificate> read_certificate(const std::string& pem) {
     Certificate certificate(::PEM_read_bio_X509(reader(pem).get(), nullptr, nullptr, nullptr));
-    if (!certificate) return openssl_error("no certificate");
+    if (!certificate) return openssl_error("invalid certificate");
     return certificate;
 }
 

@@ -70,8 +70,9 @@ Result<std::string> ask_secret(const std::string& question) {
     if (answer && answer->find(kCtrlC) != std::string::npos)
         return fail(Errno::Interrupted, "interrupted");
     if (answer && !answer->empty()) return *answer;
-    return fail(Errno::Invalid,
-                question + " is missing: type it at a terminal, or give it as a line of the input");
+    return fail(
+        Errno::Invalid,
+        question + " is missing: enter it at a terminal, or pass it as a line on standard input");
 }
 
 }  // namespace cfsgate::clients

@@ -24,7 +24,7 @@ Result<std::string> read_to_end(int fd, const std::string& name) {
         if (count == 0) return content;
         content.append(piece.data(), static_cast<std::size_t>(count));
     }
-    return fail(Errno::FileTooBig, name + ": a file of the tree holds at most " +
+    return fail(Errno::FileTooBig, name + ": file too large; the limit is " +
                                        std::to_string(limits::kFileBytesMax) + " bytes");
 }
 

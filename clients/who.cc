@@ -58,7 +58,9 @@ std::string ask_node(const SshClient& ssh, const std::string& host, const std::s
     const json answer = json::parse(done->output, nullptr, false);
     // It ends with 1 as well where a part of its journal cannot be read.
     if (!answer.is_object()) {
-        return done->errors.empty() ? "it ended with " + std::to_string(done->code) : done->errors;
+        return done->errors.empty()
+                   ? "the command failed with exit code " + std::to_string(done->code)
+                   : done->errors;
     }
     std::map<ChangeKey, json> known;
     for (const json& record : list_field(answer, {"records"})) {
@@ -95,7 +97,7 @@ std::vector<std::string> ask_who(const Arguments& arguments, const std::string& 
         if (status && status->node == node) continue;
         const std::string host = status ? address_of(*status, node) : node;
         const std::string why = ask_node(ssh, host, path, question, records.size() + kMore);
-        if (!why.empty()) missing.push_back(node + " was not asked: " + why);
+        if (!why.empty()) missing.push_back("cannot query " + node + " for authors: " + why);
     }
     return missing;
 }

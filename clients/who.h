@@ -11,7 +11,7 @@
 namespace cfsgate::clients {
 
 inline constexpr Option kWho{
-    .name = "who", .help = "ask the other nodes who made the changes that came from them (by ssh)"};
+    .name = "who", .help = "query the other nodes over SSH for the authors of their changes"};
 
 /// `path`: of the records; empty: everything. Asks the nodes that the changes came from, and completes the records. Returns why some stay as they are,
 /// a line for each node.

@@ -62,7 +62,7 @@ install(DIRECTORY etc/prometheus DESTINATION ${CMAKE_INSTALL_DOCDIR} COMPONENT c
 install(FILES etc/bash-completion/cfsgate DESTINATION share/bash-completion/completions
   COMPONENT cfsgate)
 
-# --- Man pages: the commands in cfsgate(1) come from the program's own help ---
+# --- Man pages: generated from the programs' command and option tables ---
 
 find_package(Python3 COMPONENTS Interpreter)
 find_program(GZIP gzip)
@@ -80,8 +80,9 @@ set(man_files cfsgate.1.gz cfsgate.conf.5.gz cfsgated.8.gz)
 list(TRANSFORM man_files PREPEND ${man_folder}/)
 add_custom_command(OUTPUT ${man_files}
   COMMAND ${Python3_EXECUTABLE} -B ${man_tool} build --output ${man_folder}
-    --cfsgate $<TARGET_FILE:cfsgate> --version ${PROJECT_VERSION}
-  DEPENDS cfsgate ${man_tool} ${man_sources} COMMENT "Generating man pages" VERBATIM)
+    --cfsgate $<TARGET_FILE:cfsgate> --cfsgated $<TARGET_FILE:cfsgated> --version ${PROJECT_VERSION}
+  DEPENDS cfsgate cfsgated ${man_tool} ${PROJECT_SOURCE_DIR}/scripts/lib/cli_reference.py
+    ${man_sources} COMMENT "Generating man pages" VERBATIM)
 add_custom_target(man ALL DEPENDS ${man_files})
 foreach(section 1 5 8)
   set(pages ${man_files})

@@ -20,7 +20,7 @@ add_test(NAME check.docs_self_test
 add_test(NAME check.run_tests_self_test
   COMMAND python3 -B ${PROJECT_SOURCE_DIR}/scripts/lib/run_tests.py --self-test)
 add_test(NAME check.format COMMAND ${PROJECT_SOURCE_DIR}/scripts/format --check)
-# The man pages against the programs' own help.
+# The man pages, the command reference and the completion against the programs' tables.
 foreach(action check self-test)
   add_test(NAME check.man_${action} COMMAND /usr/bin/python3 -B
     ${PROJECT_SOURCE_DIR}/scripts/man_pages.py ${action}

@@ -50,7 +50,7 @@ namespace {
 
 constexpr Option kVoteLater{
     .name = "vote-later",
-    .help = "give the node its votes when it is there, and do not wait for that"};
+    .help = "return at once and assign the node's votes when it comes online"};
 
 /// Goes on when this command has ended: the node cannot come before it knows that it is on the list.
 Step vote_later(const std::string& node, std::uint32_t votes) {
@@ -85,7 +85,8 @@ int run_cluster_addnode(const Arguments& arguments) {
 const Command kClusterAddNodeCommand{
     .name = "cluster addnode",
     .operands = "NODE",
-    .summary = "Puts a node on the list of members; join does it.",
+    .summary = "Add a node to the node list",
+    .description = "\"cfsgate cluster join\" and \"pvecm add\" run this on an existing member.",
     .options = member_options({kVoteLater}),
     .run = run_cluster_addnode,
 };

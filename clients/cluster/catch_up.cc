@@ -267,9 +267,10 @@ int run_catch_up(const Arguments& arguments) {
 
 const Command kClusterCatchUpCommand{
     .name = "cluster catch-up",
-    .summary =
-        "Fetches the corosync.conf and the key that this node has missed while it was off. Runs by "
-        "itself before corosync starts.",
+    .summary = "Fetch a missed corosync.conf and authkey",
+    .description =
+        "corosync.service runs this before corosync starts. It queries the other members over SSH. "
+        "Exits with 6 if this node has been removed from the cluster.",
     .options = change_options(),
     .run = run_catch_up,
 };

@@ -66,12 +66,13 @@ Plan plan_create(const Host& host, const NewCluster& wanted) {
 
 namespace {
 
-constexpr Option kTokenCoefficient{.name = "token-coefficient",
-                                   .value = "MS",
-                                   .help = "what each node beyond two adds to the token's time",
-                                   .initial = "125",
-                                   .min = 0,
-                                   .max = 1'000'000};
+constexpr Option kTokenCoefficient{
+    .name = "token-coefficient",
+    .value = "MS",
+    .help = "milliseconds that each node beyond the second adds to the corosync token timeout",
+    .initial = "125",
+    .min = 0,
+    .max = 1'000'000};
 
 int run_cluster_create(const Arguments& arguments) {
     Machine machine(arguments);
@@ -100,7 +101,13 @@ int run_cluster_create(const Arguments& arguments) {
 const Command kClusterCreateCommand{
     .name = "cluster create",
     .operands = "NAME",
-    .summary = "Makes a cluster of this node.",
+    .summary = "Create a cluster with this node as its member",
+    .description =
+        "Generates corosync.conf, the authkey and certificates, starts corosync and restarts the "
+        "daemon. The contents of /etc/pve are kept. NAME has 1 to 15 letters, digits and inner "
+        "hyphens, and cannot be changed later.",
+    .examples = {"cfsgate cluster create lab",
+                 "cfsgate cluster create lab --link0 192.0.2.1 --link1 10.10.10.1"},
     .options = member_options({kTokenCoefficient, kRestHa}),
     .run = run_cluster_create,
 };

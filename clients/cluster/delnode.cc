@@ -103,9 +103,7 @@ Plan plan_delnode(const Host& host, const std::vector<std::string>& nodes,
 namespace {
 
 constexpr Option kOnlyAddress{
-    .name = "address",
-    .value = "ADDRESS",
-    .help = "only if the node has this address: another one of the same name stays"};
+    .name = "address", .value = "ADDRESS", .help = "delete the node only if it has this address"};
 
 int run_cluster_delnode(const Arguments& arguments) {
     return run_change(arguments, [&](const Host& host) {
@@ -118,7 +116,12 @@ int run_cluster_delnode(const Arguments& arguments) {
 const Command kClusterDelNodeCommand{
     .name = "cluster delnode",
     .operands = "NODE [NODE...]",
-    .summary = "Takes nodes out of the cluster.",
+    .summary = "Delete nodes from the node list only",
+    .description =
+        "Stops corosync on each NODE that is online, and keeps its files in /etc/pve. A deleted "
+        "node still has the authkey: run \"cfsgate cluster clean\" on it before its corosync "
+        "starts again. To retire a node completely, use \"cfsgate cluster remove\".",
+    .examples = {"cfsgate cluster delnode n3"},
     .options = restart_options({kOnlyAddress}),
     .run = run_cluster_delnode,
 };

@@ -57,7 +57,7 @@ Plan plan_edit(const Host& host, const std::string& text) {
 namespace {
 
 constexpr Option kEdited{
-    .name = "file", .value = "FILE", .help = "take this text, and open no editor"};
+    .name = "file", .value = "FILE", .help = "apply FILE instead of opening an editor"};
 
 Result<std::string> edit_text(const std::string& text, const std::string& file) {
     CFSGATE_TRY(write_file_atomically(file, text, 0600, Flush::No));
@@ -112,7 +112,12 @@ int run_cluster_edit(const Arguments& arguments) {
 
 const Command kClusterEditCommand{
     .name = "cluster edit",
-    .summary = "Opens corosync.conf in an editor, checks it, and gives it to all members.",
+    .summary = "Edit and distribute corosync.conf",
+    .description =
+        "Opens the file in $VISUAL or $EDITOR, validates it, increments config_version and applies "
+        "it on all members. Rolls back if the cluster does not work with the result.",
+    .examples = {"cfsgate cluster edit",
+                 "cfsgate cluster edit --file /root/corosync.conf.new --dry-run"},
     .options = restart_options({kEdited}),
     .run = run_cluster_edit,
 };

@@ -25,7 +25,12 @@ int run_cluster_expected(const Arguments& arguments) {
 const Command kClusterExpectedCommand{
     .name = "cluster expected",
     .operands = "VOTES",
-    .summary = "Tells corosync how many votes there are, for now.",
+    .summary = "Set corosync's expected votes",
+    .description =
+        "Equivalent to \"pvecm expected\". Lowering the value risks split-brain. It has no time "
+        "limit and is reset by the next configuration reload, so prefer \"cfsgate cluster "
+        "force-quorum\".",
+    .examples = {"cfsgate cluster expected 1"},
     .options = change_options(),
     .run = run_cluster_expected,
 };

@@ -50,11 +50,11 @@ namespace {
 
 constexpr Option kForcedMinutes{.name = "minutes",
                                 .value = "MINUTES",
-                                .help = "how long it holds",
+                                .help = "duration of forced quorum, 1 to 1440",
                                 .initial = "60",
                                 .min = 1,
                                 .max = 1440};
-constexpr Option kEndForced{.name = "end", .help = "the missing nodes count again, now"};
+constexpr Option kEndForced{.name = "end", .help = "end forced quorum now"};
 
 int run_force_quorum(const Arguments& arguments) {
     Machine machine(arguments);
@@ -72,7 +72,13 @@ int run_force_quorum(const Arguments& arguments) {
 
 const Command kClusterForceQuorumCommand{
     .name = "cluster force-quorum",
-    .summary = "Lets the nodes that are left go on without the missing ones, for a time.",
+    .summary = "Force quorum for a limited time",
+    .description =
+        "Makes /etc/pve writable without the missing nodes. First verify that all of them are "
+        "powered off. If one is running, forcing quorum risks split-brain: a guest could start "
+        "twice and corrupt its disks. The previous state is saved as a snapshot.",
+    .examples = {"cfsgate cluster force-quorum --minutes 30 --allow split-brain-risk",
+                 "cfsgate cluster force-quorum --end"},
     .options = change_options({kForcedMinutes, kEndForced}),
     .run = run_force_quorum,
 };

@@ -85,17 +85,9 @@ Plan plan_guests_take(const Host& host, const std::string& node, const std::stri
 
 namespace {
 
-constexpr Option kTo{
-    .name = "to", .value = "NODE", .help = "the member that gets them (default: this node)"};
+constexpr Option kTo{.name = "to", .value = "NODE", .help = "target node (default: this node)"};
 constexpr Option kGuest{
-    .name = "guest", .value = "ID", .help = "only this guest, or these", .repeats = true};
-
-std::vector<Option> take_options() {
-    std::vector<Option> options{kTo, kGuest};
-    const auto common = change_options();
-    options.insert(options.end(), common.begin(), common.end());
-    return options;
-}
+    .name = "guest", .value = "VMID", .help = "move only this guest", .repeats = true};
 
 /// Those that were asked for. Errors: NotFound.
 Status keep_wanted(const std::vector<std::string>& ids, std::vector<Guest>& guests) {
@@ -134,10 +126,17 @@ int run_guests_take(const Arguments& arguments) {
 }  // namespace
 
 const Command kGuestsTakeCommand{
-    .name = "guests take",
+    .name = "guests recover",
+    .alias = "guests take",
     .operands = "NODE",
-    .summary = "Moves the guests of a dead node to this one, or to another one.",
-    .options = take_options(),
+    .summary = "Move the guests of a failed node to another node",
+    .description =
+        "First verify that NODE is powered off: a guest that runs on two nodes corrupts its disks. "
+        "Moves only configuration files, and does not start the guests. Guests with local disks "
+        "and HA-managed guests are not moved.",
+    .examples = {"cfsgate guests recover n3 --allow unfenced-node --dry-run",
+                 "cfsgate guests recover n3 --allow unfenced-node --guest 100 --to n2"},
+    .options = change_options({kTo, kGuest}),
     .run = run_guests_take,
 };
 

@@ -186,7 +186,7 @@ Plan with_agents_at_rest(const Host& host, Plan plan, bool may_rest) {
         {"ha",
          "high availability is active on " + joined({nodes.begin(), nodes.end()}, ", ") +
              ", and resets a node that is without quorum or its tree for a minute",
-         "put it to rest meanwhile: --rest-ha"});
+         "stop the HA services during the change: --stop-ha"});
     return plan;
 }
 

@@ -40,7 +40,7 @@ int run_cluster_invitations(const Arguments& arguments) {
 
 const Command kClusterInvitationsCommand{
     .name = "cluster invitations",
-    .summary = "Lists the invitations that hold.",
+    .summary = "List the valid join tokens",
     .run = run_cluster_invitations,
 };
 

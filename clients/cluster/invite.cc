@@ -26,10 +26,10 @@ namespace {
 
 constexpr Option kMinutes{.name = "minutes",
                           .value = "MINUTES",
-                          .help = "how long the invitation holds",
+                          .help = "lifetime of the token, 1 to 1440",
                           .initial = "30",
                           .max = 1440};
-constexpr Option kRevoke{.name = "revoke", .help = "take the invitation of this node back"};
+constexpr Option kRevoke{.name = "revoke", .help = "revoke the token for NODE"};
 
 /// Terminals take 4095 characters in a line.
 constexpr std::size_t kMembersInLineMax = 16;
@@ -155,7 +155,11 @@ int run_cluster_invite(const Arguments& arguments) {
 const Command kClusterInviteCommand{
     .name = "cluster invite",
     .operands = "NODE",
-    .summary = "Prints a line with which a new host can join, once.",
+    .summary = "Create or revoke a join token",
+    .description =
+        "The token lets the host NODE join once without SSH access to a member. Keep it secret: "
+        "anyone who has it can join under that name.",
+    .examples = {"cfsgate cluster invite n4", "cfsgate cluster invite n4 --revoke"},
     .options = {kMinutes, kRevoke},
     .run = run_cluster_invite,
 };

@@ -318,18 +318,20 @@ Step use_up_invitation(const std::string& node) {
     return {Run{{"cfsgate", "cluster", "invite", node, "--revoke"}}, {}, true};
 }
 
-constexpr Option kKeepGuests{.name = "keep-guests",
-                             .help = "take the guests of this host along, with their storages"};
+constexpr Option kKeepGuests{
+    .name = "keep-guests",
+    .help = "copy this node's guest configurations and their storage definitions into the cluster"};
 constexpr Option kRenumber{
     .name = "renumber",
-    .help = "give guests without volumes new VMIDs if the cluster already uses theirs"};
+    .help = "assign new VMIDs to guests without volumes if the cluster already uses theirs"};
 
 constexpr Option kWeb{
     .name = "web",
-    .help = "ask HOST by the web API of the original, with root's password, and not by ssh"};
-constexpr Option kFingerprint{.name = "fingerprint",
-                              .value = "SHA256",
-                              .help = "of the certificate that HOST shows; with --web"};
+    .help = "authenticate to the Proxmox VE API with the root password instead of using SSH"};
+constexpr Option kFingerprint{
+    .name = "fingerprint",
+    .value = "SHA256",
+    .help = "with --web: expected fingerprint of the certificate of HOST"};
 
 constexpr std::size_t kSavedBytesMax = 2 * limits::kTreeBytesMax;
 
@@ -478,9 +480,15 @@ int run_cluster_join(const Arguments& arguments) {
 const Command kClusterJoinCommand{
     .name = "cluster join",
     .operands = "HOST",
-    .summary =
-        "Makes this node a member of the cluster that HOST is in. HOST can also be an "
-        "invitation or a join information; with '-' it is read from the input.",
+    .summary = "Join this node to an existing cluster",
+    .description =
+        "Replaces the contents of /etc/pve on this node with the cluster's, and keeps the previous "
+        "store in the state directory. HOST is a member that root can reach over SSH, a join token "
+        "from \"cfsgate cluster invite\", or the join information. Use \"-\" to read it from "
+        "standard input.",
+    .examples = {"cfsgate cluster join 192.0.2.1",
+                 "cfsgate cluster join 192.0.2.1 --keep-guests --dry-run",
+                 "cfsgate cluster join -"},
     .options = member_options({kWeb, kFingerprint, kKeepGuests, kRenumber, kRestHa}),
     .run = run_cluster_join,
 };

@@ -44,7 +44,10 @@ int run_cluster_join_info(const Arguments& arguments) {
 
 const Command kClusterJoinInfoCommand{
     .name = "cluster join-info",
-    .summary = "Prints the text by which a new node joins this cluster.",
+    .summary = "Print the join information",
+    .description =
+        "Pass the output to \"cfsgate cluster join\" on a new node. It contains no secret; the new "
+        "node still needs SSH access or the root password.",
     .run = run_cluster_join_info,
 };
 

@@ -27,7 +27,11 @@ int run_cluster_keygen(const Arguments& arguments) {
 const Command kClusterKeygenCommand{
     .name = "cluster keygen",
     .operands = "FILE",
-    .summary = "Makes a new key for a ring.",
+    .summary = "Generate a corosync authkey file",
+    .description =
+        "FILE must not exist. To change the key of a running cluster, use \"cfsgate cluster "
+        "rekey\".",
+    .examples = {"cfsgate cluster keygen /root/authkey.new"},
     .options = change_options(),
     .run = run_cluster_keygen,
 };

@@ -227,14 +227,24 @@ int run_cluster_clean(const Arguments& arguments) {
 const Command kClusterLeaveCommand{
     .name = "cluster leave",
     .operands = "[HOST]",
-    .summary = "Takes this node out of its cluster; it goes on alone, with its guests.",
+    .summary = "Leave the cluster and run standalone",
+    .description =
+        "Run this on the departing node. It keeps its own guests and gives up the cluster's keys "
+        "and history; the remaining members rotate their keys. HOST is the member to contact over "
+        "SSH; by default one is selected automatically.",
+    .examples = {"cfsgate cluster leave --dry-run", "cfsgate cluster leave"},
     .options = restart_options(),
     .run = run_cluster_leave,
 };
 
 const Command kClusterCleanCommand{
     .name = "cluster clean",
-    .summary = "Removes what is left here of a cluster that is gone.",
+    .summary = "Make a removed node standalone",
+    .description =
+        "Deletes the cluster configuration and keys from this node without contacting the cluster. "
+        "Use it after \"delnode\" or \"remove\", on the last node of a cluster, or after a failed "
+        "join.",
+    .examples = {"cfsgate cluster clean --allow unreachable-cluster"},
     .options = restart_options(),
     .run = run_cluster_clean,
 };

@@ -131,7 +131,7 @@ namespace {
 
 constexpr Option kLinkPriority{.name = "priority",
                                .value = "NUMBER",
-                               .help = "the link with the highest one is used",
+                               .help = "link priority, 0 to 255; the highest is preferred",
                                .initial = "0",
                                .min = 0,
                                .max = 255};
@@ -229,7 +229,12 @@ int run_link_priority(const Arguments& arguments) {
 const Command kClusterLinkAddCommand{
     .name = "cluster link-add",
     .operands = "NUMBER [NODE=ADDRESS...]",
-    .summary = "Gives a running cluster another link, with an address of each node.",
+    .summary = "Add a corosync link",
+    .description =
+        "Adds link NUMBER (0 to 7) to the running cluster. Give an address for every node, and "
+        "configure it on an interface first. The previous configuration is restored if the nodes "
+        "cannot reach each other afterwards.",
+    .examples = {"cfsgate cluster link-add 1 n1=10.10.10.1 n2=10.10.10.2 n3=10.10.10.3"},
     .options = change_options({kLinkPriority}),
     .run = run_link_add,
 };
@@ -237,7 +242,11 @@ const Command kClusterLinkAddCommand{
 const Command kClusterLinkRemoveCommand{
     .name = "cluster link-remove",
     .operands = "NUMBER",
-    .summary = "Takes a link out of a running cluster.",
+    .summary = "Remove a corosync link",
+    .description =
+        "Removes the link from the running cluster. Another link must remain. The previous "
+        "configuration is restored if the nodes cannot reach each other afterwards.",
+    .examples = {"cfsgate cluster link-remove 1"},
     .options = change_options(),
     .run = run_link_remove,
 };
@@ -245,7 +254,11 @@ const Command kClusterLinkRemoveCommand{
 const Command kClusterLinkPriorityCommand{
     .name = "cluster link-priority",
     .operands = "NUMBER PRIORITY",
-    .summary = "Says how much a link is preferred; the highest priority is used.",
+    .summary = "Set the priority of a link",
+    .description =
+        "corosync uses the working link with the highest PRIORITY (0 to 255). The change applies "
+        "to all members.",
+    .examples = {"cfsgate cluster link-priority 1 10"},
     .options = change_options(),
     .run = run_link_priority,
 };
@@ -253,7 +266,11 @@ const Command kClusterLinkPriorityCommand{
 const Command kClusterLinkAddressCommand{
     .name = "cluster link-address",
     .operands = "NUMBER [NODE=ADDRESS...]",
-    .summary = "Changes addresses of nodes on a link, while the cluster runs.",
+    .summary = "Change node addresses on a link",
+    .description =
+        "Removes the link and adds it again while another link carries the traffic, creating a "
+        "temporary one if necessary. Configure the new addresses on the interfaces first.",
+    .examples = {"cfsgate cluster link-address 1 n2=10.10.10.22"},
     .options = change_options(),
     .run = run_link_address,
 };

@@ -38,7 +38,7 @@ struct SilentMember {
 Plan plan_mend(const Host& host, const std::vector<SavedConfiguration>& saved,
                const std::vector<SilentMember>& silent);
 
-/// `cfsgate doctor --mend`. Returns the exit code.
+/// `cfsgate doctor --fix`. Returns the exit code.
 int mend_configuration(const Arguments& arguments);
 
 }  // namespace cfsgate::clients

@@ -23,13 +23,14 @@ namespace cfsgate::clients {
 namespace {
 
 constexpr Option kAskAddress{.name = "get_migration_ip",
-                             .help = "print this node's address in the network for migrations"};
+                             .help = "print this node's address in the migration network"};
 constexpr Option kNetwork{.name = "migration_network",
                           .value = "CIDR",
-                          .help = "that network (default: the one in datacenter.cfg)"};
-constexpr Option kRunCommand{
-    .name = "run-command",
-    .help = "run COMMAND with a TCP connection as its input and output; print where to connect"};
+                          .help = "migration network (default: from datacenter.cfg)"};
+constexpr Option kRunCommand{.name = "run-command",
+                             .help =
+                                 "print an address and port, then run COMMAND with the connection "
+                                 "as its standard input and output"};
 
 constexpr unsigned kFirstPort = 60000;
 constexpr unsigned kPorts = 50;
@@ -139,7 +140,8 @@ int run_cluster_mtunnel(const Arguments& arguments) {
 const Command kClusterMtunnelCommand{
     .name = "cluster mtunnel",
     .operands = "[COMMAND...]",
-    .summary = "The far end of a migration, for the management stack.",
+    .summary = "Provide the receiving end of a guest migration",
+    .description = "Proxmox VE runs this as \"pvecm mtunnel\".",
     .options = {kAskAddress, kNetwork, kRunCommand},
     .run = run_cluster_mtunnel,
 };

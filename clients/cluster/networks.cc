@@ -37,7 +37,7 @@ int run_cluster_networks(const Arguments& arguments) {
 
 const Command kClusterNetworksCommand{
     .name = "cluster networks",
-    .summary = "Lists the addresses of this host that a link can have.",
+    .summary = "List this host's addresses usable for links",
     .run = run_cluster_networks,
 };
 

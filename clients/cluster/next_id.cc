@@ -73,7 +73,8 @@ int run_guests_next_id(const Arguments& arguments) {
 
 const Command kGuestsNextIdCommand{
     .name = "guests next-id",
-    .summary = "Prints the lowest id that no guest of the cluster has.",
+    .summary = "Print the lowest unused VMID",
+    .description = "Respects the next-id range in datacenter.cfg. The VMID is not reserved.",
     .run = run_guests_next_id,
 };
 

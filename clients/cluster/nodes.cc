@@ -19,8 +19,8 @@ namespace {
 
 using nlohmann::json;
 
-constexpr Option kAskNodes{.name = "ask",
-                           .help = "ask each member for its versions and its lag (by ssh)"};
+constexpr Option kAskNodes{
+    .name = "ask", .help = "query each member over SSH for its version and replication lag"};
 constexpr std::chrono::seconds kForItsStatus{30};
 
 struct MemberStatus {
@@ -109,7 +109,8 @@ int run_cluster_nodes(const Arguments& arguments) {
 
 const Command kClusterNodesCommand{
     .name = "cluster nodes",
-    .summary = "Lists the members, and which are there.",
+    .summary = "List the members and whether they are online",
+    .examples = {"cfsgate cluster nodes --ask"},
     .options = {kAskNodes},
     .run = run_cluster_nodes,
 };

@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "clients/cluster/options.h"
 
+#include <algorithm>
 #include <array>
+#include <utility>
 
 #include "clients/cluster/links.h"
 
@@ -12,32 +14,60 @@ constexpr Option link(const char* name, const char* help) {
     return {.name = name, .value = "ADDRESS", .help = help};
 }
 constexpr std::array kLinks{
-    link("link0", "the node's address on link 0"), link("link1", "the node's address on link 1"),
-    link("link2", "the node's address on link 2"), link("link3", "the node's address on link 3"),
-    link("link4", "the node's address on link 4"), link("link5", "the node's address on link 5"),
-    link("link6", "the node's address on link 6"), link("link7", "the node's address on link 7"),
+    link("link0", "node address on link 0"), link("link1", "node address on link 1"),
+    link("link2", "node address on link 2"), link("link3", "node address on link 3"),
+    link("link4", "node address on link 4"), link("link5", "node address on link 5"),
+    link("link6", "node address on link 6"), link("link7", "node address on link 7"),
 };
 static_assert(kLinks.size() == kLinksMax);
+
+struct RenamedProblem {
+    const char* problem;
+    const char* allow;
+};
+constexpr std::array kRenamedProblems{
+    RenamedProblem{"apart", "split-brain-risk"},
+    RenamedProblem{"power", "unfenced-node"},
+    RenamedProblem{"gone", "unreachable-cluster"},
+};
+
+std::vector<Option> with_change_options(std::vector<Option> options) {
+    options.insert(options.end(), {kDryRun, kAllow, kCorosyncConf});
+    return options;
+}
 
 }  // namespace
 
 std::vector<Option> change_options(std::initializer_list<Option> own) {
-    std::vector<Option> options{kAllow, kDryRun, kCorosyncConf};
-    options.insert(options.end(), own);
-    return options;
+    return with_change_options(own);
 }
 
 std::vector<Option> restart_options(std::initializer_list<Option> own) {
-    std::vector<Option> options = change_options({kRestHa});
-    options.insert(options.end(), own);
-    return options;
+    std::vector<Option> options = own;
+    options.push_back(kRestHa);
+    return with_change_options(std::move(options));
 }
 
 std::vector<Option> member_options(std::initializer_list<Option> own) {
-    std::vector<Option> options(kLinks.begin(), kLinks.end());
+    std::vector<Option> options = own;
+    options.insert(options.end(), kLinks.begin(), kLinks.end());
     options.insert(options.end(), {kNodeId, kVotes});
-    for (const Option& option : change_options(own)) options.push_back(option);
-    return options;
+    return with_change_options(std::move(options));
+}
+
+std::string allow_name(const std::string& problem) {
+    for (const RenamedProblem& renamed : kRenamedProblems) {
+        if (problem == renamed.problem) return renamed.allow;
+    }
+    return problem;
+}
+
+std::vector<std::string> allowed_problems(const Arguments& arguments) {
+    std::vector<std::string> names = arguments.texts(kAllow);
+    for (const RenamedProblem& renamed : kRenamedProblems) {
+        std::ranges::replace(names, std::string(renamed.allow), std::string(renamed.problem));
+    }
+    return names;
 }
 
 Result<Links> links_of(const Arguments& arguments) {

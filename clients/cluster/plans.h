@@ -191,7 +191,7 @@ std::vector<Step> steps_to_alone(const Host& host);
 /// Storages that this host would go on sharing with a cluster that it has left. Their locks do not reach across.
 std::vector<Problem> problems_of_storages(const Host& host, const std::string& storages);
 /// On a node that was removed. Its daemon would write a corosync.conf that is only deleted anew, from its tree.
-inline constexpr const char* kWayToClean = "cfsgate cluster clean --allow gone";
+inline constexpr const char* kWayToClean = "cfsgate cluster clean --allow unreachable-cluster";
 /// Gives all members another corosync.conf. If one of them refuses it, or a later step fails, the old one comes back.
 Step change_configuration(const Host& host, const std::string& text);
 /// Ends corosync-qdevice on the members that are there, and deletes its keys.

@@ -11,10 +11,13 @@ namespace cfsgate::clients {
 namespace {
 
 constexpr Option kAnswer{.name = "answer",
-                         .help = "ADDRESS is this host's own: answer those who try"};
-constexpr Option kOnce{.name = "once", .help = "with --answer: end with the first trial"};
-constexpr Option kTrialSeconds{
-    .name = "seconds", .value = "SECONDS", .help = "how long", .initial = "10", .max = 86400};
+                         .help = "respond to probes on the local address ADDRESS"};
+constexpr Option kOnce{.name = "once", .help = "with --answer: exit after the first test"};
+constexpr Option kTrialSeconds{.name = "seconds",
+                               .value = "SECONDS",
+                               .help = "duration of the test, or how long to respond",
+                               .initial = "10",
+                               .max = 86400};
 
 int run_cluster_probe(const Arguments& arguments) {
     const std::string& address = arguments.operands[0];
@@ -50,7 +53,11 @@ int run_cluster_probe(const Arguments& arguments) {
 const Command kClusterProbeCommand{
     .name = "cluster probe",
     .operands = "ADDRESS",
-    .summary = "Tries the network to a host where 'cluster probe --answer' runs.",
+    .summary = "Test the latency, loss and MTU of a network",
+    .description =
+        "Start a responder with --answer on one host, then probe its address from another.",
+    .examples = {"cfsgate cluster probe --answer 10.10.10.1 --seconds 60",
+                 "cfsgate cluster probe 10.10.10.1"},
     .options = {kAnswer, kOnce, kTrialSeconds},
     .run = run_cluster_probe,
 };

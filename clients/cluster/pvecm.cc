@@ -18,7 +18,7 @@ const std::map<std::string, Words, std::less<>> kCommandsOfPvecm{
     {"create", {"cluster", "create"}},
     {"delnode", {"cluster", "delnode"}},
     {"expected", {"cluster", "expected"}},
-    {"help", {"--help"}},
+    {"help", {"cluster", "--help", "--"}},
     {"keygen", {"cluster", "keygen"}},
     {"mtunnel", {"cluster", "mtunnel"}},
     {"nodes", {"cluster", "nodes"}},
@@ -65,7 +65,7 @@ void add_switch(const std::string& command, const std::string& option, Words& re
 }  // namespace
 
 Result<Words> from_pvecm(Words words) {
-    if (words.empty()) return Words{"--help"};
+    if (words.empty()) return Words{"cluster", "--help"};
     std::string command = words[0];
     std::size_t next = 1;
     if ((command == "ca" || command == "qdevice") && words.size() > 1)

@@ -160,7 +160,7 @@ Plan plan_qdevice_setup(const Host& host, const std::string& witness,
     const std::string cluster = cluster_name_of(*host.tree).value_or("");
     if (line && line->cluster != cluster) {
         plan.problems.push_back({"", "the line is for the cluster " + line->cluster,
-                                 "on the witness: cfsgate cluster witness " + cluster});
+                                 "on the witness: cfsgate cluster qdevice-token " + cluster});
     }
     DevicePlan starts(host, witness);
     // The line has what is fetched from the witness otherwise.
@@ -287,17 +287,25 @@ int run_qdevice_remove(const Arguments& arguments) {
 
 const Command kClusterQdeviceSetupCommand{
     .name = "cluster qdevice-setup",
-    .operands = "WITNESS",
-    .summary =
-        "Gives the cluster a quorum device: a host with corosync-qnetd. WITNESS is its "
-        "address, or the line of 'cluster witness'; with '-' it is read from the input.",
+    .operands = "SERVER",
+    .summary = "Add a QDevice",
+    .description =
+        "Lets a QNetd server vote in a cluster with an even number of nodes. All nodes must be "
+        "online and have corosync-qdevice installed. SERVER is an address that root can reach over "
+        "SSH, or a token from \"cfsgate cluster qdevice-token\". Use \"-\" to read it from "
+        "standard input.",
+    .examples = {"cfsgate cluster qdevice-setup 192.0.2.9", "cfsgate cluster qdevice-setup -"},
     .options = change_options(),
     .run = run_qdevice_setup,
 };
 
 const Command kClusterQdeviceRemoveCommand{
     .name = "cluster qdevice-remove",
-    .summary = "Takes the quorum device away.",
+    .summary = "Remove the QDevice",
+    .description =
+        "The cluster loses the vote of the QDevice. This also works if the QNetd server is "
+        "permanently lost.",
+    .examples = {"cfsgate cluster qdevice-remove"},
     .options = change_options(),
     .run = run_qdevice_remove,
 };

@@ -152,7 +152,10 @@ int run_qdevice_status(const Arguments& arguments) {
 
 const Command kClusterQdeviceStatusCommand{
     .name = "cluster qdevice-status",
-    .summary = "Shows whether the quorum device votes, as each member sees it.",
+    .summary = "Show each member's view of the QDevice",
+    .description =
+        "The flags are A (server reachable), V (voting) and MW (master wins), prefixed with N if "
+        "false. NR means that corosync-qdevice is not running.",
     .run = run_qdevice_status,
 };
 

@@ -94,7 +94,11 @@ int run_cluster_rekey(const Arguments& arguments) {
 
 const Command kClusterRekeyCommand{
     .name = "cluster rekey",
-    .summary = "Gives the ring and logins new keys.",
+    .summary = "Rotate the corosync authkey and ticket signing key",
+    .description =
+        "All members must be reachable over SSH. The cluster may be partitioned for a few seconds, "
+        "and recovers automatically.",
+    .examples = {"cfsgate cluster rekey"},
     .options = change_options(),
     .run = run_cluster_rekey,
 };

@@ -132,7 +132,7 @@ std::vector<Problem> problems_of_guests(const Traces& traces) {
         problems.push_back({"guests",
                             "the configurations of these guests of " + node +
                                 " would be deleted: " + ids_of(guests),
-                            "cfsgate guests take " + node});
+                            "cfsgate guests recover " + node});
     }
     return problems;
 }
@@ -227,7 +227,7 @@ Plan plan_remove(const Host& host, const std::vector<std::string>& nodes, const 
 namespace {
 
 constexpr Option kKeepKeys{.name = "keep-keys",
-                           .help = "leave the ring and logins the keys that the node knows"};
+                           .help = "do not rotate the corosync authkey and the ticket signing key"};
 
 Result<Traces> look_for(const TreeFiles& tree, const std::vector<std::string>& nodes) {
     Traces traces;
@@ -258,7 +258,13 @@ int run_cluster_remove(const Arguments& arguments) {
 const Command kClusterRemoveCommand{
     .name = "cluster remove",
     .operands = "NODE [NODE...]",
-    .summary = "Takes nodes that are gone for good out of the cluster and its files.",
+    .summary = "Remove permanently lost nodes and their files",
+    .description =
+        "Deletes each NODE from the node list, storage definitions, HA rules and jobs, deletes its "
+        "directory in /etc/pve/nodes, and rotates the cluster keys. Move its guests first with "
+        "\"cfsgate guests recover\". The previous state is saved as a snapshot. Name all lost "
+        "nodes in one command.",
+    .examples = {"cfsgate cluster remove n3", "cfsgate cluster remove n2 n3 --dry-run"},
     .options = change_options({kKeepKeys}),
     .run = run_cluster_remove,
 };

@@ -212,7 +212,12 @@ int run_cluster_rename_node(const Arguments& arguments) {
 const Command kClusterRenameNodeCommand{
     .name = "cluster rename-node",
     .operands = "OLD NEW",
-    .summary = "Gives this node another name, while the others go on.",
+    .summary = "Rename this node",
+    .description =
+        "Updates corosync.conf, the node's directory and certificate, /etc/hosts on all nodes, and "
+        "the configuration that refers to the node. Stop or migrate its guests first. The other "
+        "nodes keep running, and the previous state is saved as a snapshot.",
+    .examples = {"cfsgate cluster rename-node n3 alpha"},
     .options = restart_options(),
     .run = run_cluster_rename_node,
 };

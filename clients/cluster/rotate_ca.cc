@@ -56,7 +56,11 @@ int run_cluster_rotate_ca(const Arguments& arguments) {
 
 const Command kClusterRotateCaCommand{
     .name = "cluster rotate-ca",
-    .summary = "Gives the cluster's certificates a new authority.",
+    .summary = "Replace the cluster CA",
+    .description =
+        "Issues new certificates to all online nodes. Run \"cfsgate cluster updatecerts\" on the "
+        "others when they return, and distribute the new pve-root-ca.pem to clients that trust it.",
+    .examples = {"cfsgate cluster rotate-ca"},
     .options = change_options(),
     .run = run_cluster_rotate_ca,
 };

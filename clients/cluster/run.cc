@@ -65,7 +65,8 @@ int print_problems(const Arguments& arguments, const std::vector<Problem>& probl
         std::fprintf(stderr, "problem: %s\n    %s\n", printable(problem.text).c_str(),
                      printable(problem.cure).c_str());
         if (!problem.name.empty()) {
-            std::fprintf(stderr, "    or go on with it: --allow %s\n", problem.name.c_str());
+            std::fprintf(stderr, "    to override this check: --allow %s\n",
+                         allow_name(problem.name).c_str());
         }
     }
     std::fputs("Nothing was changed.\n", stderr);
@@ -182,7 +183,7 @@ private:
 }  // namespace
 
 int run_plan(const Arguments& arguments, const Plan& plan, Machine& machine) {
-    const auto problems = remaining(plan.problems, arguments.texts(kAllow));
+    const auto problems = remaining(plan.problems, allowed_problems(arguments));
     if (!problems.empty()) return print_problems(arguments, problems);
     if (!arguments.has(kDryRun) && has_work(plan)) {
         watch_signals();

@@ -56,7 +56,10 @@ int run_cluster_status(const Arguments& arguments) {
 
 const Command kClusterStatusCommand{
     .name = "cluster status",
-    .summary = "Shows corosync's votes and members.",
+    .summary = "Show corosync's quorum and membership",
+    .description =
+        "Uses the format of \"pvecm status\". Exits with 0 if this node is quorate, and with 2 if "
+        "it is not.",
     .options = {kCorosyncConf},
     .run = run_cluster_status,
 };

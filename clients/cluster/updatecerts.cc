@@ -75,8 +75,8 @@ Result<Plan> plan_updatecerts(const TreeKeys& there, const NodeNames& names, Mom
 
 namespace {
 
-constexpr Option kNewCertificate{.name = "force",
-                                 .help = "a new certificate for this node in any case"};
+constexpr Option kNewCertificate{
+    .name = "force", .help = "issue a new node certificate even if the current one is valid"};
 
 int run_cluster_updatecerts(const Arguments& arguments) {
     Machine machine(arguments);
@@ -108,7 +108,11 @@ int run_cluster_updatecerts(const Arguments& arguments) {
 
 const Command kClusterUpdateCertsCommand{
     .name = "cluster updatecerts",
-    .summary = "Makes or renews this node's keys and certificates.",
+    .summary = "Create or renew this node's certificates",
+    .description =
+        "Creates missing keys and certificates, and renews certificates that expire soon or name "
+        "an outdated address. Certificates from another CA are kept.",
+    .examples = {"cfsgate cluster updatecerts", "cfsgate cluster updatecerts --force"},
     .options = change_options({kNewCertificate}),
     .run = run_cluster_updatecerts,
 };

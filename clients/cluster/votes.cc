@@ -42,7 +42,7 @@ Plan plan_votes(const Host& host, const std::string& node, std::uint32_t votes) 
 namespace {
 
 constexpr Option kWhenThere{.name = "when-there",
-                            .help = "wait until the node is there, for up to ten minutes"};
+                            .help = "wait up to ten minutes for the node to come online first"};
 constexpr std::chrono::minutes kForNode{10};
 constexpr std::chrono::seconds kUntilNextLook{1};
 
@@ -74,7 +74,9 @@ int run_cluster_votes(const Arguments& arguments) {
 const Command kClusterVotesCommand{
     .name = "cluster votes",
     .operands = "NODE VOTES",
-    .summary = "Gives a member another number of votes.",
+    .summary = "Change a node's number of votes",
+    .description = "Updates corosync.conf on all members. Refused while a QDevice is configured.",
+    .examples = {"cfsgate cluster votes n1 2"},
     .options = change_options({kWhenThere}),
     .run = run_cluster_votes,
 };

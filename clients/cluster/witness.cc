@@ -60,8 +60,9 @@ Result<Witness> read_witness(std::string_view text) {
     const bool is_whole = !fields[0].empty() && is_name(fields[1], kClusterNameMax) && authority &&
                           keys && !authority->empty() && !keys->empty() && text.empty();
     if (!is_whole) {
-        return fail(Errno::Invalid,
-                    "this is not the whole line of 'cfsgate cluster witness': copy all of it");
+        return fail(
+            Errno::Invalid,
+            "this is not the whole line of 'cfsgate cluster qdevice-token': copy all of it");
     }
     return Witness{fields[0], fields[1], std::move(*authority), std::move(*keys)};
 }
@@ -168,7 +169,7 @@ std::string own_address() {
 constexpr Option kWitnessAddress{
     .name = "address",
     .value = "ADDRESS",
-    .help = "by which the members reach this host (default: its first)"};
+    .help = "address at which the nodes reach this server (default: its first address)"};
 
 int run_cluster_witness(const Arguments& arguments) {
     Witness witness;
@@ -216,11 +217,15 @@ int run_cluster_witness(const Arguments& arguments) {
 }  // namespace
 
 const Command kClusterWitnessCommand{
-    .name = "cluster witness",
+    .name = "cluster qdevice-token",
+    .alias = "cluster witness",
     .operands = "CLUSTER",
-    .summary =
-        "On a host with corosync-qnetd: prints the line by which a cluster uses it as its "
-        "quorum device.",
+    .summary = "Create a token for qdevice-setup",
+    .description =
+        "Run this on the QNetd server if the nodes cannot log in to it over SSH. It issues a "
+        "certificate for CLUSTER and prints it as a token. Keep the token secret: anyone who has "
+        "it can connect as that cluster.",
+    .examples = {"cfsgate cluster qdevice-token lab --address 192.0.2.9"},
     .options = {kWitnessAddress},
     .run = run_cluster_witness,
 };

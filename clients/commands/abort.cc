@@ -34,9 +34,10 @@ Result<std::uint32_t> abort_mount(const std::string& path) {
     const std::string place = CFSGATE_TRY(to_mount_point(path));
     const MountTable table = CFSGATE_TRY(read_mount_table());
     const MountEntry* mount = find_mount(table, place);
-    if (mount == nullptr) return fail(Errno::NotFound, place + ": nothing is mounted there");
+    if (mount == nullptr) return fail(Errno::NotFound, "cannot abort " + place + ": not mounted");
     if (!mount->is_fuse()) {
-        return fail(Errno::Invalid, place + ": the mount is no FUSE mount but " + mount->type);
+        return fail(Errno::Invalid,
+                    "cannot abort " + place + ": not a FUSE mount (type " + mount->type + ")");
     }
     CFSGATE_TRY(mount_control_file_system(table));
     const std::uint32_t number = mount->device_minor;
@@ -51,7 +52,7 @@ int run_abort(const Arguments& arguments) {
         const nlohmann::json done = {{"ok", true}, {"fuse_connection", *number}};
         print_json(done);
     } else {
-        std::printf("%s: FUSE connection %u is cut\n", arguments.mount.c_str(), *number);
+        std::printf("%s: aborted FUSE connection %u\n", arguments.mount.c_str(), *number);
     }
     return kOk;
 }
@@ -60,7 +61,11 @@ int run_abort(const Arguments& arguments) {
 
 const Command kAbortCommand{
     .name = "abort",
-    .summary = "Cuts the mount, so that nothing hangs on it.",
+    .summary = "Abort the FUSE connection of a hung mount",
+    .description =
+        "All pending requests fail, which releases the processes blocked on /etc/pve. The daemon "
+        "exits when it resumes.",
+    .examples = {"cfsgate abort"},
     .run = run_abort,
 };
 

@@ -15,10 +15,9 @@ namespace {
 
 using nlohmann::json;
 
-constexpr Option kForce{.name = "force",
-                        .help = "replace a FILE that is there, unless the store is damaged"};
+constexpr Option kForce{.name = "force", .help = "overwrite FILE, unless the store is corrupt"};
 constexpr Option kCheck{.name = "check",
-                        .help = "only look at a backup: whose it is, and that it is whole"};
+                        .help = "verify the backup in FILE and print its node and time"};
 
 int print_backup(const Arguments& arguments, const json& answer, const char* done) {
     if (arguments.json) {
@@ -54,8 +53,8 @@ int save(const Arguments& arguments, const std::string& file, const std::string&
     const Status saved = store::save_backup(target, bytes);
     if (!saved && saved.error().code == Errno::Exists && damaged) {
         return report({kFailed, saved.error().detail +
-                                    ", and stays: the store is damaged, and this may not be all of "
-                                    "it; name another file"});
+                                    "; refusing to overwrite it because the store is corrupt and "
+                                    "the backup may be incomplete; choose another file"});
     }
     if (!saved) return report({kFailed, saved.error().detail});
     print_backup(arguments, answer, "written");
@@ -78,22 +77,23 @@ int look_at(const Arguments& arguments, const std::string& file) {
     const store::Mending mending = store::mend_tree(tree);
     if (!mending.nothing()) {
         return report(
-            {kFailed, file + ": as it was written, but its tree was not well: " +
+            {kFailed, file + ": the file is intact, but the backed-up store was inconsistent: " +
                           std::to_string(mending.taken_out.size() + mending.changed.size()) +
-                          " entries need mending; recover does it"});
+                          " entries need repair, which 'cfsgate recover' performs"});
     }
-    return print_backup(arguments, answer, "whole");
+    return print_backup(arguments, answer, "intact");
 }
 
 int run_backup(const Arguments& arguments) {
     std::error_code error;
     const std::string& operand = arguments.operands[0];
     if (arguments.has(kCheck)) return look_at(arguments, operand);
-    if (operand.empty()) return report({kUsage, "the name of the file is empty"});
+    if (operand.empty()) return report({kUsage, "cannot write backup: the file name is empty"});
     const auto path = std::filesystem::absolute(operand, error).lexically_normal();
     const std::string file = path.string();
     if (is_below(path, arguments.mount)) {
-        return report({kFailed, file + ": a backup of the tree cannot lie in the tree"});
+        return report({kFailed, "cannot write backup to " + file + ": the file must be outside " +
+                                    arguments.mount});
     }
     Answer answer = take_backup(arguments);
     if (!answer.response) return report(answer.error);
@@ -106,7 +106,12 @@ int run_backup(const Arguments& arguments) {
 const Command kBackupCommand{
     .name = "backup",
     .operands = "FILE",
-    .summary = "Writes the whole tree to one file, or looks at such a file.",
+    .summary = "Write a backup to a file, or verify one",
+    .description =
+        "Writes a consistent copy of /etc/pve, whether or not the daemon is running. The file is "
+        "not encrypted and contains private keys; it must be outside /etc/pve. Exits with 5 if the "
+        "store is corrupt and the backup may be incomplete.",
+    .examples = {"cfsgate backup /root/pve.backup", "cfsgate backup --check /root/pve.backup"},
     .options = {kForce, kCheck, kBackupKey, kNodeOfBackup},
     .run = run_backup,
 };

@@ -29,21 +29,21 @@ using nlohmann::json;
 
 constexpr Option kDirectory{.name = "directory",
                             .value = "DIR",
-                            .help = "where the backups go; it must be there",
+                            .help = "existing directory in which to store backups",
                             .file_key = "backup.directory"};
 constexpr Option kTakenBy{.name = "command",
                           .value = "COMMAND",
                           .help =
-                              "takes each backup instead of a directory: run with sh, it reads the "
-                              "backup, and finds its name in $CFSGATE_BACKUP",
+                              "shell command that reads each backup from standard input; "
+                              "$CFSGATE_BACKUP contains the file name",
                           .file_key = "backup.command"};
 constexpr Option kCertificate{.name = "certificate",
                               .value = "FILE",
-                              .help = "whoever has its private key can read the backups",
+                              .help = "certificate to encrypt backups with",
                               .file_key = "backup.certificate"};
 constexpr Option kKept{.name = "keep",
                        .value = "COUNT",
-                       .help = "how many backups of this node stay in the directory",
+                       .help = "number of this node's backups to keep in the directory",
                        .initial = "30",
                        .max = 100'000,
                        .file_key = "backup.keep"};
@@ -95,8 +95,8 @@ Result<std::size_t> put_into(const std::string& directory, const std::string& na
                              const std::string& begin, const std::string& bytes, std::size_t keep) {
     std::error_code error;
     if (!std::filesystem::is_directory(directory, error)) {
-        return fail(Errno::NotFound, directory + ": " +
-                                         (error ? error.message() : "this is no directory") +
+        return fail(Errno::NotFound, "cannot write backup to " + directory + ": " +
+                                         (error ? error.message() : "not a directory") +
                                          "; is its disk mounted?");
     }
     CFSGATE_TRY(remove_parts(directory, begin));
@@ -116,7 +116,7 @@ Status hand_to(const std::string& command, const std::string& name, const std::s
     ::setenv("CFSGATE_BACKUP", name.c_str(), 1);
     const int code = CFSGATE_TRY(feed_program({"/bin/sh", "-c", command}, bytes));
     if (code == 0) return {};
-    return fail(Errno::InputOutput, "the command for backups ended with " + std::to_string(code));
+    return fail(Errno::InputOutput, "backup command failed with exit code " + std::to_string(code));
 }
 
 int run_backup_job(const Arguments& arguments) {
@@ -124,22 +124,22 @@ int run_backup_job(const Arguments& arguments) {
     const std::string command = arguments.text(kTakenBy);
     if (directory.empty() == command.empty()) {
         return report({kUsage,
-                       "either backup.directory or backup.command must say where backups go; "
+                       "set exactly one of backup.directory and backup.command; "
                        "see /usr/share/doc/cfsgate/backup.md"});
     }
     if (!arguments.has(kCertificate)) {
         return report({kUsage,
-                       "backup.certificate is missing: the tree holds keys and passwords, so "
-                       "backups are encrypted; see /usr/share/doc/cfsgate/backup.md"});
+                       "backup.certificate is not set; it is required because backups contain keys "
+                       "and passwords; see /usr/share/doc/cfsgate/backup.md"});
     }
     const auto certificate = read_pem_file(arguments.text(kCertificate));
     if (!certificate) return report({kFailed, certificate.error().detail});
     Answer backup = take_backup(arguments);
     if (!backup.response) return report(backup.error);
     if (backup.response->value("damaged", false)) {
-        return report({kFailed, arguments.state +
-                                    ": the store is damaged, and this would not be all of it; no "
-                                    "backup was made, and the old ones stay"});
+        return report(
+            {kFailed, arguments.state + ": backup skipped because the store is corrupt; existing "
+                                        "backups were kept. Run 'cfsgate repair --dry-run'"});
     }
     const auto sealed = encrypt_for(*certificate, backup.body);
     if (!sealed) {
@@ -170,8 +170,8 @@ int run_backup_job(const Arguments& arguments) {
         return kOk;
     }
     print_line(name + ": " + std::to_string(sealed->size()) + " bytes, " +
-               (directory.empty() ? "taken by the command" : "in " + directory) +
-               (removed == 0 ? "" : "; " + std::to_string(removed) + " old ones removed"));
+               (directory.empty() ? "passed to the backup command" : "in " + directory) +
+               (removed == 0 ? "" : "; old backups deleted: " + std::to_string(removed)));
     return kOk;
 }
 
@@ -179,7 +179,12 @@ int run_backup_job(const Arguments& arguments) {
 
 const Command kBackupJobCommand{
     .name = "backup-job",
-    .summary = "Makes the backup that the configuration asks for; a timer runs it daily.",
+    .summary = "Run the scheduled, encrypted backup",
+    .description =
+        "Encrypts a backup and either stores it in a directory, deleting the oldest ones, or pipes "
+        "it to a command. The options default to the [backup] section of cfsgate.conf. "
+        "cfsgate-backup.timer runs this daily.",
+    .examples = {"cfsgate backup-job --directory /mnt/backup --certificate /root/backup.crt"},
     .options = {kDirectory, kTakenBy, kCertificate, kKept, kNodeOfBackup},
     .run = run_backup_job,
 };

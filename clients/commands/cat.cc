@@ -34,10 +34,10 @@ int print_cat(const Arguments& arguments, const std::string& path, const nlohman
         return kOk;
     }
     const auto content = decode_base64(response.value("data", ""));
-    if (!content) return report({kFailed, path + ": the answer does not decode"});
+    if (!content) return report({kFailed, path + ": invalid response from the daemon"});
     const std::size_t written = std::fwrite(content->data(), 1, content->size(), stdout);
     if (written != content->size() || std::fflush(stdout) != 0) {
-        return report({kFailed, "stdout: cannot be written"});
+        return report({kFailed, "cannot write to standard output"});
     }
     return kOk;
 }
@@ -72,13 +72,17 @@ int run_cat(const Arguments& arguments) {
 const Command kCatCommand{
     .name = "cat",
     .operands = "PATH",
-    .summary = "Prints a file of the tree, also without a daemon.",
+    .summary = "Print a file",
+    .description =
+        "PATH is relative to /etc/pve. Reads the store directly if the daemon is not running, or "
+        "if --state selects another store.",
+    .examples = {"cfsgate cat storage.cfg"},
     .run = run_cat,
 };
 const Command kGetCommand{
     .name = "get",
     .operands = "PATH",
-    .summary = "The same as cat.",
+    .summary = "Print a file (same as cat)",
     .run = run_cat,
 };
 

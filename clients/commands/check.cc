@@ -38,7 +38,8 @@ void print_text(const json& answer) {
         print_line(finding.value("where", "") + ": " + finding.value("what", ""));
     }
     std::printf("%zu findings in %s: version %s, %s entries, %s bytes, checksum %s\n",
-                answer["findings"].size(), whole ? "the store" : "the tree of the running daemon",
+                answer["findings"].size(),
+                whole ? "the store" : "the current state of the running daemon",
                 answer["version"].dump().c_str(), answer["entries"].dump().c_str(),
                 answer["bytes"].dump().c_str(), answer.value("checksum", "").c_str());
     if (!whole) return;
@@ -99,7 +100,11 @@ int run_check(const Arguments& arguments) {
 
 const Command kCheckCommand{
     .name = "check",
-    .summary = "Looks for anything wrong in the store; changes nothing.",
+    .summary = "Check the store for corruption",
+    .description =
+        "Changes nothing. Checks the current state if the daemon is running, and also the journal "
+        "and snapshots if it is stopped. Exits with 1 if it finds a problem.",
+    .examples = {"cfsgate check", "cfsgate check --state /mnt/old/var/lib/pve-cluster"},
     .run = run_check,
 };
 

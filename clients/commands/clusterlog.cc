@@ -21,10 +21,10 @@ using nlohmann::json;
 
 constexpr Option kNewest{.name = "count,n",
                          .value = "COUNT",
-                         .help = "how many, the newest of all",
+                         .help = "number of recent messages to show",
                          .initial = "50",
                          .max = 1'000'000'000};
-constexpr Option kFollow{.name = "follow,f", .help = "go on with what is reported"};
+constexpr Option kFollow{.name = "follow,f", .help = "keep printing new messages"};
 
 constexpr std::chrono::seconds kBetweenLogLooks{1};
 /// More than any node reports between two looks.
@@ -82,7 +82,11 @@ int run_clusterlog(const Arguments& arguments) {
 
 const Command kClusterLogCommand{
     .name = "clusterlog",
-    .summary = "Shows what programs on all nodes have reported.",
+    .summary = "Show the cluster log",
+    .description =
+        "Prints the messages that Proxmox VE services on all nodes have logged, oldest first. For "
+        "changes to files, use \"cfsgate log\".",
+    .examples = {"cfsgate clusterlog -n 20", "cfsgate clusterlog --follow"},
     .options = {kNewest, kFollow},
     .run = run_clusterlog,
 };

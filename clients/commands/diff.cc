@@ -26,7 +26,8 @@ std::string kind_of(const json& entry) {
 /// Why the contents are not compared; empty where they are.
 std::string why_not_shown(const json& entry) {
     if (kind_of(entry) != "file" || entry.contains("data")) return "";
-    return is_true(entry, {"purged"}) ? "was purged" : "is too much; look at a part";
+    return is_true(entry, {"purged"}) ? "was purged"
+                                      : "exceeds the size limit; compare a narrower path";
 }
 
 std::string content_of(const json& entry) {
@@ -63,7 +64,8 @@ std::string text_of(const json& change, const std::string& at, const std::string
     return text.empty() ? path + ": " + kinds + ", empty\n" : text;
 }
 
-constexpr Option kNames{.name = "names", .help = "only which entries differ"};
+constexpr Option kNames{.name = "names",
+                        .help = "list the entries that differ, without their contents"};
 
 int run_diff(const Arguments& arguments) {
     const PathAt one = tree_path_at(arguments, arguments.operands[0]);
@@ -75,7 +77,7 @@ int run_diff(const Arguments& arguments) {
     }
     if (one.position.empty() || (arguments.operands.size() > 1 && other.position.empty())) {
         return report({kUsage,
-                       "diff: a position is missing: PATH@VERSION, PATH@#RECORD or "
+                       "diff: missing position: specify PATH@VERSION, PATH@#RECORD or "
                        "PATH@SNAPSHOT; see cfsgate log"});
     }
     requests::Diff request{.path = one.path,
@@ -99,7 +101,7 @@ int run_diff(const Arguments& arguments) {
         if (::isatty(STDOUT_FILENO) != 0) text = for_terminal(text);
         std::fwrite(text.data(), 1, text.size(), stdout);
     }
-    if (std::fflush(stdout) != 0) return report({kFailed, "stdout: cannot be written"});
+    if (std::fflush(stdout) != 0) return report({kFailed, "cannot write to standard output"});
     return kOk;
 }
 
@@ -108,7 +110,13 @@ int run_diff(const Arguments& arguments) {
 const Command kDiffCommand{
     .name = "diff",
     .operands = "PATH@POSITION [PATH@POSITION]",
-    .summary = "Shows what has changed since, or between two positions.",
+    .summary = "Compare two versions of a file or directory",
+    .description =
+        "Prints a unified diff between two positions, or between one position and the current "
+        "state. Omit the first PATH to compare everything. POSITION is a version (17), a journal "
+        "record (#230) or a snapshot name.",
+    .examples = {"cfsgate diff storage.cfg@17", "cfsgate diff storage.cfg@17 @21",
+                 "cfsgate diff --names @before-upgrade"},
     .options = {kNames},
     .run = run_diff,
 };

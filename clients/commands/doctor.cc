@@ -22,6 +22,7 @@
 #include "clients/text/output.h"
 #include "store/base/base64.h"
 #include "store/base/files.h"
+#include "store/model/corosync_conf.h"
 #include "store/model/digest.h"
 #include "store/model/limits.h"
 
@@ -67,7 +68,8 @@ public:
             found_.push_back(check_clock(clock()));
             if (cluster() != nullptr) look_at_cluster(*cluster());
         } else {
-            found_.push_back({Level::Ok, "cluster", "this node is in none: nothing more to check"});
+            found_.push_back(
+                {Level::Ok, "cluster", "standalone node; cluster checks do not apply"});
         }
         return std::move(found_);
     }
@@ -87,7 +89,7 @@ private:
         status_ = std::move(answer.status);
         if (!status_->node.empty()) name_ = status_->node;
         found_.push_back({Level::Ok, "daemon",
-                          "it runs, version " + status_->version + ", mode " +
+                          "running, version " + status_->version + ", mode " +
                               std::string(identifier(status_->mode))});
         found_.push_back(check_store(status_->store));
         const Answer conf = ask(arguments_.control, requests::Get{"corosync.conf"});
@@ -98,7 +100,10 @@ private:
     }
 
     bool is_in_cluster() const {
-        return conf_in_tree_ || cluster() != nullptr || ::access(corosync_conf_.c_str(), F_OK) == 0;
+        if (conf_in_tree_ || cluster() != nullptr) return true;
+        // The corosync package installs a sample file on hosts that belong to no cluster.
+        const auto text = read_small_file(corosync_conf_, limits::kFileBytesMax);
+        return text ? !is_example(*text) : ::access(corosync_conf_.c_str(), F_OK) == 0;
     }
 
     void look_at_corosync() {
@@ -109,21 +114,27 @@ private:
                                                      : responses::GroupState::Unknown));
         if (status_ && status_->mode == responses::DaemonMode::Local) {
             found_.push_back({Level::Warning, "mode",
-                              "the daemon runs in local mode beside a corosync.conf: other nodes "
-                              "see none of its changes"});
+                              "the daemon is in local mode although corosync.conf exists; changes "
+                              "are not replicated"});
         }
         const std::string& path = corosync_conf_;
         const auto text = read_small_file(path, limits::kFileBytesMax);
         if (!text) {
             found_.push_back({Level::Problem, "corosync.conf",
-                              text.error().detail + "; the daemon writes it at its next start"});
+                              text.error().detail + "; restart the daemon to recreate it"});
             return;
         }
         const auto faults = faults_of(*text);
         const auto tree_faults = faults.empty() && conf_in_tree_ ? faults_of(*conf_in_tree_)
                                                                  : std::vector<std::string>();
-        found_.push_back(check_conf_copies(path, *text, conf_in_tree_,
-                                           tree_faults.empty() ? "" : tree_faults.front()));
+        if (status_ && !conf_in_tree_) {
+            found_.push_back({Level::NotChecked, "corosync.conf",
+                              "cannot compare " + path + ": the daemon has no corosync.conf in " +
+                                  arguments_.mount});
+        } else {
+            found_.push_back(check_conf_copies(path, *text, conf_in_tree_,
+                                               tree_faults.empty() ? "" : tree_faults.front()));
+        }
         if (!listens) {
             for (const std::string& fault : faults)
                 found_.push_back({Level::Problem, "start of corosync", fault});
@@ -220,8 +231,9 @@ void print_findings(const std::vector<Diagnosis>& findings) {
     clients::print_json(answer);
 }
 
-constexpr Option kMend{.name = "mend",
-                       .help = "start a corosync that does not start because of corosync.conf"};
+constexpr Option kMend{.name = "fix",
+                       .help = "repair a corosync.conf that prevents corosync from starting",
+                       .alias = "mend"};
 
 int run_doctor(const Arguments& arguments) {
     if (arguments.has(kMend)) return mend_configuration(arguments);
@@ -241,7 +253,13 @@ int run_doctor(const Arguments& arguments) {
 
 const Command kDoctorCommand{
     .name = "doctor",
-    .summary = "Looks for what stops clusters, and says what to do.",
+    .summary = "Diagnose problems with the daemon and corosync",
+    .description =
+        "Checks the daemon, free disk space and, on a cluster member, name resolution, "
+        "corosync.conf, the authkey, the clock and quorum. Exits with 1 if it finds a problem. "
+        "With --fix, it selects the newest corosync.conf with which corosync can start, starts "
+        "corosync and distributes that file to all members.",
+    .examples = {"cfsgate doctor", "cfsgate doctor --fix --dry-run"},
     .options = change_options({kMend}),
     .run = run_doctor,
 };

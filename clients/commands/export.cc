@@ -50,8 +50,9 @@ int run_export(const Arguments& arguments) {
     } else if (offline.error.code != kInUse) {
         return report(offline.error);
     } else if (is_own) {
-        return report({kFailed, file + ": beside the store of a running daemon a config.db would "
-                                       "count for more than the store; choose another FILE"});
+        return report({kFailed, "cannot export to " + file +
+                                    " while the daemon is running: it would take precedence over "
+                                    "the store at the next start; choose another file"});
     } else {
         const Answer answer = ask_holder(arguments, encode(requests::Tree{}), offline.error);
         if (!answer.response) return report(answer.error);
@@ -72,7 +73,11 @@ int run_export(const Arguments& arguments) {
 const Command kExportCommand{
     .name = "export",
     .operands = "FILE",
-    .summary = "Writes the tree as a config.db that must not exist yet.",
+    .summary = "Write the current state as a pmxcfs config.db",
+    .description =
+        "FILE must not exist. Works whether or not the daemon is running. Exits with 5 if the "
+        "store is corrupt and the file may be incomplete.",
+    .examples = {"cfsgate export /root/config.db"},
     .run = run_export,
 };
 

@@ -13,8 +13,7 @@ namespace {
 
 using nlohmann::json;
 
-constexpr Option kAllNodes{.name = "all-nodes",
-                           .help = "also ask the other nodes of the cluster that are there"};
+constexpr Option kAllNodes{.name = "all-nodes", .help = "also purge on all other online nodes"};
 
 std::string names(const json& nodes, const char* key) {
     std::string text;
@@ -25,31 +24,32 @@ std::string names(const json& nodes, const char* key) {
 }
 
 void print_purged(const Arguments& arguments, const json& answer, const std::string& path) {
-    print_line("'" + path + "': " + text_field(answer, {"records"}) + " journal records and " +
-               std::to_string(list_field(answer, {"snapshots"}).size()) +
-               " snapshots of this node have lost content");
+    print_line("'" + path + "': purged from " + text_field(answer, {"records"}) +
+               " journal records and " + std::to_string(list_field(answer, {"snapshots"}).size()) +
+               " snapshots on this node");
     for (const json& file : list_field(answer, {"still_there"})) {
-        print_line("still in the tree, with its present content: " + file.get<std::string>());
+        print_line("current content not purged: " + file.get<std::string>());
     }
     if (is_true(answer, {"config_db"})) {
-        std::puts("config.db in the state directory, of an import or export, is as it was");
+        std::puts("not purged: the imported or exported config.db in the state directory");
     }
     if (!arguments.has(kAllNodes)) {
         return void(
-            std::puts("Other nodes keep their past, and backups what they have: do the "
-                      "same on every node, or use --all-nodes."));
+            std::puts("Backups and other nodes were not purged. Repeat this on every node, or use "
+                      "--all-nodes."));
     }
     const std::string asked = names(field(answer, {"nodes"}), "asked");
     if (!asked.empty()) {
-        std::printf("asked to do the same, with the result in their logs: %s\n", asked.c_str());
+        std::printf("purge requested on %s; check their logs for the result\n", asked.c_str());
     }
-    std::puts("Backups keep what they have, and so do nodes that run pmxcfs.");
+    std::puts("Backups and pmxcfs nodes were not purged.");
 }
 
 int report_missed(const json& answer) {
     const std::string missed = names(field(answer, {"nodes"}), "missed");
     if (missed.empty()) return kOk;
-    return report({kFailed, "not in the group, so not asked, and they keep their past: " + missed});
+    return report({kFailed, "cannot purge on offline nodes: " + missed +
+                                "; repeat the command when they are online"});
 }
 
 int run_history_purge(const Arguments& arguments) {
@@ -69,8 +69,8 @@ int run_history_purge(const Arguments& arguments) {
     if (const int missed = report_missed(*response); missed != kOk) code = missed;
     for (const json& file : list_field(*response, {"unreadable"})) {
         code = report({kFailed, file.get<std::string>() +
-                                    ": is damaged, and may still hold what should go; delete it "
-                                    "if you do not need it"});
+                                    ": cannot purge this file because it is corrupt; it may still "
+                                    "contain the data, so delete it if you do not need it"});
     }
     return code;
 }
@@ -80,7 +80,13 @@ int run_history_purge(const Arguments& arguments) {
 const Command kHistoryPurgeCommand{
     .name = "history purge",
     .operands = "PATH",
-    .summary = "Takes the content of PATH out of this node's past, or all nodes'.",
+    .summary = "Erase a path's earlier contents from history",
+    .description =
+        "Permanently erases the earlier contents of PATH, or of everything below it, from this "
+        "node's journal and snapshots. Current content is kept, so delete or replace the file "
+        "first. Backups are not affected.",
+    .examples = {"cfsgate history purge priv/leaked.key",
+                 "cfsgate history purge --all-nodes priv/leaked.key"},
     .options = {kAllNodes},
     .run = run_history_purge,
 };

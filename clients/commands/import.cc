@@ -50,7 +50,7 @@ int run_import(const Arguments& arguments) {
     }
     if (store::Store::exists(arguments.state)) {
         return report({kFailed, arguments.state +
-                                    ": there is a store already; import into a new directory, or "
+                                    ": a store already exists; import into a new directory, or "
                                     "start the daemon with --use=config.db"});
     }
     const Status done = import_into(arguments.state, *database);
@@ -64,7 +64,9 @@ int run_import(const Arguments& arguments) {
 const Command kImportCommand{
     .name = "import",
     .operands = "FILE",
-    .summary = "Makes a new store of a config.db.",
+    .summary = "Create a store from a pmxcfs config.db",
+    .description = "The daemon must be stopped, and the state directory must not contain a store.",
+    .examples = {"cfsgate import /root/config.db"},
     .run = run_import,
 };
 

@@ -24,15 +24,12 @@ using nlohmann::json;
 
 constexpr Option kCount{.name = "count,n",
                         .value = "COUNT",
-                        .help = "how many, the newest of all",
+                        .help = "maximum number of changes to show",
                         .initial = "100",
                         .max = 1'000'000'000};
-constexpr Option kSince{
-    .name = "since",
-    .value = "TIME",
-    .help = "only changes from this time on: '2026-01-31 13:45', 13:45, 90m, ..."};
-constexpr Option kUntil{.name = "until", .value = "TIME", .help = "only changes up to this time"};
-constexpr Option kReverse{.name = "reverse", .help = "the oldest first, and the oldest of all"};
+constexpr Option kSince{.name = "since", .value = "TIME", .help = "show changes at or after TIME"};
+constexpr Option kUntil{.name = "until", .value = "TIME", .help = "show changes at or before TIME"};
+constexpr Option kReverse{.name = "reverse", .help = "start with the oldest change"};
 
 TableRow row_of(const json& record) {
     const std::string who = who_text(record);
@@ -70,8 +67,7 @@ std::string gap_text(const json& gap) {
 int report_gaps(const json& gaps) {
     int code = kOk;
     for (const json& gap : gaps) {
-        code = report({kFailed, "the journal is damaged: changes of " + gap_text(gap) +
-                                    " are missing in this list"});
+        code = report({kFailed, "the journal is corrupt: this list omits " + gap_text(gap)});
     }
     return code;
 }
@@ -166,7 +162,11 @@ int run_log(const Arguments& arguments) {
 const Command kLogCommand{
     .name = "log",
     .operands = "[PATH]",
-    .summary = "Shows what was done, when, on which node and by whom; the newest first.",
+    .summary = "List changes, newest first",
+    .description =
+        "Prints the version, journal record, time, node, author, operation and path of each change "
+        "to PATH or below it. TIME is a date and time, a time of day, or an age such as 90m.",
+    .examples = {"cfsgate log storage.cfg", "cfsgate log --since 2h --who nodes"},
     .options = {kCount, kSince, kUntil, kReverse, kWho},
     .run = run_log,
 };

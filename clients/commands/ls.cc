@@ -73,7 +73,11 @@ int run_ls(const Arguments& arguments) {
 const Command kLsCommand{
     .name = "ls",
     .operands = "[PATH]",
-    .summary = "Lists a directory of the tree, also without a daemon.",
+    .summary = "List a directory",
+    .description =
+        "PATH is relative to /etc/pve. Reads the store directly if the daemon is not running, or "
+        "if --state selects another store.",
+    .examples = {"cfsgate ls nodes"},
     .run = run_ls,
 };
 

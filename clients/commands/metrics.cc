@@ -15,7 +15,7 @@ int run_metrics(const Arguments& arguments) {
     // A collector for Prometheus reads it as it is: no name of the tree is in it.
     const std::string text = text_field(*response, {"text"});
     if (std::fputs(text.c_str(), stdout) < 0 || std::fflush(stdout) != 0) {
-        return report({kFailed, "stdout: cannot be written"});
+        return report({kFailed, "cannot write to standard output"});
     }
     return kOk;
 }
@@ -24,7 +24,8 @@ int run_metrics(const Arguments& arguments) {
 
 const Command kMetricsCommand{
     .name = "metrics",
-    .summary = "Prints the daemon's numbers for Prometheus.",
+    .summary = "Print metrics in the Prometheus text format",
+    .description = "To serve the metrics over HTTP instead, set metrics-listen in cfsgate.conf.",
     .run = run_metrics,
 };
 

@@ -18,7 +18,9 @@ int run_mkdir(const Arguments& arguments) {
 const Command kMkdirCommand{
     .name = "mkdir",
     .operands = "PATH",
-    .summary = "Makes a directory.",
+    .summary = "Create a directory",
+    .description = "The parent directory must exist. In a cluster, this requires quorum.",
+    .examples = {"cfsgate mkdir nodes/n1/qemu-server"},
     .run = run_mkdir,
 };
 

@@ -23,8 +23,8 @@ namespace {
 
 constexpr Option kP9ReadOnly{.name = "read-only", .help = "mount read-only"};
 constexpr Option kP9Options{.name = "options,o",
-                            .value = "EXTRA",
-                            .help = "further mount options; they win",
+                            .value = "OPTIONS",
+                            .help = "additional mount options, which override the defaults",
                             .repeats = true};
 constexpr std::chrono::seconds kP9MountLimit{60};
 constexpr std::size_t kFileSystemsBytesMax = 65536;
@@ -34,7 +34,7 @@ Status look_for_server(const std::string& socket) {
     sockaddr_un address{};
     address.sun_family = AF_UNIX;
     if (socket.size() >= sizeof(address.sun_path)) {
-        return fail(Errno::NameTooLong, socket + ": too long for a socket");
+        return fail(Errno::NameTooLong, socket + ": socket path is too long");
     }
     std::memcpy(&address.sun_path[0], socket.data(), socket.size());
     const UniqueFd probe(::socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0));
@@ -66,22 +66,21 @@ int run_mount_9p(const Arguments& arguments) {
     if (!place) return report({kFailed, place.error().detail});
     const std::string socket = std::filesystem::path(arguments.control).replace_filename("9p");
     if (const Status served = look_for_server(socket); !served) {
-        return report(
-            {kNotReachable,
-             served.error().detail + "; is cfsgated running, with 9p = on, and are you root?"});
+        return report({kNotReachable,
+                       served.error().detail +
+                           "; check that cfsgated is running with 9p = on, and run this as root"});
     }
     if (!kernel_has_9p()) {
-        return report(
-            {kFailed,
-             "this kernel has no 9P: the modules 9p and 9pnet_fd are missing; some kernels for "
-             "virtual machines leave them out"});
+        return report({kFailed,
+                       "cannot mount: this kernel lacks the modules 9p and 9pnet_fd; install a "
+                       "kernel that includes them, or use 'cfsgate mount-nfs'"});
     }
     const auto code =
         run_program({"mount", "-t", "9p", "-o", p9_mount_options(arguments), socket, *place},
                     kP9MountLimit, Messages::Show);
     if (!code) return report({kFailed, code.error().detail});
     if (*code == 0) return kOk;
-    return report({kFailed, *place + ": mount failed (" + std::to_string(*code) + ")"});
+    return report({kFailed, *place + ": mount failed (exit code " + std::to_string(*code) + ")"});
 }
 
 }  // namespace
@@ -89,7 +88,11 @@ int run_mount_9p(const Arguments& arguments) {
 const Command kMount9pCommand{
     .name = "mount-9p",
     .operands = "DIR",
-    .summary = "Mounts the tree by 9P from this host's daemon.",
+    .summary = "Mount this node's 9P export",
+    .description =
+        "Mounts the export on DIR through the daemon's Unix socket. Requires the kernel modules 9p "
+        "and 9pnet_fd.",
+    .examples = {"cfsgate mount-9p --read-only /srv/pve9p"},
     .options = {kP9ReadOnly, kP9Options},
     .run = run_mount_9p,
     .common = Common::Places,

@@ -22,15 +22,15 @@ namespace {
 
 constexpr Option kAddress{.name = "address",
                           .value = "ADDRESS",
-                          .help = "where the local daemon listens",
+                          .help = "address on which the local daemon listens",
                           .initial = "127.0.0.1"};
 constexpr Option kReadOnly{.name = "read-only", .help = "mount read-only"};
 constexpr Option kExtraOptions{.name = "options,o",
-                               .value = "EXTRA",
-                               .help = "further mount options; they win",
+                               .value = "OPTIONS",
+                               .help = "additional mount options, which override the defaults",
                                .repeats = true};
 constexpr Option kUnmount{.name = "unmount",
-                          .help = "take the mount at DIR away, whatever uses it"};
+                          .help = "unmount DIR, even if it is busy or the server is down"};
 
 constexpr int kProbeSeconds = 5;
 constexpr std::chrono::seconds kMountLimit{60};
@@ -44,9 +44,10 @@ Result<std::string> nfs_mount_at(const std::string& directory) {
     std::string place = CFSGATE_TRY(to_mount_point(directory));
     const MountTable table = CFSGATE_TRY(read_mount_table());
     const MountEntry* mount = find_mount(table, place);
-    if (mount == nullptr) return fail(Errno::NotFound, place + ": nothing is mounted there");
+    if (mount == nullptr) return fail(Errno::NotFound, "cannot unmount " + place + ": not mounted");
     if (!mount->type.starts_with("nfs")) {
-        return fail(Errno::Invalid, place + ": the mount is no NFS mount but " + mount->type);
+        return fail(Errno::Invalid,
+                    "cannot unmount " + place + ": not an NFS mount (type " + mount->type + ")");
     }
     return place;
 }
@@ -73,8 +74,9 @@ int mount(const Arguments& arguments) {
     const auto code = run_program(mount_command(from, *place), kMountLimit, Messages::Show);
     if (!code) return report(failed(code.error().detail));
     if (*code == 0) return kOk;
-    const std::string hint = has_helper() ? "" : "; install nfs-common, which brings mount.nfs";
-    return report(failed(*place + ": mount failed (" + std::to_string(*code) + ")" + hint));
+    const std::string hint = has_helper() ? "" : "; install nfs-common, which provides mount.nfs";
+    return report(
+        failed(*place + ": mount failed (exit code " + std::to_string(*code) + ")" + hint));
 }
 
 /// -i and -c: no helper that talks to the server, no look at the directory itself.
@@ -104,13 +106,14 @@ int unmount(const Arguments& arguments) {
     const bool answers = probe(arguments).has_value();
     if (answers && umount(*place, {}, Messages::Hide)) return kOk;
     if (!answers && force(*place)) {
-        std::printf("%s: no server answers, unmounted by force\n", place->c_str());
+        std::printf("%s: server not responding; unmounted by force\n", place->c_str());
         return kOk;
     }
     if (!umount(*place, {"-l"}, Messages::Show)) {
-        return report(failed(*place + ": cannot be unmounted; are you root?"));
+        return report(failed("cannot unmount " + *place + "; run this as root"));
     }
-    std::printf("%s: in use, detached; gone when its last user is\n", place->c_str());
+    std::printf("%s: busy; detached, and will be unmounted when no longer in use\n",
+                place->c_str());
     return kOk;
 }
 
@@ -123,7 +126,10 @@ int run_mount_nfs(const Arguments& arguments) {
 const Command kMountNfsCommand{
     .name = "mount-nfs",
     .operands = "DIR",
-    .summary = "Mounts the tree by NFS from this host's daemon, or unmounts.",
+    .summary = "Mount or unmount this node's NFS export",
+    .description =
+        "Mounts the export on DIR with the recommended options. Requires the nfs-common package.",
+    .examples = {"cfsgate mount-nfs /srv/pve", "cfsgate mount-nfs --unmount /srv/pve"},
     .options = {kAddress, kNfsPort, kReadOnly, kExtraOptions, kUnmount},
     .run = run_mount_nfs,
     .common = Common::NfsServer,

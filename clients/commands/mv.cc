@@ -19,7 +19,9 @@ int run_mv(const Arguments& arguments) {
 const Command kMvCommand{
     .name = "mv",
     .operands = "FROM TO",
-    .summary = "Renames a file or a directory.",
+    .summary = "Rename a file or directory",
+    .description = "Replaces an existing file at TO. In a cluster, this requires quorum.",
+    .examples = {"cfsgate mv storage.cfg.new storage.cfg"},
     .run = run_mv,
 };
 

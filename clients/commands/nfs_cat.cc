@@ -28,7 +28,9 @@ int run_nfs_cat(const Arguments& arguments) {
 const Command kNfsCatCommand{
     .name = "nfs cat",
     .operands = "PATH",
-    .summary = "Prints a file over NFS.",
+    .summary = "Print a file over NFS",
+    .description = "PATH is relative to the root of the export.",
+    .examples = {"cfsgate nfs cat --server 192.0.2.1 storage.cfg"},
     .options = with_nfs_options({}),
     .run = run_nfs_cat,
     .common = Common::NfsServer,

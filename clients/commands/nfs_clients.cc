@@ -64,7 +64,8 @@ int run_nfs_clients(const Arguments& arguments) {
 
 const Command kNfsClientsCommand{
     .name = "nfs clients",
-    .summary = "Shows who is connected to the daemon by NFS.",
+    .summary = "List this node's NFS connections",
+    .description = "Prints the address, user, traffic and last error of each connection.",
     .run = run_nfs_clients,
 };
 

@@ -12,7 +12,8 @@ namespace {
 
 using nlohmann::json;
 
-constexpr Option kLong{.name = "long,l", .help = "mode, owner, size and time too"};
+constexpr Option kLong{.name = "long,l",
+                       .help = "also show mode, owner, size and modification time"};
 
 json to_json(const NfsEntry& entry, const std::string& target) {
     json value = to_json(entry.attributes);
@@ -76,7 +77,9 @@ int run_nfs_ls(const Arguments& arguments) {
 const Command kNfsLsCommand{
     .name = "nfs ls",
     .operands = "[PATH]",
-    .summary = "Lists a directory over NFS, without a mount.",
+    .summary = "List a directory over NFS",
+    .description = "PATH is relative to the root of the export.",
+    .examples = {"cfsgate nfs ls -l nodes"},
     .options = with_nfs_options({kJson, kLong}),
     .run = run_nfs_ls,
     .common = Common::NfsServer,

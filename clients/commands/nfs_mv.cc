@@ -17,7 +17,9 @@ int run_nfs_mv(const Arguments& arguments) {
 const Command kNfsMvCommand{
     .name = "nfs mv",
     .operands = "FROM TO",
-    .summary = "Renames over NFS.",
+    .summary = "Rename a file or directory over NFS",
+    .description = "Replaces an existing file at TO.",
+    .examples = {"cfsgate nfs mv storage.cfg.new storage.cfg"},
     .options = with_nfs_options({}),
     .run = run_nfs_mv,
     .common = Common::NfsServer,

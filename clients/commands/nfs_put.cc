@@ -19,7 +19,7 @@ namespace cfsgate::clients {
 namespace {
 
 constexpr Option kInPlace{.name = "in-place",
-                          .help = "overwrite the file itself; others may see it empty or in part"};
+                          .help = "overwrite the file directly; readers may see partial content"};
 constexpr int kCleanUpSeconds = 2;
 constexpr std::array kSignals{SIGINT, SIGTERM, SIGHUP};
 
@@ -75,7 +75,7 @@ Status replace(NfsConnection& nfs, const Arguments& arguments, const std::string
     if (done) return done;
     const auto cleaned = clean_up(nfs, arguments, temporary);
     if (!cleaned) {
-        std::fprintf(stderr, "cfsgate: %s may be left over: %s\n", temporary.c_str(),
+        std::fprintf(stderr, "cfsgate: cannot delete temporary file %s: %s\n", temporary.c_str(),
                      cleaned.error().detail.c_str());
     }
     return done;
@@ -90,7 +90,8 @@ int run_nfs_put(const Arguments& arguments) {
     const auto content = read_input(arguments.operands.size() > 1 ? arguments.operands[1] : "-");
     if (!content) return report({kFailed, content.error().detail});
     const std::string path = nfs_path(arguments);
-    if (path.empty()) return report({kFailed, "a file must be named, not the root"});
+    if (path.empty())
+        return report({kFailed, "cannot write to the root of the export; specify a file"});
     int code = kOk;
     const auto nfs = open_nfs(arguments, code);
     if (!nfs) return code;
@@ -108,7 +109,11 @@ int run_nfs_put(const Arguments& arguments) {
 const Command kNfsPutCommand{
     .name = "nfs put",
     .operands = "PATH [FILE]",
-    .summary = "Replaces a file over NFS by stdin or FILE, as a whole.",
+    .summary = "Write a file over NFS",
+    .description =
+        "Copies FILE or standard input to a temporary file and renames it to PATH, so that readers "
+        "never see partial content.",
+    .examples = {"cfsgate nfs put datacenter.cfg /root/datacenter.cfg"},
     .options = with_nfs_options({kInPlace}),
     .run = run_nfs_put,
     .common = Common::NfsServer,

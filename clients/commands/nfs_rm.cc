@@ -16,7 +16,9 @@ int run_nfs_rm(const Arguments& arguments) {
 const Command kNfsRmCommand{
     .name = "nfs rm",
     .operands = "PATH",
-    .summary = "Removes a file or an empty directory over NFS.",
+    .summary = "Delete a file or an empty directory over NFS",
+    .description = "The content remains in the server's history.",
+    .examples = {"cfsgate nfs rm storage.cfg.old"},
     .options = with_nfs_options({}),
     .run = run_nfs_rm,
     .common = Common::NfsServer,

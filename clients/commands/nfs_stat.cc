@@ -51,7 +51,9 @@ int run_nfs_stat(const Arguments& arguments) {
 const Command kNfsStatCommand{
     .name = "nfs stat",
     .operands = "PATH",
-    .summary = "Shows the attributes of an entry over NFS.",
+    .summary = "Show file attributes over NFS",
+    .description = "Does not follow a symbolic link at PATH.",
+    .examples = {"cfsgate nfs stat storage.cfg"},
     .options = with_nfs_options({kJson}),
     .run = run_nfs_stat,
     .common = Common::NfsServer,

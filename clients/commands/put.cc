@@ -22,7 +22,11 @@ int run_put(const Arguments& arguments) {
 const Command kPutCommand{
     .name = "put",
     .operands = "PATH",
-    .summary = "Writes stdin to a file of the tree, as a whole.",
+    .summary = "Write standard input to a file",
+    .description =
+        "Creates the file or replaces its content atomically. The limit is 1 MiB. In a cluster, "
+        "this requires quorum.",
+    .examples = {"cfsgate put datacenter.cfg </root/datacenter.cfg"},
     .run = run_put,
 };
 

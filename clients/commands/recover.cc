@@ -23,11 +23,10 @@ namespace {
 using nlohmann::json;
 
 constexpr Option kReplace{.name = "replace",
-                          .help = "move a store that is there aside, and win over a config.db"};
-constexpr Option kNewNodeName{
-    .name = "node-name",
-    .value = "NAME",
-    .help = "this host's name: its directory takes the place of that of the backup's node"};
+                          .help = "move an existing store aside and ignore an existing config.db"};
+constexpr Option kNewNodeName{.name = "node-name",
+                              .value = "NAME",
+                              .help = "rename the directory of the backed-up node to nodes/NAME"};
 
 /// Notes for the administrator; one a line.
 std::vector<std::string> advice(const Arguments& arguments, const store::BackupHeader& header,
@@ -36,32 +35,32 @@ std::vector<std::string> advice(const Arguments& arguments, const store::BackupH
     const std::string host = host_name();
     if (!done.moved_from.empty()) {
         lines.push_back("nodes/" + done.moved_from + " is now nodes/" + done.moved_to +
-                        ", with its guests and keys; the certificates in it name " +
+                        ", with its guests and keys; its certificates still name " +
                         done.moved_from +
-                        " and have to be made anew (cfsgate cluster updatecerts --force)");
+                        " and must be reissued with 'cfsgate cluster updatecerts --force'");
     } else if (!done.why_not_moved.empty()) {
-        lines.push_back("no node's directory was renamed: " + done.why_not_moved);
+        lines.push_back("no node directory was renamed: " + done.why_not_moved);
     } else if (!header.node.empty() && !arguments.has(kNewNodeName) && header.node != host) {
-        lines.push_back("this host is " + host + ", and the backup is of " + header.node +
-                        ": the tree is as it was, so " + host +
-                        " shows none of the guests of nodes/" + header.node +
-                        "; to take that node's place, recover with --node-name " + host);
+        lines.push_back("this host is " + host + ", but the backup is from " + header.node + ": " +
+                        host + " will not show the guests in nodes/" + header.node +
+                        "; to replace that node, recover with --node-name " + host);
     }
     if (!done.still_old.empty()) {
-        lines.push_back("these files still name " + done.moved_from + ": " +
+        lines.push_back("these files still refer to " + done.moved_from + ": " +
                         joined(done.still_old));
     }
     if (!done.cluster.empty()) {
         lines.push_back(
-            "the tree is of the cluster " + done.cluster +
+            "the backup is from cluster " + done.cluster +
             ": the daemon needs corosync, or 'local = yes' at the top of its configuration file. "
-            "If other nodes of it live, do not start it: join the cluster with an empty store");
+            "If other members are still running, do not start the daemon; join the cluster with an "
+            "empty store");
     }
     for (const auto& finding : done.mending.changed) {
         lines.push_back("changed: " + finding.where + ": " + finding.what);
     }
     for (const auto& taken : done.mending.taken_out) {
-        lines.push_back("left out: " + taken.path + ": " + taken.why);
+        lines.push_back("omitted: " + taken.path + ": " + taken.why);
     }
     return lines;
 }
@@ -70,7 +69,7 @@ int print_recover(const Arguments& arguments, const store::BackupHeader& header,
                   const store::RecoverReport& done) {
     auto lines = advice(arguments, header, done);
     const std::string aside = done.aside.empty() ? "" : arguments.state + "/" + done.aside;
-    if (!aside.empty()) lines.insert(lines.begin(), "the former store is kept in " + aside);
+    if (!aside.empty()) lines.insert(lines.begin(), "the previous store was moved to " + aside);
     if (arguments.json) {
         const json answer = {{"ok", true},
                              {"node", header.node},
@@ -109,13 +108,13 @@ Status make_room(const Arguments& arguments, store::RecoverOptions& options) {
     }
     if (store::Store::exists(state)) {
         return fail(Errno::Exists, state +
-                                       ": there is a store already; --replace moves it aside, and "
-                                       "--state names another directory");
+                                       ": a store already exists; use --replace to move it aside, "
+                                       "or --state to select another directory");
     }
     if (config_db) {
         return fail(Errno::Exists, store::config_db_path(state) +
-                                       ": there is a database already; --replace leaves it alone, "
-                                       "and the recovered store counts");
+                                       ": a database already exists; use --replace to keep the "
+                                       "file but give the recovered store precedence");
     }
     return {};
 }
@@ -156,7 +155,12 @@ int run_recover(const Arguments& arguments) {
 const Command kRecoverCommand{
     .name = "recover",
     .operands = "FILE",
-    .summary = "Makes a new store of a backup.",
+    .summary = "Create a store from a backup",
+    .description =
+        "The daemon must be stopped. Refuses to replace an existing store or config.db without "
+        "--replace. If other members of the cluster are still running, rejoin the cluster instead.",
+    .examples = {"cfsgate recover /root/pve.backup",
+                 "cfsgate recover --replace --key /root/backup.key /mnt/backup/n1.cfsgate"},
     .options = {kBackupKey, kReplace, kNewNodeName},
     .run = run_recover,
 };

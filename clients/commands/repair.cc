@@ -50,9 +50,9 @@ json to_json(const store::RepairReport& report, const std::vector<std::string>& 
 
 void print_finished(const std::string& state, const store::FinishedExchange& finished) {
     for (const std::string& line : finished.report) print_line(line);
-    std::string text = state + ": a new store was being put in place, which is done now";
+    std::string text = state + ": completed an interrupted store replacement";
     if (!finished.aside.empty()) {
-        text += "; what was there before is in " + state + "/" + finished.aside;
+        text += "; the previous files are in " + state + "/" + finished.aside;
     }
     if (!finished.report.empty()) text += ", with this report";
     print_line(text);
@@ -70,14 +70,14 @@ void print_repair(const Arguments& arguments, const store::RepairReport& report,
     const std::size_t entries = report.found.tree.entries.size();
     const char* state = arguments.state.c_str();
     if (report.found.is_well()) {
-        std::printf("%s: nothing is wrong%s; version %llu, %zu entries\n", state,
-                    report.finished ? " any more" : "", version, entries);
+        std::printf("%s: no %sproblems found; version %llu, %zu entries\n", state,
+                    report.finished ? "further " : "", version, entries);
     } else if (arguments.has(kDryRun)) {
-        std::printf("%s: would be made of %s: version %llu, %zu entries\n", state,
+        std::printf("%s: would be rebuilt from %s: version %llu, %zu entries\n", state,
                     report.found.source.c_str(), version, entries);
     } else {
         std::printf(
-            "%s: repaired, made of %s: version %llu, %zu entries; what was damaged is in "
+            "%s: repaired from %s: version %llu, %zu entries; the corrupt files are in "
             "%s/%s\n",
             state, report.found.source.c_str(), version, entries, state, report.aside.c_str());
     }
@@ -86,7 +86,7 @@ void print_repair(const Arguments& arguments, const store::RepairReport& report,
 Result<store::RepairReport> look(const Arguments& arguments) {
     if (store::exchange_is_under_way(arguments.state)) {
         return fail(Errno::Busy, arguments.state +
-                                     ": a new store is being put in place, and that has not ended; "
+                                     ": a store replacement was interrupted; "
                                      "start the daemon, or run this without --dry-run");
     }
     store::RepairReport report;
@@ -104,9 +104,9 @@ void keep_config_db(const std::string& directory, store::RepairOptions& options)
     options.files.push_back(**mark);
     const auto database = store::read_config_db(store::config_db_path(directory));
     options.notes.push_back(
-        "kept: config.db: may have what is lost; " +
-        (database ? "it holds version " + std::to_string(database->head.version.value())
-                  : "it cannot be read as it is"));
+        "kept: config.db: may contain the lost data; " +
+        (database ? "it contains version " + std::to_string(database->head.version.value())
+                  : "it is unreadable"));
 }
 
 int run_repair(const Arguments& arguments) {
@@ -128,7 +128,12 @@ int run_repair(const Arguments& arguments) {
 
 const Command kRepairCommand{
     .name = "repair",
-    .summary = "Makes a good store of a damaged one; lists what cannot be kept.",
+    .summary = "Repair a corrupt store",
+    .description =
+        "Rebuilds the store from its intact parts, moves the corrupt files aside and lists any "
+        "lost data. The daemon must be stopped. Exits with 5 if data is lost. With --dry-run, "
+        "exits with 1 if the store is corrupt but no data would be lost.",
+    .examples = {"cfsgate repair --dry-run", "cfsgate repair"},
     .options = {kDryRun},
     .run = run_repair,
 };

@@ -20,19 +20,17 @@ namespace {
 
 using nlohmann::json;
 
-constexpr Option kWholeTree{.name = "all", .help = "the whole tree"};
-constexpr Option kAt{.name = "at",
-                     .value = "TIME",
-                     .help = "with --all: as it was then: '2026-01-31 13:45', 13:45, 90m, ..."};
+constexpr Option kWholeTree{.name = "all", .help = "restore all of /etc/pve"};
+constexpr Option kAt{
+    .name = "at",
+    .value = "TIME",
+    .help = "with --all: restore the state at TIME, such as '2026-01-31 13:45', 13:45 or 90m"};
 constexpr Option kVersion{
-    .name = "version",
-    .value = "POSITION",
-    .help = "with --all: as it was at a version, at a record (#N), or in a snapshot (its name)"};
+    .name = "version", .value = "POSITION", .help = "with --all: restore the state at POSITION"};
 constexpr Option kMoveGuests{
     .name = "move-guests",
     .help =
-        "move the configurations of guests back to the nodes where they were; for guests that do "
-        "not run where they are now"};
+        "also move guest configurations back to their earlier nodes; use only for stopped guests"};
 
 constexpr std::chrono::seconds kBetweenRestoreLooks{1};
 
@@ -45,19 +43,20 @@ std::optional<requests::Restore> make_request(const Arguments& arguments) {
         return {};
     };
     if (!arguments.has(kWholeTree)) {
-        if (arguments.operands.empty()) return refuse("what? PATH@POSITION, or --all");
+        if (arguments.operands.empty())
+            return refuse("missing argument: specify PATH@POSITION or --all");
         if (arguments.has(kAt) || arguments.has(kVersion)) {
-            return refuse("--at and --version are for --all");
+            return refuse("--at and --version require --all");
         }
         const PathAt wanted = tree_path_at(arguments, arguments.operands[0]);
-        if (wanted.position.empty()) return refuse("a position is missing: PATH@POSITION");
+        if (wanted.position.empty()) return refuse("missing position: specify PATH@POSITION");
         request.path = wanted.path;
         request.at = wanted.position;
         return request;
     }
-    if (!arguments.operands.empty()) return refuse("--all takes no PATH");
+    if (!arguments.operands.empty()) return refuse("--all cannot be combined with PATH");
     if (arguments.has(kAt) == arguments.has(kVersion)) {
-        return refuse("--all needs either --at TIME or --version POSITION");
+        return refuse("--all requires either --at TIME or --version POSITION");
     }
     request.all = true;
     if (arguments.has(kVersion)) {
@@ -106,15 +105,15 @@ void print_restore(const json& answer, bool dry_run) {
                    planned_detail(operation));
     }
     for (const json& left : list_field(answer, {"left"})) {
-        print_line("left as it is: " + text_field(left, {"path"}) + " (" +
-                   text_field(left, {"why"}) + ")");
+        print_line("skipped: " + text_field(left, {"path"}) + " (" + text_field(left, {"why"}) +
+                   ")");
     }
     const std::string snapshot = text_field(answer, {"snapshot"});
     if (!snapshot.empty()) {
-        std::printf("the tree as it was before this is kept as snapshot %s\n", snapshot.c_str());
+        std::printf("saved the previous state as snapshot %s\n", snapshot.c_str());
     }
     std::printf(
-        "%s as of version %s (%s): %s operations%s\n", dry_run ? "to be" : "restored",
+        "%s version %s (%s): %s operations%s\n", dry_run ? "would restore" : "restored",
         text_field(answer, {"position", "version"}).c_str(),
         time_text(static_cast<std::time_t>(number_field(answer, {"position", "time"}).value_or(0)))
             .c_str(),
@@ -140,7 +139,13 @@ int run_restore(const Arguments& arguments) {
 const Command kRestoreCommand{
     .name = "restore",
     .operands = "[PATH@POSITION]",
-    .summary = "Makes a file, a directory or the whole tree what it was, by new changes.",
+    .forms = {"PATH@POSITION", "--all (--at TIME | --version POSITION)"},
+    .summary = "Restore files to an earlier version",
+    .description =
+        "Restoring a directory deletes files created in it after POSITION. A restore is replicated "
+        "like any other change and requires quorum. With --all, the previous state is saved as a "
+        "snapshot. POSITION is a version (17), a journal record (#230) or a snapshot name.",
+    .examples = {"cfsgate restore storage.cfg@17", "cfsgate restore --all --at 2h --dry-run"},
     .options = {kWholeTree, kAt, kVersion, kMoveGuests, kDryRun},
     .run = run_restore,
 };

@@ -18,7 +18,11 @@ int run_rm(const Arguments& arguments) {
 const Command kRmCommand{
     .name = "rm",
     .operands = "PATH",
-    .summary = "Removes a file or an empty directory.",
+    .summary = "Delete a file or an empty directory",
+    .description =
+        "The content remains in history, where \"cfsgate restore\" can retrieve it. In a cluster, "
+        "this requires quorum.",
+    .examples = {"cfsgate rm storage.cfg.old"},
     .run = run_rm,
 };
 

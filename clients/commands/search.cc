@@ -37,7 +37,7 @@ int run_search(const Arguments& arguments) {
     if (arguments.json) return code;
     for (const json& found : list_field(*response, {"found"})) print_line(found_text(found));
     if (is_true(*response, {"more"}))
-        return report({kFailed, "there is more; search below a PATH"});
+        return report({kFailed, "too many matches; specify a PATH to narrow the search"});
     return kOk;
 }
 
@@ -46,7 +46,12 @@ int run_search(const Arguments& arguments) {
 const Command kSearchCommand{
     .name = "search",
     .operands = "TEXT [PATH@POSITION]",
-    .summary = "Finds names and lines with a text, now or in the past; nothing private.",
+    .forms = {"TEXT [PATH[@POSITION]]"},
+    .summary = "Search file names and contents",
+    .description =
+        "Ignores case and skips private files. Give PATH to search below a directory, and POSITION "
+        "to search an earlier version.",
+    .examples = {"cfsgate search vmbr1", "cfsgate search local-zfs nodes@before-upgrade"},
     .run = run_search,
 };
 

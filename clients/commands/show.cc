@@ -16,10 +16,10 @@ using nlohmann::json;
 
 int print_file(const json& entry, const std::string& path) {
     const auto content = decode_base64(text_field(entry, {"data"}));
-    if (!content) return report({kFailed, path + ": the answer does not decode"});
+    if (!content) return report({kFailed, path + ": invalid response from the daemon"});
     const std::size_t written = std::fwrite(content->data(), 1, content->size(), stdout);
     if (written != content->size() || std::fflush(stdout) != 0) {
-        return report({kFailed, "stdout: cannot be written"});
+        return report({kFailed, "cannot write to standard output"});
     }
     return kOk;
 }
@@ -41,7 +41,7 @@ int run_show(const Arguments& arguments) {
     const PathAt wanted = tree_path_at(arguments, arguments.operands[0]);
     if (wanted.position.empty()) {
         return report({kUsage,
-                       "show: a position is missing: PATH@VERSION, PATH@#RECORD or "
+                       "show: missing position: specify PATH@VERSION, PATH@#RECORD or "
                        "PATH@SNAPSHOT; see cfsgate log"});
     }
     int code = kOk;
@@ -61,7 +61,9 @@ int run_show(const Arguments& arguments) {
 const Command kShowCommand{
     .name = "show",
     .operands = "PATH@POSITION",
-    .summary = "Prints a file or a directory as it was.",
+    .summary = "Print an earlier version of a file or directory",
+    .description = "POSITION is a version (17), a journal record (#230) or a snapshot name.",
+    .examples = {"cfsgate show storage.cfg@17", "cfsgate show nodes@before-upgrade"},
     .run = run_show,
 };
 

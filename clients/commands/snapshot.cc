@@ -15,7 +15,10 @@ int run_snapshot(const Arguments& arguments) {
 
 const Command kSnapshotCommand{
     .name = "snapshot",
-    .summary = "Makes the daemon write a snapshot for its own use.",
+    .summary = "Write an automatic snapshot",
+    .description =
+        "The snapshot is subject to history retention. To keep one, use \"cfsgate snapshot "
+        "create\".",
     .run = run_snapshot,
 };
 

@@ -22,7 +22,11 @@ int run_snapshot_create(const Arguments& arguments) {
 const Command kSnapshotCreateCommand{
     .name = "snapshot create",
     .operands = "[NAME]",
-    .summary = "Keeps the tree as it is now under a name.",
+    .summary = "Save the current state as a named snapshot",
+    .description =
+        "The snapshot is stored on this node only, and is kept until you delete it. NAME has up to "
+        "64 letters, digits, hyphens and underscores, and defaults to at-TIME.",
+    .examples = {"cfsgate snapshot create before-upgrade"},
     .run = run_snapshot_create,
 };
 

@@ -16,7 +16,9 @@ int run_snapshot_delete(const Arguments& arguments) {
 const Command kSnapshotDeleteCommand{
     .name = "snapshot delete",
     .operands = "NAME",
-    .summary = "Deletes a snapshot that was kept by name.",
+    .summary = "Delete a named snapshot",
+    .description = "Deletes the snapshot from this node. The current files are not affected.",
+    .examples = {"cfsgate snapshot delete before-upgrade"},
     .run = run_snapshot_delete,
 };
 

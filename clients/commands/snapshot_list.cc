@@ -31,7 +31,9 @@ int run_snapshot_list(const Arguments& arguments) {
 
 const Command kSnapshotListCommand{
     .name = "snapshot list",
-    .summary = "Lists all snapshots.",
+    .summary = "List the snapshots on this node",
+    .description =
+        "Prints the version, journal record, time, kind, size and name of each snapshot.",
     .run = run_snapshot_list,
 };
 

@@ -15,8 +15,9 @@
 namespace cfsgate::clients {
 namespace {
 
-constexpr Option kAll{.name = "all", .help = "every number that the daemon counts"};
-constexpr Option kChecksum{.name = "checksum", .help = "the same, and the checksum of the tree"};
+constexpr Option kAll{.name = "all", .help = "print every status field"};
+constexpr Option kChecksum{.name = "checksum",
+                           .help = "like --all, and also compute the checksum of all files"};
 
 std::string to_text(const nlohmann::json& value) {
     if (value.is_null()) return "none";
@@ -90,7 +91,11 @@ int run_status(const Arguments& arguments) {
 
 const Command kStatusCommand{
     .name = "status",
-    .summary = "Says whether all is well, and if not, what to do.",
+    .summary = "Show the health of this node and its cluster",
+    .description =
+        "Reports each problem with a remedy. Exits with 1 if there is a problem, except with "
+        "--json, which lists them under \"problems\".",
+    .examples = {"cfsgate status", "cfsgate status --all"},
     .options = {kAll, kChecksum},
     .run = run_status,
 };

@@ -22,7 +22,11 @@ int run_sync(const Arguments& arguments) {
 const Command kSyncCommand{
     .name = "sync",
     .operands = "[PATH]",
-    .summary = "Waits until this node has all that was done before, on any node.",
+    .summary = "Wait until this node has caught up with the cluster",
+    .description =
+        "Returns once this node has applied every change that completed earlier on any node. If "
+        "PATH is given and does not exist at that point, exits with 1.",
+    .examples = {"cfsgate sync nodes/n2/qemu-server/100.conf"},
     .run = run_sync,
 };
 

@@ -18,13 +18,11 @@ using Clock = std::chrono::steady_clock;
 
 constexpr Option kInterval{.name = "interval",
                            .value = "SECONDS",
-                           .help = "between two looks, 1 to 3600",
+                           .help = "time between updates, 1 to 3600",
                            .initial = "1",
                            .max = 3600};
-constexpr Option kRounds{.name = "count,n",
-                         .value = "COUNT",
-                         .help = "end after so many (default: never)",
-                         .max = 1'000'000'000};
+constexpr Option kRounds{
+    .name = "count,n", .value = "COUNT", .help = "exit after COUNT updates", .max = 1'000'000'000};
 
 constexpr const char* kClearScreen = "\033[H\033[2J";
 
@@ -68,7 +66,9 @@ int run_top(const Arguments& arguments) {
 
 const Command kTopCommand{
     .name = "top",
-    .summary = "Shows the daemon's state and its rates every second.",
+    .summary = "Show request rates and replication lag",
+    .description = "Refreshes until interrupted. A rate is shown as \"-\" across a daemon restart.",
+    .examples = {"cfsgate top --interval 5"},
     .options = {kInterval, kRounds},
     .run = run_top,
     .common = Common::Places,

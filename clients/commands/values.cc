@@ -36,7 +36,11 @@ int run_values(const Arguments& arguments) {
 const Command kValuesCommand{
     .name = "values",
     .operands = "[NODE [KEY]]",
-    .summary = "Shows what programs tell other nodes, such as versions and tasks.",
+    .summary = "Show node status data",
+    .description =
+        "Lists the key-value data that nodes publish to each other, such as versions and task "
+        "lists. With NODE and KEY, prints only that value.",
+    .examples = {"cfsgate values n2", "cfsgate values n2 totem.config_version"},
     .run = run_values,
 };
 

@@ -31,8 +31,10 @@ StatusAnswer wait_for_result(const Arguments& arguments,
         if (const auto last = last_of(*answer.status); last && last != before) return answer;
         std::this_thread::sleep_for(kBetweenVerifyLooks);
     }
-    return {
-        {}, {kFailed, "no result within 30 s; it may still come, see cfsgate status --all"}, {}};
+    return {{},
+            {kFailed,
+             "verification timed out after 30 s; check 'cfsgate status --all' for a later result"},
+            {}};
 }
 
 int run_verify(const Arguments& arguments) {
@@ -58,7 +60,10 @@ int run_verify(const Arguments& arguments) {
 
 const Command kVerifyCommand{
     .name = "verify",
-    .summary = "Compares the trees of all nodes now.",
+    .summary = "Compare this node's checksum with the cluster's",
+    .description =
+        "Starts a verification on all nodes and waits up to 30 seconds for the result on this "
+        "node. Prints \"equal\", or prints \"different\" and exits with 1.",
     .run = run_verify,
 };
 

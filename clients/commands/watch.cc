@@ -22,18 +22,18 @@ namespace {
 
 using nlohmann::json;
 
-constexpr Option kSinceCursor{.name = "since",
-                              .value = "CURSOR",
-                              .help = "go on behind this change, by its cursor or its version"};
+constexpr Option kSinceCursor{
+    .name = "since", .value = "CURSOR", .help = "resume after this cursor or version"};
 constexpr Option kCursorFile{.name = "cursor-file",
                              .value = "FILE",
-                             .help = "keep the cursor there, and go on from it at the next start"};
-constexpr Option kExec{
-    .name = "exec",
-    .value = "COMMAND",
-    .help = "run it for each series of changes, with them as JSON lines to read"};
+                             .help = "save the cursor in FILE and resume from it on the next run"};
+constexpr Option kExec{.name = "exec",
+                       .value = "COMMAND",
+                       .help =
+                           "run a shell command for each batch of changes, passing them as JSON "
+                           "lines on standard input"};
 constexpr Option kChangesMax{
-    .name = "count,n", .value = "COUNT", .help = "end after so many changes", .max = 1'000'000'000};
+    .name = "count,n", .value = "COUNT", .help = "exit after COUNT changes", .max = 1'000'000'000};
 
 constexpr std::chrono::seconds kUntilNextTry{1};
 constexpr std::size_t kCursorBytesMax = 100;
@@ -67,7 +67,8 @@ bool tell(const Arguments& arguments, const json::array_t& events) {
     if (!code) {
         report({kFailed, code.error().detail});
     } else if (*code != 0) {
-        report({kFailed, "the command ended with " + std::to_string(*code) + "; watching goes on"});
+        report({kFailed, "the --exec command failed with exit code " + std::to_string(*code) +
+                             "; continuing to watch"});
     }
     return true;
 }
@@ -84,7 +85,7 @@ Answer ask_until_there(const Arguments& arguments, const requests::Watch& reques
     for (bool told = false;; told = true) {
         Answer answer = ask(arguments.control, request);
         if (answer.response || !request.since || !passes(answer.error)) return answer;
-        if (!told) report({kNotReachable, answer.error.text + "; trying again"});
+        if (!told) report({kNotReachable, answer.error.text + "; retrying"});
         std::this_thread::sleep_for(kUntilNextTry);
     }
 }
@@ -98,7 +99,7 @@ int watch(const Arguments& arguments, requests::Watch request) {
         if (!answer.response) return report(answer.error);
         const json::array_t& events = list_field(*answer.response, {"events"});
         if (!events.empty() && !tell(arguments, events)) {
-            return report({kFailed, "stdout: cannot be written"});
+            return report({kFailed, "cannot write to standard output"});
         }
         const std::string cursor = text_field(*answer.response, {"cursor"});
         if (!file.empty() && request.since != cursor) {
@@ -134,7 +135,11 @@ int run_watch(const Arguments& arguments) {
 const Command kWatchCommand{
     .name = "watch",
     .operands = "[PATH...]",
-    .summary = "Tells every change as soon as it is durable here.",
+    .summary = "Follow changes as they happen",
+    .description =
+        "Reports each change from any node, in order, once it is durable on this node. Continues "
+        "across daemon restarts.",
+    .examples = {"cfsgate watch nodes", "cfsgate watch --exec 'logger -t pve-change' storage.cfg"},
     .options = {kSinceCursor, kCursorFile, kExec, kChangesMax},
     .run = run_watch,
 };

@@ -14,12 +14,12 @@ namespace {
 
 constexpr Option kWebPort{.name = "port",
                           .value = "PORT",
-                          .help = "of 127.0.0.1 (default: one that is free)",
+                          .help = "TCP port on 127.0.0.1 (default: any free port)",
                           .min = 1,
                           .max = 65535};
 constexpr Option kIdle{.name = "idle",
                        .value = "SECONDS",
-                       .help = "end when nobody has used it for so long",
+                       .help = "exit after this period of inactivity",
                        .initial = "3600",
                        .max = 1'000'000};
 
@@ -33,7 +33,8 @@ std::filesystem::path console_beside(const std::filesystem::path& command) {
 }
 
 int run_web(const Arguments& arguments) {
-    if (::geteuid() != 0) return report({kFailed, "the console is for root"});
+    if (::geteuid() != 0)
+        return report({kFailed, "cannot start the console: root privileges are required"});
     std::error_code error;
     const auto command = std::filesystem::read_symlink("/proc/self/exe", error);
     const std::string console = console_beside(command);
@@ -56,7 +57,12 @@ int run_web(const Arguments& arguments) {
 
 const Command kWebCommand{
     .name = "web",
-    .summary = "Serves the console, a page that shows the cluster and its past, for a browser.",
+    .summary = "Start the web console",
+    .description =
+        "Listens on 127.0.0.1 and prints a single-use login URL. Use an SSH tunnel to connect from "
+        "another machine. The console has root access to the cluster, and runs until it is "
+        "interrupted or idle.",
+    .examples = {"cfsgate web --port 8080"},
     .options = {kWebPort, kIdle},
     .run = run_web,
     .common = Common::Places,

@@ -51,7 +51,7 @@ Result<Asker> find_known(const List& known, const json& object) {
     const auto* const found = std::find_if(known.begin(), known.end(),
                                            [&](const Known& one) { return one.name == name; });
     if (found != known.end()) return found->asker;
-    return fail(Errno::NoAccess, "'" + name + "': the console does not do this");
+    return fail(Errno::NoAccess, "command '" + name + "' is not available in the console");
 }
 
 bool is_option_name(std::string_view name) {
@@ -61,7 +61,7 @@ bool is_option_name(std::string_view name) {
 
 /// One word each, so that no value is taken for an option.
 Status add_option(const std::string& name, const json& value, std::vector<std::string>& words) {
-    if (!is_option_name(name)) return fail(Errno::Invalid, "'" + name + "': no option");
+    if (!is_option_name(name)) return fail(Errno::Invalid, "invalid option name '" + name + "'");
     if (value.is_array()) {
         for (const json& one : value) CFSGATE_TRY(add_option(name, one, words));
         return {};
@@ -70,7 +70,8 @@ Status add_option(const std::string& name, const json& value, std::vector<std::s
         if (value.get<bool>()) words.push_back("--" + name);
         return {};
     }
-    if (!value.is_string()) return fail(Errno::Invalid, name + ": its value is no text");
+    if (!value.is_string())
+        return fail(Errno::Invalid, "invalid value for " + name + ": expected a string");
     words.push_back("--" + name + "=" + value.get<std::string>());
     return {};
 }
@@ -101,7 +102,8 @@ Result<CommandCall> read_command(const json& object, const std::vector<std::stri
     call.words.insert(call.words.end(), places.begin(), places.end());
     call.words.emplace_back("--");
     for (const json& operand : object.value("operands", json::array())) {
-        if (!operand.is_string()) return fail(Errno::Invalid, "an operand is no text");
+        if (!operand.is_string())
+            return fail(Errno::Invalid, "invalid argument: expected a string");
         call.words.push_back(operand.get<std::string>());
     }
     call.input = object.value("input", "");

@@ -107,7 +107,8 @@ http::Answer Entrance::enter(const http::Request& request) {
     const std::size_t page = pages_.size();
     if (!is_same(ticket, secret_for("ticket", page))) {
         return refusal(
-            403, "this address was used already; open the last one that cfsgate web has printed");
+            403,
+            "this login URL has already been used; open the latest URL printed by cfsgate web");
     }
     pages_.emplace_back();
     http::Answer answer =

@@ -55,7 +55,7 @@ http::Answer page_at(std::string_view path) {
     const std::string_view name = path == "/" ? "index.html" : path.substr(1);
     const auto found = std::find_if(pages().begin(), pages().end(),
                                     [&](const Page& page) { return page.name == name; });
-    if (found == pages().end()) return {.status = 404, .body = "there is no such page\n"};
+    if (found == pages().end()) return {.status = 404, .body = "page not found\n"};
     return {.type = type_of(name), .body = std::string(found->content)};
 }
 
@@ -94,24 +94,25 @@ private:
     http::Answer route(const http::Request& request) {
         if (!Entrance::is_from_here(request)) {
             return refusal(
-                403, "the console answers to its own page alone, at this host's name localhost");
+                403,
+                "request rejected: the console accepts only same-origin requests to localhost");
         }
         if (request.method != "POST") return page_at(request.path);
         if (request.path == "/api/enter") return enter(request);
         if (!entrance_.admits(request)) {
-            return refusal(401, "open the last address that cfsgate web has printed");
+            return refusal(401, "not logged in; open the latest URL printed by cfsgate web");
         }
         json asked = json::parse(request.body, nullptr, false);
         if (request.path == "/api/ask") return ask_daemon(std::move(asked));
         if (request.path == "/api/run") return run_command(asked);
         if (request.path == "/api/task") return look_at_task(asked);
-        return refusal(404, request.path + ": there is no such call");
+        return refusal(404, request.path + ": unknown API endpoint");
     }
 
     http::Answer enter(const http::Request& request) {
         http::Answer answer = entrance_.enter(request);
         if (answer.status == kEntered) {
-            std::fprintf(stderr, "For another page, or after a reload:\n%s\n",
+            std::fprintf(stderr, "Login URL for another tab, or after a reload:\n%s\n",
                          address_of(request.header("host"), ticket()).c_str());
         }
         return answer;
@@ -151,7 +152,7 @@ private:
 
     http::Answer start(Tasks::Work work, Tasks::AtEnd at_end) {
         const std::uint64_t number = tasks_.start(std::move(work), at_end);
-        if (number == 0) return refusal(503, "too much is under way; try again");
+        if (number == 0) return refusal(503, "too many requests in progress; try again");
         return json_answer(tasks_.look(number, 0));
     }
 
@@ -160,7 +161,7 @@ private:
             return asked.is_object() ? asked.value(name, std::uint64_t{0}) : 0;
         };
         const json news = tasks_.look(number("task"), number("seen"));
-        return news.is_null() ? refusal(404, "this is over, and its result is gone")
+        return news.is_null() ? refusal(404, "unknown task, or its result has expired")
                               : json_answer(news);
     }
 
@@ -178,12 +179,11 @@ private:
 
 void print_address(const std::string& place, const std::string& ticket) {
     const std::string port = place.substr(place.rfind(':') + 1);
-    std::fprintf(
-        stderr,
-        "The console is at the address below, which is good once. From another machine first:\n"
-        "    ssh -o ExitOnForwardFailure=yes -L %s:127.0.0.1:%s root@%s\n"
-        "It ends with Ctrl-C, or when nobody has used it for a while.\n",
-        port.c_str(), port.c_str(), clients::host_name().c_str());
+    std::fprintf(stderr,
+                 "Open the single-use URL below. From another machine, create a tunnel first:\n"
+                 "    ssh -o ExitOnForwardFailure=yes -L %s:127.0.0.1:%s root@%s\n"
+                 "Press Ctrl-C to stop the console. It also stops when idle.\n",
+                 port.c_str(), port.c_str(), clients::host_name().c_str());
     std::puts(address_of(place, ticket).c_str());
     std::fflush(stdout);
 }
@@ -193,12 +193,12 @@ void wait_for_end(const Console& console, const sigset_t& signals, seconds idle)
     const timespec between_looks{.tv_sec = 1, .tv_nsec = 0};
     while (::sigtimedwait(&signals, nullptr, &between_looks) < 0) {
         if (console.is_idle_for(idle)) {
-            std::fputs("The console has ended: nobody has used it for a while.\n", stderr);
+            std::fputs("The console stopped after its idle timeout.\n", stderr);
             return;
         }
     }
     if (console.is_changing()) {
-        std::fputs("A change of the cluster is under way; the console ends when it is done.\n",
+        std::fputs("A cluster change is in progress; the console will stop when it finishes.\n",
                    stderr);
     }
     while (console.is_changing()) ::sigtimedwait(&signals, nullptr, &between_looks);

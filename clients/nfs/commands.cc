@@ -63,7 +63,7 @@ std::string target_of(NfsConnection& nfs, const std::string& path,
 
 int finish_output() {
     if (std::fflush(stdout) == 0 && std::ferror(stdout) == 0) return kOk;
-    return report({kFailed, "stdout: cannot be written"});
+    return report({kFailed, "cannot write to standard output"});
 }
 
 int to_exit_code(const Status& status) { return status ? kOk : report_nfs(status.error()); }

@@ -14,19 +14,21 @@
 namespace cfsgate::clients {
 
 inline constexpr Option kNfsServer{
-    .name = "server", .value = "HOST", .help = "the NFS server", .initial = "127.0.0.1"};
+    .name = "server", .value = "HOST", .help = "NFS server", .initial = "127.0.0.1"};
 inline constexpr Option kNfsPort{
     .name = "port",
     .value = "PORT",
-    .help = "its port for NFS and MOUNT; the daemon's configuration may name another (nfs-port)",
+    .help = "TCP port for NFS and MOUNT; overrides nfs-port in cfsgate.conf",
     .initial = "2049",
     .max = 65535,
     .file_key = "nfs-port"};
-inline constexpr Option kNfsExport{
-    .name = "export", .value = "PATH", .help = "what the server exports", .initial = "/etc/pve"};
+inline constexpr Option kNfsExport{.name = "export",
+                                   .value = "PATH",
+                                   .help = "path of the export on the server",
+                                   .initial = "/etc/pve"};
 inline constexpr Option kNfsTimeout{.name = "timeout",
                                     .value = "SECONDS",
-                                    .help = "how long to wait for an answer, 1 to 3600",
+                                    .help = "response timeout, 1 to 3600",
                                     .initial = "30",
                                     .max = 3600};
 /// The command's own ones and those above.

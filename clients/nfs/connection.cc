@@ -64,10 +64,11 @@ std::string advice(nfsstat3 status) {
     switch (status) {
         case NFS3ERR_ACCES:
         case NFS3ERR_PERM:
-            return "; changes need root and quorum, reading root or the group www-data";
-        case NFS3ERR_STALE: return "; it was replaced or removed meanwhile, try again";
-        case NFS3ERR_ROFS: return "; ask cfsgate status on the server for the reason";
-        case NFS3ERR_JUKEBOX: return "; the server is busy with it, try later";
+            return "; writing requires root and quorum; reading requires root or the group "
+                   "www-data";
+        case NFS3ERR_STALE: return "; the file was replaced or deleted; try again";
+        case NFS3ERR_ROFS: return "; run 'cfsgate status' on the server to find the cause";
+        case NFS3ERR_JUKEBOX: return "; the server is busy; try again later";
         default:  // the list is the protocol's, and the system's text is enough for the others
             return {};
     }
@@ -84,13 +85,13 @@ tl::unexpected<Error> fail_status(nfsstat3 status, const std::string& where) {
 tl::unexpected<Error> fail_mount(mountstat3 status, const std::string& where) {
     if (status == MNT3ERR_ACCES) {
         return fail(Errno::NoAccess, where +
-                                         ": the server does not export this to here; see the "
-                                         "section [export] of its configuration");
+                                         ": not exported to this host; check the [export] section "
+                                         "of the server's cfsgate.conf");
     }
     if (status == MNT3ERR_NOENT) {
-        return fail(Errno::NotFound, where + ": no such export; --export names another one");
+        return fail(Errno::NotFound, where + ": no such export; check --export");
     }
-    return fail(Errno::InputOutput, where + ": the mount service answers " +
+    return fail(Errno::InputOutput, where + ": the MOUNT service returned " +
                                         mountstat3_to_str(static_cast<int>(status)));
 }
 
@@ -100,9 +101,8 @@ tl::unexpected<Error> fail_connect(const RpcServer& server, const Error& error) 
         error.code == Errno::Invalid) {
         return tl::unexpected(error);
     }
-    return fail(error.code, error.detail + "; is cfsgated running with NFS on " + server.host +
-                                ":" + std::to_string(server.port) +
-                                ", and does it allow this host?");
+    return fail(error.code, error.detail + "; check that cfsgated serves NFS on " + server.host +
+                                ":" + std::to_string(server.port) + " and allows this host");
 }
 
 }  // namespace
@@ -244,7 +244,8 @@ Result<NfsConnection::Node> NfsConnection::walk(const std::string& path, Follow 
             trail.push_back(std::move(node));
             continue;
         }
-        if (++links > kSymlinksMax) return fail(Errno::Invalid, name_of(path) + ": too many links");
+        if (++links > kSymlinksMax)
+            return fail(Errno::Invalid, name_of(path) + ": too many levels of symbolic links");
         const auto target =
             split_link(CFSGATE_TRY(link_text(path, node.handle)), server_.export_path);
         if (!target) return named(path, target.error());
@@ -315,7 +316,8 @@ Result<std::vector<NfsEntry>> NfsConnection::list(const std::string& path) {
                 end = part.reply.eof != 0;
             }));
         if (!end && arguments.cookie == before) {
-            return fail(Errno::BadMessage, name_of(path) + ": the server's listing has no end");
+            return fail(Errno::BadMessage,
+                        name_of(path) + ": the server's directory listing does not advance");
         }
         if (entries.size() > limits::kEntriesMax) {
             return fail(Errno::BadMessage, name_of(path) + ": too many entries");
@@ -354,7 +356,7 @@ Result<std::string> NfsConnection::read_version(const std::string& path, Progres
     const NfsAttributes after = CFSGATE_TRY(attributes_of(path, file.handle));
     const NfsTime& before = file.attributes.ctime;
     if (after.ctime.seconds != before.seconds || after.ctime.nanoseconds != before.nanoseconds) {
-        return fail(Errno::TryAgain, name_of(path) + ": changes while it is read");
+        return fail(Errno::TryAgain, name_of(path) + ": the file changed while it was being read");
     }
     return content;
 }
@@ -373,7 +375,7 @@ Result<std::string> NfsConnection::read_all(const std::string& path, const Node&
                 end = part.eof != 0 || part.data.data_len == 0;
             }));
         if (content.size() > limits::kFileBytesMax) {
-            return fail(Errno::FileTooBig, name_of(path) + ": is longer than a file of the tree");
+            return fail(Errno::FileTooBig, name_of(path) + ": file exceeds the size limit");
         }
         progress.advance(content.size());
     }

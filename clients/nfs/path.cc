@@ -38,7 +38,7 @@ Result<std::vector<std::string>> split_path(std::string_view path) {
         return fail(Errno::NameTooLong, "the path is too long");
     auto words = words_of(path);
     if (std::find(words.begin(), words.end(), "..") != words.end()) {
-        return fail(Errno::Invalid, "'..' is refused in a path");
+        return fail(Errno::Invalid, "'..' is not allowed in a path");
     }
     return words;
 }
@@ -46,7 +46,8 @@ Result<std::vector<std::string>> split_path(std::string_view path) {
 Result<LinkTarget> split_link(std::string_view target, std::string_view export_path) {
     const bool absolute = target.starts_with('/');
     if (absolute && !is_below(target, export_path)) {
-        return fail(Errno::NotFound, "the link leads out of the export, to " + std::string(target));
+        return fail(Errno::NotFound,
+                    "the symbolic link points outside the export, to " + std::string(target));
     }
     return LinkTarget{absolute, words_of(absolute ? below(target, export_path) : target)};
 }

@@ -66,7 +66,8 @@ Result<std::unique_ptr<RpcSession>> RpcSession::connect(const RpcServer& server,
     Status last = fail(Errno::InputOutput, server.host + ": has no address");
     for (const std::string& address : *addresses) {
         std::unique_ptr<RpcSession> session(new RpcSession(server));
-        if (session->context_ == nullptr) return fail(Errno::InputOutput, "libnfs does not start");
+        if (session->context_ == nullptr)
+            return fail(Errno::InputOutput, "cannot initialize libnfs");
         last = session->connect_to(address, program, version);
         if (last) return session;
     }
@@ -109,7 +110,7 @@ void RpcSession::on_reply(rpc_context* /*context*/, int status, void* data,
 
 Status RpcSession::exchange(const Start& start, const Take& take) {
     if (interrupted()) return fail(Errno::Interrupted, "interrupted");
-    if (!usable_) return fail(Errno::InputOutput, server_text() + ": the connection is lost");
+    if (!usable_) return fail(Errno::InputOutput, server_text() + ": connection lost");
     reply_ = Reply{.take = &take, .done = false, .status = 0, .text = {}};
     if (start(&RpcSession::on_reply, &reply_) != 0) {
         return broken(Errno::InputOutput, rpc_get_error(context_));
@@ -123,8 +124,9 @@ Status RpcSession::exchange(const Start& start, const Take& take) {
 Status RpcSession::outcome() const {
     if (reply_.status == RPC_STATUS_SUCCESS) return {};
     if (reply_.text.find("not accepted") != std::string::npos) {
-        return fail(Errno::NoAccess, server_text() + ": the server does not accept calls of uid " +
-                                         std::to_string(::geteuid()) + " from here");
+        return fail(Errno::NoAccess, server_text() +
+                                         ": the server rejected the credentials of uid " +
+                                         std::to_string(::geteuid()) + " from this host");
     }
     return fail(Errno::InputOutput, server_text() + ": " + reply_.text);
 }
@@ -146,7 +148,8 @@ Status RpcSession::wait() {
             end = std::min(end, now + kAfterInterruption);
         }
         if (tick_) tick_();
-        if (!reply_.done && now >= end) return broken(Errno::TimedOut, "no answer in time");
+        if (!reply_.done && now >= end)
+            return broken(Errno::TimedOut, "timed out waiting for a response");
     }
     return {};
 }

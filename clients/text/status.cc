@@ -31,32 +31,31 @@ std::uint64_t percent_full(const responses::Tree& tree) {
 
 void add_store_trouble(const responses::Status& status, std::vector<Trouble>& found) {
     if (status.store.failure) {
-        found.push_back({"The store refuses changes: " + *status.store.failure,
-                         "Mend the cause; service returns by itself "
-                         "(/usr/share/doc/cfsgate/reference/faults.md)"});
+        found.push_back({"The store is rejecting writes: " + *status.store.failure,
+                         "Fix the cause; writes resume automatically (see "
+                         "/usr/share/doc/cfsgate/reference/faults.md)"});
     } else if (status.store.trouble) {
-        found.push_back({"The last change could not be stored: " + *status.store.trouble,
-                         "Make room or mend the disk; the next change that succeeds ends this"});
+        found.push_back(
+            {"The last change could not be stored: " + *status.store.trouble,
+             "Free up space or repair the disk; the next successful write clears this problem"});
     }
     if (status.config_db && status.config_db->failure) {
-        found.push_back({"config.db is not the newest tree: " + *status.config_db->failure,
-                         "Mend the cause; the copy is tried again every minute"});
+        found.push_back({"config.db is out of date: " + *status.config_db->failure,
+                         "Fix the cause; the update is retried every minute"});
     }
     if (const std::uint64_t percent = percent_full(status.tree); percent >= kNearlyFullPercent) {
-        found.push_back(
-            {"The tree is full to " + std::to_string(percent) + " % of its limit",
-             "Remove what is not needed, or raise --entries-max and --tree-bytes-max on "
-             "all nodes"});
+        found.push_back({"The file system is " + std::to_string(percent) + "% full",
+                         "Delete unneeded files, or raise --entries-max and --tree-bytes-max on "
+                         "all nodes"});
     }
 }
 
 void add_internal_trouble(const responses::Status& status, std::vector<Trouble>& found) {
     const std::uint64_t errors = status.internal_errors;
     if (errors == 0) return;
-    found.push_back(
-        {"The daemon has met " + std::to_string(errors) +
-             (errors == 1 ? " internal error" : " internal errors") + " and gone on",
-         "Each is a bug: its log says which (an exception while ...); please report it"});
+    found.push_back({"The daemon continued after " + std::to_string(errors) +
+                         (errors == 1 ? " internal error" : " internal errors"),
+                     "This is a bug; please report it with the exception from the daemon's log"});
 }
 
 /// An unreadable field could hide any other problem.
@@ -75,9 +74,9 @@ void add_offline_nodes(const responses::Cluster& cluster, std::vector<Trouble>& 
     if (self == nullptr || !self->online || !cluster.quorate) return;
     for (const responses::Node& node : cluster.nodes) {
         if (node.online) continue;
-        found.push_back(
-            {node.name + " is offline",
-             "Start it; if it is gone for good, take it out: cfsgate cluster remove " + node.name});
+        found.push_back({node.name + " is offline",
+                         "Start it; if it is permanently lost, remove it: cfsgate cluster remove " +
+                             node.name});
     }
 }
 
@@ -91,7 +90,7 @@ std::vector<std::string> missing_votes(const responses::Cluster& cluster) {
                           (node.offline_since ? time_text(*node.offline_since) : "-") + ")");
     }
     if (const auto device = cluster.qdevice(); device && !device->is_voting()) {
-        missing.push_back("the quorum device (" + qdevice_text(*device) + ")");
+        missing.push_back("the QDevice (" + qdevice_text(*device) + ")");
     }
     return missing;
 }
@@ -102,20 +101,20 @@ void add_missing_quorum(const responses::Cluster& cluster, std::vector<Trouble>&
     const std::vector<std::string> missing = missing_votes(cluster);
     if (missing.empty()) {
         found.push_back(
-            {what, "The tree can only be read here. cfsgate doctor looks for the reason"});
+            {what, "/etc/pve is read-only on this node. Run cfsgate doctor to find the cause"});
         return;
     }
     found.push_back(
         {what + "; missing: " + joined(missing),
-         "Start what is missing, or mend the network; until then the tree can only be read here. "
-         "If the missing nodes are switched off and must stay so for now: cfsgate cluster "
+         "Start the missing nodes or repair the network; until then /etc/pve is read-only on this "
+         "node. If the missing nodes are powered off and will stay off: cfsgate cluster "
          "force-quorum"});
 }
 
 /// Only the node that has forced it knows until when, and it may be gone.
 void add_forced_quorum(const responses::Cluster& cluster, std::vector<Trouble>& found) {
     const char* const advice =
-        "They must not run meanwhile. To end it now: cfsgate cluster force-quorum --end";
+        "Keep them powered off. To end it now: cfsgate cluster force-quorum --end";
     if (cluster.forced_quorum && !cluster.forced_quorum->ended) {
         found.push_back({"Quorum is forced until " + time_text(cluster.forced_quorum->until) +
                              ": missing nodes are not counted",
@@ -132,14 +131,14 @@ void add_lost_tree(const responses::Cluster& cluster, std::vector<Trouble>& foun
     if (!cluster.lost_tree) return;
     const responses::LostTree& lost = *cluster.lost_tree;
     const std::string& snapshot = lost.snapshot;
-    found.push_back(
-        {"This node and others had changed the tree apart from each other. At " +
-             time_text(lost.at) + " that of " + member_text(cluster, lost.winner) + " won, and " +
-             std::to_string(lost.entries) + " entries of this node have lost",
-         snapshot.empty() ? "They could not be kept: see the log of cfsgated"
-                          : "They are kept. See them: cfsgate diff @" + snapshot +
-                                "; take one back: cfsgate restore PATH@" + snapshot +
-                                "; when all is done: cfsgate snapshot delete " + snapshot});
+    found.push_back({"Split-brain: this node diverged from the cluster. At " + time_text(lost.at) +
+                         " the state of " + member_text(cluster, lost.winner) + " replaced " +
+                         std::to_string(lost.entries) + " entries on this node",
+                     snapshot.empty()
+                         ? "They could not be saved; check the daemon's log"
+                         : "They were saved. To review them: cfsgate diff @" + snapshot +
+                               "; to restore one: cfsgate restore PATH@" + snapshot +
+                               "; when finished: cfsgate snapshot delete " + snapshot});
 }
 
 void add_cluster_trouble(const responses::Cluster& cluster, std::vector<Trouble>& found) {
@@ -150,32 +149,30 @@ void add_cluster_trouble(const responses::Cluster& cluster, std::vector<Trouble>
     if (!cluster.is_in_sync()) {
         const responses::Group& group = cluster.configuration;
         found.push_back(
-            {"This node is not in step with the others: " + group_state_text(group.state) +
-                 (group.last_leave ? "; it left because: " + *group.last_leave : ""),
-             "It comes back by itself; if it does not, cfsgate doctor looks for the "
-             "reason"});
+            {"This node is not in sync with the cluster: " + group_state_text(group.state) +
+                 (group.last_leave ? "; it left the group because: " + *group.last_leave : ""),
+             "It rejoins automatically; if this persists, run cfsgate doctor"});
     }
     if (const auto& last = cluster.last_verification; last && !last->equal) {
         found.push_back(
-            {"This node's tree differed from the others at " + time_text(last->at),
-             "The node takes over theirs; what was here is kept: cfsgate snapshot list"});
+            {"This node's replica differed from the cluster's at " + time_text(last->at),
+             "The node resyncs and saves its previous state; see cfsgate snapshot list"});
     }
 }
 
 void add_door_trouble(const responses::Status& status, std::vector<Trouble>& found) {
     if (status.nfs.has_failed()) {
-        found.push_back({"There is no NFS export: " + status.nfs.error,
-                         "Free the port, and it begins by itself; or choose another one "
-                         "(nfs-port), then restart"});
+        found.push_back({"The NFS export is unavailable: " + status.nfs.error,
+                         "The export starts automatically once the port is free; alternatively, "
+                         "change nfs-port and restart the daemon"});
     }
     if (status.p9.has_failed()) {
-        found.push_back(
-            {"9P is not served: " + status.p9.error,
-             "Take away what is in the way, then restart; or switch it off (9p = off)"});
+        found.push_back({"The 9P export is unavailable: " + status.p9.error,
+                         "Fix the cause and restart the daemon, or set 9p = off"});
     }
     if (status.probe && !status.probe->ok) {
-        found.push_back({"The mount does not answer",
-                         "systemd restarts the daemon; without it: cfsgate abort"});
+        found.push_back({"The mount is not responding",
+                         "systemd will restart the daemon; without systemd, run cfsgate abort"});
     }
 }
 
@@ -210,16 +207,17 @@ std::vector<TableRow> cluster_rows(const responses::Cluster& cluster) {
 
 /// With the command that the daemon's log has as well.
 std::string mass_removal_text(const responses::MassRemoval& removal) {
-    const std::string text = "Last mass removal: " + std::to_string(removal.removed) +
+    const std::string text = "Last mass deletion: " + std::to_string(removal.removed) +
                              " entries below /" + removal.path + " at " + time_text(removal.time);
-    if (!removal.snapshot) return text + "; the log says whether the tree before that is kept";
-    return text + "; to undo all of it: " + store::undo_command(removal.path, *removal.snapshot);
+    if (!removal.snapshot) return text + "; the daemon's log shows whether a snapshot was saved";
+    return text + "; to undo it: " + store::undo_command(removal.path, *removal.snapshot);
 }
 
 /// After an upgrade whose program could not serve, or has not been started.
 std::string successor_fact(const responses::Status& status) {
-    return status.is_installed ? ""
-                               : "; another program is installed, and the next restart tries it";
+    return status.is_installed
+               ? ""
+               : "; a different binary is installed and will be tried at the next restart";
 }
 
 }  // namespace
@@ -236,12 +234,10 @@ std::vector<Trouble> find_trouble(const responses::Status& status) {
 
 std::vector<std::string> status_lines(const responses::Status& status) {
     const std::vector<Trouble> found = find_trouble(status);
-    std::vector<std::string> lines{status.node + ": all is well"};
+    std::vector<std::string> lines{status.node + ": healthy"};
     if (!found.empty()) {
-        lines[0] =
-            status.node + ": " +
-            (found.size() == 1 ? "something is" : std::to_string(found.size()) + " things are") +
-            " wrong";
+        lines[0] = status.node + ": " + std::to_string(found.size()) +
+                   (found.size() == 1 ? " problem" : " problems");
     }
     for (const Trouble& trouble : found)
         lines.push_back("  " + trouble.what + ". " + trouble.advice + ".");
@@ -249,10 +245,10 @@ std::vector<std::string> status_lines(const responses::Status& status) {
     std::vector<TableRow> rows;
     if (status.cluster) rows = cluster_rows(*status.cluster);
     const responses::Tree& tree = status.tree;
-    rows.push_back({"Tree", "version " + std::to_string(tree.version) + ", " +
-                                std::to_string(tree.entries) + " entries, " +
-                                bytes_text(tree.bytes) + "; " + std::to_string(percent_full(tree)) +
-                                " % of its limit"});
+    rows.push_back({"Files", "version " + std::to_string(tree.version) + ", " +
+                                 std::to_string(tree.entries) + " entries, " +
+                                 bytes_text(tree.bytes) + "; " +
+                                 std::to_string(percent_full(tree)) + "% full"});
     rows.push_back({"Store", status.store.directory + ", " +
                                  std::string(identifier(status.store.durability))});
     rows.push_back({"Served at", doors_fact(status)});
@@ -263,7 +259,7 @@ std::vector<std::string> status_lines(const responses::Status& status) {
     const auto forced = status.cluster ? status.cluster->forced_quorum : std::nullopt;
     if (forced && forced->ended) {
         lines.push_back("Last forced quorum: " + time_text(forced->since) + " to " +
-                        time_text(*forced->ended) + "; what has changed since: cfsgate diff @" +
+                        time_text(*forced->ended) + "; to list changes since then: cfsgate diff @" +
                         forced->snapshot);
     }
     if (status.mass_removal) lines.push_back(mass_removal_text(*status.mass_removal));

@@ -3,10 +3,11 @@
 
 #include <strings.h>
 
+#include <algorithm>
+#include <array>
 #include <filesystem>
 #include <optional>
 #include <span>
-#include <sstream>
 #include <system_error>
 
 #include <boost/program_options.hpp>
@@ -14,6 +15,8 @@
 #include "gateway/http/server.h"
 #include "store/base/config_file.h"
 #include "store/base/files.h"
+#include "store/base/help_text.h"
+#include "store/base/json.h"
 #include "store/base/numbers.h"
 #include "store/base/quoting.h"
 
@@ -35,16 +38,17 @@ struct CommandLine {
 
 po::options_description help_options() {
     po::options_description options("Help");
-    options.add_options()("help,h", "print this text");
+    options.add_options()("help,h", "print this help");
     return options;
 }
 
 /// Options of the original, with the same letters.
 po::options_description original_options() {
     po::options_description options("Mode");
-    options.add_options()("debug,d", po::bool_switch(), "debug messages from the start")(
-        "foreground,f", po::bool_switch(), "do not become a daemon; log also to stderr")(
-        "local,l", po::bool_switch(), "local mode, also where corosync.conf exists");
+    options.add_options()("debug,d", po::bool_switch(),
+                          "enable debug logging; /etc/pve/.debug changes this at run time")(
+        "foreground,f", po::bool_switch(), "do not fork; also log to standard error")(
+        "local,l", po::bool_switch(), "run in local mode even if corosync.conf exists");
     return options;
 }
 
@@ -61,78 +65,111 @@ po::options_description settings() {
         return po::value<std::string>()->value_name(form)->default_value(std::to_string(value));
     };
     po::options_description options("Settings, also for the configuration file");
-    options.add_options()("mount", path(defaults.mount_point), "where to mount")(
-        "state", path(defaults.state_directory), "directory of the store")(
+    options.add_options()("mount", path(defaults.mount_point), "mount point")(
+        "state", path(defaults.state_directory), "state directory")(
         "run", path(defaults.run_directory), "directory of the restart flag")(
-        "pid-file", path(defaults.pid_file), "file for the process id")(
-        "control", path(defaults.control), "socket for the command cfsgate")(
-        "corosync-conf", path(defaults.corosync_conf), "corosync's configuration")(
-        "node-name", po::value<std::string>()->value_name("NAME"),
-        "name of this node (default: the machine's, up to the first dot)")(
+        "pid-file", path(defaults.pid_file), "PID file")("control", path(defaults.control),
+                                                         "control socket for cfsgate")(
+        "corosync-conf", path(defaults.corosync_conf),
+        "local corosync configuration file; a new store imports it and joins that cluster, unless "
+        "it has only loopback addresses")("node-name", po::value<std::string>()->value_name("NAME"),
+                                          "name of this node (default: the short host name)")(
         "durability", word("durable|relaxed", "durable"),
-        "what a power cut may take: nothing acknowledged, or the last moments")(
+        "durable: flush before close or fsync returns; relaxed: flush in the background, so a "
+        "power failure can lose recent writes")(
         "ack", word("delivery|rotation", "delivery"),
-        "in a cluster: a change returns when it is stored here, or when others have it too")(
+        "delivery: acknowledge a change once corosync has ordered it and this node has stored it; "
+        "rotation: also wait until the other nodes have received it")(
         "chmod", word("strict|lenient", "strict"),
-        "refuse a chmod that the path does not allow, or ignore it")(
-        "history-days", number("DAYS", defaults.history_days), "how long the past is kept")(
+        "strict: reject a chmod or chown that requests other values; lenient: ignore it")(
+        "history-days", number("DAYS", defaults.history_days),
+        "maximum age of history, 1 to 36500")(
         "history-mib", number("MIB", defaults.history_mib),
-        "how much of the past is kept, in MiB of journal; the nearer of both limits counts")(
+        "maximum size of history in MiB of journal, 1 to 1048576")(
         "config-db", po::value<std::string>()->value_name("keep|import"),
-        "keep: config.db in the state directory is a copy of the tree, and one that somebody puts "
-        "there is taken over. import: it is only read where there is no store yet (default: keep "
-        "where started as pmxcfs, else import)")(
+        "keep: maintain config.db as a copy, and replace the current state at startup if the file "
+        "was changed; import: read it only if there is no store (default: keep if invoked as "
+        "pmxcfs, otherwise import)")(
         "config-db-age",
         number("SECONDS", static_cast<std::uint64_t>(defaults.config_db_age.count())),
-        "how old the copy in config.db may become while the daemon runs")(
-        "tree-bytes-max", number("BYTES", defaults.tree_bytes_max), "limit of all file contents")(
-        "entries-max", number("COUNT", defaults.entries_max), "limit of files and directories")(
+        "maximum age of the copy in config.db while the daemon runs")(
+        "tree-bytes-max", number("BYTES", defaults.tree_bytes_max),
+        "maximum total size of all files, up to 4 GiB")("entries-max",
+                                                        number("COUNT", defaults.entries_max),
+                                                        "maximum number of files and directories")(
         "deadline", number("SECONDS", static_cast<std::uint64_t>(defaults.deadline.count())),
-        "a change that is not done by then fails, outcome unknown")("nfs", word("on|off", "on"),
-                                                                    "serve the tree by NFSv3 too")(
+        "timeout for a change or sync, 1 to 3600; after a timeout, the outcome is unknown")(
+        "nfs", word("on|off", "on"), "enable the NFSv3 export")(
         "ipc", word("auto|off|NAME", "auto"),
-        "the IPC service of the management stack; auto: pve2 for a tree at /etc/pve, else none")(
-        "metrics", path(defaults.metrics_directory),
-        "where metrics that come by IPC are stored for graphs")(
+        "name of the IPC service for Proxmox VE; auto is pve2 if the mount point is /etc/pve, and "
+        "otherwise off")("rrd-dir", path(defaults.metrics_directory),
+                         "directory of the RRD files for the graphs in Proxmox VE")(
         "metrics-listen", po::value<std::string>()->value_name("ADDRESS:PORT|PATH"),
-        "answer Prometheus there, by HTTP; PATH: a UNIX socket (default: nowhere)")(
+        "serve Prometheus metrics on this TCP address or Unix socket")(
         "invite-port", number("PORT", defaults.invite_port),
-        "in a cluster: where invited hosts are answered while an invitation holds; the same on all "
-        "members")("nfs-port", number("PORT", defaults.nfs.port),
-                   "for NFS and MOUNT; 0: any free one")(
+        "TCP port for nodes that join with a token; must be the same on all members, and is open "
+        "only while a token is valid")("nfs-port", number("PORT", defaults.nfs.port),
+                                       "TCP port for NFS and MOUNT; 0 selects a free port")(
         "nfs-listen", po::value<std::vector<std::string>>()->value_name("ADDRESS")->composing(),
-        "where NFS listens; may be given more than once (default: 127.0.0.1 and ::1)")(
+        "NFS listen address, which must exist; repeatable (default: 127.0.0.1 and ::1, if "
+        "available)")(
         "nfs-grace", number("SECONDS", static_cast<std::uint64_t>(defaults.nfs.grace.count())),
-        "after a restart: how long other hosts may claim their locks before new ones are given")(
+        "time after a restart in which NFS clients can reclaim their locks, 0 to 3600")(
         "nfs-rpcbind", word("off|on", "off"),
-        "register with this host's portmapper, which locks of other hosts need")(
+        "register with rpcbind, which remote clients need for locks")(
         "9p", word("on|off", "on"),
-        "serve the tree by 9P too, at the socket 9p beside that of --control")(
+        "serve 9P on the socket 9p in the directory of the control socket")(
         "9p-listen", po::value<std::vector<std::string>>()->value_name("ADDRESS:PORT")->composing(),
-        "where 9P listens by TCP; may be given more than once (default: nowhere)")(
+        "also serve 9P on this TCP address; repeatable")(
         "export.allow", po::value<std::vector<std::string>>()->value_name("RULE")->composing(),
-        "other hosts that may use NFS and 9P: 'NETWORK [ro|rw] [squash=root|all|none] "
-        "[insecure] "
-        "[private=PATH,...]'; may be given more than once")(
-        "export.beyond-proof", word("refuse|squash", "refuse"),
-        "what becomes of a local caller that claims to be another user")(
+        "allow remote NFS and 9P clients; repeatable. RULE is \"NETWORK [ro|rw] "
+        "[squash=root|all|none] [insecure] [private=PATH,...]\"")(
+        "export.uid-mismatch", word("refuse|squash", "refuse"),
+        "how to treat a local client whose credentials do not match its user")(
         "export.root-from-high-ports", word("off|on", "off"),
-        "believe that root is root also from a port above 1023");
+        "accept root credentials from unprivileged source ports");
     return options;
+}
+
+/// A former name of a setting. It is accepted on the command line and in the file, but not shown in help.
+struct SettingAlias {
+    const char* alias;
+    const char* name;
+};
+constexpr std::array kSettingAliases{
+    SettingAlias{"metrics", "rrd-dir"},
+    SettingAlias{"export.beyond-proof", "export.uid-mismatch"},
+};
+
+void add_aliases(po::options_description& options) {
+    for (const SettingAlias& setting : kSettingAliases) {
+        options.add_options()(setting.alias, po::value<std::string>());
+    }
+}
+
+po::parsed_options resolve_aliases(po::parsed_options parsed) {
+    for (po::option& given : parsed.options) {
+        for (const SettingAlias& setting : kSettingAliases) {
+            if (given.string_key == setting.alias) given.string_key = setting.name;
+        }
+    }
+    return parsed;
 }
 
 po::options_description command_line_only() {
     po::options_description options("Command line only");
     options.add_options()("version", "print the version")(
-        "config", po::value<std::string>()->value_name("FILE"), "configuration file")(
+        "config", po::value<std::string>()->value_name("FILE"),
+        "configuration file, which must exist if given (default: /etc/cfsgate/cfsgate.conf)")(
         "use", po::value<std::string>()->value_name("store|config.db"),
-        "which database counts where both have changed")(
+        "select the database if both the store and config.db have changed")(
         "take-over", po::bool_switch(),
-        "take the place of the daemon that runs with this pid file, under its mount; without "
-        "systemd")("unmount-dead", po::bool_switch(),
-                   "only take away the mount that a daemon left when it died, and end")(
+        "replace the daemon named in --pid-file and keep its mount, on hosts without systemd")(
+        "unmount-dead", po::bool_switch(),
+        "remove the mount of a crashed daemon, then exit; a working mount is kept, and a hung one "
+        "gives exit code 255")(
         "check-start", po::bool_switch(),
-        "only say whether this program could take the place of the one that runs, and end");
+        "check whether this binary and configuration could replace the running daemon, then exit");
     return options;
 }
 
@@ -150,8 +187,9 @@ std::uint64_t number_within(const po::variables_map& values, const char* key, st
     const auto& text = values[key].as<std::string>();
     const auto value = parse_number(text);
     if (!value || *value < least || *value > most) {
-        throw BadValue{std::string(key) + ": '" + text + "' is no number from " +
-                       std::to_string(least) + " to " + std::to_string(most)};
+        throw BadValue{std::string(key) + ": invalid value '" + text +
+                       "': expected an integer from " + std::to_string(least) + " to " +
+                       std::to_string(most)};
     }
     return *value;
 }
@@ -161,8 +199,8 @@ bool is_second(const po::variables_map& values, const char* key, const std::stri
                const std::string& second) {
     const auto& text = values[key].as<std::string>();
     if (text != first && text != second) {
-        throw BadValue{std::string(key) + ": '" + text + "' is neither '" + first + "' nor '" +
-                       second + "'"};
+        throw BadValue{std::string(key) + ": invalid value '" + text + "': expected " + first +
+                       " or " + second};
     }
     return text == second;
 }
@@ -239,7 +277,7 @@ Options to_options(const po::variables_map& values, const CommandLine& line) {
     options.entries_max = number_within(values, "entries-max", 1, 16ULL << 20);
     options.deadline = std::chrono::seconds(number_within(values, "deadline", 1, 3600));
     options.ipc = select_ipc_service(values["ipc"].as<std::string>(), options.mount_point);
-    options.metrics_directory = absolute(values["metrics"].as<std::string>(), "metrics");
+    options.metrics_directory = absolute(values["rrd-dir"].as<std::string>(), "rrd-dir");
     if (values.count("metrics-listen") > 0) {
         options.metrics_listen = values["metrics-listen"].as<std::string>();
         if (const auto place = http::check_place(options.metrics_listen); !place) {
@@ -259,7 +297,7 @@ Options to_options(const po::variables_map& values, const CommandLine& line) {
     if (values.count("export.allow") > 0) {
         options.nfs.allow = values["export.allow"].as<std::vector<std::string>>();
     }
-    if (is_second(values, "export.beyond-proof", "refuse", "squash")) {
+    if (is_second(values, "export.uid-mismatch", "refuse", "squash")) {
         options.nfs.beyond_proof = BeyondProof::Squash;
     }
     options.nfs.root_from_high_ports = is_enabled(values, "export.root-from-high-ports");
@@ -281,6 +319,7 @@ Options to_options(const po::variables_map& values, const CommandLine& line) {
 /// `cfsgate backup-job` reads.
 po::options_description config_keys() {
     auto keys = settings();
+    add_aliases(keys);
     keys.add_options()("debug", po::bool_switch())("local", po::bool_switch());
     for (const char* key : {"directory", "command", "certificate", "keep"}) {
         keys.add_options()((std::string("backup.") + key).c_str(), po::value<std::string>());
@@ -295,7 +334,7 @@ std::string why_unknown(const std::string& key) {
     if (dot == std::string::npos || config_keys().find_nothrow(name, false) == nullptr) {
         return "unknown key '" + key + "'";
     }
-    return "'" + name + "' stands below [" + key.substr(0, dot) +
+    return "'" + name + "' is in section [" + key.substr(0, dot) +
            "]; move it above the first section";
 }
 
@@ -308,7 +347,7 @@ Options apply_config(std::span<const ConfigEntry> entries, po::variables_map val
         parsed.options.emplace_back(entry.key, std::vector{entry.value});
     }
     try {
-        po::store(parsed, values);
+        po::store(resolve_aliases(parsed), values);
     } catch (const po::error& error) {
         throw BadValue{error.what()};
     }
@@ -380,12 +419,42 @@ CommandLine describe(const std::string& program) {
     return line;
 }
 
+std::vector<OptionHelp> help_of(const po::options_description& options) {
+    const po::options_description keys = config_keys();
+    std::vector<OptionHelp> described;
+    for (const auto& option : options.options()) {
+        OptionHelp& entry = described.emplace_back();
+        entry.name = option->long_name();
+        entry.text = option->description();
+        if (keys.find_nothrow(entry.name, false) != nullptr) entry.file_key = entry.name;
+        // "-d", or the long name if there is no letter.
+        const std::string shortest =
+            option->canonical_display_name(po::command_line_style::allow_dash_for_short);
+        if (shortest.starts_with('-')) entry.letter = shortest.substr(1);
+        // "PATH" or "PATH (=/etc/pve)"
+        const std::string parameter = option->format_parameter();
+        entry.value = parameter.substr(0, parameter.find(" (="));
+        if (entry.value != parameter) {
+            entry.initial = parameter.substr(parameter.find('=') + 1);
+            entry.initial.pop_back();
+        }
+    }
+    return described;
+}
+
 EarlyExit help(const CommandLine& line) {
-    std::ostringstream text;
-    text << "Usage: " << line.identity << " [OPTION...]\n"
-         << "Mounts the replicated configuration tree.\n\n"
-         << line.visible;
-    return {0, text.str(), {}};
+    std::vector<OptionHelp> options = help_of(line.visible);
+    const auto others = std::ranges::stable_partition(options, [&](const OptionHelp& option) {
+        return option.file_key.empty() || !option.letter.empty();
+    });
+    const std::vector<OptionHelp> keys(others.begin(), others.end());
+    options.erase(others.begin(), others.end());
+    return {0,
+            "Usage: " + line.identity +
+                " [OPTION...]\n\nMount and serve the Proxmox VE cluster file system\n" +
+                format_options("Options", options) +
+                format_options("Settings (also keys in cfsgate.conf)", keys),
+            {}};
 }
 
 /// The parsed values refer to the description, so both live here.
@@ -395,16 +464,20 @@ void store_arguments(const std::vector<std::string>& arguments, const CommandLin
     all.add(line.visible).add_options()("left-over", po::value<std::vector<std::string>>());
     // Asked before the program takes the original's place, with the defaults that it has there.
     if (line.is_original) all.add_options()("check-start", po::bool_switch());
+    if (!line.is_original) {
+        add_aliases(all);
+        all.add_options()("help-json", "print the options for scripts/man_pages.py");
+    }
     po::positional_options_description positions;
     positions.add("left-over", -1);
     namespace style = po::command_line_style;
     const std::vector<std::string> words(arguments.begin() + 1, arguments.end());
-    po::store(po::command_line_parser(words)
-                  .options(all)
-                  .positional(positions)
-                  .style(style::unix_style & ~style::allow_guessing)
-                  .run(),
-              values);
+    const auto parsed = po::command_line_parser(words)
+                            .options(all)
+                            .positional(positions)
+                            .style(style::unix_style & ~style::allow_guessing)
+                            .run();
+    po::store(resolve_aliases(parsed), values);
 }
 
 /// The other spellings under which the original prints its help.
@@ -419,10 +492,14 @@ std::variant<Options, EarlyExit> parse(const std::vector<std::string>& arguments
     po::variables_map values;
     store_arguments(arguments, line, values);
     if (values.count("help") > 0) return help(line);
+    if (values.count("help-json") > 0) {
+        return EarlyExit{
+            0, options_to_json<nlohmann::json>(help_of(line.visible)).dump() + "\n", {}};
+    }
     if (values.count("version") > 0) return EarlyExit{0, "cfsgated " CFSGATE_VERSION "\n", {}};
     if (values.count("left-over") > 0) {
         const auto& first = values["left-over"].as<std::vector<std::string>>().front();
-        return EarlyExit{kExitStartFailed, {}, "'" + first + "' is no option; see --help"};
+        return EarlyExit{kExitStartFailed, {}, "unexpected argument '" + first + "'; see --help"};
     }
     const bool named = values.count("config") > 0;
     return load_options(named ? values["config"].as<std::string>() : default_config, named, values,

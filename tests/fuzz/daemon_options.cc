@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "clients/commands.h"
+#include "clients/command_table.h"
 #include "gateway/daemon/options.h"
 #include "tests/fuzz/memory_file.h"
 
@@ -32,7 +32,7 @@ void try_daemon(const std::vector<std::string>& words, const std::string& file) 
 void try_command(std::vector<std::string> words, const std::string& file) {
     words.erase(words.begin());
     words.insert(words.begin(), {"--config", file});
-    for (const clients::Command* command : clients::kCommands) {
+    for (const clients::Command* command : clients::all_commands()) {
         const auto parsed = clients::parse_arguments(*command, words);
         const auto* arguments = std::get_if<clients::Arguments>(&parsed);
         if (arguments == nullptr) continue;

@@ -83,7 +83,7 @@ def test_the_command_mounts(daemon, tmp_path):
     assert cfs.mounts_at(str(place))[-1][1] == "9p"
     assert cfs.names(place) == cfs.names(daemon.mount)
     again = daemon.client("mount-9p", place, check=False)
-    assert again.returncode == 1 and "is a mount already" in again.stderr
+    assert again.returncode == 1 and "already mounted" in again.stderr
     kernel_client.unmount(place)
 
 

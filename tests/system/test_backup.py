@@ -154,7 +154,7 @@ def test_of_a_damaged_store_no_good_one_is_replaced(node, tmp_path):
     journal = cfs.read(f"{node.state}/{segment}")
     cfs.write(f"{node.state}/{segment}", journal.replace(b"secret", b"Secret"))
     done = node.client("backup", "--force", good, check=False)
-    assert done.returncode == 1 and "the store is damaged" in done.stderr, done.stderr
+    assert done.returncode == 1 and "the store is corrupt" in done.stderr, done.stderr
     assert good.read_bytes() == before
     done = node.client("backup", "--force", other, check=False)
     assert done.returncode == 5, done.stdout + done.stderr
@@ -166,7 +166,7 @@ def test_not_into_the_tree(node):
     for place in (node.path("backup"), node.path("nodes/../backup")):
         with cfs.faster_than(5, "a refusal"):
             done = node.client("backup", place, check=False)
-        assert done.returncode == 1 and "cannot lie in the tree" in done.stderr
+        assert done.returncode == 1 and "the file must be outside" in done.stderr
     with pytest.raises(AssertionError, match="Invalid"):
         node.request("backup", file=node.path("backup"))
 
@@ -252,7 +252,7 @@ def test_the_tree_stays_as_it_is_unless_asked(node, tmp_path):
     file = str(tmp_path / "backup")
     node.client("backup", file)
     text = recover(file, str(tmp_path / "new"))
-    assert "the backup is of pve1" in text and "--node-name" in text
+    assert "the backup is from pve1" in text and "--node-name" in text
     assert "nodes/pve1" in stored(str(tmp_path / "new"))
 
 
@@ -266,7 +266,7 @@ def test_what_is_there_is_not_overwritten(node, tmp_path):
     cfs.write(node.path("later"), b"later")
     node.stop()
     done = cfs.cfsgate("recover", "--state", node.state, file)
-    assert done.returncode == 1 and "there is a store already" in done.stderr
+    assert done.returncode == 1 and "a store already exists" in done.stderr
     text = recover(file, node.state, "--replace")
     aside = [name for name in os.listdir(node.state) if name.startswith("store-")]
     assert len(aside) == 1 and aside[0] in text
@@ -278,7 +278,7 @@ def test_what_is_there_is_not_overwritten(node, tmp_path):
     cfs.make_database(str(other / "config.db"), [(2, 0, 8, "old", b"old")])
     database = (other / "config.db").read_bytes()
     done = cfs.cfsgate("recover", "--state", str(other), file)
-    assert done.returncode == 1 and "there is a database already" in done.stderr
+    assert done.returncode == 1 and "a database already exists" in done.stderr
     recover(file, str(other), "--replace")
     assert (other / "config.db").read_bytes() == database
     assert stored(str(other)) == before

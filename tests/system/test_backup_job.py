@@ -110,7 +110,7 @@ def test_old_ones_of_this_node_go(daemon, keys, tmp_path):
     for name in others + old:
         cfs.write(tmp_path / name, b"x")
     done = job(configure(daemon, keys, directory=tmp_path, keep=3), check=True)
-    assert "3 old ones removed" in done.stdout
+    assert "old backups deleted: 3" in done.stdout
     left = set(os.listdir(tmp_path))
     assert set(others) <= left and set(old) & left == set(old[3:])
     assert len(left) == len(others) + 3
@@ -132,7 +132,7 @@ def test_a_command_takes_it(daemon, keys, tmp_path):
     cfs.cfsgate("backup", "--check", "--key", f"{keys}/backup.key", tmp_path / name, check=True)
     last = when(daemon)
     done = job(configure(daemon, keys, command="exit 3"))
-    assert done.returncode == 1 and "ended with 3" in done.stderr
+    assert done.returncode == 1 and "exit code 3" in done.stderr
     assert when(daemon) == last
 
 
@@ -175,7 +175,7 @@ def test_a_damaged_store_costs_no_good_backup(daemon, keys, tmp_path):
         file.seek(200)
         file.write(b"\xff" * 64)
     done = job(config)
-    assert done.returncode == 1 and "the store is damaged" in done.stderr, done
+    assert done.returncode == 1 and "the store is corrupt" in done.stderr, done
     assert os.listdir(tmp_path) == good and os.stat(f"{daemon.state}/last-backup").st_mtime_ns == last
     daemon.process = None
 

@@ -658,8 +658,8 @@ def test_a_secret_is_purged_on_all_nodes(ring):
         before = status(ring[2], checksum=True)["tree"]
         records = status(ring[3])["store"]["journal"]["appended"]
         asked = cfsgate(ring[2], "history", "purge", "/priv//key/", "--all-nodes")
-        assert "asked to do the same, with the result in their logs: n1, n3\n" in asked.stdout
-        assert "Backups keep what they have, and so do nodes that run pmxcfs." in asked.stdout
+        assert "purge requested on n1, n3;" in asked.stdout
+        assert "Backups and pmxcfs nodes were not purged." in asked.stdout
         expect_purged(ring, SECRET, "priv/key", version)
         # The message was nobody's change.
         assert status(ring[3], checksum=True)["tree"] == before
@@ -677,8 +677,8 @@ def test_a_node_that_is_down_is_not_asked_to_purge(ring):
     settle(ring, (1, 2))
     asked = cfsgate(ring[1], "history", "purge", "secret-2", "--all-nodes", check=False)
     assert asked.returncode == 1
-    assert "asked to do the same, with the result in their logs: n2\n" in asked.stdout
-    assert "not in the group, so not asked, and they keep their past: n3\n" in asked.stdout
+    assert "purge requested on n2;" in asked.stdout
+    assert "cannot purge on offline nodes: n3;" in asked.stdout
     expect_purged(ring, secret, "secret-2", version, nodes=(1, 2))
     asked = ring[1].exec("sh", "-c", '"$0" history purge secret-2 --all-nodes --json 2>/dev/null',
                          cfs.program("cfsgate"))
@@ -713,7 +713,7 @@ def test_the_page_for_one_damaged_node(ring):
             programs = os.path.dirname(cfs.program("cfsgate"))
             done = node.exec("sh", "-c", f'PATH="{programs}:$PATH"; {line}')
             assert done.returncode == 0, f"{line}: {done.stdout}"
-    assert "all is well" in done.stdout
+    assert ": healthy" in done.stdout
     settle(ring)
     assert read(node, "page") == b"newer"
     check_equal(ring)

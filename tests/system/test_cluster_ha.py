@@ -57,7 +57,7 @@ def test_agents_rest_while_the_ring_could_part():
         write(first, "edited", text.replace("  version: 2", "  version: 2\n  token: 4000"))
         change = ("cluster", "edit", "--file", "/etc/pve/edited")
         refused = first.cfsgate(*change, check=False)
-        assert refused.returncode == 1 and "--rest-ha" in refused.stdout and "n1, n2, n3" in refused.stdout
+        assert refused.returncode == 1 and "--stop-ha" in refused.stdout and "n1, n2, n3" in refused.stdout
         assert [processes(node) for node in hosts.nodes] == before
 
         # A change that is taken back wakes them too.
@@ -69,11 +69,11 @@ def test_agents_rest_while_the_ring_could_part():
         # After a kill they rest until the same command runs again.
         machines.run_until(first, signal.SIGKILL, "give version", *change, "--rest-ha")
         assert not any(processes(node) for node in hosts.nodes)
-        first.cfsgate(*change, "--rest-ha")
+        first.cfsgate(*change, "--stop-ha")
         assert all(len(processes(node)) == 2 for node in hosts.nodes)
         assert "4000" in third.exec("corosync-cmapctl", "-g", "totem.token").stdout
 
         refused = third.cfsgate("cluster", "leave", check=False)
-        assert refused.returncode == 1 and "--rest-ha" in refused.stdout
+        assert refused.returncode == 1 and "--stop-ha" in refused.stdout
         third.cfsgate("cluster", "leave", "--rest-ha")
         assert machines.nodes(first) == {"n1": (2, True), "n2": (1, True)}

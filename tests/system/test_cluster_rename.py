@@ -36,7 +36,7 @@ def test_a_node_gets_another_name_while_files_are_written():
         refused = first.cfsgate(*rename, check=False)
         assert refused.returncode == 1 and "on n3: cfsgate cluster rename-node" in refused.stdout
         refused = third.cfsgate(*rename, check=False)
-        assert refused.returncode == 1 and "--rest-ha" in refused.stdout
+        assert refused.returncode == 1 and "--stop-ha" in refused.stdout
         assert "another member" in third.cfsgate("cluster", "rename-node", "n3", "n1", check=False).stdout
 
         printed = machines.run_until(third, signal.SIGINT, "restart cfsgated", *rename, "--rest-ha")

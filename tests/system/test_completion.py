@@ -48,10 +48,17 @@ def test_the_second_word_of_a_command(complete):
     assert "--long" in complete("nfs", "ls", "--l")
 
 
+def test_help_takes_a_command_and_hidden_commands_are_not_offered(complete):
+    assert complete("help", "resto") == ["restore"]
+    assert complete("help", "guests", "") == complete("guests", "") == ["recover", "next-id"]
+    assert complete("ge") == complete("cluster", "mtu") == []
+    assert complete("guests", "take", "--gu") == ["--guest"]
+
+
 def test_options_are_those_of_the_command(complete):
-    assert complete("status", "--c") == ["--config", "--checksum", "--control"]
-    assert complete("top", "--co") == ["--config", "--count", "--control"]
-    assert complete("nfs", "put", "--in") == ["--instance", "--in-place"]
+    assert complete("status", "--c") == ["--checksum", "--config", "--control"]
+    assert complete("top", "--co") == ["--count", "--config", "--control"]
+    assert complete("nfs", "put", "--in") == ["--in-place", "--instance"]
     assert complete("history", "purge", "--all") == ["--all-nodes"]
     assert complete("nothing", "--") == []
 

@@ -160,7 +160,7 @@ def test_the_state_of_a_node_without_a_cluster(places, page):
         page.open(console.address)
         page.sees("pve1 is in no cluster.", "No alert.")
         page.open(f"http://127.0.0.1:{console.port}/")
-        page.sees("open the last address that cfsgate web has printed")
+        page.sees("open the latest URL printed by cfsgate web")
         console.read_address()
         page.open(console.address)
         page.sees("No alert.")

@@ -613,8 +613,8 @@ def test_status_fails_where_something_is_wrong(make_daemon):
     while (used := daemon.status()["tree"]["entries"]) < 9:
         daemon.put(f"file{used}", b"x")
     done = daemon.client("status", check=False)
-    assert done.returncode == 1 and "full to 90 %" in done.stdout
-    assert "90 %" in daemon.status()["problems"][0]["text"]  # and the exit code is that of an answer
+    assert done.returncode == 1 and "is 90% full" in done.stdout
+    assert "90%" in daemon.status()["problems"][0]["text"]  # and the exit code is that of an answer
 
 
 def test_commands_on_the_tree(daemon, folder, tmp_path):

@@ -51,7 +51,7 @@ def assert_all_users_are_refused(daemon):
     for command in (["check"], ["repair"], ["import", database], ["ls"],
                     ["export", f"{daemon.state}/config.db"]):
         done = daemon.client(*command, check=False)
-        reason = "running daemon" if command[0] == "export" else "the store is in use"
+        reason = "while the daemon is running" if command[0] == "export" else "the store is in use"
         assert done.returncode != 0 and reason in done.stderr, (command, done.stderr)
     assert f"cannot lock {daemon.state}" in refused_start(daemon)
     assert listing(daemon.state) == before

@@ -159,7 +159,7 @@ def test_log_says_what_it_cannot_read(daemon):
         file.seek(content.index(b"the damaged one"))
         file.write(b"T")
     done = ask(daemon, "log", check=False)
-    assert done.returncode == 1 and "the journal is damaged: changes of record" in done.stderr
+    assert done.returncode == 1 and "the journal is corrupt: this list omits record" in done.stderr
     assert "before" in done.stdout and "behind" in done.stdout
     answer = json.loads(ask(daemon, "log", "--json", check=False).stdout)
     [gap] = answer["gaps"]
@@ -326,7 +326,7 @@ def test_point_in_time(daemon):
     checksum = daemon.checksum()
 
     plan = ask(daemon, "restore", "--all", "--at", f"@{then}", "--dry-run").stdout
-    assert "delete unwanted/f" in plan and "left as it is: corosync.conf" in plan
+    assert "delete unwanted/f" in plan and "skipped: corosync.conf" in plan
     assert daemon.checksum() == checksum
     assert not [s for s in ask_json(daemon, "snapshot", "list")["snapshots"]
                 if s["kind"] == "named"], "a dry run keeps nothing either"
@@ -376,7 +376,7 @@ def test_guests_by_their_everyday_names(daemon):
     os.unlink(daemon.path("qemu-server/101.conf"))
     for words in [["local@" + str(then)], ["--all", "--version", str(then)]]:
         plan = ask(daemon, "restore", "--dry-run", *words).stdout
-        assert f"left as it is: {old} (virtual machine 100 is on node other now" in plan, plan
+        assert f"skipped: {old} (virtual machine 100 is on node other now" in plan, plan
         assert "rename" not in plan and "--move-guests" in plan
     ask(daemon, "restore", f"local@{then}")
     assert daemon.get("qemu-server/101.conf") == b"name: deleted by mistake\n"
@@ -512,8 +512,8 @@ def test_purge_takes_the_bytes_away(daemon):
     assert files_with(daemon, SECRET), "nothing was done"
 
     done = ask(daemon, "history", "purge", "priv")
-    assert "Other nodes keep their past" in done.stdout
-    assert "still in the tree, with its present content: priv/swapped" in done.stdout
+    assert "other nodes were not purged" in done.stdout
+    assert "current content not purged: priv/swapped" in done.stdout
     assert not files_with(daemon, SECRET)
     expect_listing(daemon, before)
     assert daemon.checksum() == checksum
@@ -523,7 +523,7 @@ def test_purge_takes_the_bytes_away(daemon):
     assert ask(daemon, "show", f"kept@{then}").stdout == "kept content"
     assert "was purged" in ask(daemon, "diff", f"priv/key@{then}").stdout
     plan = ask(daemon, "restore", f"priv@{then}").stdout
-    assert "left as it is: priv/key" in plan
+    assert "skipped: priv/key" in plan
     expect_listing(daemon, before)  # nothing is made of what is not known
     assert ask(daemon, "history", "purge", "/", check=False).returncode == 1
     daemon.stop()

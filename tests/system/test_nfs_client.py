@@ -121,9 +121,9 @@ def test_links_are_followed_inside_the_export_only(server):
         assert nfs(server.port, "cat", f"{name}/file", check=True).stdout == "found"
     for name in ("outside", "beside"):
         done = nfs(server.port, "cat", f"{name}/passwd")
-        assert (done.returncode, "out of the export" in done.stderr) == (1, True)
-    assert "too many links" in nfs(server.port, "cat", "loop").stderr
-    assert "'..' is refused" in nfs(server.port, "cat", "folder/../folder/file").stderr
+        assert (done.returncode, "outside the export" in done.stderr) == (1, True)
+    assert "too many levels of symbolic links" in nfs(server.port, "cat", "loop").stderr
+    assert "'..' is not allowed" in nfs(server.port, "cat", "folder/../folder/file").stderr
 
 
 @pytest.mark.parametrize("size", [0, 1, 4096, 65536, 65537, cfs.MIB])
@@ -197,7 +197,7 @@ def test_nobody_there():
     for arguments in (["ls"], ["cat", "x"], ["put", "x"], ["rm", "x"], ["mv", "x", "y"], ["stat", "x"]):
         done = nfs(port, *arguments, data=b"")
         assert done.returncode == 3
-        assert f"is cfsgated running with NFS on 127.0.0.1:{port}" in done.stderr
+        assert f"check that cfsgated serves NFS on 127.0.0.1:{port}" in done.stderr
 
 
 def test_wrong_usage(server):
@@ -225,7 +225,7 @@ def test_a_host_that_is_not_admitted(server):
     assert (done.returncode, "[export]" in done.stderr) == (1, True)
     server.hooks = {"mount-null": always(CLOSE)}
     done = nfs(server.port, "ls")
-    assert (done.returncode, "does it allow this host" in done.stderr) == (3, True)
+    assert (done.returncode, "and allows this host" in done.stderr) == (3, True)
 
 
 def test_credentials_that_are_not_accepted(server):
@@ -233,7 +233,7 @@ def test_credentials_that_are_not_accepted(server):
     done = nfs(server.port, "cat", "secret")
     assert done.returncode == 1
     assert f"127.0.0.1:{EXPORT}/secret" in done.stderr
-    assert "does not accept calls of uid 0" in done.stderr
+    assert "rejected the credentials of uid 0" in done.stderr
 
 
 @pytest.mark.parametrize("status, text", [
@@ -281,7 +281,7 @@ def test_a_server_that_does_not_answer(server):
     server.hooks["read"] = always(DROP)
     with cfs.faster_than(5, "a time-out of a second"):
         done = nfs(server.port, "cat", "file", "--timeout", "1")
-    assert (done.returncode, "no answer in time" in done.stderr) == (1, True)
+    assert (done.returncode, "timed out waiting for a response" in done.stderr) == (1, True)
     server.hooks = {"mount-null": always(DROP)}
     with cfs.faster_than(5, "a time-out of a second"):
         done = nfs(server.port, "cat", "file", "--timeout", "1")
@@ -304,7 +304,7 @@ def test_what_may_be_left_is_named(server):
     server.hooks = {"write": always(NOSPC), "remove": always(ACCES)}
     done = nfs(server.port, "put", "file", data=b"new")
     name, = server.names()
-    assert f"{name} may be left over" in done.stderr
+    assert "cannot delete temporary file" in done.stderr and f"{name}: " in done.stderr
 
 
 def test_too_much(server, tmp_path):
@@ -313,7 +313,7 @@ def test_too_much(server, tmp_path):
     for options in ({"data": bytes(cfs.MIB + 1)}, {}):
         arguments = [] if options else [tmp_path / "big"]
         done = nfs(server.port, "put", "file", *arguments, **options)
-        assert (done.returncode, "holds at most 1048576 bytes" in done.stderr) == (1, True)
+        assert (done.returncode, "the limit is 1048576 bytes" in done.stderr) == (1, True)
     assert server.calls == {}
 
 
@@ -441,31 +441,31 @@ def test_how_it_is_mounted(server, fake_mount):
 
 def test_a_mount_that_fails(server, fake_mount):
     done = mount_nfs(fake_mount, fake_mount / "place", "--port", server.port, exit_code=32)
-    assert (done.returncode, "mount failed (32)" in done.stderr) == (1, True)
+    assert (done.returncode, "mount failed (exit code 32)" in done.stderr) == (1, True)
 
 
 def test_a_mount_needs_a_server_that_answers(server, fake_mount):
     done = mount_nfs(fake_mount, fake_mount / "place", "--port", closed_port())
-    assert (done.returncode, "is cfsgated running with NFS" in done.stderr) == (3, True)
+    assert (done.returncode, "check that cfsgated serves NFS" in done.stderr) == (3, True)
     server.hooks["null"] = always(DROP)
     with cfs.faster_than(8, "the look whether a server answers"):
         done = mount_nfs(fake_mount, fake_mount / "place", "--port", server.port)
-    assert (done.returncode, "no answer in time" in done.stderr) == (3, True)
+    assert (done.returncode, "timed out waiting for a response" in done.stderr) == (3, True)
     assert called(fake_mount) == []
 
 
 def test_a_mount_needs_a_free_directory(server, fake_mount):
     (fake_mount / "file").write_text("")
-    for place, text in (("/proc", "is a mount already"), (fake_mount / "nothing", "No such file"),
-                        (fake_mount / "file", "is no directory")):
+    for place, text in (("/proc", "already mounted"), (fake_mount / "nothing", "No such file"),
+                        (fake_mount / "file", "not a directory")):
         done = mount_nfs(fake_mount, place, "--port", server.port)
         assert (done.returncode, text in done.stderr) == (1, True), done.stderr
     assert called(fake_mount) == []
 
 
 def test_only_nfs_mounts_are_unmounted(fake_mount):
-    for place, text in (("/proc", "is no NFS mount but proc"),
-                        (fake_mount / "place", "nothing is mounted there")):
+    for place, text in (("/proc", "not an NFS mount (type proc)"),
+                        (fake_mount / "place", "not mounted")):
         done = mount_nfs(fake_mount, "--unmount", place)
         assert (done.returncode, text in done.stderr) == (1, True), done.stderr
     assert called(fake_mount) == []

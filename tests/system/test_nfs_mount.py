@@ -46,7 +46,7 @@ def test_mounts_and_unmounts(daemon, place):
     cfs.write(f"{place}/file", b"by NFS")
     assert cfs.read(f"{daemon.mount}/file") == b"by NFS"
     done = mount_nfs(daemon, place, check=False)
-    assert (done.returncode, "is a mount already" in done.stderr) == (1, True)
+    assert (done.returncode, "already mounted" in done.stderr) == (1, True)
     assert mount_nfs(daemon, "--unmount", place).stdout == ""
     assert not cfs.mounts_at(place)
 
@@ -81,7 +81,7 @@ def test_a_mount_in_use_is_detached(daemon, place):
     mount_nfs(daemon, place)
     cfs.write(f"{place}/used", b"content")
     with open(f"{place}/used", "rb") as file:
-        assert "in use, detached" in mount_nfs(daemon, "--unmount", place).stdout
+        assert "busy; detached" in mount_nfs(daemon, "--unmount", place).stdout
         assert not cfs.mounts_at(place)
         assert file.read() == b"content"
 
@@ -95,6 +95,6 @@ def test_a_mount_without_its_server_is_unmounted(daemon, place):
                                    stderr=subprocess.DEVNULL)
         cfs.wait_for(lambda: cfs.process_state(waiting.pid) == "D", "somebody waits")
         with cfs.faster_than(30, "unmounting"):
-            assert "no server answers" in mount_nfs(daemon, "--unmount", place).stdout
+            assert "server not responding" in mount_nfs(daemon, "--unmount", place).stdout
         assert not cfs.mounts_at(place)
         assert waiting.wait(10) == 1

@@ -78,7 +78,7 @@ def test_a_good_store(store):
     before = sorted(os.listdir(store.state))
     for arguments in (["--dry-run"], []):
         done = cfs.cfsgate("repair", "--state", store.state, *arguments, check=True)
-        assert "nothing is wrong" in done.stdout
+        assert "no problems found" in done.stdout
     assert sorted(os.listdir(store.state)) == before
 
 
@@ -415,7 +415,7 @@ def test_the_store_is_damaged(night):
         test -f /var/lib/pve-cluster/damaged.*/report
         """)
     assert codes == [0, 0, 1, 1, 0, 0, 0], text
-    assert "damaged: tree.mdb" in text and "repaired, made of" in text
+    assert "damaged: tree.mdb" in text and "repaired from" in text
 
 
 def test_the_disk_is_in_another_machine(night):

@@ -73,7 +73,7 @@ def test_options_that_would_fail(daemon):
     os.mkdir(open_folder)
     os.chmod(open_folder, 0o777)
     for option, value, code, text in (
-            ("--tree-bytes-max", "0", 1, "tree-bytes-max: '0' is no number"),
+            ("--tree-bytes-max", "0", 1, "tree-bytes-max: invalid value '0'"),
             ("--node-name", "no_name", 255, "'no_name' is no node name"),
             ("--state", f"{daemon.base}/none", 255, f"{daemon.base}/none: No such file"),
             ("--state", open_folder, 255, f"chmod go-w {open_folder}"),

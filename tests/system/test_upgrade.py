@@ -30,7 +30,7 @@ def test_an_upgrade_asks_the_new_program_first(host):
     assert "unknown key 'no-such-key'" in said and "was not replaced" in said, said
     assert host("dpkg-query -W -f '${Status}' cfsgate") == "install ok installed"
     assert host.main_pid(UNIT) == pid and program(host) == "/usr/bin/cfsgated (deleted)"
-    assert "another program is installed" in host("cfsgate status")
+    assert "a different binary is installed" in host("cfsgate status")
 
     host(f"sed -i 1d {CONF}; systemctl restart {UNIT}")
     assert program(host) == "/usr/bin/cfsgated"

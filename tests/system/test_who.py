@@ -128,4 +128,4 @@ def test_asked_on_another_node():
         # A node that cannot be asked is named, and the rest is shown.
         hosts[1].kill()
         done = hosts[2].cfsgate("log", "copied", "--who")
-        assert "copied" in done.stdout and f"{hosts[1].name} was not asked" in done.stdout
+        assert "copied" in done.stdout and f"cannot query {hosts[1].name}" in done.stdout

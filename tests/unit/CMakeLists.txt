@@ -227,6 +227,7 @@ cfsgate_test(clients_test
     clients/cluster/invitation_test.cc
     clients/cluster/high_availability_test.cc
     clients/cluster/guest_safety_test.cc
+    clients/cluster/options_test.cc
     clients/cluster/plans_test.cc
     clients/cluster/qdevice_rules_test.cc
     clients/cluster/section_text_test.cc

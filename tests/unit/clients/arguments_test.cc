@@ -8,7 +8,7 @@
 
 #include <gtest/gtest.h>
 
-#include "clients/commands.h"
+#include "clients/command_table.h"
 #include "clients/exit_code.h"
 #include "clients/nfs/commands.h"
 #include "store/base/instance_file.h"
@@ -160,15 +160,15 @@ TEST_F(ArgumentsTest, AnInstanceWithoutASlashIsAConfigurationFile) {
 
 TEST(CommandsTest, EachHasItsName) {
     std::set<std::string> names;
-    for (const Command* command : kCommands) {
+    for (const Command* command : all_commands()) {
         EXPECT_TRUE(names.insert(command->name).second) << command->name;
         EXPECT_NE(command->run, nullptr) << command->name;
-        EXPECT_TRUE(command->summary.ends_with('.')) << command->name;
+        EXPECT_FALSE(command->summary.empty() || command->summary.ends_with('.')) << command->name;
     }
 }
 
 TEST(CommandsTest, EachHasInitialValuesThatItWouldTake) {
-    for (const Command* command : kCommands) {
+    for (const Command* command : all_commands()) {
         bool taken = false;
         std::string refusal;
         for (const std::vector<std::string>& operands :

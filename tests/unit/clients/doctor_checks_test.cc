@@ -61,15 +61,15 @@ TEST(DoctorChecks, TheCopiesOfCorosyncConfMustBeTheSame) {
     EXPECT_EQ(check_conf_copies("f", old_text, std::nullopt).level, Level::NotChecked);
     const Diagnosis newer = check_conf_copies("f", new_text, old_text);
     EXPECT_EQ(newer.level, Level::Problem);
-    EXPECT_THAT(newer.text, HasSubstr("version 2 in f, 1 in the tree"));
+    EXPECT_THAT(newer.text, HasSubstr("version 2 in f, 1 in /etc/pve"));
     const Diagnosis older = check_conf_copies("f", old_text, new_text);
     EXPECT_EQ(older.level, Level::Problem);
-    EXPECT_THAT(older.text, AllOf(HasSubstr("a restart of it"), Not(HasSubstr("--file"))));
+    EXPECT_THAT(older.text, AllOf(HasSubstr("then restart it"), Not(HasSubstr("--file"))));
     const Diagnosis edited = check_conf_copies("f", old_text + "\n", old_text);
     EXPECT_EQ(edited.level, Level::Problem);
     EXPECT_THAT(edited.text, HasSubstr("cfsgate cluster edit --file f;"));
     EXPECT_THAT(check_conf_copies("f", old_text + "\n", old_text, "no address").text,
-                AllOf(HasSubstr("(no address)"), HasSubstr("cfsgate doctor --mend"),
+                AllOf(HasSubstr("(no address)"), HasSubstr("cfsgate doctor --fix"),
                       Not(HasSubstr("restart cfsgated"))));
 }
 
@@ -142,11 +142,12 @@ TEST(DoctorChecks, WhatTheDaemonSaysOfTheCluster) {
             << check(cluster_in(status)).check;
     }
     EXPECT_EQ(check_store(store_in(status)).level, Level::Problem);
-    EXPECT_THAT(check_store(store_in(status)).text, HasSubstr("service returns by itself"));
+    EXPECT_THAT(check_store(store_in(status)).text, HasSubstr("writes resume automatically"));
     EXPECT_EQ(check_members(cluster_in(status)).level, Level::Warning);
     cluster["configuration"] = {{"mode", "collecting indexes"}, {"waits_for", "node 3, for 7 s"}};
-    EXPECT_EQ(check_groups(cluster_in(status)).text,
-              "everybody waits for node 3, for 7 s; restart the daemon there, or corosync");
+    EXPECT_EQ(
+        check_groups(cluster_in(status)).text,
+        "all nodes are waiting for node 3, for 7 s; restart the daemon or corosync on that node");
 }
 
 TEST(DoctorChecks, AQuorumThatAnyNodeHasForcedIsNamed) {

@@ -268,7 +268,8 @@ TEST(PlanRemove, TheNodeIsSwitchedOffBeforeAndCleanedAfterwards) {
     // Its daemon would write the files anew from its tree if they were only deleted.
     for (const Plan& plan : {plan_remove(survivor(), {"node3"}, {}, KnownKeys::Keep),
                              plan_delnode(survivor(), {"node3"})}) {
-        EXPECT_NE(plan.notes.at(0).find(": cfsgate cluster clean --allow gone"), std::string::npos);
+        EXPECT_NE(plan.notes.at(0).find(": cfsgate cluster clean --allow unreachable-cluster"),
+                  std::string::npos);
     }
 }
 

@@ -45,44 +45,45 @@ std::string text_of(const json& status) {
 }
 
 TEST(StatusTextTest, TheFirstLineSaysThatAllIsWell) {
-    EXPECT_EQ(lines_of(well()).front(), "n1: all is well");
+    EXPECT_EQ(lines_of(well()).front(), "n1: healthy");
     EXPECT_THAT(
         text_of(well()),
         AllOf(HasSubstr("Cluster lab"), HasSubstr("3 of 3 votes, 2 needed; 1 more may be lost"),
-              HasSubstr("n1 (this node)"), HasSubstr("version 55, 100 entries, 4 KiB; 10 %"),
+              HasSubstr("n1 (this node)"), HasSubstr("version 55, 100 entries, 4 KiB; 10% full"),
               HasSubstr("/etc/pve, NFS 127.0.0.1:2049, IPC pve2")));
     json alone = well();
     alone["cluster"] = nullptr;
-    EXPECT_EQ(lines_of(alone).front(), "n1: all is well");
+    EXPECT_EQ(lines_of(alone).front(), "n1: healthy");
 }
 
 TEST(StatusTextTest, SaysThatAnotherProgramWaitsForARestart) {
     json status = well();
-    EXPECT_THAT(text_of(status), Not(HasSubstr("another program")));
+    EXPECT_THAT(text_of(status), Not(HasSubstr("a different binary")));
     status["is_installed"] = false;
-    EXPECT_THAT(text_of(status), HasSubstr("version 0.1.0; another program is installed"));
+    EXPECT_THAT(text_of(status), HasSubstr("version 0.1.0; a different binary is installed"));
 }
 
 /// Each with the part of the status that is changed, and a word of what is said.
 TEST(StatusTextTest, EachTroubleIsNamedWithAWayOut) {
     const std::vector<std::pair<json, std::string>> cases{
-        {{{"store", {{"failure", "disk is gone"}}}}, "refuses changes: disk is gone"},
+        {{{"store", {{"failure", "disk is gone"}}}}, "rejecting writes: disk is gone"},
         {{{"store", {{"trouble", "disk is full"}}}}, "could not be stored: disk is full"},
-        {{{"tree", {{"entries", 950U}}}}, "full to 95 %"},
+        {{{"tree", {{"entries", 950U}}}}, "is 95% full"},
         {{{"cluster", {{"quorate", false}, {"why_not_quorate", "1 of 3 votes"}}}},
          "no quorum: 1 of 3 votes"},
         {{{"cluster", {{"configuration", {{"mode", "left"}, {"last_leave", "a bad message"}}}}}},
-         "left because: a bad message"},
-        {{{"cluster", {{"last_verification", {{"equal", false}}}}}}, "differed from the others"},
-        {{{"nfs", {{"on", false}, {"why", "port 2049 is taken"}}}}, "no NFS export: port 2049"},
-        {{{"9p", {{"on", false}, {"why", "no socket"}}}}, "9P is not served: no socket"},
+         "left the group because: a bad message"},
+        {{{"cluster", {{"last_verification", {{"equal", false}}}}}}, "differed from the cluster's"},
+        {{{"nfs", {{"on", false}, {"why", "port 2049 is taken"}}}},
+         "NFS export is unavailable: port 2049"},
+        {{{"9p", {{"on", false}, {"why", "no socket"}}}}, "9P export is unavailable: no socket"},
         {{{"store", {{"failure", 5}}}}, "fields of the daemon's status: store.failure"},
-        {{{"probe", {{"ok", false}}}}, "mount does not answer"},
-        {{{"config_db", {{"failure", "disk is full"}}}}, "not the newest tree: disk is full"},
+        {{{"probe", {{"ok", false}}}}, "mount is not responding"},
+        {{{"config_db", {{"failure", "disk is full"}}}}, "out of date: disk is full"},
         {{{"cluster", {{"nodes", json::parse(R"([{"id": 1, "name": "n1", "online": true},
                                                  {"id": 3, "name": "n3", "online": false}])")}}}},
          "n3 is offline"},
-        {{{"internal_errors", 1U}}, "1 internal error and gone on"},
+        {{{"internal_errors", 1U}}, "continued after 1 internal error"},
         {{{"cluster", {{"forced_quorum", {{"until", 1700009999U}, {"ended", nullptr}}}}}},
          "Quorum is forced until"},
         {{{"cluster",
@@ -91,7 +92,7 @@ TEST(StatusTextTest, EachTroubleIsNamedWithAWayOut) {
               {"winner", 2U},
               {"entries", 4U},
               {"snapshot", "lost.snapshot.9"}}}}}},
-         "that of n2 (2) won, and 4 entries"},
+         "state of n2 (2) replaced 4 entries"},
     };
     for (const auto& [change, expected] : cases) {
         json status = well();
@@ -100,7 +101,7 @@ TEST(StatusTextTest, EachTroubleIsNamedWithAWayOut) {
         ASSERT_EQ(found.size(), 1U) << expected;
         EXPECT_THAT(found[0].what, HasSubstr(expected));
         EXPECT_FALSE(found[0].advice.empty());
-        EXPECT_EQ(lines_of(status).front(), "n1: something is wrong");
+        EXPECT_EQ(lines_of(status).front(), "n1: 1 problem");
     }
 }
 
@@ -128,7 +129,7 @@ TEST(StatusTextTest, WithoutQuorumTheMissingVotesAreNamed) {
     ASSERT_EQ(found.size(), 1U);
     EXPECT_THAT(found[0].what, AllOf(HasSubstr("missing: n2 (1 vote, since 2023-11-1"),
                                      HasSubstr("n3 (2 votes, since"),
-                                     HasSubstr("the quorum device (registered, not alive")));
+                                     HasSubstr("the QDevice (registered, not alive")));
     EXPECT_THAT(found[0].advice, HasSubstr("cfsgate cluster force-quorum"));
 }
 
@@ -169,7 +170,7 @@ TEST(StatusTextTest, AMassRemovalIsShownWithTheCommandThatUndoesIt) {
     status["guard"]["path"] = "";
     EXPECT_THAT(text_of(status), HasSubstr("cfsgate restore --all --version before-it"));
     status["guard"]["snapshot"] = nullptr;
-    EXPECT_THAT(text_of(status), AllOf(HasSubstr("the log says"), Not(HasSubstr("restore"))));
+    EXPECT_THAT(text_of(status), AllOf(HasSubstr("log shows whether"), Not(HasSubstr("restore"))));
 }
 
 TEST(StatusTextTest, AnAnswerOfAnotherVersionEndsNothing) {

@@ -238,7 +238,7 @@ TEST_F(OptionsTest, AnUnknownKeyIsNamedWithItsFile) {
 TEST_F(OptionsTest, AKeyBelowASectionIsToldWhereItBelongs) {
     write_config("[backup]\nkeep = 3\ndeadline = 20\n");
     EXPECT_EQ(refuse({}).error,
-              config + ":3: 'deadline' stands below [backup]; move it above the first section");
+              config + ":3: 'deadline' is in section [backup]; move it above the first section");
     write_config("[backup]\nkept = 3\n");
     EXPECT_EQ(refuse({}).error, config + ":2: unknown key 'backup.kept'");
 }

@@ -1,0 +1,119 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "clients/help.h"
+
+#include <cstddef>
+#include <string_view>
+#include <vector>
+
+#include "clients/command_table.h"
+#include "store/base/help_text.h"
+#include "store/base/json.h"
+
+namespace cfsgate::clients {
+namespace {
+
+std::vector<OptionHelp> help_of(const std::vector<Option>& options) {
+    const auto text = [](const char* optional) { return optional == nullptr ? "" : optional; };
+    std::vector<OptionHelp> described;
+    for (const Option& option : options) {
+        const std::string names = option.name;
+        const std::size_t comma = names.find(',');
+        described.push_back(
+            {.name = names.substr(0, comma),
+             .letter = comma == std::string::npos ? "" : names.substr(comma + 1),
+             .value = text(option.value),
+             .text = std::string(option.help) + (option.repeats ? "; repeatable" : ""),
+             .initial = text(option.initial),
+             .file_key = text(option.file_key)});
+    }
+    return described;
+}
+
+std::vector<std::string> usage_lines(const Command& command) {
+    std::vector<std::string> lines = command.forms;
+    if (lines.empty()) lines.push_back(command.operands);
+    for (std::string& line : lines) {
+        line = "cfsgate " + command.name + " [OPTION...]" + (line.empty() ? "" : " ") + line;
+    }
+    return lines;
+}
+
+nlohmann::json command_json(const Command& command, std::string_view section) {
+    return {{"name", command.name},
+            {"alias", command.alias},
+            {"section", section},
+            {"operands", command.operands},
+            {"usage", usage_lines(command)},
+            {"summary", command.summary},
+            {"description", command.description},
+            {"examples", command.examples},
+            {"options", options_to_json<nlohmann::json>(help_of(command.options))},
+            {"global_options", options_to_json<nlohmann::json>(help_of(global_options(command)))}};
+}
+
+}  // namespace
+
+std::string overview_help() {
+    constexpr std::size_t kSummaryColumn = 18;
+    std::string text = "Usage: cfsgate COMMAND [OPTION...] [ARGUMENT...]\n\n";
+    std::string_view title;
+    std::string previous;
+    for (const CommandSection& section : command_sections()) {
+        if (section.title != title) text += std::string(section.title) + ":\n";
+        title = section.title;
+        for (const Command* command : section.commands) {
+            const std::string group = first_word(command->name);
+            const std::string summary(group_summary(group));
+            if (summary.empty()) {
+                text += wrap_help(command->summary, "  " + command->name, kSummaryColumn);
+            } else if (group != previous) {
+                text += wrap_help(summary, "  " + group + " ...", kSummaryColumn);
+            }
+            previous = group;
+        }
+    }
+    return text + "\nRun 'cfsgate help COMMAND' for options and examples, or see cfsgate(1).\n";
+}
+
+std::string group_help(const std::string& group) {
+    constexpr std::size_t kSummaryColumn = 26;
+    const std::string summary(group_summary(group));
+    std::string text = summary.empty() ? "" : summary + "\n\n";
+    text += "Usage: cfsgate " + group + " COMMAND [OPTION...] [ARGUMENT...]\n";
+    for (const CommandSection& section : command_sections()) {
+        std::string entries;
+        for (const Command* command : section.commands) {
+            if (first_word(command->name) != group) continue;
+            entries += wrap_help(command->summary, "  " + command->name, kSummaryColumn);
+        }
+        if (!entries.empty()) text += "\n" + std::string(section.subtitle) + ":\n" + entries;
+    }
+    return text + "\nRun 'cfsgate help " + group + " COMMAND' for options and examples.\n";
+}
+
+std::string command_help(const Command& command) {
+    std::string text = command.summary + "\n\n";
+    const char* label = "Usage: ";
+    for (const std::string& line : usage_lines(command)) {
+        text += label + line + "\n";
+        label = "       ";
+    }
+    if (!command.description.empty()) text += "\n" + wrap_help(command.description);
+    if (!command.examples.empty()) text += "\nExamples:\n";
+    for (const std::string& example : command.examples) text += "  " + example + "\n";
+    return text + format_options("Options", help_of(command.options)) +
+           format_options("Global options", help_of(global_options(command)));
+}
+
+std::string help_json() {
+    nlohmann::json commands = nlohmann::json::array();
+    for (const CommandSection& section : command_sections()) {
+        for (const Command* command : section.commands) {
+            commands.push_back(command_json(*command, section.title));
+        }
+    }
+    for (const Command* command : hidden_commands()) commands.push_back(command_json(*command, ""));
+    return commands.dump() + "\n";
+}
+
+}  // namespace cfsgate::clients
