@@ -137,9 +137,9 @@ int run_backup_job(const Arguments& arguments) {
     Answer backup = take_backup(arguments);
     if (!backup.response) return report(backup.error);
     if (backup.response->value("damaged", false)) {
-        return report(
-            {kFailed, arguments.state + ": backup skipped because the store is corrupt; existing "
-                                        "backups were kept. Run 'cfsgate repair --dry-run'"});
+        return report({kFailed, arguments.state +
+                                    ": backup skipped because the store is corrupt; existing "
+                                    "backups were kept. Run 'cfsgate repair --dry-run'"});
     }
     const auto sealed = encrypt_for(*certificate, backup.body);
     if (!sealed) {
