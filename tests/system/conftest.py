@@ -8,6 +8,8 @@ import threading
 
 import pytest
 
+pytest.register_assert_rewrite("harness")
+
 import cfs
 import guest_tests
 from harness import prerequisites

@@ -132,6 +132,7 @@ def test_an_edited_configuration_is_looked_at_first():
         assert waiting.wait(120) == 0
 
 
+@pytest.mark.long
 @pytest.mark.seconds(500)
 def test_a_quorum_device_decides_for_two():
     with machines.Machines(3) as hosts:
@@ -202,6 +203,7 @@ def test_a_node_that_was_off_while_another_one_joined():
         machines.agree(hosts.nodes, votes)
 
 
+@pytest.mark.long
 @pytest.mark.seconds(400)
 def test_a_node_that_was_cut_off_while_another_one_joined():
     with machines.Machines(3, catch_up=True) as hosts:

@@ -99,6 +99,7 @@ def test_an_invitation_is_good_for_one_host_and_one_join():
         wait_listening(hosts.nodes, False)
 
 
+@pytest.mark.long
 @pytest.mark.seconds(600)
 def test_any_member_answers_an_invitation():
     with machines.Machines(4) as hosts:

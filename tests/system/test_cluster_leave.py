@@ -106,6 +106,7 @@ def test_leaving_that_is_interrupted_is_taken_back_or_goes_on(hosts):
     assert not [name for name in os.listdir(third.disk()) if name.startswith("store-of-cluster")]
 
 
+@pytest.mark.long
 @pytest.mark.seconds(500)
 def test_removed_nodes_that_are_switched_on_again_are_no_cluster_of_their_own():
     with machines.Machines(3, catch_up=True) as hosts:

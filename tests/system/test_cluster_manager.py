@@ -38,6 +38,7 @@ def check_certificates(nodes):
         assert not json.loads(node.cfsgate("cluster", "updatecerts", "--json").stdout)["changed"]
 
 
+@pytest.mark.long
 @pytest.mark.seconds(400)
 def test_one_node_becomes_three_and_two_while_files_are_written(hosts):
     first, second, third = hosts.nodes
@@ -167,6 +168,7 @@ RISKY = "run systemctl restart corosync"
 WAITS = "wait until this node has quorum"
 
 
+@pytest.mark.long
 @pytest.mark.seconds(2400 if cfs.LONG else 900)
 def test_a_join_that_loses_its_network_costs_nobody_anything():
     """The new node is cut off when a step begins. The others go on as if nothing were, and the next attempt works."""

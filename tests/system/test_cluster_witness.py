@@ -18,6 +18,7 @@ def line_of(witness, name):
     return next(line for line in said if line.startswith("cfsgate-witness:"))
 
 
+@pytest.mark.long
 @pytest.mark.seconds(500)
 def test_a_witness_that_nobody_logs_in_to():
     with machines.Machines(3) as hosts:
