@@ -14,9 +14,8 @@ import pytest
 
 import cfs
 import debian_guest
-from harness import packages, prerequisites
+from harness import packages, prerequisites, released_build
 
-OLD_FOLDER = os.environ.get("CFSGATE_OLD_PACKAGES")
 APT = "apt-get install --yes --no-install-recommends"
 STATE = "/var/lib/pve-cluster"
 DIVERSIONS = "dpkg-divert --list '*pmxcfs*' '*pve*'"
@@ -310,12 +309,16 @@ def test_containers_go_on_over_an_upgrade(host):
     check_upgrade_under_containers(host)
 
 
-@pytest.mark.needs(prerequisites.path_in("CFSGATE_OLD_PACKAGES", "a directory with older packages"))
-def test_the_first_upgrade_that_keeps_the_mount(host, folder):
+@pytest.fixture
+def first_release():
+    return released_build.package(released_build.FIRST)
+
+
+@pytest.mark.needs(lambda: released_build.missing_source(released_build.FIRST))
+@pytest.mark.seconds(released_build.BUILD_SECONDS + 900)
+def test_the_first_upgrade_that_keeps_the_mount(first_release, host, folder):
     """A daemon of before that must be stopped once more; from the next one on its mount stays."""
-    old = packages.find("cfsgate", OLD_FOLDER)
-    assert old, f"no package in {OLD_FOLDER}"
-    packages.repack(old, f"{folder}/cfsgate-old.deb", "~old")
+    packages.repack(first_release, f"{folder}/cfsgate-old.deb", "~old")
     host(f"{APT} /host/cfsgate-old.deb")
     host("echo kept >/etc/pve/kept; systemd-run --unit holder --working-directory=/etc/pve sleep infinity")
     host(f"{APT} /host/cfsgate.deb")

@@ -1,14 +1,16 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The daemon of the latest release: built from git history, or from CFSGATE_RELEASED_BUILD."""
+"""Programs and packages of released commits, built from the Git history."""
 import os
 import pathlib
 import shutil
 
 import cfs
+from harness import packages
+from harness.checkout import REPOSITORY
 
-COMMIT = "56b277a"
+FIRST, LATEST = "455f11f", "56b277a"
+# Names an existing build of LATEST.
 VARIABLE = "CFSGATE_RELEASED_BUILD"
-REPOSITORY = pathlib.Path(cfs.HERE).parents[1]
 BUILD_SECONDS = 3000
 
 
@@ -18,39 +20,51 @@ def _git(*arguments, **options):
                    **options)
 
 
-def why_not():
-    """What is missing, or None."""
-    if os.environ.get(VARIABLE):
-        program = pathlib.Path(os.environ[VARIABLE], "gateway/cfsgated")
-        return None if program.is_file() else f"{program}, in the build that {VARIABLE} names"
+def missing_source(commit):
+    """What is missing to build the commit, or None."""
     for tool in ("git", "cmake", "ninja"):
         if not shutil.which(tool):
-            return f"{tool}, to build {COMMIT}"
-    if _git("cat-file", "-e", f"{COMMIT}^{{commit}}").returncode != 0:
-        return f"commit {COMMIT}: run 'git fetch --unshallow', or set {VARIABLE} to a build of it"
+            return f"{tool}, to build {commit}"
+    if _git("cat-file", "-e", f"{commit}^{{commit}}").returncode != 0:
+        return f"commit {commit}; run 'git fetch --unshallow'"
     return None
 
 
-def configure():
-    """Unpacks and configures the release below the build under test. Returns the directory."""
-    base = pathlib.Path(cfs.build_directory(), "released", COMMIT).absolute()
+def why_not():
+    """What is missing for daemon(), or None."""
+    if not os.environ.get(VARIABLE):
+        return missing_source(LATEST)
+    program = pathlib.Path(os.environ[VARIABLE], "gateway/cfsgated")
+    return None if program.is_file() else f"{program}, in the build that {VARIABLE} names"
+
+
+def _configure(commit):
+    """Unpacks and configures the release below the build under test. Returns both directories."""
+    base = pathlib.Path(cfs.build_directory(), "released", commit).absolute()
     source, build = base / "source", base / "build"
     source.mkdir(parents=True, exist_ok=True)
     # The files get the commit's time, so unpacking them again does not cause a rebuild.
-    _git("archive", "--output", base / "source.tar", COMMIT, check=True)
+    _git("archive", "--output", base / "source.tar", commit, check=True)
     cfs.run("tar", "-xf", base / "source.tar", "-C", source, check=True)
     (base / "source.tar").unlink()
     cfs.run("cmake", "-S", source, "-B", build, "-G", "Ninja", "-DCMAKE_BUILD_TYPE=Debug",
-            "-DCMAKE_CXX_FLAGS_DEBUG=-g0", "-DCFSGATE_ONE_PIECE=ON", "-DCFSGATE_WERROR=OFF",
-            check=True, timeout=300)
-    return build
+            "-DCMAKE_CXX_FLAGS_DEBUG=-g0", "-DCMAKE_INSTALL_PREFIX=/usr", "-DCFSGATE_ONE_PIECE=ON",
+            "-DCFSGATE_TESTS=OFF", "-DCFSGATE_WERROR=OFF", check=True, timeout=300)
+    return source, build
 
 
 def daemon():
-    """The path of the released cfsgated."""
+    """The path of the latest release's cfsgated."""
     build = os.environ.get(VARIABLE)
     if not build:
-        build = configure()
+        _, build = _configure(LATEST)
         cfs.run("cmake", "--build", build, "--target", "cfsgated",
                 "--parallel", len(os.sched_getaffinity(0)), check=True, timeout=BUILD_SECONDS)
     return os.path.abspath(f"{build}/gateway/cfsgated")
+
+
+def package(commit):
+    """The path of the release's package cfsgate."""
+    source, build = _configure(commit)
+    cfs.run(source / "scripts/package", "--build", build, check=True, timeout=BUILD_SECONDS)
+    return packages.find("cfsgate", build / "packages")
