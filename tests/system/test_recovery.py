@@ -463,7 +463,7 @@ def test_onto_a_host_with_another_name(night):
         test ! -e /etc/pve/nodes/n1
         """)
     assert codes == [0] * 4, text
-    assert "nodes/n1 is now nodes/n7" in text and "still name n1: storage.cfg" in text
+    assert "nodes/n1 is now nodes/n7" in text and "still refer to n1: storage.cfg" in text
 
 
 def test_a_start_that_asks_is_answered_once(night):
