@@ -9,40 +9,40 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} does not answer"
-          action: "See whether the host runs, and there: systemctl status cfsgated pve-cluster"
+          summary: "{{ $labels.instance }} is not responding"
+          action: "Check that the host is up, then run on it: systemctl status cfsgated pve-cluster"
 
       - alert: CfsgateNoQuorum
         expr: cfsgate_quorate == 0
         for: 30s
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} has no quorum: its configuration can only be read"
-          action: "Start the missing nodes or mend the network; cfsgate status says who is missing"
+          summary: "{{ $labels.instance }} has no quorum: /etc/pve is read-only"
+          action: "Start the offline nodes or fix the network; cfsgate status lists the offline nodes"
 
       - alert: CfsgateVotesMissing
         expr: cfsgate_votes < cfsgate_votes_expected and on (instance) cfsgate_quorate == 1
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} misses votes: a node or the quorum device is away"
-          action: "Start it; a node that is gone for good: cfsgate cluster remove NAME"
+          summary: "{{ $labels.instance }} reports missing votes: a node or the QDevice is offline"
+          action: "Bring it back online, or remove a permanently lost node: cfsgate cluster remove NAME"
 
       - alert: CfsgateNoSpareNode
         expr: cfsgate_nodes_that_may_fail == 0 and on (instance) (cfsgate_votes < cfsgate_votes_expected) and on (instance) cfsgate_quorate == 1
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "The next node that fails costs {{ $labels.instance }} its quorum"
-          action: "Bring the missing nodes back before you take another one down"
+          summary: "{{ $labels.instance }} will lose quorum if one more node fails"
+          action: "Bring the offline nodes back before shutting down another node"
 
       - alert: CfsgateQuorumDeviceSilent
         expr: cfsgate_quorum_device_alive == 0 and on (instance) cfsgate_quorate == 1
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} gets no answer from its quorum device"
-          action: "On the device's host: systemctl status corosync-qnetd; here: corosync-qdevice-tool -s"
+          summary: "{{ $labels.instance }} gets no response from the QDevice"
+          action: "On the QNetd server: systemctl status corosync-qnetd; on the node: corosync-qdevice-tool -s"
 
       # A node that is off has no link at all, which CfsgateVotesMissing tells.
       - alert: CfsgateLinkDown
@@ -50,71 +50,71 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} does not reach {{ $labels.node }} by link {{ $labels.link }}"
-          action: "The cluster lives on its other links; look at the cable, the switch and the MTU of this one"
+          summary: "Link {{ $labels.link }} from {{ $labels.instance }} to {{ $labels.node }} is down"
+          action: "The cluster is using its remaining links; check this link's cable, switch and MTU"
 
       - alert: CfsgateNotSynced
         expr: cfsgate_group_synced == 0 and on (instance) cfsgate_quorate == 1
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} is not in step with the others"
-          action: "cfsgate doctor looks for the reason"
+          summary: "{{ $labels.instance }} is out of sync with the cluster"
+          action: "Run cfsgate doctor to diagnose the cause"
 
       - alert: CfsgateNodesDiffer
         expr: cfsgate_verification_equal == 0
         labels: {severity: critical}
         annotations:
-          summary: "The trees of the nodes differed when {{ $labels.instance }} compared them"
-          action: "The node takes over that of the others; what it had is kept: cfsgate snapshot list"
+          summary: "{{ $labels.instance }} detected a checksum mismatch between nodes"
+          action: "The node resyncs automatically and saves its previous state; see cfsgate snapshot list"
 
       - alert: CfsgateStoreFailed
         expr: cfsgate_store_failed == 1 or cfsgate_store_trouble == 1
         for: 30s
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} cannot store changes"
-          action: "cfsgate status says why; see /usr/share/doc/cfsgate/reference/faults.md"
+          summary: "{{ $labels.instance }} cannot write changes to disk"
+          action: "Run cfsgate status for the cause; see /usr/share/doc/cfsgate/reference/faults.md"
 
       - alert: CfsgateMountSilent
         # systemd ends such a daemon half a minute after the first silence.
         expr: min_over_time(cfsgate_mount_answers[2m]) == 0
         labels: {severity: critical}
         annotations:
-          summary: "The mount of {{ $labels.instance }} does not answer"
-          action: "systemd restarts the daemon; without it: cfsgate abort"
+          summary: "The mount on {{ $labels.instance }} is not responding"
+          action: "systemd restarts the daemon automatically; without systemd, run cfsgate abort"
 
       # A disk that hangs for good ends no flush that could be measured.
       - alert: CfsgateChangesTimedOut
         expr: increase(cfsgate_changes_timed_out_total[5m]) > 0
         labels: {severity: critical}
         annotations:
-          summary: "Changes on {{ $labels.instance }} were not done in time"
-          action: "Mostly its disk hangs: dmesg; cfsgate status --all says what waits"
+          summary: "Changes on {{ $labels.instance }} timed out"
+          action: "Check dmesg for a hung disk; cfsgate status --all shows the pending changes"
 
       - alert: CfsgateApplyLag
         expr: cfsgate_apply_lag_seconds > 5
         for: 30s
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} is {{ $value | humanizeDuration }} behind the others"
-          action: "Mostly its disk is too slow or too busy"
+          summary: "{{ $labels.instance }} is {{ $value | humanizeDuration }} behind the cluster"
+          action: "Check whether the node's disk is slow or overloaded"
 
       - alert: CfsgateFlushSlow
         expr: rate(cfsgate_flush_duration_seconds_sum[1m]) / rate(cfsgate_flush_duration_seconds_count[1m]) > 0.25
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "The disk of {{ $labels.instance }} takes {{ $value | humanizeDuration }} for a flush"
-          action: "Move the busy guest or the backup to other disks; look at its health: smartctl -a"
+          summary: "Disk flushes on {{ $labels.instance }} take {{ $value | humanizeDuration }}"
+          action: "Move I/O-heavy guests or backups to other disks, and check the disk's health with smartctl -a"
 
       - alert: CfsgateTreeNearlyFull
         expr: cfsgate_tree_bytes / cfsgate_tree_bytes_limit > 0.9 or cfsgate_tree_entries / cfsgate_tree_entries_limit > 0.9
         for: 30s
         labels: {severity: warning}
         annotations:
-          summary: "The tree of {{ $labels.instance }} is {{ $value | humanizePercentage }} full"
-          action: "Remove what is not needed, or raise entries-max and tree-bytes-max on all nodes"
+          summary: "/etc/pve on {{ $labels.instance }} is {{ $value | humanizePercentage }} full"
+          action: "Delete unneeded files, or raise entries-max and tree-bytes-max on all nodes"
 
       # `pveupdate` renews them two weeks before.
       - alert: CfsgateCertificateEnds
@@ -122,8 +122,8 @@ groups:
         for: 30s
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.path }} ends in less than a week"
-          action: "cfsgate cluster updatecerts; a certificate of your own: put a new one there"
+          summary: "Certificate {{ $labels.path }} expires in less than a week"
+          action: "Run cfsgate cluster updatecerts; replace a custom certificate manually"
 
       - alert: CfsgateBackupOld
         # A host that was off makes up for it within the first hour.
@@ -131,20 +131,20 @@ groups:
         for: 30s
         labels: {severity: warning}
         annotations:
-          summary: "The last good backup of {{ $labels.instance }} is {{ $value | humanizeDuration }} old"
-          action: "journalctl -u cfsgate-backup says why"
+          summary: "The last successful backup of {{ $labels.instance }} is {{ $value | humanizeDuration }} old"
+          action: "Run journalctl -u cfsgate-backup for the cause"
 
       - alert: CfsgateClockWrong
         expr: abs(cfsgate_time_seconds - timestamp(cfsgate_time_seconds)) > 5
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "The clock of {{ $labels.instance }} is {{ $value | humanizeDuration }} away from that of Prometheus"
-          action: "chronyc sources; tickets and certificates of the others are refused when clocks differ"
+          summary: "Clock skew of {{ $value | humanizeDuration }} between {{ $labels.instance }} and Prometheus"
+          action: "Check chronyc sources; clock skew makes nodes reject each other's tickets and certificates"
 
       - alert: CfsgateInternalError
         expr: increase(cfsgate_internal_errors_total[10m]) > 0
         labels: {severity: warning}
         annotations:
-          summary: "The daemon of {{ $labels.instance }} met an error of its own and went on"
-          action: "Its log says which (an exception while ...); please report it"
+          summary: "The daemon on {{ $labels.instance }} recovered from an internal error"
+          action: "Search the daemon's log for 'exception while' and report the bug"

@@ -136,7 +136,7 @@ def test_whoever_takes_the_port_of_a_tunnel_can_ask_nothing(places, page):
     with Console(*places) as console:
         tunnel = browser.Tunnel(None, console.port)
         page.open(f"http://127.0.0.1:{tunnel.port}/#{console.ticket}")
-        page.sees("No alert.")
+        page.sees("No alerts.")
         tunnel.close()
         with Thief(tunnel.port) as thief:
             cfs.wait_for(lambda: thief.heard, "the page asks the thief", browser.SECONDS)
@@ -158,16 +158,16 @@ def test_it_ends_with_the_command_and_when_nobody_uses_it(places):
 def test_the_state_of_a_node_without_a_cluster(places, page):
     with Console(*places) as console:
         page.open(console.address)
-        page.sees("pve1 is in no cluster.", "No alert.")
+        page.sees("pve1 is a standalone node.", "No alerts.")
         page.open(f"http://127.0.0.1:{console.port}/")
         page.sees("open the latest URL printed by cfsgate web")
         console.read_address()
         page.open(console.address)
-        page.sees("No alert.")
+        page.sees("No alerts.")
         page.choose("Language", "한국어")
         page.sees("경보가 없습니다.")
         page.choose("언어", "English")
-        page.sees("No alert.")
+        page.sees("No alerts.")
         console.end()
         page.sees("Run cfsgate web again")
 
@@ -180,8 +180,8 @@ def test_axe_core_is_there():
 def test_the_page_fits_a_phone(places):
     with Console(*places) as console, Browser(width=390, height=800, dark=True) as phone:
         phone.open(console.address)
-        for view, text in (("Tree and past", "cluster-id"), ("Guests", "No guests."), ("Membership", "Join a cluster"),
-                           ("Cluster", "No alert.")):
+        for view, text in (("Files and history", "cluster-id"), ("Guests", "No guests."), ("Membership", "Join a cluster"),
+                           ("Cluster", "No alerts.")):
             phone.press(view)
             phone.sees(text)
             assert phone.run("return document.documentElement.scrollWidth") <= 390, view
@@ -249,7 +249,7 @@ def test_the_page_has_the_alerts_of_prometheus(places, page):
         assert (english[f"alert.{name}"], english[f"alert.{name}.do"]) == (summary, action)
     with Console(*places) as console:
         page.open(console.address)
-        page.sees("No alert.")
+        page.sees("No alerts.")
         assert page.run('return (await import("/alerts.js")).ruleList') == wanted
         for wrong, firing in alerts.CASES:
             assert page.run("""
@@ -264,6 +264,34 @@ def test_the_page_has_the_alerts_of_prometheus(places, page):
 
 # --- Tree and past ---
 
+def listed_rows(page):
+    """The rows of the file list, each with its name and the position of its other two columns."""
+    return page.run("""
+        return [...document.querySelectorAll("[role=option]")].map(({children: [name, size, time]}) => ({
+            name: name.textContent,
+            columns: [size.getBoundingClientRect().right, time.getBoundingClientRect().left]}))""")
+
+
+def test_the_file_list_is_grouped_and_aligned(make_daemon, page):
+    daemon = make_daemon().start()
+    for name in ("zone", "ha"):
+        os.mkdir(daemon.path(name))
+    for name in (".hidden", "a.cfg", "user.cfg"):
+        cfs.write(daemon.path(name), name.encode() * 300)
+    os.utime(daemon.path("a.cfg"), (86400, 86400))  # a date of another width
+    with Console(*places_of(daemon)) as console:
+        page.open(console.address)
+        page.press("Files and history")
+        page.sees("cluster-id", ".vmlist")
+        rows = listed_rows(page)
+        keep_picture(page, "files")
+    assert [row["name"] for row in rows] == [
+        "ha/", "zone/", ".hidden", "a.cfg", "cluster-id", "user.cfg", "local", "lxc", "openvz", "qemu-server",
+        ".clusterlog", ".debug", ".members", ".rrd", ".version", ".vmlist"]
+    assert all(row["columns"] == rows[0]["columns"] for row in rows), rows
+    daemon.stop()
+
+
 def test_the_tree_its_past_and_the_way_back(make_daemon, page):
     daemon = make_daemon().start()
     cfs.write(daemon.path("datacenter.cfg"), b"keyboard: de\nconsole: html5\n")
@@ -275,21 +303,21 @@ def test_the_tree_its_past_and_the_way_back(make_daemon, page):
     with_later = daemon.status()["tree"]["version"]
     with Console(*places_of(daemon)) as console:
         page.open(console.address)
-        page.press("Tree and past")
+        page.press("Files and history")
         page.sees("datacenter.cfg", "priv/", "later")
 
-        # By keyboard: the entries are in the order of their names.
-        names = [entry["name"] for entry in daemon.request("ls", path="")["entries"]]
+        # By keyboard.
+        names = [row["name"] for row in listed_rows(page)]
         page.run('document.querySelector(".list").focus()')
-        page.keys(*["ArrowDown"] * names.index("priv"), "Enter")
+        page.keys(*["ArrowDown"] * names.index("priv/"), "Enter")
         page.sees("token.cfg")
         page.press("/etc/pve")
         page.sees("datacenter.cfg")
-        page.type("Search in names and contents", "HTML5")
+        page.type("Search names and contents", "HTML5")
         page.press("Search")
-        page.sees("Found: 1", "2: console: html5")
+        page.sees("Matches: 1", "2: console: html5")
         page.press("datacenter.cfg")
-        page.sees("keyboard: fr", "Who changed what", "wrote datacenter.cfg", "From node")
+        page.sees("keyboard: fr", "Change history", "wrote datacenter.cfg", "Source node")
         keep_picture(page, "file")
         check_accessibility(page)
 
@@ -299,30 +327,30 @@ def test_the_tree_its_past_and_the_way_back(make_daemon, page):
 
         # The whole tree as it was, and back to it.
         page.run('location.hash = `#/tree?path=&at=${a[0]}`', str(version))
-        page.sees(f"The tree as it was in version {version}", "datacenter.cfg")
+        page.sees(f"Viewing version {version}", "datacenter.cfg")
         assert "later" not in page.text()
-        page.type("Search in names and contents", "keyboard")
+        page.type("Search names and contents", "keyboard")
         page.press("Search")
         page.sees("1: keyboard: de")
-        page.press("What has changed since")
-        page.sees("later: not there → file", "datacenter.cfg: file → file")
-        page.press("Restore everything")
-        page.sees("remove later", "write datacenter.cfg", "These are ordinary changes")
+        page.press("Compare with the current state")
+        page.sees("later: absent → file", "datacenter.cfg: file → file")
+        page.press("Restore all files")
+        page.sees("delete later", "write datacenter.cfg", "A restore is replicated")
         keep_picture(page, "restore")
         check_accessibility(page)
         assert cfs.read(daemon.path("later")) == b"new", "only shown until now"
         page.press("css:#details button.main")
-        page.sees("The tree before that is kept as snapshot before-restore-")
+        page.sees("The previous state is saved as snapshot before-restore-")
         assert cfs.read(daemon.path("datacenter.cfg")).startswith(b"keyboard: de")
         # The kernel is told a moment later.
         cfs.wait_for(lambda: not os.path.exists(daemon.path("later")), "the file is gone", 30)
 
         # A single file comes back too.
         page.run('location.hash = `#/tree?path=later&at=${a[0]}`', str(with_later))
-        page.press("Restore this")
+        page.press("Restore this path")
         page.sees("create later")
         page.press("css:#details button.main")
-        page.sees("Done. Changes:")
+        page.sees("Restore complete. Changes:")
         cfs.wait_for(lambda: os.path.exists(daemon.path("later")), "the file is back", 30)
 
         # Private files come with a click, and not before.
@@ -330,7 +358,7 @@ def test_the_tree_its_past_and_the_way_back(make_daemon, page):
             page.run('location.hash = `#/tree?path=priv/token.cfg${a[0]}`', at)
             page.sees("This file is private")
             assert "the password" not in page.text()
-            page.press("Show it all the same")
+            page.press("Show contents")
             page.sees("html5 is the password")
             page.press("/etc/pve")
             page.sees("datacenter.cfg")
@@ -348,7 +376,7 @@ def test_a_directory_of_200_000_entries_opens_at_once(page):
         daemon.start(seconds=120)
         with Console(*places_of(daemon)) as console:
             page.open(console.address)
-            page.press("Tree and past")
+            page.press("Files and history")
             page.sees("many/")
             times = page.run("""
                 const row = (text) => [...document.querySelectorAll("[role=option]")]
@@ -394,43 +422,43 @@ def test_a_ring_that_is_cut_and_healed_while_the_page_is_open(page):
         cfs.write(f"{ring[1].tree}/nodes/n3/qemu-server/100.conf", b"name: web\n")
         with Console(node=ring[1]) as console:
             page.open(console.address)
-            page.sees("The cluster has quorum: 3 of 3 votes", "Nodes that may still fail: 1")
+            page.sees("The cluster has quorum: 3 of 3 votes", "Node failures tolerated: 1")
             keep_picture(page, "cluster")
             check_accessibility(page)
 
             ring.partition([2, 3], [1])
-            page.sees("No quorum", "1 of 3 votes are here", "Missing: n2")
-            page.sees("n1 has no quorum: its configuration can only be read")  # the alert, half a minute later
+            page.sees("No quorum", "1 of 3 votes are here", "Offline: n2")
+            page.sees("n1 has no quorum: /etc/pve is read-only")  # the alert, half a minute later
             keep_picture(page, "cut")
             check_accessibility(page)
             ring.heal()
-            page.sees("The cluster has quorum: 3 of 3 votes", "No alert.")
+            page.sees("The cluster has quorum: 3 of 3 votes", "No alerts.")
 
             # The guest of a dead node goes to another one.
             ring[3].kill()
             page.press("Guests")
             page.sees("n3 OFFLINE", "100", "web")
-            page.press("Move guests to another node")
-            page.choose("To node", "n2")
-            page.press("Show the steps")
-            page.sees("This stands in the way")
+            page.press("Recover guests from a failed node")
+            page.choose("Target node", "n2")
+            page.press("Preview")
+            page.sees("Preflight checks failed")
             while "corosync on n3 answers" in page.text():  # its links tell of its end some seconds later
-                page.press("Look again")
-                page.sees("This stands in the way")
+                page.press("Check again")
+                page.sees("Preflight checks failed")
             page.sees("nobody can see whether n3 is switched off")
             keep_picture(page, "guests")
             check_accessibility(page)
-            page.press("Go on all the same")
-            page.press("Look again")
+            page.press("Override this check")
+            page.press("Check again")
             page.sees("move nodes/n3/qemu-server/100.conf to nodes/n2/qemu-server/100.conf")
-            page.press("Do it")
+            page.press("Apply")
             page.sees("Done.")
             assert os.path.exists(f"{ring[1].tree}/nodes/n2/qemu-server/100.conf")
 
 
 def do_steps(page):
-    page.press("Show the steps")
-    page.press("Do it")
+    page.press("Preview")
+    page.press("Apply")
     page.sees("Done: ", seconds=3 * browser.SECONDS)
 
 
@@ -448,39 +476,39 @@ def test_a_cluster_is_made_joined_and_left_in_the_page(page):
             page.open(one.address)
             page.press("Membership")
             page.press("Create a cluster")
-            page.type("Name of the cluster", "lab")
+            page.type("Cluster name", "lab")
             page.choose("Link 0", f"eth0: {first.address}")
-            page.press("Show the steps")
-            page.sees("This would be done:", "write /etc/corosync/corosync.conf")
+            page.press("Preview")
+            page.sees("Planned steps:", "write /etc/corosync/corosync.conf")
             keep_picture(page, "membership")
             check_accessibility(page)
-            page.press("Do it")
+            page.press("Apply")
             page.sees("Done: ")
             assert machines.nodes(first) == {"n1": (1, True)}
 
             page.press("Cluster")
             page.press("Membership")
             page.press("Invite a host")
-            page.type("Name of the new host", "n2")
-            page.press("Make the line")
-            line = page.run("return a[0].value", {browser.ELEMENT: page.find("Invitation")})
+            page.type("New node name", "n2")
+            page.press("Create token")
+            line = page.run("return a[0].value", {browser.ELEMENT: page.find("Join token")})
             assert line.startswith("cfsgate-invitation:")
-            page.sees("Holds until")
+            page.sees("Expires")
 
             with Browser() as there:
                 there.open(other.address)
                 there.press("Membership")
                 there.press("Join a cluster")
-                there.type("Line of a member", line)
+                there.type("Join token or member name", line)
                 do_steps(there)
                 there.sees("this node is a member of the cluster lab")
             machines.agree([first, second], {"n1": 1, "n2": 1})
 
-            page.type("Name of the new host", "n7")
-            page.press("Make the line")
+            page.type("New node name", "n7")
+            page.press("Create token")
             page.sees("n7\t")  # in the list, in the place of the one that was used
-            page.press("Take it back")
-            page.sees("No invitation holds.")
+            page.press("Revoke")
+            page.sees("No active join tokens.")
 
             page.press("Cluster")
             page.sees("2 of 2 votes")
@@ -491,31 +519,31 @@ def test_a_cluster_is_made_joined_and_left_in_the_page(page):
                          "n2 tells its version", 60, browser.LOOK_EVERY)
             second.exec("sh", "-c", "echo keyboard: de >/etc/pve/datacenter.cfg", check=True)
             page.run('location.hash = "#/tree?path=datacenter.cfg"')
-            page.press("Ask the other nodes who it was")
+            page.press("Fetch authors from other nodes")
             page.sees("uid 0, sh")
 
             witness.exec("mkdir", "-p", "/etc/corosync/qnetd", check=True)
             page.press("Membership")
-            page.press("Set up a quorum device")
-            page.type("Line of the witness, or its name", witness_line(witness, "other"))
-            page.press("Show the steps")
+            page.press("Set up a QDevice")
+            page.type("QDevice token or QNetd server", witness_line(witness, "other"))
+            page.press("Preview")
             page.sees("for the cluster other")
-            page.type("Line of the witness, or its name", witness_line(witness, "lab"))
-            page.press("Show the steps")
-            page.sees("This would be done:")
+            page.type("QDevice token or QNetd server", witness_line(witness, "lab"))
+            page.press("Preview")
+            page.sees("Planned steps:")
             if cfs.LONG:  # two minutes until it votes, and is gone again
                 witness.spawn("corosync-qnetd", "-f", log="qnetd")
-                page.press("Do it")
+                page.press("Apply")
                 page.sees("Done: ", seconds=3 * browser.SECONDS)
                 page.press("Cluster")
                 page.sees("3 of 3 votes", "alive, voting")
                 page.press("Membership")
-                page.press("Remove the quorum device")
+                page.press("Remove the QDevice")
                 do_steps(page)
 
             page.press("Cluster")
             page.press("Membership")
-            page.press("Take a node out")
+            page.press("Remove a node")
             page.choose("Node", "n2")
             do_steps(page)
             assert machines.nodes(first) == {"n1": (1, True)}

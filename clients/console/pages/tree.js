@@ -115,17 +115,37 @@ async function look(path, at, from = 0, count = pageSize(at)) {
   return listing.kind === "directory" ? listing : listing.entries[0];
 }
 
+// Sorting needs the whole directory. Larger ones are loaded page by page and keep the daemon's order.
+const SORT_LIMIT = 5000;
+const VIRTUAL_FILES = new Set([".clusterlog", ".debug", ".members", ".rrd", ".version", ".vmlist"]);
+
+// Directories, then stored files, then the virtual links and files.
+function groupOf(path, entry) {
+  if (entry.kind === "directory") return 0;
+  if (entry.kind === "symlink") return 2;
+  return path === "" && VIRTUAL_FILES.has(entry.name) ? 3 : 1;
+}
+
+async function inDisplayOrder(path, at, first) {
+  if (first.total > SORT_LIMIT) return first;
+  const listing = first.entries.length < first.total ? await look(path, at, 0, SORT_LIMIT) : first;
+  if (listing.entries.length < listing.total) return first; // it has grown in the meantime
+  const entries = [...listing.entries];
+  entries.sort((a, b) => groupOf(path, a) - groupOf(path, b) || (a.name < b.name ? -1 : 1));
+  return { entries, total: entries.length };
+}
+
 function directoryList(path, at, first, failed) {
   const list = new LongList({
     label: t("tree.entries", { path: path || "/" }),
-    page: pageSize(at),
+    page: Math.max(pageSize(at), first.entries.length),
     first,
     load: (from, count) => look(path, at, from, count),
     row: (entry) => [
       make("span", { class: "entry" }, entry.name + (entry.kind === "directory" ? "/" : "")),
       make(
         "span",
-        { class: "soft" },
+        { class: "soft detail" },
         entry.target ? `→ ${entry.target}` : entry.kind === "file" ? bytesText(entry.size) : "",
       ),
       make("span", { class: "soft when" }, timeText(entry.mtime)),
@@ -197,9 +217,9 @@ export function openTree(root, query) {
       const { version, time } = entry.position;
       then.textContent = t("tree.then_known", { version, time: timeText(time) });
     }
-    if (entry.kind === "directory")
-      return directoryList(path, at, entry, (error) => problems.replaceChildren(errorText(error)));
-    return fileContent(path, at, entry.private);
+    if (entry.kind !== "directory") return fileContent(path, at, entry.private);
+    const first = await inDisplayOrder(path, at, entry);
+    return directoryList(path, at, first, (error) => problems.replaceChildren(errorText(error)));
   });
   if (path) showDetails(() => changesAt(path, (then) => go({ path, at: then }), compare));
 }
