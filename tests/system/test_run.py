@@ -83,8 +83,8 @@ def test_a_second_call_says_so_and_changes_nothing(places):
     place = places()
     place.start()
     pid = place.pid()
-    assert "runs already" in place.start()
-    assert "runs already" in place.run()  # whatever the mount point is
+    assert "already running" in place.start()
+    assert "already running" in place.run()  # whatever the mount point is
     assert place.pid() == pid
     assert len(cfs.mounts_at(place.mount)) == 1
 
@@ -117,7 +117,7 @@ def test_the_mount_of_a_daemon_that_died_is_taken_away(places):
     os.listdir(place.mount)
     os.kill(place.pid(), 9)
     cfs.wait_for(lambda: cfs.run("stat", f"{place.mount}/.version").returncode != 0, "it is dead")
-    assert "had died" in place.run("--mount", place.mount, "--stop")
+    assert "unmounted stale mount" in place.run("--mount", place.mount, "--stop")
     assert not cfs.mounts_at(place.mount)
 
 
@@ -136,14 +136,14 @@ def test_import_makes_a_new_state(places):
     assert "in use" in place.start("--import", os.path.join(cfs.ORIGINAL, "config.db"), code=1)
     place.stop()
     said = place.start("--import", os.path.join(cfs.ORIGINAL, "config.db"), code=1)
-    assert "holds a store already" in said
+    assert "already contains a store" in said
     assert "no such file" in place.start("--import", "/tmp/cfs.no-such-file", code=1)
 
 
 def test_the_tree_is_exported_by_nfs(places):
     place = places()
     output = place.start()
-    found = re.search(r"exported by NFS as 127\.0\.0\.1:/etc/pve, port (\d+)", output)
+    found = re.search(r"exported over NFS as 127\.0\.0\.1:/etc/pve, port (\d+)", output)
     assert found, output
     assert f"nfs ls -l --instance {place.state}\n" in output
     for options in (["--port", found.group(1)], ["--instance", place.state]):
@@ -156,7 +156,7 @@ def test_a_taken_port_leaves_the_mount(places):
         taken.bind(("127.0.0.1", 0))
         taken.listen()
         output = places().start("--nfs-port", str(taken.getsockname()[1]))
-    assert "mounted at" in output and "not exported by NFS" in output
+    assert "mounted at" in output and "not exported over NFS" in output
     assert "Address already in use" in output
 
 
@@ -165,5 +165,5 @@ def test_a_new_daemon_takes_the_place_of_the_one_that_runs(places):
     assert "no daemon" in place.run("--replace", code=1)
     place.start()
     old, mount = place.pid(), cfs.mounts_at(place.mount)
-    assert f"place of process {old}" in place.run("--replace")
+    assert f"has replaced process {old}" in place.run("--replace")
     assert place.pid() != old and cfs.mounts_at(place.mount) == mount
