@@ -169,11 +169,10 @@ set(CPACK_DEBIAN_CFSGATE_PACKAGE_RECOMMENDS "corosync, curl, systemd")
 set(CPACK_DEBIAN_CFSGATE_PACKAGE_SUGGESTS "cfsgate-pmxcfs, netbase, nfs-common, rpcbind")
 set(CPACK_COMPONENT_CFSGATE_DESCRIPTION
 "replicated configuration file system
-A small tree of files at /etc/pve, the same on every node of a cluster, that
-programs use like any other directory: through FUSE, and by NFSv3 on this
-host. Changes are ordered by corosync, kept in a crash-safe store, and in its
-history. An independent implementation of what pmxcfs does, with the same
-formats and rules.")
+cfsgate is an independent implementation of pmxcfs, the Proxmox VE cluster
+file system. It replicates /etc/pve to every node through corosync, keeps it
+in a crash-safe store with a history of changes, and serves it over FUSE,
+NFSv3 and 9P. It is compatible with the pmxcfs wire protocol and database.")
 set(CPACK_DEBIAN_CFSGATE_PACKAGE_CONTROL_EXTRA
   ${PROJECT_SOURCE_DIR}/etc/deb/cfsgate/conffiles
   ${PROJECT_SOURCE_DIR}/etc/deb/cfsgate/postinst
@@ -191,11 +190,11 @@ set(CPACK_DEBIAN_PMXCFS_PACKAGE_PROVIDES pmxcfs)
 set(CPACK_DEBIAN_PMXCFS_PACKAGE_CONFLICTS pmxcfs)
 set(CPACK_DEBIAN_PMXCFS_PACKAGE_REPLACES pmxcfs)
 set(CPACK_COMPONENT_PMXCFS_DESCRIPTION
-"cfsgate in the place of pmxcfs
-Provides the program pmxcfs and the unit pve-cluster.service with cfsgate, on
-hosts that expect them. The files of the original are set aside while this
-package is installed; its database is taken over at the first start, and
-written again when this package is removed.")
+"cfsgate as a drop-in replacement for pmxcfs
+Replaces the pmxcfs binary and pve-cluster.service with cfsgate. The files of
+the pve-cluster package are diverted while this package is installed.
+config.db is imported at the first start and written back when this package
+is removed.")
 set(CPACK_DEBIAN_PMXCFS_PACKAGE_CONTROL_EXTRA
   ${PROJECT_SOURCE_DIR}/etc/deb/cfsgate-pmxcfs/preinst
   ${PROJECT_SOURCE_DIR}/etc/deb/cfsgate-pmxcfs/postinst
@@ -210,8 +209,8 @@ set(CPACK_DEBIAN_PVECM_PACKAGE_DEPENDS "cfsgate (= ${package_version})")
 # It has the program itself.
 set(CPACK_DEBIAN_PVECM_PACKAGE_CONFLICTS pve-cluster)
 set(CPACK_COMPONENT_PVECM_DESCRIPTION
-"cfsgate's cluster manager under the name pvecm
-For scripts that call pvecm, on hosts without the original: the same commands
-and options, also old ones with one dash. Where the original's package
-pve-cluster is installed its own pvecm works, and this one is not needed.")
+"pvecm-compatible command for the cfsgate cluster manager
+Provides pvecm for scripts on hosts without the pve-cluster package. It accepts
+the same commands and options, including the legacy single-dash forms. This
+package is not needed if pve-cluster is installed: its pvecm works with cfsgate.")
 include(CPack)

@@ -393,7 +393,7 @@ def test_in_the_place_of_the_original(host, folder):
     original = host.main_pid("pve-cluster")
 
     said = host(f"{APT} /host/cfsgate.deb")
-    assert "pve-cluster.service serves the tree" in said
+    assert "pve-cluster.service serves /etc/pve" in said
     assert host.main_pid("pve-cluster") == original, "installing cfsgate alone changes nothing"
     assert (host.state("cfsgated"), host.mounted()) == ("inactive", "")
     assert host.fails("systemctl is-enabled cfsgated")
@@ -411,7 +411,7 @@ def test_in_the_place_of_the_original(host, folder):
     make_config_db(f"{folder}/refused.db", "no/name", b"")
     host(f"cp /host/refused.db {STATE}/config.db")
     said = host.refuses(f"{APT} /host/cfsgate-pmxcfs.deb")
-    assert "no/name" in said and "so it is not installed" in said, said
+    assert "no/name" in said and "installation aborted" in said, said
     assert host.main_pid("pve-cluster") == original
     assert host("sed -n 2p /usr/lib/systemd/system/pve-cluster.service").endswith("original 9.0")
     assert host(DIVERSIONS) == ""
@@ -434,7 +434,7 @@ def test_in_the_place_of_the_original(host, folder):
     assert host("cat /etc/pve/datacenter.cfg") == "keyboard: fr"
 
     said = host("apt-get remove --yes cfsgate-pmxcfs")
-    assert "the tree is in" in said
+    assert "config.db is up to date" in said
     assert host("sed -n 2p /usr/bin/pmxcfs") == "# the original 9.1"
     assert host("sed -n 2p /usr/lib/systemd/system/pve-cluster.service").endswith("original 9.1")
     assert "page of the original 9.1" in host("cat /usr/share/man/man8/pmxcfs.8.gz")

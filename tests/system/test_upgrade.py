@@ -53,7 +53,7 @@ END""")
                     f"systemctl daemon-reload; systemctl restart {UNIT} 2>&1 || true")
         cfs.wait_for(lambda: host.state(UNIT) == "active" and "(deleted)" in program(host),
                      f"the program before serves: {how}: {said}", 60)
-        assert how != "fail" or "the new program does not serve" in said, said
+        assert how != "fail" or "the new binary failed to start" in said, said
         assert host("cat /etc/pve/file") == "there"
         assert "so the one that served before goes on" in host(f"journalctl -b -u {UNIT} -p err")
     host(f"rm -r {drop_in}; systemctl daemon-reload; systemctl restart {UNIT}")
