@@ -83,7 +83,7 @@ public:
             completed_.fetch_add(1, std::memory_order_relaxed);
             done(std::move(outcome));
         };
-        if (stopped_) return done(fail(Errno::NoAccess, "the daemon is ending"));
+        if (stopped_) return done(fail(Errno::NoAccess, "the daemon is stopping"));
         node_.submit(std::move(submission), std::move(done));
     }
     void sync(Sequence upto, SyncCompletion done) override {
@@ -223,7 +223,7 @@ void Cluster::stop() {
     while (true) {
         const auto letters = mailbox_->take();
         for (const auto& letter : letters) letter();
-        if (node_.release_all("the daemon is ending") && letters.empty()) break;
+        if (node_.release_all("the daemon is stopping") && letters.empty()) break;
     }
     mailbox_->close();
 }
@@ -258,11 +258,14 @@ Status Cluster::verify() {
         const MutexLock lock(mutex_);
         const auto& members = published_.configuration.members;
         if (published_.configuration.state != GroupState::InSync || members.empty()) {
-            return fail(Errno::Busy, "this node is not in the group, or not in sync with it");
+            return fail(Errno::Busy,
+                        "this node is out of sync with the cluster; see cfsgate status");
         }
         if (members.front() != published_.self) {
-            return fail(Errno::NotSupported, "only the member with the lowest id may ask: node " +
-                                                 std::to_string(members.front().value()));
+            return fail(
+                Errno::NotSupported,
+                "verification must be started on the member with the lowest node ID: node " +
+                    std::to_string(members.front().value()));
         }
     }
     post([this] { node_.verify(); });
@@ -273,11 +276,11 @@ Status Cluster::verify() {
 
 void Cluster::run() {
     while (!stopping_) {
-        if (contain("taking part in the cluster", [this] { turn(); })) continue;
+        if (contain("processing cluster events", [this] { turn(); })) continue;
         // Nobody knows which part was left undone.
-        contain("leaving the cluster's groups", [this] { node_.begin_anew("an internal error"); });
+        contain("leaving the CPG groups", [this] { node_.begin_anew("an internal error"); });
     }
-    contain("leaving the cluster's groups", [this] { node_.stop(); });
+    contain("leaving the CPG groups", [this] { node_.stop(); });
 }
 
 void Cluster::turn() {
@@ -297,7 +300,7 @@ void Cluster::turn() {
 void Cluster::take_letters() {
     bool well = true;
     for (const auto& letter : mailbox_->take()) {
-        well = contain("taking part in the cluster", letter) && well;
+        well = contain("processing cluster events", letter) && well;
     }
     if (!well) node_.begin_anew("an internal error");
 }
@@ -369,7 +372,7 @@ void Cluster::read_nodes() {
     const bool failed_before = std::exchange(nodes_unread_, !config);
     if (!config) {
         if (!failed_before) {
-            log_->warn("the node list cannot be read now, and stays as it was: {}",
+            log_->warn("cannot read the node list; keeping the previous one: {}",
                        config.error().detail);
         }
         return;

@@ -141,15 +141,14 @@ private:
                 in_work_since_ = items.front().since;
                 ++status_.batches;
             }
-            contain("performing changes", [&] { run(items); });
+            contain("applying changes", [&] { run(items); });
             if (batches % kBatchesBeforeFlush == 0) flush_or_have_it_done();
         }
     }
 
     void run(std::vector<Item>& items) {
         std::vector<store::Change> changes;
-        const Status committed =
-            contain("performing changes", [&] { return apply(items, changes); });
+        const Status committed = contain("applying changes", [&] { return apply(items, changes); });
         if (!committed && items.size() > 1) {
             // One of them cannot be stored; the others need not suffer for it.
             for (Item& item : items) {
@@ -164,7 +163,7 @@ private:
             changes.clear();
         }
         if (observer_ && !changes.empty()) {
-            contain("telling of changes", [&] { observer_(changes); });
+            contain("publishing change notifications", [&] { observer_(changes); });
         }
         for (Item& item : items) answer(item);
     }
@@ -226,7 +225,7 @@ private:
     void complete(const Completion& done, Result<Outcome> result) {
         completed_.fetch_add(1, std::memory_order_relaxed);
         // A caller's trouble is not that of those behind it.
-        contain("answering a change", [&] { done(std::move(result)); });
+        contain("completing a change", [&] { done(std::move(result)); });
     }
 
     void flush_or_have_it_done() {
@@ -260,7 +259,7 @@ private:
             const Status status =
                 contain("flushing the journal", [&] { return store_.sync(upto); });
             for (Waiter& waiter : waiters) {
-                contain("answering a change", [&] { waiter.done(status); });
+                contain("completing a change", [&] { waiter.done(status); });
             }
         }
     }

@@ -155,7 +155,7 @@ private:
         applied.broken = true;
         applied.error = Errno::NoSpace;
         changed_ = true;
-        store_.consider({applied.error, "LMDB's map is nearly full; something must be removed"});
+        store_.consider({applied.error, "the LMDB map is nearly full; delete files to free space"});
         return applied;
     }
 
@@ -193,8 +193,8 @@ Status StoreImpl::publish(std::unique_ptr<TreeWriter> tree, Sequence last,
     if (whole) return std::move(*done);
     // Journal and tree may be at odds. The way back to service begins with a snapshot of the tree.
     journal_->discard();
-    fail_store("an internal error while changes were stored");
-    return fail(Errno::InputOutput, "an internal error while changes were stored");
+    fail_store("internal error while storing changes");
+    return fail(Errno::InputOutput, "internal error while storing changes");
 }
 
 Status StoreImpl::write_and_commit(std::unique_ptr<TreeWriter> tree, Sequence last,
@@ -221,7 +221,7 @@ Status StoreImpl::write_and_commit(std::unique_ptr<TreeWriter> tree, Sequence la
         }
         return committed;
     }
-    if (health_.end_trouble()) log_->info("changes are stored again");
+    if (health_.end_trouble()) log_->info("store writes have resumed");
     checkpoints_.committed(last, in_memory);
     if (journal_->spare_wanted() || journal_->flush_wanted() || past_.needs_snapshot() ||
         tree_.digests().is_behind()) {
@@ -234,7 +234,7 @@ Result<TakeoverReport> StoreImpl::take_over(const Takeover& takeover) {
     if (const auto why = failure()) return fail(Errno::ReadOnly, *why);
     const MutexLock batch(batch_mutex_);
     CFSGATE_TRY(need_whole_tree());
-    auto report = contain("taking over a tree", [&] { return perform(takeover); });
+    auto report = contain("applying a state transfer", [&] { return perform(takeover); });
     if (!report) {
         if (report.error().code != Errno::BadMessage) consider(report.error());
         return report;
@@ -259,17 +259,17 @@ Result<TakeoverReport> StoreImpl::perform(const Takeover& takeover) {
     auto [digests, record] = made.get();
     const std::vector<InodeNumber> inodes = plan.inodes();
     if (CFSGATE_TRY(tree_.digests().index_of(*tree, digests)) != index) {
-        return fail(Errno::BadMessage, "with what " + takeover.from +
-                                           " has sent, the tree is not " +
-                                           "the one that it says it has");
+        return fail(Errno::BadMessage, "the state received from " + takeover.from +
+                                           " does not match " + "the index it announced");
     }
     TakeoverReport report = CFSGATE_TRY(report_takeover(*before, plan));
     report.sequence = journal_->appended();
     RemovalGuard::Published published = removals_of_takeover(*before, *tree, report);
     if (plan.head != before->head() || !inodes.empty()) {
         if (record.size() > kTakeoverRecordBytesMax) {
-            return fail(Errno::NoSpace, "a journal record of " + std::to_string(record.size()) +
-                                            " bytes, for the tree of " + takeover.from);
+            return fail(Errno::NoSpace,
+                        "journal record too large: " + std::to_string(record.size()) +
+                            " bytes for the state transfer from " + takeover.from);
         }
         if (report.lost_total > 0) report.snapshot = CFSGATE_TRY(past_.keep_tree(report.diverged));
         CFSGATE_TRY(observe_takeover(*before, plan, removal_observer_));
@@ -278,8 +278,8 @@ Result<TakeoverReport> StoreImpl::perform(const Takeover& takeover) {
         if (past_.note_removals(std::move(published))) maintenance_.wake();
     }
     log_->info(
-        "the tree of {} was taken over: version {}, {} entries changed, {} of them "
-        "replaced or removed what was here",
+        "state transfer from {} complete: version {}, {} entries changed, {} of them overwritten "
+        "or deleted",
         takeover.from, plan.head.version.value(), inodes.size(), report.lost_total);
     return report;
 }
@@ -335,13 +335,13 @@ Status StoreImpl::start() {
     const Status looked = start.look();
     if (!looked && is_damage(looked.error())) {
         return fail(looked.error().code, looked.error().detail +
-                                             "; every file is as it was: cfsgate repair --dry-run "
-                                             "says what can be had of them");
+                                             "; no file was modified. Run cfsgate repair --dry-run "
+                                             "to see what can be recovered");
     }
     CFSGATE_TRY(looked);
     CFSGATE_TRY(start.take_into_use());
     CFSGATE_TRY(tree_.begin_watch([this](const std::string& what) {
-        log_->error("{}; looking whether tree.mdb is damaged", what);
+        log_->error("checking tree.mdb for corruption after an error: {}", what);
         maintenance_.wake();
     }));
     start_kind_ = fresh ? StartKind::Fresh : start.kind();
@@ -386,7 +386,8 @@ Status StoreImpl::close() {
     const auto left = leave_clean();
     // The next one to open the tree may be in this process.
     tree_.close();
-    if (!left) return fail(left.error().code, "not marked clean: " + left.error().detail);
+    if (!left)
+        return fail(left.error().code, "cannot mark the store clean: " + left.error().detail);
     return {};
 }
 
@@ -408,16 +409,18 @@ void StoreImpl::maintain() {
     // A directory that has taken the place of this store's gets nothing.
     if (journal_->spare_wanted() && file_identity(options_.directory) == directory_id_) {
         if (const auto status = journal_->prepare_spare(); !status) {
-            log_->warn("{}: the next journal segment will be made when it is needed",
-                       status.error().detail);
+            log_->warn(
+                "cannot preallocate the next journal segment: {}; it will be created on demand",
+                status.error().detail);
         }
     }
     if (tree_.digests().is_behind()) {
-        if (const auto done = index(); !done) log_->error("index: {}", done.error().detail);
+        if (const auto done = index(); !done)
+            log_->error("cannot build the state index: {}", done.error().detail);
     }
     if (past_.needs_snapshot()) {
         if (const auto written = past_.write_snapshot(); !written) {
-            log_->error("snapshot: {}", written.error().detail);
+            log_->error("cannot write a snapshot: {}", written.error().detail);
         }
     }
 }
@@ -425,7 +428,7 @@ void StoreImpl::maintain() {
 /// A purge takes content out of the past, and its traces out of tree.mdb.
 Result<PurgeReport> StoreImpl::purge_history(const std::string& path) {
     if (path_components(path).empty()) {
-        return fail(Errno::Invalid, "the whole past cannot be purged; name what has to go");
+        return fail(Errno::Invalid, "cannot purge the entire history; specify a path");
     }
     if (const auto why = failure()) return fail(Errno::ReadOnly, *why);
     std::unique_ptr<TreeReader> tree;
@@ -446,15 +449,15 @@ Result<PurgeReport> StoreImpl::purge_history(const std::string& path) {
     if (!renewed) {
         if (tree_.environment().is_stuck()) fail_store(renewed.error().detail);
         return fail(renewed.error().code,
-                    "the content is gone from snapshots and journal, but tree.mdb may still have "
-                    "traces of it; repeat the command: " +
+                    "the content was purged from the snapshots and the journal, but tree.mdb may "
+                    "still contain traces of it; repeat the command: " +
                         renewed.error().detail);
     }
     using lmdb::Table;
     CFSGATE_TRY(lmdb::scrub(tree_.environment(), tree_.file(),
                             {Table::Inode, Table::Content, Table::Dirent, Table::Child},
                             batch_mutex_));
-    log_->warn("history of '{}' purged: {} journal records and {} snapshots have lost content",
+    log_->warn("history purged for '{}': content removed from {} journal records and {} snapshots",
                path, report.records, report.snapshots.size());
     return report;
 }

@@ -48,7 +48,7 @@ ForcedQuorum::ForcedQuorum(std::string file, Ring ring, WallClock clock, Logger 
       log_(std::move(log)),
       last_(read_period(file_)),
       end_(last_ ? end_of(*last_) : 0) {
-    worker_.start("forced quorum", "watching over forced quorum", [this] { watch(); });
+    worker_.start("forced quorum", "monitoring forced quorum", [this] { watch(); });
     worker_.wake();
 }
 
@@ -82,16 +82,16 @@ void ForcedQuorum::set(const ForcedPeriod& period) {
     if (const Status written = write_file_atomically(file_, object.dump(), 0600, Flush::Yes);
         !written) {
         log_->error(
-            "{}; after a restart of the daemon nothing ends the forced quorum: corosync-cfgtool -R "
-            "does",
+            "cannot record forced quorum: {}; if the daemon restarts, end it manually with "
+            "corosync-cfgtool -R",
             written.error().detail);
     }
 }
 
 Status ForcedQuorum::begin(std::chrono::minutes time, const std::string& snapshot) {
     const auto votes = CFSGATE_TRY(ring_.votes());
-    if (votes.quorate) return fail(Errno::Exists, "this node has quorum");
-    if (votes.total == 0) return fail(Errno::Invalid, "no node here has a vote");
+    if (votes.quorate) return fail(Errno::Exists, "this node already has quorum");
+    if (votes.total == 0) return fail(Errno::Invalid, "none of the online nodes has a vote");
     const std::uint32_t now = clock_();
     const auto seconds = std::chrono::duration_cast<std::chrono::seconds>(time).count();
     // First of all on disk: a daemon that is killed from here on still ends it.
@@ -102,8 +102,10 @@ Status ForcedQuorum::begin(std::chrono::minutes time, const std::string& snapsho
         set({now, now, now, snapshot});
         return forced;
     }
-    log_->warn("quorum is forced for {} minutes: {} votes are enough now; before: snapshot {}",
-               time.count(), votes.total, snapshot);
+    log_->warn(
+        "quorum forced for {} minutes: expected votes lowered to {}; previous state saved as "
+        "snapshot {}",
+        time.count(), votes.total, snapshot);
     worker_.wake();
     return {};
 }
@@ -124,7 +126,7 @@ Status ForcedQuorum::force(std::uint32_t votes) const {
         std::this_thread::sleep_for(std::chrono::milliseconds(50));
     }
     ring_.reload();
-    return fail(Errno::TimedOut, "corosync has taken the number of votes, and has no quorum");
+    return fail(Errno::TimedOut, "corosync accepted the expected votes but did not gain quorum");
 }
 
 Status ForcedQuorum::end() {
@@ -144,14 +146,14 @@ bool ForcedQuorum::is_over(const replication::VoteFacts& votes) const {
 /// No thread here watches over that one, so this waits.
 Status ForcedQuorum::end_that_of_another() const {
     const auto votes = CFSGATE_TRY(ring_.votes());
-    if (votes.shrinks || is_over(votes)) return fail(Errno::NotFound, "no quorum is forced");
+    if (votes.shrinks || is_over(votes)) return fail(Errno::NotFound, "quorum is not being forced");
     ring_.reload();
     const auto end = std::chrono::steady_clock::now() + kForForcedQuorum;
     while (!is_over(CFSGATE_TRY(ring_.votes()))) {
         if (std::chrono::steady_clock::now() > end) {
             return fail(Errno::TimedOut,
-                        "corosync goes on without the missing nodes; its log says why it has not "
-                        "read corosync.conf again");
+                        "corosync did not restore the expected votes; check its log for why it did "
+                        "not reload corosync.conf");
         }
         std::this_thread::sleep_for(std::chrono::milliseconds(50));
     }
@@ -173,16 +175,16 @@ bool ForcedQuorum::look() {
         period->ended = clock_();
         set(*period);
         log_->warn(
-            "quorum is not forced any more: {} votes are expected again; what has changed since: "
-            "cfsgate diff @{}",
+            "forced quorum ended: expected votes restored to {}; review the changes with cfsgate "
+            "diff @{}",
             votes->expected, period->snapshot);
         return false;
     }
     // The votes that this node has got it keeps until then.
     const bool all_are_back = votes->total + configured.own >= configured.all + votes->own;
     if (is_time_over() || all_are_back) {
-        log_->warn("{}", all_are_back ? "all nodes are back: the forced quorum ends"
-                                      : "the time of the forced quorum is over");
+        log_->warn("{}", all_are_back ? "ending forced quorum: all nodes are online"
+                                      : "ending forced quorum: the time limit has expired");
         ring_.reload();
     }
     return true;

@@ -90,133 +90,140 @@ private:
 // Names as Prometheus wants them: base units, and "_total" for what only grows.
 
 void add_daemon(const responses::Status& status, MetricsWriter& out) {
-    out.family("cfsgate_info", Type::Gauge, "Always 1; the labels say who answers.");
+    out.family("cfsgate_info", Type::Gauge, "Always 1; the labels identify the daemon.");
     out.sample({{"version", status.version},
                 {"node", status.node},
                 {"mode", std::string(identifier(status.mode))}},
                1);
     if (status.time) {
-        out.gauge("cfsgate_time_seconds", "The clock of this node, since 1970.", *status.time);
+        out.gauge("cfsgate_time_seconds",
+                  "Current time on this node, in seconds since the Unix epoch.", *status.time);
     }
-    out.gauge("cfsgate_start_time_seconds", "When the daemon started, since 1970.", status.started);
-    out.gauge("cfsgate_quorate", "Whether this node may change the tree.", status.quorate);
-    out.counter("cfsgate_internal_errors_total", "Exceptions that were contained.",
+    out.gauge("cfsgate_start_time_seconds",
+              "Start time of the daemon, in seconds since the Unix epoch.", status.started);
+    out.gauge("cfsgate_quorate", "Whether this node has quorum and accepts writes.",
+              status.quorate);
+    out.counter("cfsgate_internal_errors_total", "Internal errors that the daemon recovered from.",
                 status.internal_errors);
 }
 
 void add_store(const responses::Status& status, MetricsWriter& out) {
     const responses::Tree& tree = status.tree;
-    out.gauge("cfsgate_tree_version", "Version of the tree.", tree.version);
-    out.gauge("cfsgate_tree_entries", "Files and directories in the tree.", tree.entries);
-    out.gauge("cfsgate_tree_entries_limit", "Most files and directories allowed.",
+    out.gauge("cfsgate_tree_version", "Current version of the cluster file system.", tree.version);
+    out.gauge("cfsgate_tree_entries", "Number of files and directories.", tree.entries);
+    out.gauge("cfsgate_tree_entries_limit", "Maximum number of files and directories.",
               tree.entries_max);
-    out.gauge("cfsgate_tree_bytes", "Size of all files.", tree.bytes);
-    out.gauge("cfsgate_tree_bytes_limit", "Greatest size of all files allowed.", tree.bytes_max);
+    out.gauge("cfsgate_tree_bytes", "Total size of all files.", tree.bytes);
+    out.gauge("cfsgate_tree_bytes_limit", "Maximum total size of all files.", tree.bytes_max);
 
     const responses::Store& store = status.store;
-    out.gauge("cfsgate_store_failed", "Whether the store refuses all changes.",
+    out.gauge("cfsgate_store_failed", "Whether the store has failed and rejects all writes.",
               store.failure.has_value());
-    out.gauge("cfsgate_store_trouble", "Whether the last change could not be stored.",
+    out.gauge("cfsgate_store_trouble", "Whether the last write to the store failed.",
               store.trouble.has_value());
-    out.counter("cfsgate_journal_records_total", "Changes written to the journal.",
+    out.counter("cfsgate_journal_records_total", "Records appended to the journal.",
                 store.journal.appended);
-    out.counter("cfsgate_journal_synced_records_total", "Changes known to be on stable storage.",
-                store.journal.synced);
-    out.counter("cfsgate_journal_bytes_total", "Bytes written to the journal since the start.",
+    out.counter("cfsgate_journal_synced_records_total",
+                "Journal records flushed to stable storage.", store.journal.synced);
+    out.counter("cfsgate_journal_bytes_total", "Bytes written to the journal since startup.",
                 store.journal.bytes);
-    out.gauge("cfsgate_journal_segments", "Files of the journal.", store.journal.segments);
+    out.gauge("cfsgate_journal_segments", "Number of journal segment files.",
+              store.journal.segments);
     if (store.oldest_reader) {
-        out.gauge("cfsgate_oldest_reader_seconds",
-                  "Age of the reader for which old pages are kept.",
+        out.gauge("cfsgate_oldest_reader_seconds", "Age of the oldest open LMDB read transaction.",
                   in_seconds(store.oldest_reader->age_ms));
     }
-    out.gauge("cfsgate_config_db_failed", "Whether the copy in config.db is out of date.",
+    out.gauge("cfsgate_config_db_failed", "Whether the last update of config.db failed.",
               status.config_db && status.config_db->failure);
     if (status.backup) {
         out.gauge("cfsgate_backup_time_seconds",
-                  "When the timer last brought a backup to its place, since 1970.",
+                  "Time of the last successful scheduled backup, in seconds since the Unix epoch.",
                   status.backup->time);
     }
 }
 
 void add_changes(const responses::Status& status, MetricsWriter& out) {
     const responses::Sequencer& sequencer = status.sequencer;
-    out.counter("cfsgate_changes_submitted_total", "Changes that callers asked for.",
+    out.counter("cfsgate_changes_submitted_total", "Changes submitted by clients.",
                 sequencer.submitted);
-    out.counter("cfsgate_changes_completed_total", "Changes that were answered.",
+    out.counter("cfsgate_changes_completed_total", "Changes completed, successfully or not.",
                 sequencer.completed);
-    out.counter("cfsgate_commits_total", "Batches of changes that were stored.", sequencer.batches);
-    out.gauge("cfsgate_oldest_change_waiting_seconds", "How long the oldest change has waited.",
+    out.counter("cfsgate_commits_total", "Batches of changes committed to the store.",
+                sequencer.batches);
+    out.gauge("cfsgate_oldest_change_waiting_seconds", "Age of the oldest pending change.",
               in_seconds(sequencer.oldest_waiting_ms));
-    out.counter("cfsgate_changes_timed_out_total",
-                "Changes that were not done before their deadline.", status.files.timed_out);
+    out.counter("cfsgate_changes_timed_out_total", "Changes that timed out.",
+                status.files.timed_out);
 }
 
 void add_frontends(const responses::Status& status, MetricsWriter& out) {
-    out.gauge("cfsgate_open_files", "Files that are open.", status.files.open);
-    out.gauge("cfsgate_locks_held", "Locks of files that are held.", status.locks.held);
-    out.gauge("cfsgate_locks_waiting", "Callers that wait for the lock of a file.",
+    out.gauge("cfsgate_open_files", "Number of open files.", status.files.open);
+    out.gauge("cfsgate_locks_held", "Number of file locks held.", status.locks.held);
+    out.gauge("cfsgate_locks_waiting", "Number of blocked file lock requests.",
               status.locks.waiting);
     if (status.probe) {
         out.gauge("cfsgate_mount_answers",
-                  "Whether the mount answered the last question of the watchdog.",
-                  status.probe->ok);
+                  "Whether the mount responded to the last watchdog probe.", status.probe->ok);
     }
-    out.counter("cfsgate_fuse_requests_total", "Requests of the kernel.", status.mount.requests);
+    out.counter("cfsgate_fuse_requests_total", "FUSE requests received.", status.mount.requests);
     if (status.nfs.on) {
-        out.counter("cfsgate_nfs_requests_total", "Requests by NFS.", status.nfs.requests);
-        out.gauge("cfsgate_nfs_connections", "Clients connected by NFS.", status.nfs.connections);
+        out.counter("cfsgate_nfs_requests_total", "NFS requests received.", status.nfs.requests);
+        out.gauge("cfsgate_nfs_connections", "Open NFS connections.", status.nfs.connections);
     }
     if (status.p9.on) {
-        out.counter("cfsgate_9p_requests_total", "Requests by 9P.", status.p9.requests);
-        out.gauge("cfsgate_9p_connections", "Clients connected by 9P.", status.p9.connections);
+        out.counter("cfsgate_9p_requests_total", "9P requests received.", status.p9.requests);
+        out.gauge("cfsgate_9p_connections", "Open 9P connections.", status.p9.connections);
     }
     if (status.ipc) {
-        out.counter("cfsgate_ipc_requests_total", "Requests of the management stack.",
+        out.counter("cfsgate_ipc_requests_total", "IPC requests received from Proxmox VE services.",
                     status.ipc->requests);
-        out.gauge("cfsgate_ipc_connections", "Programs connected by IPC.", status.ipc->open);
+        out.gauge("cfsgate_ipc_connections", "Open IPC connections.", status.ipc->open);
     }
-    out.counter("cfsgate_control_requests_total", "Requests of the command cfsgate.",
+    out.counter("cfsgate_control_requests_total", "Control socket requests received.",
                 status.control.requests);
 }
 
 void add_replication(const responses::Cluster& cluster, MetricsWriter& out) {
     if (cluster.votes) {
-        out.gauge("cfsgate_votes", "Votes in the ring.", cluster.votes->total);
-        out.gauge("cfsgate_votes_expected", "Votes of all nodes and the quorum device.",
+        out.gauge("cfsgate_votes", "Total votes in the current corosync membership.",
+                  cluster.votes->total);
+        out.gauge("cfsgate_votes_expected", "Expected votes of all nodes and the QDevice.",
                   cluster.votes->expected);
-        out.gauge("cfsgate_votes_needed", "Votes needed for quorum.", cluster.votes->needed);
+        out.gauge("cfsgate_votes_needed", "Votes required for quorum.", cluster.votes->needed);
     }
     if (cluster.nodes_that_may_fail) {
         out.gauge("cfsgate_nodes_that_may_fail",
-                  "How many more nodes may fail, whichever they are, before quorum is lost.",
+                  "Worst-case number of further node failures tolerated without losing quorum.",
                   *cluster.nodes_that_may_fail);
     }
     if (cluster.qdevice()) {
-        out.gauge("cfsgate_quorum_device_alive", "Whether the quorum device votes for this node.",
+        out.gauge("cfsgate_quorum_device_alive", "Whether the QDevice votes for this node.",
                   cluster.has_qdevice_vote());
     }
-    out.gauge("cfsgate_group_synced", "Whether this node has the same tree as the group.",
+    out.gauge("cfsgate_group_synced", "Whether this node is in sync with the cluster.",
               cluster.is_in_sync());
-    out.counter("cfsgate_group_leaves_total", "How often this node left the group.",
+    out.counter("cfsgate_group_leaves_total", "Number of times this node has left the CPG group.",
                 cluster.configuration.leaves);
-    out.gauge("cfsgate_changes_in_flight", "This node's changes that are sent and not delivered.",
+    out.gauge("cfsgate_changes_in_flight", "Changes sent by this node and not yet delivered.",
               cluster.in_flight);
-    out.gauge("cfsgate_changes_held", "This node's changes that wait to be sent.", cluster.held);
-    out.gauge("cfsgate_apply_waiting", "Ordered changes that are not applied here yet.",
+    out.gauge("cfsgate_changes_held", "Changes queued on this node and not yet sent.",
+              cluster.held);
+    out.gauge("cfsgate_apply_waiting", "Changes delivered to this node and not yet applied.",
               cluster.apply_waiting);
-    out.gauge("cfsgate_apply_lag_seconds", "Age of the oldest of those.",
+    out.gauge("cfsgate_apply_lag_seconds",
+              "Age of the oldest change delivered and not yet applied.",
               in_seconds(cluster.apply_lag_ms));
     if (const auto& last = cluster.last_verification) {
         out.gauge("cfsgate_verification_equal",
-                  "Whether all trees were equal when they were compared last.", last->equal);
+                  "Whether the checksums of all nodes matched in the last verification.",
+                  last->equal);
         out.gauge("cfsgate_verification_time_seconds",
-                  "When the trees were compared last, since 1970.", last->at);
+                  "Time of the last verification, in seconds since the Unix epoch.", last->at);
     }
 }
 
 void add_refusals(const responses::Status& status, MetricsWriter& out) {
-    out.family("cfsgate_refused_total", Type::Counter, "Input that was refused.");
+    out.family("cfsgate_refused_total", Type::Counter, "Rejected input, by front end and reason.");
     const auto add = [&](const char* door, const char* reason, std::uint64_t count) {
         out.sample({{"door", door}, {"reason", reason}}, count);
     };
@@ -242,28 +249,29 @@ void add_refusals(const responses::Status& status, MetricsWriter& out) {
 void add_durations(const responses::Status& status, MetricsWriter& out) {
     if (const auto& flushes = status.store.journal.flushes) {
         out.family("cfsgate_flush_duration_seconds", Type::Histogram,
-                   "Time that the disk took to make changes durable.");
+                   "Latency of journal flushes.");
         out.histogram({}, *flushes);
     }
     out.family("cfsgate_change_duration_seconds", Type::Histogram,
-               "Time until a caller had the answer to a change that was done.");
+               "Latency of successful changes.");
     for (const responses::OperationCounts& kind : status.operations) {
         out.histogram({{"operation", kind.name}}, kind.done);
     }
     out.family("cfsgate_changes_failed_total", Type::Counter,
-               "Changes that callers asked for and that were refused or failed.");
+               "Changes that were rejected or failed.");
     for (const responses::OperationCounts& kind : status.operations) {
         out.sample({{"operation", kind.name}}, kind.failed);
     }
 }
 
 void add_nodes(const responses::Cluster& cluster, MetricsWriter& out) {
-    out.family("cfsgate_node_online", Type::Gauge, "Whether a node's daemon is in the group.");
+    out.family("cfsgate_node_online", Type::Gauge,
+               "Whether the node's daemon is a member of the CPG group.");
     for (const responses::Node& node : cluster.nodes) {
         out.sample({{"node", node.name}}, node.online);
     }
     if (!cluster.links) return;
-    out.family("cfsgate_link_up", Type::Gauge, "Whether corosync reaches a node by a link.");
+    out.family("cfsgate_link_up", Type::Gauge, "Whether the corosync link to the node is up.");
     for (const responses::Link& link : *cluster.links) {
         const responses::Node* const node = cluster.find_node(link.node);
         out.sample({{"node", node != nullptr ? node->name : std::to_string(link.node)},
@@ -275,7 +283,7 @@ void add_nodes(const responses::Cluster& cluster, MetricsWriter& out) {
 void add_certificates(const responses::Status& status, MetricsWriter& out) {
     if (!status.certificates || status.certificates->empty()) return;
     out.family("cfsgate_certificate_end_seconds", Type::Gauge,
-               "When a certificate in the tree ends, since 1970.");
+               "Expiry time of the certificate, in seconds since the Unix epoch.");
     for (const responses::Certificate& certificate : *status.certificates) {
         out.sample({{"path", certificate.path}}, certificate.end);
     }

@@ -47,7 +47,7 @@ Result<TreeThen> tree_at(const ControlContext& context, const store::Position& p
     tree.sequence = CFSGATE_TRY(history.locate(position));
     if (*tree.sequence > context.store.journal_status().appended) {
         return fail(Errno::NotFound,
-                    "journal record " + std::to_string(tree.sequence->value()) + " is not there");
+                    "journal record " + std::to_string(tree.sequence->value()) + " does not exist");
     }
     tree.past = CFSGATE_TRY(history.tree_at(*tree.sequence));
     tree.view = CFSGATE_TRY(tree.past->read());
@@ -67,7 +67,7 @@ Status compare_trees(const TreeThen& before, const std::string& path, const Tree
     const auto entries_before = CFSGATE_TRY(subtree(*before.view, path));
     const auto entries_after = CFSGATE_TRY(subtree(*after.view, other_path));
     if (entries_before.empty() && entries_after.empty()) {
-        return fail(Errno::NotFound, "'" + path + "' was there at neither time");
+        return fail(Errno::NotFound, "'" + path + "' does not exist in either version");
     }
     std::map<std::string, std::pair<const Inode*, const Inode*>> all;
     for (const auto& [below, inode] : entries_before) all[below].first = &inode;

@@ -17,7 +17,7 @@ PurgeWorker::~PurgeWorker() {
     worker_.stop();
     const MutexLock lock(mutex_);
     for (const Order& order : waiting_) {
-        log_->error("'{}', asked for by node {}, is not purged here: the daemon is ending",
+        log_->error("purge failed for '{}' (requested by node {}): the daemon is stopping",
                     order.path, order.node.value());
     }
 }
@@ -27,7 +27,7 @@ Result<store::PurgeReport> PurgeWorker::purge(const std::string& path) {
     auto report = CFSGATE_TRY(store_.purge_history(path));
     if (const Status renewed = renew_copy_ ? renew_copy_() : Status(); !renewed) {
         return fail(renewed.error().code,
-                    "the history is purged, but config.db may still hold the content: " +
+                    "history was purged, but config.db may still contain the data: " +
                         renewed.error().detail);
     }
     return report;
@@ -35,14 +35,15 @@ Result<store::PurgeReport> PurgeWorker::purge(const std::string& path) {
 
 void PurgeWorker::order(std::string_view path, NodeId node) {
     if (const Status good = replication::check_purge_path(path); !good) {
-        return log_->error("what node {} asks to purge is refused: {}", node.value(),
+        return log_->error("purge request rejected from node {}: {}", node.value(),
                            good.error().detail);
     }
     {
         const MutexLock lock(mutex_);
         if (waiting_.size() >= kWaitingMax) {
-            return log_->error("'{}', asked for by node {}, is not purged here: too many wait",
-                               path, node.value());
+            return log_->error(
+                "purge failed for '{}' (requested by node {}): too many pending requests", path,
+                node.value());
         }
         waiting_.push_back({std::string(path), node});
     }
@@ -65,17 +66,17 @@ void PurgeWorker::run() {
 void PurgeWorker::perform(const Order& order) {
     const auto report = purge(order.path);
     if (!report) {
-        return log_->error("'{}', asked for by node {}, is not purged here: {}", order.path,
+        return log_->error("purge failed for '{}' (requested by node {}): {}", order.path,
                            order.node.value(), report.error().detail);
     }
     log_->info(
-        "'{}' purged as node {} has asked: {} journal records and {} snapshots have lost content, "
-        "{} files keep that of the present",
+        "purge completed for '{}' (requested by node {}): content removed from {} journal records "
+        "and {} snapshots; {} files keep their current content",
         order.path, order.node.value(), report->records, report->snapshots.size(),
         report->still_there.size());
     for (const std::string& file : report->unreadable) {
         log_->error(
-            "{}: is damaged, and may still hold what should go; delete it if you do not "
+            "purge skipped corrupt file {}: it may still contain the data; delete it unless you "
             "need it",
             file);
     }

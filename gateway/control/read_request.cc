@@ -15,7 +15,7 @@ Status read_number(const json& object, const char* name, Number& value) {
     const auto field = object.find(name);
     if (field == object.end()) return {};
     if (!field->is_number_unsigned() || field->get<std::uint64_t>() > kMost) {
-        return fail(Errno::Invalid, std::string("\"") + name + "\" is no number from 0 to " +
+        return fail(Errno::Invalid, std::string("\"") + name + "\" must be an integer from 0 to " +
                                         std::to_string(kMost));
     }
     value = field->get<Number>();
@@ -33,7 +33,8 @@ Status read_optional(const json& object, const char* name, std::optional<Value>&
 Status read_field(const json& object, const char* name, std::string& value) {
     const auto field = object.find(name);
     if (field == object.end() || !field->is_string()) {
-        return fail(Errno::Invalid, std::string("the request has no text \"") + name + "\"");
+        return fail(Errno::Invalid,
+                    std::string("invalid request: missing string field \"") + name + "\"");
     }
     value = field->get<std::string>();
     return {};
@@ -49,7 +50,8 @@ Status read_field(const json& object, const char* name, std::vector<std::string>
     const bool is_list =
         field->is_array() &&
         std::all_of(field->begin(), field->end(), [](const json& one) { return one.is_string(); });
-    if (!is_list) return fail(Errno::Invalid, std::string("\"") + name + "\" is no list of texts");
+    if (!is_list)
+        return fail(Errno::Invalid, std::string("\"") + name + "\" must be an array of strings");
     value = field->get<std::vector<std::string>>();
     return {};
 }

@@ -77,14 +77,15 @@ std::string answer_line(std::string_view line, const ControlHandler& handler,
     if (!request.is_object() || !request.contains("command") || !request["command"].is_string()) {
         ++counters.bad_requests;
         return make_response(
-            fail(Errno::BadMessage, "a request is one JSON object with a text \"command\""));
+            fail(Errno::BadMessage,
+                 "invalid request: expected a JSON object with a string field \"command\""));
     }
     ++counters.requests;
     decode_byte_strings(request);
     const auto flag = request.find(requests::kByteStrings);
     const bool wants_byte_strings =
         flag != request.end() && flag->is_boolean() && flag->get<bool>();
-    return make_response(contain("answering a request of the control socket", [&] {
+    return make_response(contain("handling a control request", [&] {
         auto response = handler(request, stop);
         if (response && wants_byte_strings) encode_byte_strings(*response);
         return response;
@@ -150,7 +151,7 @@ void ControlServer::accept_one() {
     UniqueFd socket(::accept4(listener_.get(), nullptr, nullptr, SOCK_CLOEXEC | SOCK_NONBLOCK));
     if (!socket.valid()) {
         if (errno != EMFILE && errno != ENFILE && errno != ENOMEM && errno != ENOBUFS) return;
-        log_->warn("{}: cannot take a connection: {}", path_,
+        log_->warn("cannot accept a control connection on {}: {}", path_,
                    std::generic_category().message(errno));
         wait_for(UniqueFd(), 0, stop_event_, Clock::now() + kWithoutDescriptors);
         return;
@@ -158,7 +159,7 @@ void ControlServer::accept_one() {
     reap();
     if (!is_root(socket)) {
         ++counters_.refused;
-        send(socket, make_response(fail(Errno::NoAccess, "only root may ask")));
+        send(socket, make_response(fail(Errno::NoAccess, "only root can use the control socket")));
         return;
     }
     if (connections_.size() >= limits_.connections_max) {
@@ -180,7 +181,8 @@ void ControlServer::accept_one() {
     // Not kept, whatever comes: nobody would serve it, and its client would wait for ever.
     const UniqueFd refused = std::move(connection.socket);
     connections_.pop_back();
-    send(refused, make_response(fail(Errno::Busy, "no thread is left; try again")));
+    send(refused,
+         make_response(fail(Errno::Busy, "cannot start a thread for this connection; try again")));
 }
 
 /// False when there is no further request: the peer has closed, was too slow or sent too much.

@@ -19,7 +19,7 @@ constexpr std::chrono::seconds kWithIdentifier{10};
 constexpr std::chrono::seconds kWithout{2};
 constexpr int kRingPatienceMs = 2000;
 constexpr const char* kInTheWay =
-    "a directory has its place, so there is no identifier of the cluster; remove it";
+    "cannot create the cluster ID because a directory with this name exists; remove the directory";
 
 Result<std::string> new_content() {
     std::array<std::uint8_t, kClusterIdCharacters> random{};
@@ -62,7 +62,7 @@ Status provide_cluster_id(store::Store& store, std::uint32_t now) {
     const auto batch = CFSGATE_TRY(store.begin());
     for (const Operation& change : changes) {
         const store::Applied applied = batch->apply(change, Stamp{NodeId(0), now});
-        if (!applied.ok) return fail(applied.error, "cluster-id cannot be stored");
+        if (!applied.ok) return fail(applied.error, "cannot write cluster-id");
     }
     return store.sync(CFSGATE_TRY(batch->commit()));
 }
@@ -80,7 +80,7 @@ bool is_turn_to_make_cluster_id(const ClusterView& view) {
 ClusterIdMaker::ClusterIdMaker(const store::Store& store, replication::Sequencer& sequencer,
                                Sources sources, Logger log)
     : store_(store), sequencer_(sequencer), sources_(std::move(sources)), log_(std::move(log)) {
-    worker_.repeat("cluster-id", "looking at cluster-id", [this] { return look(); });
+    worker_.repeat("cluster-id", "checking cluster-id", [this] { return look(); });
 }
 
 /// Returns the time until the next look.
@@ -101,7 +101,7 @@ std::chrono::seconds ClusterIdMaker::look() {
         }
         content_ = std::move(*content);
     }
-    log_->info("cluster-id: the cluster gets an identifier");
+    log_->info("cluster-id: generating a new cluster ID");
     // Repeating them before they are delivered does no harm: the second creation fails.
     for (Operation& change : changes_for_cluster_id(*state, content_)) submit(std::move(change));
     return kWithIdentifier;
@@ -120,7 +120,7 @@ bool ClusterIdMaker::is_turn() const {
     if (!is_turn_to_make_cluster_id(view)) return false;
     auto ring = sources_.ring();
     if (!ring) {
-        log_->debug("cluster-id: the ring is not known: {}", ring.error().detail);
+        log_->debug("cluster-id: cannot read the corosync membership: {}", ring.error().detail);
         return false;
     }
     view.ring = std::move(*ring);
@@ -144,7 +144,8 @@ Result<std::vector<NodeId>> ask_corosync_for_ring() {
         [&ring](bool, std::vector<NodeId> members) { ring = std::move(members); }));
     // The present state is the first thing that it tells.
     pollfd ready{.fd = source->descriptor(), .events = POLLIN, .revents = 0};
-    if (::poll(&ready, 1, kRingPatienceMs) <= 0) return fail(Errno::TimedOut, "corosync is silent");
+    if (::poll(&ready, 1, kRingPatienceMs) <= 0)
+        return fail(Errno::TimedOut, "corosync is not responding");
     CFSGATE_TRY(source->dispatch());
     return ring;
 }

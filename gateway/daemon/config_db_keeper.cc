@@ -23,7 +23,7 @@ Status check_space(const std::string& directory, const store::ReadView& tree) {
         tree.usage().content_bytes + std::min(kSpaceLeftMin, space->capacity / 8);
     if (space->available >= needed) return {};
     return fail(Errno::NoSpace, directory + ": " + std::to_string(space->available >> 20) +
-                                    " MiB are free, and a copy is made where there are " +
+                                    " MiB free, but the copy requires " +
                                     std::to_string((needed >> 20) + 1));
 }
 
@@ -33,7 +33,7 @@ ConfigDbKeeper::ConfigDbKeeper(const store::Store& store, Options options, Logge
     : store_(store), options_(std::move(options)), log_(std::move(log)), copied_(options_.copied) {}
 
 void ConfigDbKeeper::start() {
-    worker_.repeat("config.db", "copying the tree to config.db", [this] { return look(); });
+    worker_.repeat("config.db", "updating config.db", [this] { return look(); });
 }
 
 std::optional<std::string> ConfigDbKeeper::failure() const {
@@ -82,7 +82,7 @@ Status ConfigDbKeeper::copy(const store::ReadView& tree, Sequence last, store::O
     CFSGATE_TRY(check_space(options_.directory, tree));
     const auto entries = [&](const store::RowSink& sink) {
         return tree.for_each([&](const Inode& inode, std::string_view content) -> Status {
-            if (giving_up_) return fail(Errno::Interrupted, "the daemon is ending");
+            if (giving_up_) return fail(Errno::Interrupted, "the daemon is stopping");
             return sink(inode, content);
         });
     };
@@ -96,13 +96,13 @@ void ConfigDbKeeper::note(const Status& copied) {
     std::optional<std::string> failure;
     if (!copied && copied.error().code == Errno::Exists) {
         failure = copied.error().detail +
-                  "; the next start takes it over, until then there are no copies";
+                  "; updates of config.db are suspended until the next start imports it";
     } else if (!copied) {
-        failure = "the tree cannot be copied to config.db: " + copied.error().detail;
+        failure = "cannot update config.db: " + copied.error().detail;
     }
     const MutexLock lock(mutex_);
     if (failure && !failure_) log_->error("{}", *failure);
-    if (!failure && failure_) log_->info("the tree is copied to config.db again");
+    if (!failure && failure_) log_->info("config.db updates resumed");
     failure_ = std::move(failure);
 }
 

@@ -56,8 +56,8 @@ Status keep_edited(const std::string& old, const std::string& path, const Logger
     const std::string kept = path + ".edited-" + std::to_string(std::time(nullptr));
     CFSGATE_TRY(write_file_atomically(kept, old, 0644, Flush::Yes));
     log->warn(
-        "{} was changed here, and not in the tree; that text is now {}. To give it to all nodes: "
-        "cfsgate cluster edit --file {}",
+        "local edit overwritten: {} was changed outside /etc/pve and is saved as {}. To apply it "
+        "to all nodes, run: cfsgate cluster edit --file {}",
         path, kept, kept);
     return {};
 }
@@ -75,7 +75,9 @@ Result<ConfUpdate> update_corosync_conf(std::string_view text, const std::string
     if (text.empty()) return ConfUpdate::Nothing;
     const auto version = config_version_of(text);
     if (!version) {
-        log->error("corosync.conf in the tree has no config_version; {} stays as it is", path);
+        log->error(
+            "corosync.conf not installed: the copy in /etc/pve has no config_version; keeping {}",
+            path);
         return ConfUpdate::Nothing;
     }
     std::uint64_t old_version = 0;
@@ -87,17 +89,18 @@ Result<ConfUpdate> update_corosync_conf(std::string_view text, const std::string
         old_version = config_version_of(*old).value_or(0);
         if (*version < old_version) {
             log->error(
-                "{} has version {}, newer than {} in the tree; it stays as it is. To give it to "
-                "all "
-                "nodes: cfsgate cluster edit --file {}",
+                "corosync.conf not installed: {} has config version {}, newer than version {} in "
+                "/etc/pve. To apply the local file to all nodes, run: cfsgate cluster edit --file "
+                "{}",
                 path, old_version, *version, path);
             return ConfUpdate::FileNewer;
         }
         if (is_edited(*old, text, record)) {
             if (*version == old_version && has_own_address(*old) && !has_own_address(text)) {
                 log->error(
-                    "{} stays as it is: the text in the tree has no address of this host. To give "
-                    "the file to all nodes: cfsgate doctor --mend",
+                    "corosync.conf not installed: the copy in /etc/pve has no address of this "
+                    "host; keeping {}. To apply the local file to all nodes, run: cfsgate doctor "
+                    "--fix",
                     path);
                 return ConfUpdate::FileFits;
             }
@@ -106,7 +109,8 @@ Result<ConfUpdate> update_corosync_conf(std::string_view text, const std::string
     }
     CFSGATE_TRY(write_file_atomically(path, text, 0644, Flush::Yes));
     CFSGATE_TRY(remember_text(text, record));
-    log->info("{}: version {} written, was {}", path, *version, old_version);
+    log->info("corosync.conf installed at {}: config version {}, previously {}", path, *version,
+              old_version);
     return old_version == 0 ? ConfUpdate::Written : ConfUpdate::Replaced;
 }
 
@@ -132,9 +136,10 @@ Result<std::string> CorosyncConf::read_tree() const {
 
 void CorosyncConf::update(bool notify) const {
     const auto text = read_tree();
-    if (!text) return log_->error("corosync.conf in the tree: {}", text.error().detail);
+    if (!text)
+        return log_->error("cannot read corosync.conf from the store: {}", text.error().detail);
     const auto updated = update_corosync_conf(*text, path_, record_, log_);
-    if (!updated) return log_->error("{}: {}", path_, updated.error().detail);
+    if (!updated) return log_->error("cannot update {}: {}", path_, updated.error().detail);
     if (*updated == ConfUpdate::Replaced && notify) reload();
 }
 
@@ -156,11 +161,11 @@ void CorosyncConf::reload() const {
     int status = 0;
     while (spawned == 0 && ::waitpid(child, &status, 0) < 0 && errno == EINTR) continue;
     if (spawned != 0) {
-        log_->error("corosync-cfgtool -R: {}; corosync goes on with the old configuration",
+        log_->error("cannot run corosync-cfgtool -R: {}; corosync keeps its previous configuration",
                     std::generic_category().message(spawned));
     } else if (status != 0) {
         log_->error(
-            "corosync-cfgtool -R: it ended with status {}; corosync may go on with the old "
+            "corosync-cfgtool -R failed with status {}; corosync may still use its previous "
             "configuration",
             status);
     }

@@ -24,7 +24,7 @@ struct Guarded {
 
 // A signal handler reads them, and may call next to nothing; so they are ready before.
 Guarded guarded[] = {
-    {SIGBUS, "SIGBUS: a page of tree.mdb could not be read"},
+    {SIGBUS, "SIGBUS: cannot read a page of tree.mdb"},
     {SIGSEGV, "SIGSEGV"},
     {SIGABRT, "SIGABRT"},
 };
@@ -49,7 +49,7 @@ void on_crash(int signal, siginfo_t* info, void*) {
         const bool aside = std::rename(tree_file, aside_file) == 0;
         say("cfsgated: ");
         say(found->text);
-        say(aside ? "; tree.mdb is put aside, and the next start rebuilds it\n" : "\n");
+        say(aside ? "; tree.mdb was moved aside and will be rebuilt at the next start\n" : "\n");
     }
     ::sigaction(signal, &found->before, nullptr);
     // A signal of the processor or of abort() comes again by itself.

@@ -83,7 +83,7 @@ std::chrono::seconds find_pause(const Options& options, bool somebody_waits, con
     auto pause = pause_before_start(options.run_directory, system_boot_clock()());
     if (somebody_waits) pause = std::min(pause, kWhileSomebodyWaits);
     if (pause.count() > 0) {
-        log->info("the starts before were in vain; the next attempt is in {} s", pause.count());
+        log->info("previous start failed; retrying in {} s", pause.count());
     }
     return pause;
 }
@@ -94,7 +94,7 @@ void detach_leftover(const std::string& mount_point, std::uint32_t connection, c
     const MountEntry* mount = table ? find_mount(*table, mount_point) : nullptr;
     if (mount == nullptr || !mount->is_fuse() || mount->device_minor != connection) return;
     if (::umount2(mount_point.c_str(), MNT_DETACH | UMOUNT_NOFOLLOW) != 0) {
-        log->warn("{}: the dead mount stays: {}; take it away: umount -l {}", mount_point,
+        log->warn("cannot unmount stale mount {}: {}; run: umount -l {}", mount_point,
                   std::generic_category().message(errno), mount_point);
     }
 }
@@ -117,7 +117,8 @@ Daemon::Daemon(Options options, StartReport report, DescriptorStore descriptors,
       descriptors_(std::move(descriptors)),
       previous_program_(std::move(previous_program)) {
     observe_exceptions([log = log_](const std::string& text) {
-        log->critical("{}; the daemon goes on. This is a bug, please report it", text);
+        log->critical(
+            "internal error: {}; the daemon keeps running. This is a bug, please report it", text);
     });
 }
 
@@ -127,7 +128,7 @@ int Daemon::run() {
     int code = kExitStartFailed;
     if (started) {
         report_.ready("serving " + options_.mount_point);
-        log_->info("node {} serves {}", node_name_, options_.mount_point);
+        log_->info("startup complete: node {} serves {}", node_name_, options_.mount_point);
         code = contain("serving", [this] { return serve(); }).value_or(kExitStartFailed);
         // Clients of a daemon that is only being restarted go on trying while this file exists.
         if (const Status raised = raise_restart_flag(options_.run_directory, www_data_); !raised) {
@@ -146,21 +147,21 @@ int Daemon::run() {
     if (was_asked) forget_vain_starts(options_.run_directory);
     if (!started) leave_to_previous_program(was_asked);
     if (left_mount_.device.valid() && !await_successor(left_mount_)) {
-        log_->error("the process that was to take this one's place has ended; starting again");
+        log_->error("handover failed: the new process has exited; restarting");
         start_again(left_mount_, options_.arguments, options_.foreground);
-        log_->critical("that is impossible: {}", std::generic_category().message(errno));
+        log_->critical("cannot restart the daemon: {}", std::generic_category().message(errno));
     }
-    log_->info("ended with code {}", code);
+    log_->info("daemon stopped with exit code {}", code);
     return code;
 }
 
 /// Ends a start that hangs: another program can serve, that which systemd holds or that of the process before.
 void Daemon::limit_start() {
     const auto limit = patience("CFSGATE_START_PATIENCE", kStartPatience);
-    start_limit_.start("start-limit", "limiting the start", [this, limit] {
+    start_limit_.start("start-limit", "monitoring the startup timeout", [this, limit] {
         if (!start_limit_.pause(limit)) return;
         leaves_mount_ = !made_mount_;
-        end_by_force("the start takes too long, and the program before can serve");
+        end_by_force("startup timed out and the previous binary is available");
     });
     start_limit_.wake();
 }
@@ -180,7 +181,7 @@ Status Daemon::start() {
     const bool somebody_waits =
         kept_mount_.is_there() && kept_mount_.limit_patience(options_.mount_point, doing_, log_);
     if (descriptors_.works() && !options_.take_over && !previous_program_.is_there()) {
-        doing_ = "waiting, since the starts before were in vain";
+        doing_ = "waiting to retry after a failed start";
         if (!signals_->sleep(find_pause(options_, somebody_waits, log_))) return stop_if_asked();
     }
     if (options_.nfs.on) prepare_for_memory_pressure(log_);
@@ -230,7 +231,7 @@ Status Daemon::start_signals() {
 }
 
 Status Daemon::find_identity() {
-    doing_ = "looking for the node's name and address";
+    doing_ = "resolving the node name";
     node_name_ = CFSGATE_TRY(find_node_name(options_.node_name));
     find_address();
     www_data_ = CFSGATE_TRY(find_group(kTreeGroup));
@@ -241,7 +242,7 @@ Status Daemon::find_identity() {
 void Daemon::find_address() {
     address_ = find_node_address(node_name_);
     if (address_) {
-        log_->info("node {} has the address {}", node_name_, *address_);
+        log_->info("node name resolved: {} is {}", node_name_, *address_);
     } else {
         log_->warn("{}", address_.error().detail);
     }
@@ -269,7 +270,7 @@ Status Daemon::take_place() {
 
 /// A former daemon may still be ending.
 Status Daemon::lock_state() {
-    doing_ = "waiting for the lock of the state directory";
+    doing_ = "waiting for the state directory lock";
     const auto deadline =
         std::chrono::steady_clock::now() + patience("CFSGATE_LOCK_PATIENCE", kLockPatience);
     while (true) {
@@ -355,7 +356,7 @@ Status Daemon::open_store() {
 Status Daemon::need_address() const {
     if (address_) return {};
     return fail(address_.error().code,
-                "corosync.conf makes this node a cluster's, and its peers must reach it: " +
+                "corosync.conf exists, so this node needs an address that its peers can reach: " +
                     address_.error().detail + "; or start with --local");
 }
 
@@ -376,10 +377,11 @@ Status Daemon::take_in_corosync_conf() const {
     for (const Operation& operation :
          {Operation(CreateFile{path}), Operation(WriteFile{path, *text})}) {
         const store::Applied applied = batch->apply(operation, stamp);
-        if (!applied.ok) return fail(applied.error, options_.corosync_conf + " cannot be stored");
+        if (!applied.ok)
+            return fail(applied.error, options_.corosync_conf + " could not be imported");
     }
     CFSGATE_TRY(store_->sync(CFSGATE_TRY(batch->commit())));
-    log_->info("{} taken in: this node belongs to a cluster", options_.corosync_conf);
+    log_->info("cluster mode enabled: imported {}", options_.corosync_conf);
     return {};
 }
 
@@ -389,7 +391,8 @@ Status Daemon::name_file_system() {
     const Inode conf = CFSGATE_TRY(view->inode(CFSGATE_TRY(view->resolve(kCorosyncConfFile))));
     const auto name = cluster_name_of(CFSGATE_TRY(view->content(conf)));
     if (!name) {
-        log_->warn("corosync.conf in the tree names no cluster; file handles hold here alone");
+        log_->warn(
+            "corosync.conf has no cluster name; NFS file handles are valid only on this node");
         return {};
     }
     const Digest digest = Sha256::of(*name);
@@ -541,7 +544,7 @@ Status Daemon::start_control() {
 /// The daemon works without it: a port that is taken must not cost a host its configuration.
 void Daemon::start_metrics() {
     if (options_.metrics_listen.empty()) return;
-    doing_ = "starting to answer Prometheus";
+    doing_ = "starting the metrics listener";
     auto started = http::Server::start(
         {.place = options_.metrics_listen}, [this](const http::Request& request) {
             if (request.path != "/metrics")
@@ -551,11 +554,11 @@ void Daemon::start_metrics() {
             return http::Answer{.type = kMetricsType, .body = metrics_text(*now)};
         });
     if (!started) {
-        log_->warn("metrics-listen: {}; there are no metrics by HTTP", started.error().detail);
+        log_->warn("metrics listener disabled: metrics-listen: {}", started.error().detail);
         return;
     }
     prometheus_ = std::move(*started);
-    log_->info("metrics for Prometheus at {}", prometheus_->place());
+    log_->info("serving Prometheus metrics at {}", prometheus_->place());
 }
 
 /// The program and the commands that it runs know the usual control socket alone.
@@ -580,7 +583,7 @@ void Daemon::start_watchdog() {
 
 Status Daemon::stop_if_asked() const {
     if (!signals_->requested()) return {};
-    return fail(Errno::Interrupted, "asked to end during the start");
+    return fail(Errno::Interrupted, "stop requested during startup");
 }
 
 /// Callers wait meanwhile. Only so can a change that was on its way when the process before ended be told from one that
@@ -601,7 +604,7 @@ void Daemon::await_cluster() const {
         }
         if (!signals_->sleep(kBetweenStates)) return;
     }
-    log_->warn("the cluster is not there after {} s; serving what this node has",
+    log_->warn("cluster not ready after {} s; serving this node's local state",
                kClusterPatience.count());
 }
 
@@ -616,9 +619,9 @@ int Daemon::serve() {
     doing_ = "serving the mount";
     const int result = mount_->serve();
     if (result != 0) {
-        log_->error("{}: the mount ended: error {}", options_.mount_point, result);
+        log_->error("FUSE session failed on {}: error {}", options_.mount_point, result);
     } else if (!signals_->requested()) {
-        log_->warn("{}: the mount was taken away or cut from outside; ending",
+        log_->warn("mount lost: {} was unmounted or aborted externally; stopping",
                    options_.mount_point);
     }
     return std::clamp(result, 0, kCodeMax);
@@ -628,20 +631,20 @@ void Daemon::end() {
     if (signals_) signals_->begin_end();
     if (const int signal = stopped_by_; signal != 0) {
         ::sd_notify(0, "STOPPING=1");
-        log_->info("{}: ending", signal_name(signal));
+        log_->info("stopping on {}", signal_name(signal));
     }
     if (leaves_mount_ && mount_) {
-        doing_ = "leaving the mount to the next process";
+        doing_ = "handing the mount over to the next process";
         mount_->leave();
     }
-    doing_ = "ending the answers to Prometheus";
+    doing_ = "stopping the metrics listener";
     prometheus_.reset();
-    doing_ = "ending the answers to invited hosts";
+    doing_ = "stopping the join listener";
     invites_.reset();
-    doing_ = "ending the control socket";
+    doing_ = "closing the control socket";
     control_.reset();
     commands_.reset();
-    doing_ = "ending the NFS export";
+    doing_ = "stopping the NFS export";
     nfs_.reset();
     doing_ = "ending 9P";
     p9_.reset();
@@ -651,10 +654,10 @@ void Daemon::end() {
     cluster_id_.reset();
     forced_quorum_.reset();
     links_.reset();
-    doing_ = "answering those who wait";
+    doing_ = "completing pending requests";
     if (sequencer_) sequencer_->stop();
     end_mount();
-    doing_ = "ending the watchdog";
+    doing_ = "stopping the watchdog";
     watchdog_.reset();
     end_store();
     if (pid_file_written_ && !leaves_mount_) ::unlink(options_.pid_file.c_str());
@@ -665,7 +668,7 @@ void Daemon::end_mount() {
         const MutexLock lock(stoppable_mutex_);
         stoppable_ = nullptr;
     }
-    doing_ = "taking away the mount";
+    doing_ = "unmounting";
     if (!mount_) return;
     if (leaves_mount_) {
         mounted_ = false;
@@ -681,21 +684,22 @@ void Daemon::end_mount() {
 
 void Daemon::end_store() {
     // As late as can be: its clients go on asking while the daemon ends.
-    doing_ = "ending the IPC service";
+    doing_ = "stopping the IPC service";
     ipc_.reset();
     if (!leaves_mount_) descriptors_.drop(kIpcDescriptor);
     if (values_) values_->observe_metrics({});
     metric_files_.reset();
-    doing_ = "finishing the changes under way";
+    doing_ = "finishing in-flight changes";
     files_.reset();
     cluster_ = nullptr;
     sequencer_.reset();
     corosync_conf_.reset();
     values_.reset();
-    doing_ = "finishing a purge of the history";
+    doing_ = "finishing a history purge";
     purges_.reset();
     if (const Status closed = close_store(); !closed) {
-        log_->error("{}: close: {}", options_.state_directory, closed.error().detail);
+        log_->error("cannot close the store in {}: {}", options_.state_directory,
+                    closed.error().detail);
     }
     config_db_.reset();
     store_.reset();
@@ -705,7 +709,7 @@ void Daemon::end_store() {
 /// The copy in config.db comes last: if it takes too long, the store has been left as it should be.
 Status Daemon::close_store() {
     if (!store_) return {};
-    doing_ = "ending the copies to config.db";
+    doing_ = "stopping config.db updates";
     if (config_db_) config_db_->stop();
     const auto tree = store_->read();
     const Sequence last = store_->journal_status().appended;
@@ -742,7 +746,7 @@ void Daemon::end_by_force(const char* reason) {
     if (mounted_ && !leaves_mount_) {
         ::umount2(options_.mount_point.c_str(), MNT_DETACH | UMOUNT_NOFOLLOW);
     }
-    log_->critical("ending by force, since {}; it was {}", reason, doing_.load());
+    log_->critical("forced exit: {} (phase: {})", reason, doing_.load());
     ::_exit(kExitForced);
 }
 

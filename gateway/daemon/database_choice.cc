@@ -42,14 +42,13 @@ std::string version_of_database(const std::string& file) {
 
 tl::unexpected<Error> refuse_both(const std::string& directory) {
     const std::string file = store::config_db_path(directory);
-    return fail(Errno::Busy,
-                directory +
-                    " holds two databases, and config.db has changed since the store last "
-                    "knew it: the store is at version " +
-                    version_of_store(directory) + ", config.db at version " +
-                    version_of_database(file) +
-                    ". Start once with --use=store (config.db is left alone) or with "
-                    "--use=config.db (the store is moved aside, config.db is imported)");
+    return fail(Errno::Busy, directory +
+                                 " contains both a store and a config.db that was modified "
+                                 "externally: the store is at version " +
+                                 version_of_store(directory) + ", config.db at version " +
+                                 version_of_database(file) +
+                                 ". Start once with --use=store (ignore config.db) or "
+                                 "--use=config.db (move the store aside and import config.db)");
 }
 
 // --- The tree of a database in the place of the one here ---
@@ -108,10 +107,10 @@ Status import_database(const store::StoreOptions& options, const ConfigDb& datab
     content.entries = database.entries;
     content.files.push_back(CFSGATE_TRY(store::mark_of_config_db(options.directory)));
     const std::string folder = CFSGATE_TRY(store::create_store(options, content, aside));
-    log->info("{}: imported version {}, {} entries", from, database.head.version.value(),
+    log->info("imported {}: version {}, {} entries", from, database.head.version.value(),
               database.entries.size());
     if (!folder.empty()) {
-        log->warn("{}: the former store is kept in {}", options.directory, folder);
+        log->warn("previous store moved from {} to {}", options.directory, folder);
     }
     return {};
 }
@@ -145,7 +144,7 @@ Result<StorePointer> take_over(const store::StoreOptions& options, ConfigDb data
     }
     StorePointer store = CFSGATE_TRY(std::move(opened));
     if (CFSGATE_TRY(store->encoded_index()) == encode_index(index_of(database))) {
-        log->info("{}: holds the same tree as the store", from);
+        log->info("import skipped: {} has the same content as the store", from);
         return store;
     }
     CFSGATE_TRY(store->close());
@@ -159,9 +158,8 @@ Result<StorePointer> take_over(const store::StoreOptions& options, ConfigDb data
     const auto takeover = CFSGATE_TRY(make_takeover(*store, std::move(database), from));
     CFSGATE_TRY(store->sync(CFSGATE_TRY(store->take_over(takeover)).sequence));
     log->warn(
-        "the tree of {}, version {}, is served from now on; the one of before, version {}, is kept "
-        "as snapshot {}: cfsgate diff @{} shows what differs, cfsgate restore PATH@{} brings it "
-        "back",
+        "state replaced by {} (version {}); the previous state (version {}) is saved as snapshot "
+        "{}. Compare with cfsgate diff @{}; restore files with cfsgate restore PATH@{}",
         from, new_version.value(), old_version.value(), before, before, before);
     return store;
 }
@@ -197,7 +195,7 @@ public:
         }
         if (options_.choice == DatabaseChoice::Store && !has_store) {
             return fail(Errno::NotFound,
-                        directory_ + ": no store there, but --use=store asks for it");
+                        directory_ + ": no store exists, but --use=store was given");
         }
         if (!has_store) return open_first();
         switch (state_) {
@@ -234,7 +232,7 @@ private:
     }
 
     tl::unexpected<Error> refuse_missing() const {
-        return fail(Errno::NotFound, file_ + ": not there, but --use=config.db asks for it");
+        return fail(Errno::NotFound, file_ + ": does not exist, but --use=config.db was given");
     }
 
     /// The last stop has left no copy, so config.db may have been removed to join a cluster. If it was, this node would
@@ -268,8 +266,8 @@ private:
     Result<OpenDatabase> begin_anew() const {
         CFSGATE_TRY(store::remember_new_beginning(directory_));
         log_->warn(
-            "{}: was removed after the last stop, and corosync's configuration is there: "
-            "this node begins anew, to join that cluster",
+            "reinitializing to join a cluster: {} was deleted after the last stop, and "
+            "corosync.conf exists",
             file_);
         auto store = CFSGATE_TRY(take_over(options_.store, ConfigDb{}, "an empty database", log_));
         CFSGATE_TRY(store::remember_config_db(directory_));
@@ -287,13 +285,12 @@ private:
             return open(true);
         }
         if (!store && store.error().code == Errno::Corrupt) {
-            return fail(Errno::Corrupt,
-                        store.error().detail + "; " + file_ +
-                            " holds an older tree: cfsgated --use=config.db goes on "
-                            "with that, and keeps the damaged store aside");
+            return fail(Errno::Corrupt, store.error().detail + "; " + file_ +
+                                            " contains an older state: cfsgated --use=config.db "
+                                            "imports it and moves the corrupt store aside");
         }
         if (store && wanted) {
-            log_->warn("{}: has not changed since it was imported or written; using the store",
+            log_->warn("using the store: {} has not changed since it was last imported or written",
                        file_);
         }
         return opened(CFSGATE_TRY(std::move(store)), is_copy);
@@ -302,7 +299,8 @@ private:
     Result<OpenDatabase> open_with_new() const {
         if (options_.choice == DatabaseChoice::Store) {
             const auto aside = CFSGATE_TRY(store::put_config_db_aside(directory_, now_text()));
-            log_->warn("{}: is now {}, as --use=store asks", file_, aside.value_or(""));
+            log_->warn("using the store (--use=store): renamed {} to {}", file_,
+                       aside.value_or(""));
             return open(false);
         }
         auto store =
@@ -315,7 +313,7 @@ private:
         switch (options_.choice) {
             case DatabaseChoice::Ask: return refuse_both(directory_);
             case DatabaseChoice::Store:
-                log_->warn("{}: left alone, as --use=store asks", file_);
+                log_->warn("using the store (--use=store): ignoring {}", file_);
                 CFSGATE_TRY(store::remember_config_db(directory_));
                 break;
             case DatabaseChoice::ConfigDb:
@@ -348,12 +346,13 @@ Status check_reason_for_no_config_db(const std::string& directory) {
     const auto [name, none] = CFSGATE_TRY(store::mark_of_config_db(directory));
     const auto mark = read_small_file(directory + "/" + name);
     if (mark && *mark == none) return {};
-    return fail(Errno::Busy,
-                store::config_db_path(directory) +
-                    ": is not there, and corosync's configuration is, but the tree here belongs "
-                    "to no cluster. If this node is to join one, start once with cfsgated "
-                    "--config-db=keep --use=config.db: it begins anew, and keeps this tree as a "
-                    "snapshot. If not, start once with cfsgated --config-db=keep --use=store");
+    return fail(
+        Errno::Busy,
+        store::config_db_path(directory) +
+            ": does not exist and corosync is configured, but the store belongs to a standalone "
+            "node. To join a cluster, start once with cfsgated --config-db=keep --use=config.db, "
+            "which saves the current state as a snapshot and reinitializes the node. Otherwise, "
+            "start once with cfsgated --config-db=keep --use=store");
 }
 
 }  // namespace cfsgate::gateway::daemon

@@ -17,7 +17,7 @@ namespace {
 Status check_ipc_service(const std::string& service) {
     const auto listener = ipc::find_listener(service);
     if (!listener || listener->uid != 0) return {};
-    return fail(Errno::Busy, "another program answers as IPC service " + service +
+    return fail(Errno::Busy, "another process already provides the IPC service " + service +
                                  "; stop it, or choose another name (--ipc)");
 }
 
@@ -31,8 +31,9 @@ Status check_control_socket(const std::string& path) {
     if (!probe.valid()) return fail_posix(errno, "cannot probe " + path);
     const auto* const peer = static_cast<const sockaddr*>(static_cast<const void*>(&address));
     if (::connect(probe.get(), peer, sizeof address) != 0 && errno != EAGAIN) return {};
-    return fail(Errno::Busy,
-                path + ": another daemon answers there; stop it, or choose another path");
+    return fail(
+        Errno::Busy,
+        path + ": another daemon is listening on this socket; stop it, or choose another path");
 }
 
 }  // namespace

@@ -79,9 +79,9 @@ Result<bool> has_invitation(const store::ReadView& tree, std::time_t now) {
 
 InviteListener::InviteListener(const store::Store& store, Options options, Logger log)
     : store_(store), options_(std::move(options)), log_(std::move(log)) {
-    worker_.start("invitations", "answering invitations", [this] {
+    worker_.start("invitations", "serving join requests", [this] {
         do {
-            contain("looking at the invitations", [this] { look(); });
+            contain("checking join tokens", [this] { look(); });
         } while (worker_.pause(kBetweenLooks));
         if (process_) stop();
     });
@@ -94,7 +94,7 @@ void InviteListener::look() {
     const auto certificate = wanted_certificate();
     if (!certificate) return;  // the store has said why
     if (process_ && *certificate != certificate_) {
-        log_->info("no invitation is answered at {} any more", options_.place);
+        log_->info("join listener closed at {}", options_.place);
         stop();
     }
     if (!*certificate) {
@@ -117,12 +117,12 @@ Result<std::optional<Version>> InviteListener::wanted_certificate() const {
 void InviteListener::start() {
     auto process = spawn();
     if (!process) {
-        log_->error("{}: {}; this node answers no invitation", options_.program,
-                    process.error().detail);
+        log_->error("join listener failed to start: {}: {}; hosts cannot join through this node",
+                    options_.program, process.error().detail);
         next_start_ = Clock::now() + kBeforeAnotherStart;
         return;
     }
-    if (last_errors_.empty()) log_->info("invitations are answered at {}", options_.place);
+    if (last_errors_.empty()) log_->info("join listener opened at {}", options_.place);
     process_ = std::move(*process);
 }
 
@@ -160,17 +160,18 @@ void InviteListener::stop() {
     int status = 0;
     while (::waitpid(process_->id, &status, 0) < 0 && errno == EINTR) continue;
     const std::string said = read_whole(process_->errors);
-    if (!said.empty()) log_->info("invitations: {}", said);
+    if (!said.empty()) log_->info("join listener: {}", said);
     process_.reset();
 }
 
 /// It has ended by itself. The same reason is told once.
 void InviteListener::note_end(int status) {
     std::string errors = read_whole(process_->errors);
-    if (errors.empty()) errors = "it ended with status " + std::to_string(status);
+    if (errors.empty()) errors = "exited with status " + std::to_string(status);
     if (errors != last_errors_) {
-        log_->error("{}: {}; this node answers no invitation until it starts again",
-                    options_.program, errors);
+        log_->error(
+            "join listener failed: {}: {}; hosts cannot join through this node until it restarts",
+            options_.program, errors);
     }
     last_errors_ = std::move(errors);
     process_.reset();

@@ -57,7 +57,7 @@ Result<std::unique_ptr<fuse::Mount>> go_on(FileSystem& files, const std::string&
     const MountTable table = CFSGATE_TRY(read_mount_table());
     const MountEntry* found = find_mount(table, place);
     if (place != before || found == nullptr || !found->is_fuse()) {
-        return fail(Errno::NotFound, "it is not at " + place);
+        return fail(Errno::NotFound, "it is not mounted at " + place);
     }
     fuse::MountOptions options;
     options.mount_point = place;
@@ -86,7 +86,8 @@ bool KeptMount::limit_patience(const std::string& mount_point,
         const auto is_served = [&] { return served.stop_requested(); };
         if (changed.wait_for(lock, served, left, is_served)) return;
         log->error(
-            "{}: not served for {} s, so whoever waits for it gets an error; the start was {}",
+            "mount handover timed out on {} after {} s; failing pending requests (startup phase: "
+            "{})",
             mount_point, limit.count(), doing.load());
         cut(mount_point);
         refuse_clients(ipc_clients, served);
@@ -100,15 +101,15 @@ Result<std::unique_ptr<fuse::Mount>> KeptMount::take_over(FileSystem& files,
                                                           const Logger& log) {
     if (!is_there()) return nullptr;
     const std::string before = fuse::place_of(descriptors_).value_or(mount_point);
-    auto taken = contain("taking the mount over", [&] {
+    auto taken = contain("resuming the mount", [&] {
         return go_on(files, before, mount_point, copy_of(descriptors_), first, log);
     });
     if (taken) {
-        log->info("{}: serving the mount of the process before", before);
+        log->info("mount handover complete on {}", before);
         return taken;
     }
     if (others_can && !is_for_good(taken.error().code)) return taken;
-    log->warn("{}: the mount of the process before cannot be served on, so it ends: {}", before,
+    log->warn("mount handover failed on {}; aborting the old mount: {}", before,
               taken.error().detail);
     drop();
     ended_.memory = std::move(descriptors_.memory);
@@ -134,7 +135,8 @@ void KeptMount::keep(const fuse::Mount& mount, const Logger& log) const {
     if (!store_.works()) return;
     const auto descriptors = mount.descriptors();
     if (!descriptors)
-        return log->warn("{}; a restart will end the mount", descriptors.error().detail);
+        return log->warn("mount handover unavailable: {}; a restart will interrupt the mount",
+                         descriptors.error().detail);
     store_.keep(kMountDescriptor, descriptors->device.get());
     store_.keep(kMountMemoryDescriptor, descriptors->memory.get());
 }

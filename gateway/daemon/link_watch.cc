@@ -6,7 +6,7 @@
 namespace cfsgate::gateway::daemon {
 
 LinkWatch::LinkWatch() {
-    worker_.repeat("links", "asking corosync for its links", [this] {
+    worker_.repeat("links", "querying the corosync links", [this] {
         ask();
         return kInterval;
     });

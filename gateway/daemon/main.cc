@@ -74,10 +74,10 @@ int say_whether_it_starts(const daemon_ns::Options& options) {
     const auto checked = daemon_ns::check_start(options);
     cfsgate::EarlyExit exit;
     if (checked) {
-        exit.output = "this program can serve " + options.mount_point + "\n";
+        exit.output = "startup check passed for " + options.mount_point + "\n";
     } else {
         exit.code = daemon_ns::kExitStartFailed;
-        exit.error = "this program could not take over: " + checked.error().detail;
+        exit.error = "startup check failed: " + checked.error().detail;
     }
     return leave(options.identity, exit);
 }

@@ -19,9 +19,9 @@ constexpr int kStackedMountsMax = 64;
 
 Status detach_dead_mount(const MountEntry& mount, const Logger& log) {
     if (::umount2(mount.mount_point.c_str(), MNT_DETACH | UMOUNT_NOFOLLOW) != 0) {
-        return fail_posix(errno, mount.mount_point + ": take away the mount of a daemon that died");
+        return fail_posix(errno, mount.mount_point + ": cannot unmount the stale mount");
     }
-    log->warn("{}: took away the mount that a daemon left when it died", mount.mount_point);
+    log->warn("unmounted stale mount {} left by a crashed daemon", mount.mount_point);
     return {};
 }
 
@@ -30,16 +30,17 @@ Status refuse_living_mount(const MountEntry& mount, Probe found) {
     std::string text = mount.mount_point + ": another file system (" + mount.type +
                        ", FUSE connection " + number + ") is mounted there";
     text += found == Probe::NoAnswer
-                ? " and does not answer; cut it: cfsgate abort --mount " + mount.mount_point
-                : "; stop its daemon, or take it away: umount " + mount.mount_point;
+                ? " and is not responding; abort it: cfsgate abort --mount " + mount.mount_point
+                : "; stop its daemon, or unmount it: umount " + mount.mount_point;
     return fail(Errno::Busy, std::move(text));
 }
 
 Status check_foreign(const MountEntry& mount, Probe found) {
     if (found == Probe::Answers) return {};
-    return fail(Errno::Busy, mount.mount_point + ": a file system of type " + mount.type +
-                                 (found == Probe::NotEmpty ? " with content" : "") +
-                                 " is mounted there; take it away, or mount elsewhere (--mount)");
+    return fail(Errno::Busy,
+                mount.mount_point + ": a file system of type " + mount.type +
+                    (found == Probe::NotEmpty ? " with content" : "") +
+                    " is mounted there; unmount it, or choose another mount point (--mount)");
 }
 
 /// Succeeds for a dead FUSE mount and for an empty file system of another type.
@@ -51,7 +52,7 @@ Status check_existing_mount(const MountEntry& mount, Prober& prober) {
 
 void warn_of_hidden_files(const std::string& path, Probe found, const Logger& log) {
     if (found != Probe::NotEmpty) return;
-    log->warn("{}: the directory is not empty; the mount hides what is in it", path);
+    log->warn("mount point is not empty: the mount hides the contents of {}", path);
 }
 
 }  // namespace
@@ -82,7 +83,7 @@ Result<std::string> prepare_mount_point(const std::string& path, Prober& prober,
         if (!mount->is_fuse()) return place;
         CFSGATE_TRY(detach_dead_mount(*mount, log));
     }
-    return fail(Errno::Busy, path + ": too many mounts on top of each other");
+    return fail(Errno::Busy, path + ": too many stacked mounts");
 }
 
 Status take_away_dead_mounts(const std::string& path, bool is_nobodys, Prober& prober,
@@ -95,7 +96,7 @@ Status take_away_dead_mounts(const std::string& path, bool is_nobodys, Prober& p
         const Probe found =
             prober.run(kProbeDirectory, place, is_nobodys ? kProbeDeadline : kLastProbeDeadline);
         if (found == Probe::NoAnswer && is_nobodys) {
-            log->warn("{}: cutting the mount that a daemon left when it was killed", place);
+            log->warn("aborting stale mount {} left by a killed daemon", place);
             ::umount2(place.c_str(), MNT_FORCE | UMOUNT_NOFOLLOW);  // then it is dead
             continue;
         }
@@ -103,7 +104,7 @@ Status take_away_dead_mounts(const std::string& path, bool is_nobodys, Prober& p
         if (found != Probe::Dead) return {};
         CFSGATE_TRY(detach_dead_mount(*mount, log));
     }
-    return fail(Errno::Busy, path + ": too many mounts on top of each other");
+    return fail(Errno::Busy, path + ": too many stacked mounts");
 }
 
 }  // namespace cfsgate::gateway::daemon

@@ -60,8 +60,8 @@ Result<std::string> find_node_name(const std::string& configured) {
     }
     if (!is_valid_node_name(name)) {
         return fail(Errno::Invalid, "'" + name +
-                                        "' is no node name (letters, digits, inner hyphens); set "
-                                        "the machine's name, or use --node-name");
+                                        "' is not a valid node name (letters, digits, inner "
+                                        "hyphens); change the host name, or use --node-name");
     }
     return name;
 }
@@ -97,9 +97,10 @@ Result<gid_t> find_group(const std::string& name) {
     }
     if (error != 0) return fail_posix(error, "group '" + name + "'");
     if (found == nullptr) {
-        return fail(Errno::NotFound, "there is no group '" + name +
-                                         "', which owns the tree; create it: groupadd --system " +
-                                         name);
+        return fail(Errno::NotFound,
+                    "group '" + name +
+                        "' does not exist, but must own /etc/pve; create it: groupadd --system " +
+                        name);
     }
     return entry.gr_gid;
 }

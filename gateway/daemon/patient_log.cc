@@ -93,7 +93,7 @@ private:
         if (lines_.empty() && missing_ > 0) {
             lines_.push_back({spdlog::log_clock::now(), kPart, spdlog::level::warn,
                               std::to_string(std::exchange(missing_, 0)) +
-                                  " lines are missing here: the system log did not take them"});
+                                  " log lines dropped: the system log was not accepting messages"});
             ++added_;
         }
         return line;
@@ -107,7 +107,7 @@ private:
                 sink->flush();
             } catch (const std::exception& error) {
                 // contain() would log it, and so wait here for this very thread.
-                std::fprintf(stderr, "%s\nthe log did not take it: %s\n", line.text.c_str(),
+                std::fprintf(stderr, "%s\ncannot write to the log: %s\n", line.text.c_str(),
                              error.what());
             }
         }

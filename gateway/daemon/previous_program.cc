@@ -94,12 +94,11 @@ void PreviousProgram::execute(const KeptFiles& files, std::vector<std::string> a
                               const Logger& log) const {
     if (!is_there()) return;
     log->error(
-        "this program {}, so the one that served before goes on; when that is mended, restart the "
-        "daemon to try this one again",
-        has_turn_ ? "did not come to serve when it was started last" : "cannot serve");
+        "new binary {}; falling back to the previous binary. Fix the cause, then restart the "
+        "service",
+        has_turn_ ? "failed its last start" : "failed to start");
     daemon::execute(file_, files, std::move(arguments));
-    log->critical("the program that served before cannot be executed: {}",
-                  std::generic_category().message(errno));
+    log->critical("cannot execute the previous binary: {}", std::generic_category().message(errno));
 }
 
 UniqueFd open_own_program() { return UniqueFd(::open("/proc/self/exe", O_RDONLY | O_CLOEXEC)); }

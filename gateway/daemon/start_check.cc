@@ -55,10 +55,9 @@ Status check_config_db(const std::string& directory) {
     }
     const auto database = store::read_config_db(file);
     if (database || database.error().code != Errno::Corrupt) return {};
-    return fail(Errno::Corrupt,
-                database.error().detail +
-                    "; if a daemon runs, it may be all that has the whole tree: copy "
-                    "the files of its mount before it ends");
+    return fail(Errno::Corrupt, database.error().detail +
+                                    "; a running daemon may hold the only intact copy: copy the "
+                                    "files from its mount before stopping it");
 }
 
 /// The daemon that runs knows its tree best, also what is not in tree.mdb yet. False if it does not answer.
@@ -98,9 +97,8 @@ Status check_store(const Options& options) {
     const bool asks = options.use == DatabaseChoice::Ask;
     if (asks && CFSGATE_TRY(store::peek_at_config_db(directory)) == store::ConfigDbState::Unknown) {
         return fail(Errno::Busy, store::config_db_path(directory) +
-                                     " has changed since the store last knew it, and a start would "
-                                     "ask which of them counts; start once with --use=store or "
-                                     "--use=config.db");
+                                     " was modified externally and conflicts with the store; start "
+                                     "once with --use=store or --use=config.db");
     }
     return {};
 }

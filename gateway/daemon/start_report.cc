@@ -69,7 +69,7 @@ int wait_for_report(pid_t child, const UniqueFd& pipe, const std::string& progra
         return kExitStartFailed;
     }
     ::kill(child, SIGKILL);
-    std::fprintf(stderr, "%s: the daemon ended during its start; see the system log\n",
+    std::fprintf(stderr, "%s: the daemon exited during startup; see the system log\n",
                  program.c_str());
     return kExitStartFailed;
 }

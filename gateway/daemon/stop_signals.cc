@@ -105,7 +105,7 @@ void StopSignals::run() {
         if (signal == 0 && !readable(entries[1])) continue;
         requested_ = true;
         set_event(requested_event_);
-        if (signal != 0) contain("beginning the end", [&] { actions_.stop(signal); });
+        if (signal != 0) contain("starting the shutdown", [&] { actions_.stop(signal); });
         wait_for_end(now);
         return;
     }
@@ -120,10 +120,10 @@ void StopSignals::wait_for_end(Clock::time_point since) {
         if (ready > 0 && readable(entries[0])) return;
         if (ready > 0 && readable(entries[1]) && take_signal() != 0 &&
             Clock::now() - since > actions_.same_request) {
-            actions_.give_up("a second signal asked for it");
+            actions_.give_up("received a second signal");
         }
         if (Clock::now() >= deadline) {
-            actions_.give_up("the end took too long");
+            actions_.give_up("shutdown timed out");
             return;
         }
     }

@@ -50,7 +50,8 @@ Result<RunningDaemon> find_running(const std::string& pid_file) {
     RunningDaemon found;
     found.id = static_cast<pid_t>(std::strtol(text.c_str(), nullptr, 10));
     if (found.id > 1) found.process = open_process(found.id);
-    if (!found.process.valid()) return fail(Errno::NotFound, "no daemon runs there: " + pid_file);
+    if (!found.process.valid())
+        return fail(Errno::NotFound, "no running daemon found for " + pid_file);
     found.mount = {copy_file(found.process, found.id, "/dev/fuse"),
                    copy_file(found.process, found.id, "/memfd:cfsgate-mount")};
     return found;
@@ -63,8 +64,7 @@ Status check_mount_of_running(const std::string& pid_file) {
     if (!running || !running->mount.memory.valid()) return {};
     const auto place = fuse::place_of(running->mount);
     if (place) return {};
-    return fail(place.error().code,
-                place.error().detail + ", so the mount would end, and a new one begin");
+    return fail(place.error().code, place.error().detail + "; cannot hand over the mount");
 }
 
 Result<fuse::MountDescriptors> ask_for_place(const std::string& pid_file) {
@@ -73,17 +73,16 @@ Result<fuse::MountDescriptors> ask_for_place(const std::string& pid_file) {
     const std::string environment =
         read_small_file("/proc/" + id + "/environ", kEnvironmentBytesMax).value_or("");
     if (environment.find("NOTIFY_SOCKET=") != std::string::npos) {
-        return fail(
-            Errno::NotSupported,
-            "that daemon is a unit of systemd: systemctl restart replaces it under its mount");
+        return fail(Errno::NotSupported,
+                    "the running daemon is managed by systemd; replace it with systemctl restart");
     }
     if (!running.mount.device.valid() || !running.mount.memory.valid()) {
         return fail(Errno::NotSupported,
-                    "process " + id + " cannot be replaced under its mount; stop it first");
+                    "process " + id + " does not support mount handover; stop it first");
     }
     CFSGATE_TRY(fuse::name_successor(running.mount, ::getpid()));
     if (::syscall(SYS_pidfd_send_signal, running.process.get(), SIGUSR1, nullptr, 0) != 0) {
-        return fail_posix(errno, "ask process " + id + " to end");
+        return fail_posix(errno, "cannot signal process " + id + " to stop");
     }
     return std::move(running.mount);
 }

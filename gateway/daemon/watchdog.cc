@@ -24,7 +24,7 @@ std::optional<std::chrono::microseconds> expected_watchdog_interval() {
 Watchdog::Watchdog(std::string mount_point, std::chrono::microseconds interval, Logger log)
     : mount_point_(std::move(mount_point)), period_(interval / 2), log_(std::move(log)) {
     // After a failure the next sign is due soon, and a mount that answers again has to be seen before.
-    worker_.repeat("watchdog", "looking at the mount",
+    worker_.repeat("watchdog", "probing the mount",
                    [this] { return probe() ? period_ : std::min(period_, kAfterFailure); });
 }
 
@@ -44,10 +44,12 @@ bool Watchdog::probe() {
     last_ = ProbeResult{.ok = ok, .at = std::chrono::steady_clock::now()};
     if (!changed) return ok;
     if (ok) {
-        log_->warn("{}: the mount answers again", mount_point_);
+        log_->warn("mount is responding again: {}", mount_point_);
     } else {
-        log_->error("{}: the mount does not answer; systemd will end this daemon unless it does",
-                    mount_point_);
+        log_->error(
+            "mount is not responding: {}; the systemd watchdog will kill the daemon unless it "
+            "recovers",
+            mount_point_);
     }
     return ok;
 }

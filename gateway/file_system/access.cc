@@ -80,7 +80,7 @@ Status AccessRules::may_change(const Caller& caller) const {
 
 Status AccessRules::check_protected(std::string_view path) {
     if (path != kClusterIdFile) return {};
-    return fail(Errno::NoAccess, "cluster-id is made by the daemons, and nobody else changes it");
+    return fail(Errno::NoAccess, "cluster-id is managed by the daemon and is read-only");
 }
 
 Status AccessRules::unless_ignored(const Caller& caller) const {

@@ -41,9 +41,9 @@ Result<T> await(const std::function<void(std::function<void(Result<T>)>)>& submi
     slot->changed.wait_for(lock, stop, deadline, [&] { return slot->answer.has_value(); });
     if (slot->answer) return std::move(*slot->answer);
     if (stop.stop_requested()) {
-        return fail(Errno::Interrupted, "the daemon is ending; the outcome is unknown");
+        return fail(Errno::Interrupted, "the daemon is stopping; the outcome is unknown");
     }
-    return fail(Errno::TimedOut, "no answer in time; the outcome is unknown");
+    return fail(Errno::TimedOut, "request timed out; the outcome is unknown");
 }
 
 }  // namespace cfsgate::gateway::daemon

@@ -73,9 +73,10 @@ Result<Attributes> TreeAccess::find(const std::string& path) const {
 
 Result<TreeAccess::Place> TreeAccess::find_place(const std::string& path) const {
     const auto components = path_components(path);
-    if (components.empty()) return fail(Errno::Invalid, "'" + path + "' names the root");
+    if (components.empty()) return fail(Errno::Invalid, "'" + path + "' is the root directory");
     const std::string name(components.back());
-    if (name == "." || name == "..") return fail(Errno::Invalid, path + ": no name at the end");
+    if (name == "." || name == "..")
+        return fail(Errno::Invalid, path + ": the path does not end in a file name");
     std::string directory;
     for (std::size_t i = 0; i + 1 < components.size(); ++i) {
         directory = join_path(directory, components[i]);
@@ -144,7 +145,7 @@ Status TreeAccess::put_once(const std::string& path, const std::string& content,
 
 Status TreeAccess::put(const std::string& path, std::string content, const std::stop_token& stop) {
     if (content.size() > limits::kFileBytesMax) {
-        return fail(Errno::FileTooBig, path + ": a file holds at most " +
+        return fail(Errno::FileTooBig, path + ": exceeds the maximum file size of " +
                                            std::to_string(limits::kFileBytesMax) + " bytes");
     }
     // The file may be replaced or removed at any moment; then the name means another one.

@@ -71,7 +71,7 @@ void Deadlines::run() {
         for (const auto& call : late) {
             if (call->answered()) continue;
             expired_.fetch_add(1, std::memory_order_relaxed);
-            contain("answering a late caller", [&] { call->expire(); });
+            contain("timing out a request", [&] { call->expire(); });
         }
     }
 }

@@ -52,8 +52,9 @@ private:
         explicit Call(std::function<void(Result<T>)> f) : done(std::move(f)) {}
         ~Call() override {
             if (this->answered()) return;
-            contain("answering a caller", [this] {
-                answer(fail(Errno::InputOutput, "an internal error; the change may have happened"));
+            contain("completing a request", [this] {
+                answer(
+                    fail(Errno::InputOutput, "internal error; the change may have been applied"));
             });
         }
         /// False, with the result as it was: there was an answer already.
@@ -63,7 +64,7 @@ private:
             return true;
         }
         void expire() override {
-            answer(fail(Errno::TimedOut, "no answer in time; the change may still happen"));
+            answer(fail(Errno::TimedOut, "request timed out; the change may still be applied"));
         }
         std::function<void(Result<T>)> done;
     };

@@ -61,7 +61,7 @@ void FileSystem::submit_write(OpenFile& file, InodeNumber inode, Submission subm
     if (!flushes_at_close(split_path(kept->write.path).name)) submission.need = Need::Soon;
     submission.check = [is_wanted = mode.is_wanted, has_room = submissions_->room_for_write(inode)](
                            const store::ReadView& now, const Operation& operation) -> Status {
-        if (is_wanted && !is_wanted()) return fail(Errno::Interrupted, "it is not wanted any more");
+        if (is_wanted && !is_wanted()) return fail(Errno::Interrupted, "the request was canceled");
         return has_room(now, operation);
     };
     submission.annotate = [note = file.note_, before_commit = mode.before_commit, kept, inode,
@@ -254,7 +254,7 @@ Status check_guard(const NewAttributes& wanted, const Attributes& found) {
         wanted.guard->nanoseconds == found.ctime_nanoseconds()) {
         return {};
     }
-    return fail(Errno::TryAgain, "the entry has changed since");
+    return fail(Errno::TryAgain, "the entry was modified concurrently");
 }
 
 }  // namespace

@@ -97,7 +97,7 @@ public:
     void run() CFSGATE_EXCLUDES(mutex_) {
         while (const auto question = next()) {
             Texts texts;
-            contain("reading the texts of a process", [&] { texts = texts_of(question->pid); });
+            contain("reading process information", [&] { texts = texts_of(question->pid); });
             const MutexLock lock(mutex_);
             question->texts = std::move(texts);
             changed_.notify_all();

@@ -40,7 +40,7 @@ Result<std::string> StoredFiles::guest(std::uint32_t vmid) const {
     const auto view = CFSGATE_TRY(store_.read());
     const auto config = file_in(*view, path);
     if (config && !config->empty()) return std::string(*config);
-    return fail(Errno::InputOutput, path + ": no configuration");
+    return fail(Errno::InputOutput, path + ": the configuration is missing or empty");
 }
 
 Status StoredFiles::guests(const std::function<void(std::uint32_t, std::string_view)>& sink) const {

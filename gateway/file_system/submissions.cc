@@ -93,7 +93,7 @@ struct Submissions::Place {
 /// A caller cannot change what his export leaves out.
 Status Submissions::may_name(const Caller& caller, std::string_view path) const {
     if (access_.exports(caller, path)) return {};
-    return fail(Errno::NoAccess, "the export leaves out private subtrees");
+    return fail(Errno::NoAccess, "private directories are not exported");
 }
 
 /// The place of a new entry. Errors: Exists, also for virtual names; NoAccess; those of the name.
@@ -135,10 +135,12 @@ Status Submissions::check_room(const store::ReadView& view, std::uint64_t more_b
                                std::uint64_t more_entries) const {
     const store::Usage usage = view.usage();
     if (more_entries > 0 && usage.entries + more_entries > options_.entries_max) {
-        return fail(Errno::NoSpace, "the tree holds as many entries as it may");
+        return fail(Errno::NoSpace,
+                    "the limit on files and directories has been reached (entries-max)");
     }
     if (more_bytes > 0 && usage.content_bytes + more_bytes > options_.tree_bytes_max) {
-        return fail(Errno::NoSpace, "the tree holds as many bytes as it may");
+        return fail(Errno::NoSpace,
+                    "the limit on total file size has been reached (tree-bytes-max)");
     }
     return {};
 }
@@ -231,7 +233,8 @@ Result<Submission> Submissions::rename(const Caller& caller, FileId parent, cons
     // An entry is private by its path: moved together with its parents it would become public.
     if (caller.restriction != nullptr && from.existing->is_directory() &&
         (may_hold_private(from.path) || may_hold_private(to.path))) {
-        return fail(Errno::NoAccess, "an export does not move what may hold private subtrees");
+        return fail(Errno::NoAccess,
+                    "cannot rename a directory that may contain private files through an export");
     }
     Submission submission;
     submission.operation = Rename{from.path, to.path};

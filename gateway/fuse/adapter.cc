@@ -80,8 +80,8 @@ void KeptRemovedFiles::keep(const RemovedFile& file) {
     RemovedSlot* const slot = slots_.take();
     if (slot == nullptr) {
         log_->warn(
-            "too many removed files are open: the content of one more would be lost if the daemon "
-            "ended now");
+            "too many deleted files are open: the content of further ones will not survive a "
+            "daemon restart");
         return;
     }
     slot->file = id.value();
@@ -193,7 +193,7 @@ void MountAdapter::restore() {
     }
     for (const auto& [handle, hold] : holds) held.restore(handle, hold);
     locks.restore(restored);
-    if (!restored.empty()) log->info("{} open files are served on", restored.size());
+    if (!restored.empty()) log->info("open files restored after handover: {}", restored.size());
 }
 
 void MountAdapter::publish_truncation(const HandlePtr& handle, HeldTruncations::Done then) {
@@ -207,7 +207,7 @@ void MountAdapter::publish_truncation(const HandlePtr& handle, HeldTruncations::
                         written || is_overtaken || written.error().code == Errno::TimedOut;
                     may_be_done ? held.published(handle) : held.refused(handle);
                     if (written || is_overtaken) return then({});
-                    log->warn("a truncation could not be published: {}", written.error().detail);
+                    log->warn("cannot commit a deferred truncation: {}", written.error().detail);
                     then(tl::unexpected(std::move(written).error()));
                 });
 }

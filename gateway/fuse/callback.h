@@ -17,7 +17,7 @@ struct Callback<kHandler> {
     static void run(fuse_req_t request, Args... arguments) noexcept {
         Reply::made_on_this_thread() = false;
         const bool done =
-            contain("answering a request of the kernel", [&] { kHandler(request, arguments...); });
+            contain("handling a FUSE request", [&] { kHandler(request, arguments...); });
         if (!done && !Reply::made_on_this_thread()) fuse_reply_err(request, EIO);
     }
 };

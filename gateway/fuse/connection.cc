@@ -70,11 +70,12 @@ Result<std::unique_ptr<Connection>> Connection::take_over(MountDescriptors from_
                                                           Version head) {
     pollfd entry{.fd = from_before.device.get(), .events = POLLIN, .revents = 0};
     if (::poll(&entry, 1, 0) < 0 || (entry.revents & POLLERR) != 0) {
-        return fail(Errno::NotFound, "its connection to the kernel was cut");
+        return fail(Errno::NotFound, "the FUSE connection was aborted");
     }
     auto memory = CFSGATE_TRY(MountMemory::open(std::move(from_before.memory)));
     if (memory->greeting().answered == 0) {
-        return fail(Errno::NotSupported, "the daemon before had not begun to serve");
+        return fail(Errno::NotSupported,
+                    "the previous daemon had not initialized the FUSE session");
     }
     auto connection =
         std::make_unique<Connection>(std::move(from_before.device), std::move(memory));
@@ -88,7 +89,7 @@ Result<MountDescriptors> Connection::descriptors() const {
     copies.device.reset(::fcntl(device_.get(), F_DUPFD_CLOEXEC, 0));
     copies.memory.reset(::fcntl(memory_->descriptor(), F_DUPFD_CLOEXEC, 0));
     if (!copies.device.valid() || !copies.memory.valid())
-        return fail_posix(errno, "the mount's descriptors");
+        return fail_posix(errno, "cannot duplicate the mount's descriptors");
     return copies;
 }
 
@@ -116,7 +117,7 @@ Status Connection::attach(fuse_session* session, Answer by) {
     fuse_session_process_buf(session, &buffer);
     if (!greets_again_.exchange(false)) return {};
     return fail(Errno::NotImplemented,
-                "this release agrees on other things with the kernel than the one before");
+                "the previous release negotiated different FUSE capabilities");
 }
 
 ssize_t Connection::answer_greeting(iovec* parts, int count) {
@@ -315,8 +316,8 @@ void Connection::ask_again(const Logger& log) {
     }
     if (lost > 0) {
         log->warn(
-            "{} requests were under way when the daemon ended; this kernel cannot send them again, "
-            "so they failed",
+            "in-flight requests failed during handover: {} (this kernel cannot resend FUSE "
+            "requests)",
             lost);
     }
 }

@@ -120,7 +120,8 @@ void FileLocks::answer(const WaitingPtr& waiting, int error) {
 }
 
 void FileLocks::on_interrupt(fuse_req_t request, void* self) noexcept {
-    contain("taking an interrupt", [&] { static_cast<FileLocks*>(self)->interrupted(request); });
+    contain("handling a FUSE interrupt",
+            [&] { static_cast<FileLocks*>(self)->interrupted(request); });
 }
 
 void FileLocks::interrupted(fuse_req_t request) {

@@ -271,7 +271,7 @@ void HeldTruncations::run() {
             handle = next.handle.lock();
             flushed_.pop_front();
         }
-        contain("publishing a truncation", [&] {
+        contain("committing a deferred truncation", [&] {
             if (handle && take(handle)) publish_(handle);
         });
     }

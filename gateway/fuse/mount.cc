@@ -49,7 +49,8 @@ public:
             session_ = fuse_session_new(&args, &operations(), sizeof(fuse_lowlevel_ops), &adapter_);
         }
         fuse_opt_free_args(&args);
-        if (session_ == nullptr) return fail(Errno::InputOutput, "libfuse refused its options");
+        if (session_ == nullptr)
+            return fail(Errno::InputOutput, "libfuse rejected the mount options");
         CFSGATE_TRY(to_kernel_->attach(session_, [](int, iovec* parts, int count, void* adapter) {
             return static_cast<MountAdapter*>(adapter)->connection.answer(parts, count);
         }));
@@ -197,7 +198,7 @@ Result<std::unique_ptr<Mount>> Mount::take_over(FileSystem& files, MountOptions 
                                                 Logger log) {
     auto to_kernel = CFSGATE_TRY(Connection::take_over(std::move(from_before), head));
     if (!files.was_id(to_kernel->memory().name().file_system)) {
-        return fail(Errno::StaleHandle, "the store is another one");
+        return fail(Errno::StaleHandle, "the previous daemon used a different store");
     }
     auto mount = std::make_unique<MountImpl>(files, std::move(to_kernel), std::move(options),
                                              std::move(log));

@@ -14,7 +14,7 @@ namespace cfsgate::gateway::fuse {
 Result<std::unique_ptr<MountMemory>> MountMemory::map(UniqueFd descriptor) {
     void* const start =
         ::mmap(nullptr, sizeof(Layout), PROT_READ | PROT_WRITE, MAP_SHARED, descriptor.get(), 0);
-    if (start == MAP_FAILED) return fail_posix(errno, "map the mount's memory");
+    if (start == MAP_FAILED) return fail_posix(errno, "cannot map the handover state");
     ::madvise(start, sizeof(Layout), MADV_DONTDUMP);
     return std::unique_ptr<MountMemory>(
         new MountMemory(std::move(descriptor), static_cast<Layout*>(start)));
@@ -23,7 +23,7 @@ Result<std::unique_ptr<MountMemory>> MountMemory::map(UniqueFd descriptor) {
 Result<std::unique_ptr<MountMemory>> MountMemory::create() {
     UniqueFd descriptor(::memfd_create("cfsgate-mount", MFD_CLOEXEC));
     if (!descriptor.valid() || ::ftruncate(descriptor.get(), kBytes) != 0) {
-        return fail_posix(errno, "memory for the mount");
+        return fail_posix(errno, "cannot allocate the handover state");
     }
     auto memory = CFSGATE_TRY(map(std::move(descriptor)));
     memory->layout_->layout = kLayout;
@@ -33,15 +33,16 @@ Result<std::unique_ptr<MountMemory>> MountMemory::create() {
 
 Result<std::unique_ptr<MountMemory>> MountMemory::open(UniqueFd descriptor) {
     struct stat info {};
-    if (::fstat(descriptor.get(), &info) != 0) return fail_posix(errno, "the mount's memory");
+    if (::fstat(descriptor.get(), &info) != 0)
+        return fail_posix(errno, "cannot inspect the handover state");
     if (info.st_size != kBytes) {
         return fail(Errno::NotSupported,
-                    "the memory of the mount has the layout of another release");
+                    "the handover state was written by an incompatible release");
     }
     auto memory = CFSGATE_TRY(map(std::move(descriptor)));
     if (memory->layout_->magic != kMagic || memory->layout_->layout != kLayout) {
         return fail(Errno::NotSupported,
-                    "the memory of the mount has the layout of another release");
+                    "the handover state was written by an incompatible release");
     }
     return memory;
 }
@@ -63,14 +64,14 @@ Status MountMemory::write_content(const RemovedSlot& slot, std::string_view cont
     const ssize_t written =
         ::pwrite(descriptor_.get(), content.data(), content.size(), place_of(slot));
     if (written == static_cast<ssize_t>(content.size())) return {};
-    return fail_posix(written < 0 ? errno : ENOSPC, "keep a removed file that is open");
+    return fail_posix(written < 0 ? errno : ENOSPC, "cannot save an open deleted file");
 }
 
 Result<std::string> MountMemory::read_content(const RemovedSlot& slot) const {
     std::string content(std::min(slot.bytes, limits::kFileBytesMax), '\0');
     const ssize_t got = ::pread(descriptor_.get(), content.data(), content.size(), place_of(slot));
     if (got == static_cast<ssize_t>(content.size())) return content;
-    return fail_posix(got < 0 ? errno : EIO, "read a removed file that is open");
+    return fail_posix(got < 0 ? errno : EIO, "cannot read an open deleted file");
 }
 
 void MountMemory::drop_content(const RemovedSlot& slot) const {

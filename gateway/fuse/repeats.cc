@@ -10,7 +10,8 @@
 namespace cfsgate::gateway::fuse {
 namespace {
 
-constexpr const char* kUnknown = "the daemon ended during this change, which may have happened";
+constexpr const char* kUnknown =
+    "the daemon exited during this change, which may have been applied";
 
 }  // namespace
 
@@ -70,8 +71,8 @@ void Repeats::answer_with(const Order& order, FileId id,
 }
 
 bool Repeats::give_up(const Order& order, const std::string& name) const {
-    log_->warn("{}: {}{}; its caller got EIO", name, kUnknown,
-               files_.quorate() ? "" : ", and there is no quorum");
+    log_->warn("interrupted change to {}: {}{}; returned EIO", name, kUnknown,
+               files_.quorate() ? "" : ", and this node has no quorum");
     order.done(fail(Errno::InputOutput, kUnknown));
     return true;
 }
@@ -132,7 +133,7 @@ std::optional<Result<std::uint32_t>> Repeats::written(const OpenFile& file, std:
     if (by_this_node && is_there && claim(std::to_string(by_this_node->value()))) {
         return static_cast<std::uint32_t>(data.size());
     }
-    log_->warn("inode {}: {}; its caller got EIO", file.id().value(), kUnknown);
+    log_->warn("interrupted change to inode {}: {}; returned EIO", file.id().value(), kUnknown);
     return fail(Errno::InputOutput, kUnknown);
 }
 
@@ -145,7 +146,7 @@ std::optional<Status> Repeats::truncated(FileId id, std::uint64_t size) {
     if (by_this_node && content.size() == size && claim(std::to_string(by_this_node->value()))) {
         return Status();
     }
-    log_->warn("inode {}: {}; its caller got EIO", id.value(), kUnknown);
+    log_->warn("interrupted change to inode {}: {}; returned EIO", id.value(), kUnknown);
     return fail(Errno::InputOutput, kUnknown);
 }
 

@@ -48,7 +48,8 @@ ReplyPtr Interrupts::watch(fuse_req_t request, std::function<void()> given_up) {
 }
 
 void Interrupts::on_interrupt(fuse_req_t request, void* self) noexcept {
-    contain("taking an interrupt", [&] { static_cast<Interrupts*>(self)->interrupted(request); });
+    contain("handling a FUSE interrupt",
+            [&] { static_cast<Interrupts*>(self)->interrupted(request); });
 }
 
 void Interrupts::interrupted(fuse_req_t request) {
@@ -85,7 +86,7 @@ void Interrupts::run() {
             }
             due = std::move(interrupted_.extract(interrupted_.begin()).mapped());
         }
-        contain("checking the signals of a caller", [&] { check(due); });
+        contain("checking a caller's pending signals", [&] { check(due); });
     }
 }
 

@@ -47,7 +47,7 @@ public:
     template <class Answer>
     bool by(const Answer& answer) {
         if (!claim()) return false;
-        const bool done = contain("answering a request of the kernel", [&] { answer(request_); });
+        const bool done = contain("replying to a FUSE request", [&] { answer(request_); });
         if (!done) fuse_reply_err(request_, EIO);
         return true;
     }
@@ -61,7 +61,7 @@ public:
     /// The caller does not wait any more. False: there was an answer already.
     bool give_up() {
         if (!claim()) return false;
-        if (given_up_) contain("giving up a request of the kernel", given_up_);
+        if (given_up_) contain("canceling a FUSE request", given_up_);
         fuse_reply_err(request_, EINTR);
         return true;
     }

@@ -152,7 +152,7 @@ void RequestLoop::give_up(Place& place) {
         if (!is_needed || ending_) return;
         if (resting_ == offered_) {
             if (places_.size() >= kThreadsMax) return;
-            contain("starting a thread for requests", [this] { start_thread(); });
+            contain("starting a FUSE worker thread", [this] { start_thread(); });
             return;
         }
         ++offered_;

@@ -97,13 +97,13 @@ struct Callbacks {
             return MHD_YES;
         }
         server.hear_of(connection, true);
-        const auto answer = contain("answering a request by HTTP", [&] {
+        const auto answer = contain("handling an HTTP request", [&] {
             return answer_to(server, connection, path, method, std::move(request));
         });
         server.hear_of(connection, false);
         return send_answer(
             connection,
-            answer.value_or(Answer{.status = 500, .body = "an internal error; see the log\n"}));
+            answer.value_or(Answer{.status = 500, .body = "internal error; see the log\n"}));
     }
 
     static void on_end(void* context, MHD_Connection*, void** pending, MHD_RequestTerminationCode) {
@@ -111,14 +111,14 @@ struct Callbacks {
         *pending = nullptr;
         const auto& server = *static_cast<Server*>(context);
         if (!server.options_.after_answer) return;
-        contain("the end of a request by HTTP", [&] { server.options_.after_answer(); });
+        contain("finishing an HTTP request", [&] { server.options_.after_answer(); });
     }
 
     static void on_connection(void* context, MHD_Connection* connection, void**,
                               MHD_ConnectionNotificationCode what) {
         auto& server = *static_cast<Server*>(context);
         if (what == MHD_CONNECTION_NOTIFY_STARTED) {
-            contain("a new connection by HTTP", [&] { server.begin(connection); });
+            contain("accepting an HTTP connection", [&] { server.begin(connection); });
         } else {
             const MutexLock lock(server.mutex_);
             server.connections_.erase(connection);
@@ -142,8 +142,7 @@ private:
                             std::string_view method, Pending pending) {
         const std::string wanted = wanted_instead(server.options_, method);
         if (!wanted.empty()) {
-            return {.status = MHD_HTTP_METHOD_NOT_ALLOWED,
-                    .body = "only " + wanted + " understood here\n"};
+            return {.status = MHD_HTTP_METHOD_NOT_ALLOWED, .body = "only " + wanted + " allowed\n"};
         }
         if (pending.is_too_long) return {.status = 413, .body = "the request is too long\n"};
         Request request{.method = std::string(method),
@@ -160,8 +159,8 @@ Status check_place(const std::string& place) {
     const auto address = SocketAddress::parse(place);
     if (address) return {};
     return fail(Errno::Invalid, "'" + place +
-                                    "' is neither an address with a port, such as 127.0.0.1:9152, "
-                                    "nor the path of a socket");
+                                    "' is not a valid listen address: expected ADDRESS:PORT, such "
+                                    "as 127.0.0.1:9152, or a socket path");
 }
 
 Server::Server(Options options, Handler handler)
@@ -188,7 +187,7 @@ Result<std::unique_ptr<Server>> Server::start(Options options, Handler handler) 
         MHD_OPTION_CONNECTION_LIMIT, kConnectionsMax, MHD_OPTION_NOTIFY_CONNECTION,
         &Callbacks::on_connection, server.get(), MHD_OPTION_ARRAY, more.data(), MHD_OPTION_END);
     if (server->daemon_ == nullptr) {
-        return fail(Errno::InputOutput, place + ": libmicrohttpd does not start");
+        return fail(Errno::InputOutput, place + ": cannot start the HTTP server (libmicrohttpd)");
     }
     socket.release();  // closed with the daemon
     return server;

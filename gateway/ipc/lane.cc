@@ -93,7 +93,7 @@ Result<std::unique_ptr<Ring>> Ring::make(const std::string& base, Kind kind, Own
     auto header = CFSGATE_TRY(SharedFile::make(base + "-header", header_bytes, 1, owner));
     auto data = CFSGATE_TRY(SharedFile::make(base + "-data", kRingBytes, 2, owner));
     std::unique_ptr<Ring> ring(new Ring(std::move(header), std::move(data)));
-    if (!ring->recycle()) return fail(Errno::InputOutput, base + ": changed while it was made");
+    if (!ring->recycle()) return fail(Errno::InputOutput, base + ": modified during creation");
     return ring;
 }
 

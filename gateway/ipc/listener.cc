@@ -49,7 +49,7 @@ Result<UniqueFd> listen_as(const std::string& service) {
     const bool in_files = address.sun_path[0] != '\0';
     if (in_files) ::unlink(address.sun_path);
     if (::bind(listener.get(), generic(address), sizeof address) != 0) {
-        if (errno == EADDRINUSE) return fail(Errno::Busy, what + ": the name is taken");
+        if (errno == EADDRINUSE) return fail(Errno::Busy, what + ": the name is already in use");
         return fail_posix(errno, what);
     }
     if (in_files && ::chmod(address.sun_path, 0777) != 0) return fail_posix(errno, what);

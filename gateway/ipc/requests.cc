@@ -214,7 +214,7 @@ Result<std::string> Requests::properties_of_all(const std::vector<std::string_vi
         add_guest(text, vmid, properties_to_json(config, names));
     }));
     if (text.size() > kPropertiesBytesMax) {
-        return fail(Errno::FileTooBig, "the properties of all guests");
+        return fail(Errno::FileTooBig, "the guest properties exceed the maximum response size");
     }
     return text + "\n}\n";
 }

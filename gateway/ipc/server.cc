@@ -115,7 +115,7 @@ Server::~Server() {
     opener_.stop();
     const std::uint64_t one = 1;
     if (stop_event_.valid() && ::write(stop_event_.get(), &one, sizeof one) < 0) {
-        log_->error("the IPC service cannot be told to end");
+        log_->error("cannot signal the IPC service to stop");
     }
     for (std::thread& thread : threads_) thread.join();
     connections_.clear();
@@ -150,27 +150,27 @@ Status Server::await_name() {
     const std::string& service = options_.service;
     const auto other = find_listener(service);
     if (other && other->uid == 0) {
-        return fail(Errno::Busy, "another program answers as IPC service " + service +
+        return fail(Errno::Busy, "another process already provides the IPC service " + service +
                                      "; stop it, or choose another name (--ipc)");
     }
     const std::string who =
         other ? "process " + std::to_string(other->pid) + " of user " + std::to_string(other->uid)
               : "an unknown process";
     log_->error(
-        "{} has taken the name of the IPC service {}: end it, since programs of root believe what "
-        "it answers. This daemon answers as soon as the name is free",
+        "IPC name conflict: {} has bound the service name {}. Terminate it: privileged clients "
+        "trust its responses. This daemon binds the name as soon as it is free",
         who, service);
-    opener_.start("ipc-name", "waiting for the name of the IPC service", [this] {
+    opener_.start("ipc-name", "waiting for the IPC service name", [this] {
         bool is_told = false;
         for (Status opened = open(); !opened; opened = open()) {
             listener_.reset();  // else clients would wait for ever
             const bool is_taken = opened.error().code == Errno::Busy;
             if (!is_taken && !std::exchange(is_told, true)) {
-                log_->error("the IPC service cannot begin yet: {}", opened.error().detail);
+                log_->error("cannot start the IPC service, retrying: {}", opened.error().detail);
             }
             if (!opener_.pause(kBetweenAttempts)) return;
         }
-        log_->info("the name of the IPC service {} was free again: it answers", options_.service);
+        log_->info("IPC name conflict resolved: serving {}", options_.service);
     });
     opener_.wake();
     return {};
@@ -234,8 +234,7 @@ void Server::accept(Turn& turn) {
         full_ = false;
     } else if (error == EMFILE || error == ENFILE || error == ENOMEM || error == ENOBUFS) {
         if (!full_.exchange(true)) {
-            log_->warn("IPC clients wait, as none can be taken: {}",
-                       std::generic_category().message(error));
+            log_->warn("cannot accept IPC connections: {}", std::generic_category().message(error));
         }
         give_away(turn, listener_.get());
         std::this_thread::sleep_for(std::chrono::milliseconds(100));
@@ -245,7 +244,7 @@ void Server::accept(Turn& turn) {
 
 void Server::serve(Connection& connection, Turn& turn) {
     const auto open =
-        contain("answering an IPC client", [&] { return serve_once(connection, turn); });
+        contain("handling an IPC request", [&] { return serve_once(connection, turn); });
     if (!open.value_or(false)) {
         close(connection);
     } else if (!turn.owns_lock()) {
@@ -355,7 +354,7 @@ std::int32_t Server::admit(Connection& connection, const ucred& client) {
             connection.reader = client.uid;
         } else if (greeted_ >= options_.connections_max) {
             ++counters_.refused;
-            log_->warn("IPC: {} connections are open already; process {} is refused", greeted_,
+            log_->warn("IPC connection limit reached ({} open); rejecting process {}", greeted_,
                        client.pid);
             return -EAGAIN;
         }
@@ -366,7 +365,8 @@ std::int32_t Server::admit(Connection& connection, const ucred& client) {
     auto lane = lanes_->take({client.uid, client.gid});
     if (!lane) {
         ++counters_.refused;
-        log_->error("IPC: process {} cannot be served: {}", client.pid, lane.error().detail);
+        log_->error("cannot set up the IPC connection of process {}: {}", client.pid,
+                    lane.error().detail);
         return -to_posix(lane.error().code);
     }
     connection.lane = std::move(*lane);

@@ -39,7 +39,7 @@ bool ChangeWorkers::take(std::vector<std::function<void()>> changes, LoopSeat& s
         return true;
     }
     const std::uint64_t work = seat.begin_work();
-    contain("performing a change of a client", changes.front());
+    contain("applying a client's change", changes.front());
     return seat.end_work(work);
 }
 
@@ -54,7 +54,7 @@ void ChangeWorkers::run() {
             ++working_;
         }
         const auto perform = [&] {
-            for (const auto& change : work) contain("performing a change of a client", change);
+            for (const auto& change : work) contain("applying a client's change", change);
         };
         if (work.size() > 1) {
             const auto gathering = files_.gather();

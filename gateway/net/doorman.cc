@@ -35,14 +35,14 @@ Result<AnyPeer> Doorman::admit(const SocketAddress& peer, const SocketAddress& l
     const auto owner = owners_.owner_of(peer, local);
     if (owner) return AnyPeer(LocalPeer{*owner, peer.reserved_port(), nullptr});
     if (peer.is_loopback() || peer.ip == local.ip) {
-        return fail(Errno::NoAccess, "nobody owns the socket any more");
+        return fail(Errno::NoAccess, "the peer's socket no longer has an owner");
     }
     const ExportRule* rule = rules_->find(peer.ip);
-    if (rule == nullptr) return fail(Errno::NoAccess, "no export rule admits this address");
+    if (rule == nullptr) return fail(Errno::NoAccess, "no export rule allows this address");
     // A network that a rule admits may hold addresses of this host, whose closed sockets must not
     // pass for another host's.
     if (CFSGATE_TRY(is_own_address(peer.ip))) {
-        return fail(Errno::NoAccess, "nobody owns the socket any more");
+        return fail(Errno::NoAccess, "the peer's socket no longer has an owner");
     }
     return AnyPeer(RemotePeer{rule, peer.reserved_port()});
 }

@@ -35,18 +35,19 @@ Result<std::string> parse_private_path(std::string_view text) {
     std::string path;
     for (const auto component : path_components(text)) {
         if (component == "." || component == "..") {
-            return invalid(quoted(text) + " is no plain path");
+            return invalid(quoted(text) + " is not a normalized path");
         }
         path = join_path(path, component);
     }
     if (!is_private_path(path)) {
-        return invalid(quoted(text) + " is no private subtree, such as priv/acme or nodes/n1/priv");
+        return invalid(quoted(text) +
+                       " is not a private directory such as priv/acme or nodes/n1/priv");
     }
     return path;
 }
 
 Status parse_private_paths(std::string_view list, std::vector<std::string>& paths) {
-    if (list.empty()) return invalid("private= names no subtree");
+    if (list.empty()) return invalid("private= requires at least one directory");
     while (!list.empty()) paths.push_back(CFSGATE_TRY(parse_private_path(take_until(list, ","))));
     return {};
 }
@@ -59,7 +60,7 @@ Status parse_squash(std::string_view value, Squash& squash) {
     } else if (value == "none") {
         squash = Squash::None;
     } else {
-        return invalid("squash is root, all or none, not " + quoted(value));
+        return invalid("squash must be root, all or none, not " + quoted(value));
     }
     return {};
 }
@@ -88,15 +89,15 @@ Result<Topic> parse_option(std::string_view word, ExportRule& rule) {
         return Topic::Private;
     }
     return invalid("unknown option " + quoted(word) +
-                   "; there are ro, rw, squash=, insecure and private=");
+                   "; expected ro, rw, squash=, insecure or private=");
 }
 
 Result<Network> parse_network(std::string_view word) {
     const Network network = CFSGATE_TRY(Network::parse(word));
     // A network around it, such as 0.0.0.0/0, is fine: loopback callers do not come by it.
     if (network.address().is_loopback()) {
-        return invalid(quoted(word) + " is this host itself, which needs no rule: the system " +
-                       "says who its callers are");
+        return invalid(quoted(word) + " is a loopback address and needs no rule: the kernel " +
+                       "identifies local clients");
     }
     return network;
 }
@@ -105,14 +106,14 @@ Result<Network> parse_network(std::string_view word) {
 
 Result<ExportRule> parse_export_rule(std::string_view text) {
     const auto words = split_words(text);
-    if (words.empty()) return invalid("an export rule begins with an address or a network");
+    if (words.empty()) return invalid("an export rule must begin with an address or a network");
     ExportRule rule{.network = CFSGATE_TRY(parse_network(words.front())),
                     .restriction = {.read_only = true, .private_paths = {}}};
     std::vector<Topic> said;
     for (auto word = words.begin() + 1; word != words.end(); ++word) {
         const Topic topic = CFSGATE_TRY(parse_option(*word, rule));
         if (std::find(said.begin(), said.end(), topic) != said.end()) {
-            return invalid(quoted(*word) + " says again what was said before");
+            return invalid(quoted(*word) + " repeats or contradicts an earlier option");
         }
         said.push_back(topic);
     }

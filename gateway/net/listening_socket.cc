@@ -19,7 +19,7 @@ Result<sockaddr_un> to_address(const std::string& path) {
     sockaddr_un address{};
     address.sun_family = AF_UNIX;
     if (path.size() >= sizeof(address.sun_path)) {
-        return fail(Errno::NameTooLong, path + ": too long for a socket; choose another path");
+        return fail(Errno::NameTooLong, path + ": socket path is too long; choose another path");
     }
     std::memcpy(&address.sun_path[0], path.data(), path.size());
     return address;
@@ -41,16 +41,17 @@ Status remove_stale(const std::string& path, const sockaddr_un& address) {
     }
     if (!S_ISSOCK(status.st_mode)) {
         return fail(Errno::Exists,
-                    path + ": in the way of a socket, and none; remove it, or choose another path");
+                    path + ": exists and is not a socket; remove it, or choose another path");
     }
     const UniqueFd probe = new_socket(AF_UNIX);
     if (!probe.valid()) return fail_posix(errno, path + ": socket");
     if (::connect(probe.get(), generic(address), sizeof(address)) == 0 || errno == EAGAIN) {
-        return fail(Errno::Busy,
-                    path + ": another daemon answers there; stop it, or choose another path");
+        return fail(
+            Errno::Busy,
+            path + ": another daemon is listening on this socket; stop it, or choose another path");
     }
     if (errno == ECONNREFUSED && ::unlink(path.c_str()) != 0) {
-        return fail_posix(errno, path + ": remove the old socket");
+        return fail_posix(errno, path + ": cannot remove the stale socket");
     }
     return {};
 }

@@ -42,7 +42,7 @@ RouteQuestion make_question(const IpAddress& address) {
 
 Result<bool> read_answer(const char* bytes, std::size_t size) {
     nlmsghdr header{};
-    if (size < sizeof(header)) return fail(Errno::InputOutput, "routing: an answer cut short");
+    if (size < sizeof(header)) return fail(Errno::InputOutput, "route lookup: truncated response");
     std::memcpy(&header, bytes, sizeof(header));
     const char* const body = bytes + NLMSG_HDRLEN;
     const std::size_t body_size = size - NLMSG_HDRLEN;
@@ -53,7 +53,7 @@ Result<bool> read_answer(const char* bytes, std::size_t size) {
     }
     rtmsg route{};
     if (header.nlmsg_type != RTM_NEWROUTE || body_size < sizeof(route)) {
-        return fail(Errno::InputOutput, "routing: an unknown answer");
+        return fail(Errno::InputOutput, "route lookup: unexpected response");
     }
     std::memcpy(&route, body, sizeof(route));
     return route.rtm_type == RTN_LOCAL;

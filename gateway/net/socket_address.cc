@@ -18,7 +18,7 @@ constexpr std::array<std::uint8_t, 12> kMapped{0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0xf
 constexpr unsigned kMappedBits = 96;
 
 tl::unexpected<Error> invalid(std::string_view text, const char* what) {
-    return fail(Errno::Invalid, "\"" + std::string(text) + "\" is no " + what);
+    return fail(Errno::Invalid, "\"" + std::string(text) + "\" is not a valid " + what);
 }
 
 /// A decimal number without sign or leading zero, of at most `max`.
@@ -33,7 +33,7 @@ Result<SocketAddress> ask_socket(int socket, int (*get)(int, sockaddr*, socklen_
     sockaddr_storage address{};
     socklen_t size = sizeof(address);
     if (get(socket, reinterpret_cast<sockaddr*>(&address), &size) != 0) {
-        return fail_posix(errno, "the address of a socket");
+        return fail_posix(errno, "cannot get the socket address");
     }
     return SocketAddress::from(address);
 }
@@ -110,7 +110,7 @@ Result<SocketAddress> SocketAddress::from(const sockaddr_storage& address) {
         std::memcpy(bytes.data(), &in.sin6_addr, bytes.size());
         return SocketAddress{IpAddress::v6(bytes), ntohs(in.sin6_port)};
     }
-    return fail(Errno::Invalid, "no address of an IP socket");
+    return fail(Errno::Invalid, "not an IP socket address");
 }
 
 Result<SocketAddress> local_address(int socket) { return ask_socket(socket, ::getsockname); }
@@ -173,7 +173,7 @@ Result<Network> Network::parse(std::string_view text) {
     const unsigned bits = *prefix - hidden;
     if (has_bits_behind(address.bytes(), bits)) {
         return fail(Errno::Invalid,
-                    "\"" + std::string(text) + "\" has bits behind the network's prefix");
+                    "\"" + std::string(text) + "\" has host bits set after the network prefix");
     }
     return Network(address, bits);
 }

@@ -61,9 +61,9 @@ Result<std::string_view> receive(int socket, std::array<char, kAnswerBytesMax>& 
                                     reinterpret_cast<sockaddr*>(&from), &from_size);
     if (size < 0 && errno == EINTR) return std::string_view();
     if (size < 0 && (errno == EAGAIN || errno == EWOULDBLOCK)) {
-        return fail(Errno::TimedOut, "no answer from the kernel's socket diagnosis");
+        return fail(Errno::TimedOut, "sock_diag request timed out");
     }
-    if (size < 0) return fail_posix(errno, "socket diagnosis");
+    if (size < 0) return fail_posix(errno, "sock_diag request");
     if (from.nl_pid != 0) return std::string_view();
     return std::string_view(buffer.data(), static_cast<std::size_t>(size));
 }
@@ -71,19 +71,20 @@ Result<std::string_view> receive(int socket, std::array<char, kAnswerBytesMax>& 
 Result<uid_t> read_refusal(std::string_view body) {
     const auto refusal = take_front<nlmsgerr>(body);
     if (!refusal || refusal->error >= 0) {
-        return fail(Errno::InputOutput, "socket diagnosis: an error that is none");
+        return fail(Errno::InputOutput, "sock_diag: invalid error response");
     }
-    if (refusal->error == -ENOENT) return fail(Errno::NoAccess, "the peer's socket is gone");
-    return fail_posix(-refusal->error, "socket diagnosis");
+    if (refusal->error == -ENOENT)
+        return fail(Errno::NoAccess, "the peer's socket no longer exists");
+    return fail_posix(-refusal->error, "sock_diag request");
 }
 
 Result<uid_t> read_socket(std::string_view body, const SocketAddress& peer,
                           const SocketAddress& local) {
     const auto socket = take_front<inet_diag_msg>(body);
-    if (!socket) return fail(Errno::InputOutput, "socket diagnosis: an answer cut short");
+    if (!socket) return fail(Errno::InputOutput, "sock_diag: truncated response");
     const std::uint8_t family = socket->idiag_family;
     if (family != AF_INET && family != AF_INET6) {
-        return fail(Errno::InputOutput, "socket diagnosis: an unknown family");
+        return fail(Errno::InputOutput, "sock_diag: unknown address family");
     }
     if (socket->idiag_state != TCP_ESTABLISHED) {
         return fail(Errno::NoAccess, "the peer's socket is not connected");
@@ -93,7 +94,7 @@ Result<uid_t> read_socket(std::string_view body, const SocketAddress& peer,
     const SocketAddress target{to_address(family, socket->id.idiag_dst),
                                ntohs(socket->id.idiag_dport)};
     if (source != peer || target != local) {
-        return fail(Errno::NoAccess, "the kernel knows another socket only");
+        return fail(Errno::NoAccess, "sock_diag returned a different socket");
     }
     // One that its process has closed already; its owner reads as root.
     if (socket->idiag_inode == 0) return fail(Errno::NoAccess, "the peer's socket is closed");
@@ -104,9 +105,9 @@ Result<uid_t> read_socket(std::string_view body, const SocketAddress& peer,
 
 Result<SocketOwners> SocketOwners::open() {
     UniqueFd socket(::socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_SOCK_DIAG));
-    if (!socket.valid()) return fail_posix(errno, "socket diagnosis");
+    if (!socket.valid()) return fail_posix(errno, "sock_diag request");
     if (::setsockopt(socket.get(), SOL_SOCKET, SO_RCVTIMEO, &kWaitMax, sizeof(kWaitMax)) != 0) {
-        return fail_posix(errno, "socket diagnosis");
+        return fail_posix(errno, "sock_diag request");
     }
     return SocketOwners(std::move(socket));
 }
@@ -118,7 +119,7 @@ Result<uid_t> SocketOwners::owner_of(const SocketAddress& peer, const SocketAddr
 
 Status SocketOwners::ask(const SocketAddress& peer, const SocketAddress& local) {
     if (peer.ip.is_v4() != local.ip.is_v4()) {
-        return fail(Errno::Invalid, "the two ends are of different families");
+        return fail(Errno::Invalid, "the local and peer address families differ");
     }
     SocketQuestion question{};
     question.header.nlmsg_len = sizeof(question);
@@ -141,7 +142,7 @@ Status SocketOwners::ask(const SocketAddress& peer, const SocketAddress& local) 
     kernel.nl_family = AF_NETLINK;
     const ssize_t sent = ::sendto(socket_.get(), &question, sizeof(question), 0,
                                   reinterpret_cast<const sockaddr*>(&kernel), sizeof(kernel));
-    if (sent < 0) return fail_posix(errno, "socket diagnosis");
+    if (sent < 0) return fail_posix(errno, "sock_diag request");
     return {};
 }
 
@@ -152,14 +153,14 @@ Result<uid_t> SocketOwners::answer(const SocketAddress& peer, const SocketAddres
         const auto header = take_front<nlmsghdr>(bytes);
         if (!header || header->nlmsg_seq != sequence_) continue;
         if (header->nlmsg_len < sizeof(nlmsghdr) || header->nlmsg_len > bytes.size()) {
-            return fail(Errno::InputOutput, "socket diagnosis: an answer cut short");
+            return fail(Errno::InputOutput, "sock_diag: truncated response");
         }
         const auto body = bytes.substr(0, header->nlmsg_len).substr(NLMSG_HDRLEN);
         if (header->nlmsg_type == NLMSG_ERROR) return read_refusal(body);
         if (header->nlmsg_type == SOCK_DIAG_BY_FAMILY) return read_socket(body, peer, local);
-        return fail(Errno::InputOutput, "socket diagnosis: an unknown answer");
+        return fail(Errno::InputOutput, "sock_diag: unexpected response");
     }
-    return fail(Errno::TimedOut, "no answer to this question from the kernel's socket diagnosis");
+    return fail(Errno::TimedOut, "sock_diag: no matching response");
 }
 
 }  // namespace cfsgate::gateway

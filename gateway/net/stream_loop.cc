@@ -160,7 +160,8 @@ void StreamLoop::go_on(std::uint64_t id) {
 
 void StreamLoop::on_event(std::uint64_t id, std::uint32_t events) {
     if (id == kMailboxId) {
-        for (const auto& letter : mailbox_->take()) contain("reading a door's mailbox", letter);
+        for (const auto& letter : mailbox_->take())
+            contain("running a queued network task", letter);
         return;
     }
     if (id >= kFirstOtherId && id < kFirstStreamId) return others_[id - kFirstOtherId]();
@@ -192,7 +193,7 @@ void StreamLoop::accept_from(Listener& listener) {
         if (errno == EINTR || errno == ECONNABORTED) continue;
         if (errno == EAGAIN || errno == EWOULDBLOCK) return;
         if (accept_log_.allows(now_)) {
-            log_->error("{}: no connection can be accepted for a second: {}", listener.place,
+            log_->error("cannot accept connections on {}, pausing for 1 s: {}", listener.place,
                         std::generic_category().message(errno));
         }
         // A waiting connection would wake the loop again and again.
@@ -344,7 +345,8 @@ void StreamLoop::make_room() {
     const auto largest =
         std::max_element(streams_.begin(), streams_.end(),
                          [&](const auto& a, const auto& b) { return weight(a) < weight(b); });
-    if (largest != streams_.end()) drop(*largest->second, "all connections hold too much");
+    if (largest != streams_.end())
+        drop(*largest->second, "the total connection buffer limit was exceeded");
 }
 
 // --- Time ---
@@ -366,9 +368,9 @@ void StreamLoop::close_stalled() {
         if (!one.fd.valid()) continue;
         if (one.in_record() && one.unread.empty() && may_go_on(one) &&
             now_ - one.record_since > limits_.record_time) {
-            drop(one, "a record did not come to its end");
+            drop(one, "timed out waiting for the rest of a record");
         } else if (!one.out.empty() && now_ - one.progress > limits_.reply_time) {
-            drop(one, "it does not take its replies");
+            drop(one, "the client is not reading its replies");
         } else if (!one.may_idle && one.calls_in_work == 0 && one.out.empty() &&
                    now_ - one.last_request > limits_.idle_time) {
             close(one);

@@ -116,9 +116,9 @@ GroupsPtr UserGroups::State::find(uid_t uid) const {
 
 Status UserGroups::State::request(uid_t uid, Callback done) {
     const MutexLock lock(mutex_);
-    if (stopping_) return fail(Errno::TryAgain, "no more users are looked up");
+    if (stopping_) return fail(Errno::TryAgain, "the user lookup service is stopping");
     if (waiting_count_ >= options_.waiting_max) {
-        return fail(Errno::TryAgain, "too many wait for the user database");
+        return fail(Errno::TryAgain, "too many pending user lookups");
     }
     Callbacks& callbacks = waiting_[uid];
     // If there is one already, the user is in the queue or is being looked up.
@@ -132,10 +132,10 @@ Status UserGroups::State::request(uid_t uid, Callback done) {
 void UserGroups::State::run() {
     for (auto uid = next(); uid; uid = next()) {
         const Result<Groups> found =
-            contain("looking for a user's groups", [&] { return options_.look_up(*uid); });
+            contain("looking up a user's groups", [&] { return options_.look_up(*uid); });
         const GroupsPtr groups = found ? std::make_shared<const Groups>(*found) : nullptr;
         for (const Callback& done : keep(*uid, groups)) {
-            contain("telling of a user's groups", [&] { done(groups); });
+            contain("reporting a user's groups", [&] { done(groups); });
         }
     }
     const MutexLock lock(mutex_);

@@ -50,7 +50,7 @@ Result<FileId> ExportAdapter::id_of(const nfs_fh3& handle) const {
         CFSGATE_TRY(decode_handle({handle.data.data_val, handle.data.data_len}));
     // Mounts from before the node joined its cluster go on.
     if (decoded.file_system == file_system || files.was_id(decoded.file_system)) return decoded.id;
-    return fail(Errno::StaleHandle, "file handle: of another file system");
+    return fail(Errno::StaleHandle, "file handle: belongs to another file system");
 }
 
 std::string ExportAdapter::handle_of(FileId id) const { return encode_handle(file_system, id); }

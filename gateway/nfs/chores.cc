@@ -45,7 +45,7 @@ void Chores::run() {
             chore = std::move(first->second);
             due_.erase(first);
         }
-        contain("talking to a client's lock manager", chore);
+        contain("calling a client's lock manager", chore);
     }
 }
 

@@ -37,19 +37,19 @@ Result<FileHandle> decode_handle(std::string_view bytes) {
     const auto crc = in.take<std::uint32_t>();
     CFSGATE_TRY(in.finish("file handle"));
     if (crc != Crc32c::of(bytes.substr(0, kHandleBytes - sizeof(crc)))) {
-        return fail(Errno::BadMessage, "file handle: the checksum is wrong");
+        return fail(Errno::BadMessage, "file handle: checksum mismatch");
     }
     if (format != kFormat) return fail(Errno::BadMessage, "file handle: unknown format");
     // The root's number in the tree, and another name for it here: what is asked of kRootId would not
     // be asked of it.
-    if (id == FileId()) return fail(Errno::BadMessage, "file handle: of no entry");
+    if (id == FileId()) return fail(Errno::BadMessage, "file handle: invalid entry");
     return FileHandle{of, id};
 }
 
 Result<FileId> decode_handle(std::string_view bytes, std::uint64_t file_system) {
     const FileHandle handle = CFSGATE_TRY(decode_handle(bytes));
     if (handle.file_system == file_system) return handle.id;
-    return fail(Errno::StaleHandle, "file handle: of another file system");
+    return fail(Errno::StaleHandle, "file handle: belongs to another file system");
 }
 
 }  // namespace cfsgate::gateway::nfs

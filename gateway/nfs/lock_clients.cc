@@ -15,7 +15,7 @@ Result<LockClient> parse_client(std::istringstream& words) {
     std::string address;
     std::string server;
     if (!(words >> address >> server >> client.mark >> client.name)) {
-        return fail(Errno::BadMessage, "a client's line is too short");
+        return fail(Errno::BadMessage, "truncated client entry");
     }
     client.address = CFSGATE_TRY(IpAddress::parse(address));
     client.server = CFSGATE_TRY(IpAddress::parse(server));
@@ -50,7 +50,7 @@ Result<LockClientList> parse_lock_clients(std::string_view text) {
     std::istringstream lines{std::string(text)};
     std::string line;
     if (!std::getline(lines, line) || line != kTitle) {
-        return fail(Errno::BadMessage, "no list of lock clients");
+        return fail(Errno::BadMessage, "not a valid lock client list");
     }
     bool has_state = false;
     while (std::getline(lines, line)) {
@@ -63,10 +63,10 @@ Result<LockClientList> parse_lock_clients(std::string_view text) {
             LockClient client = CFSGATE_TRY(parse_client(words));
             list.clients.emplace(client.key(), std::move(client));
         } else {
-            return fail(Errno::BadMessage, "an unknown line: " + kind);
+            return fail(Errno::BadMessage, "unknown entry type: " + kind);
         }
     }
-    if (!has_state) return fail(Errno::BadMessage, "a list without a state");
+    if (!has_state) return fail(Errno::BadMessage, "the lock client list has no state number");
     return list;
 }
 

@@ -137,10 +137,12 @@ void LockManager::start(const std::vector<SocketAddress>& addresses) {
     }
     if (before.empty()) return look_after_list(kForgetIdle);
     if (const Status saved = save(); !saved) {
-        log_->error("hosts that hold locks cannot be noted: {}", saved.error().detail);
+        log_->error("cannot save the NFS lock client list: {}", saved.error().detail);
     }
-    log_->info("{} hosts may claim their locks again within {} s; new ones wait", before.size(),
-               options_.grace.count());
+    log_->info(
+        "NFS grace period started: {} hosts can reclaim their locks within {} s; new locks are "
+        "deferred",
+        before.size(), options_.grace.count());
     for (const LockClient& client : before) {
         later({}, [client](LockManager& self) { self.notify(client, 0); });
     }
@@ -187,8 +189,10 @@ void LockManager::load() {
     const auto list =
         text ? parse_lock_clients(*text) : Result<LockClientList>(tl::unexpected(text.error()));
     if (!list) {
-        log_->error("{}: {}; hosts that held locks are not told of the restart",
-                    options_.clients_file, list.error().detail);
+        log_->error(
+            "cannot read the NFS lock client list {}: {}; lock holders will not be notified of the "
+            "restart",
+            options_.clients_file, list.error().detail);
         return;
     }
     MutexLock lock(mutex_);
@@ -441,7 +445,8 @@ void LockManager::restarted(const LockClient& client, std::int32_t client_state)
         }
     }
     for (const LockClient& one : gone) {
-        log_->info("{} at {} has restarted: its locks are free", one.name, one.address.to_string());
+        log_->info("NFS client restarted: releasing the locks of {} at {}", one.name,
+                   one.address.to_string());
         release(one);
     }
 }
@@ -485,7 +490,7 @@ void LockManager::hand_over(std::uint64_t id) {
         }
     }
     if (attempt == 0) {
-        log_->warn("{} at {} does not take the lock that it waited for; the next one gets it",
+        log_->warn("NFS lock grant not accepted by {} at {}; granting the lock to the next waiter",
                    words.client.name, words.client.address.to_string());
         return hand_over_result(id, NLM4_DENIED);
     }
@@ -548,10 +553,10 @@ void LockManager::notify(const LockClient& client, int attempt) {
     const auto arguments = encode_xdr(change);
     if (!arguments) return;
     const auto answer = call(client, {SM_PROGRAM, SM_V1, SM_NOTIFY}, *arguments);
-    if (answer) return log_->debug("{} knows of the restart", client.name);
+    if (answer) return log_->debug("restart notification delivered to {}", client.name);
     if (!in_grace()) {
         return log_->warn(
-            "{} at {} could not be told that this server has restarted; it has lost its locks: {}",
+            "restart notification failed for {} at {}; the client has lost its locks: {}",
             client.name, client.address.to_string(), answer.error().detail);
     }
     later(pause(kNotifyPauses, attempt),
@@ -572,13 +577,12 @@ void LockManager::register_all(const std::vector<SocketAddress>& addresses) {
             continue;
         }
         if (done.error().code != Errno::Exists) {
-            return log_->error(
-                "not registered, as rpcbind does not answer: {}; clients that lock need it",
-                done.error().detail);
+            return log_->error("cannot register with rpcbind: {}; NFS locking requires it",
+                               done.error().detail);
         }
         log_->error(
-            "{} ({}) is registered by another server of this host already: clients that ask "
-            "rpcbind get that one; stop it, then restart",
+            "rpcbind conflict: {} ({}) is already registered by another server, which clients will "
+            "use instead; stop that server, then restart the daemon",
             one.name, one.protocol);
     }
     if (registered_) log_->info("registered with rpcbind");

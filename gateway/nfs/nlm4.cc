@@ -45,7 +45,7 @@ Reply answer_stat(const ExportAdapterPtr& adapter, const Return& back, std::stri
 Result<LockWords> to_words(const ExportAdapter& adapter, const Request& request,
                            const nlm4_lock& lock, bool exclusive) {
     LockWords words;
-    if (!is_plain_name(lock.caller_name)) return fail(Errno::Invalid, "a name of another kind");
+    if (!is_plain_name(lock.caller_name)) return fail(Errno::Invalid, "invalid client name");
     words.client = request.from->lock_client(lock.caller_name);
     words.handle = view_of(lock.fh);
     nfs_fh3 handle{};
@@ -63,7 +63,7 @@ Result<LockWords> to_words(const ExportAdapter& adapter, const Request& request,
 /// Errors: StaleHandle, NoAccess; Invalid for what is no file.
 Status may_lock(ExportAdapter& adapter, const Request& request, FileId id) {
     const Attributes attributes = CFSGATE_TRY(adapter.files.attributes(request.caller(), id));
-    if (attributes.kind != FileKind::File) return fail(Errno::Invalid, "no file");
+    if (attributes.kind != FileKind::File) return fail(Errno::Invalid, "missing file handle");
     const int granted = CFSGATE_TRY(adapter.files.granted(request.caller(), id));
     if ((granted & R_OK) == 0) return fail(Errno::NoAccess);
     return {};

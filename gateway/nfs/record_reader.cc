@@ -22,10 +22,10 @@ Status RecordReader::begin_fragment() {
     in_fragment_ = true;
     in_record_ = true;
     if (++fragments_ > limits_.fragments) {
-        return fail(Errno::BadMessage, "a record of too many fragments");
+        return fail(Errno::BadMessage, "RPC record has too many fragments");
     }
     if (left_ > limits_.bytes - record_.size()) {
-        return fail(Errno::BadMessage, "a record is longer than allowed");
+        return fail(Errno::BadMessage, "RPC record is too long");
     }
     return {};
 }

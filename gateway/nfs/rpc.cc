@@ -34,14 +34,14 @@ std::string rpc_mismatch_reply(std::uint32_t xid) {
 
 std::variant<RpcCall, RpcRefusal> parse_call(std::string_view record) {
     const auto start = Decoded<rpc2_start>::front(record);
-    if (!start) return RpcRefusal{"a record without an RPC header", {}};
-    if ((*start)->mtype != RPC2_CALL) return RpcRefusal{"an RPC message that is no call", {}};
+    if (!start) return RpcRefusal{"record has no RPC header", {}};
+    if ((*start)->mtype != RPC2_CALL) return RpcRefusal{"RPC message is not a call", {}};
     const std::uint32_t xid = (*start)->xid;
     if ((*start)->rpcvers != RPC2_VERSION) {
-        return RpcRefusal{"another RPC version", rpc_mismatch_reply(xid)};
+        return RpcRefusal{"unsupported RPC version", rpc_mismatch_reply(xid)};
     }
     const auto header = Decoded<rpc2_call>::front(record);
-    if (!header) return RpcRefusal{"a malformed RPC header", {}};
+    if (!header) return RpcRefusal{"malformed RPC header", {}};
     const rpc2_call& call = **header;
     const auto refuse = [xid](const char* reason, rpc2_auth_stat why) {
         return RpcRefusal{reason, auth_error_reply(xid, why)};
@@ -55,13 +55,14 @@ std::variant<RpcCall, RpcRefusal> parse_call(std::string_view record) {
             break;
         case RPC2_AUTH_SYS:
             out.credential.assign(call.cred.body.body_val, call.cred.body.body_len);
-            if (out.credential.empty()) return refuse("an empty AUTH_SYS", RPC2_AUTH_BADCRED);
+            if (out.credential.empty())
+                return refuse("empty AUTH_SYS credential", RPC2_AUTH_BADCRED);
             break;
-        default: return refuse("an unknown kind of credential", RPC2_AUTH_REJECTEDCRED);
+        default: return refuse("unsupported credential flavor", RPC2_AUTH_REJECTEDCRED);
     }
     // RFC 5531, 8.2 and appendix A: the verifier of a call is AUTH_NONE, and that is empty.
     if (call.verf.flavor != RPC2_AUTH_NONE || call.verf.body.body_len != 0) {
-        return refuse("a verifier that is not AUTH_NONE", RPC2_AUTH_BADVERF);
+        return refuse("verifier is not AUTH_NONE", RPC2_AUTH_BADVERF);
     }
     return out;
 }

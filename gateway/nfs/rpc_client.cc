@@ -32,7 +32,7 @@ Status wait_for(int fd, short events, RpcStream::Deadline deadline) {
     while (true) {
         const auto left = std::chrono::duration_cast<std::chrono::milliseconds>(
             deadline - std::chrono::steady_clock::now());
-        if (left.count() <= 0) return fail(Errno::TimedOut, "no answer in time");
+        if (left.count() <= 0) return fail(Errno::TimedOut, "RPC call timed out");
         pollfd wait{fd, events, 0};
         const int ready =
             ::poll(&wait, 1, static_cast<int>(std::min<std::int64_t>(left.count(), 60'000)));
@@ -144,7 +144,8 @@ Result<std::string> RpcStream::receive_record(Deadline deadline) {
     while (true) {
         const std::uint32_t mark = first_word(CFSGATE_TRY(receive(4, deadline)));
         const std::size_t size = mark & ~kLastFragment;
-        if (size > kReplyBytesMax - record.size()) return fail(Errno::BadMessage, "a long reply");
+        if (size > kReplyBytesMax - record.size())
+            return fail(Errno::BadMessage, "RPC reply is too long");
         record += CFSGATE_TRY(receive(size, deadline));
         if ((mark & kLastFragment) != 0) return record;
     }
@@ -169,10 +170,10 @@ Result<std::string> RpcStream::call(const RpcProcedure& procedure, std::string_v
     const std::string record = CFSGATE_TRY(receive_record(deadline));
     std::string_view rest = record;
     const auto reply = CFSGATE_TRY(Decoded<rpc2_reply>::front(rest));
-    if (reply->xid != xid) return fail(Errno::BadMessage, "a reply to something else");
+    if (reply->xid != xid) return fail(Errno::BadMessage, "RPC reply does not match the call");
     if (reply->body.stat != RPC2_MSG_ACCEPTED ||
         reply->body.rpc2_reply_body_u.accepted.data.stat != RPC2_SUCCESS) {
-        return fail(Errno::NotSupported, "the call was refused");
+        return fail(Errno::NotSupported, "RPC call was rejected");
     }
     return std::string(rest);
 }

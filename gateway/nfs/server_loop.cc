@@ -105,8 +105,10 @@ void Server::Loop::listen_for_datagrams() {
             ::bind(fd.get(), reinterpret_cast<const sockaddr*>(&raw), size) == 0 &&
             watch_also(fd.get(), [this, socket = fd.get()] { answer_datagrams(socket); });
         if (!bound) {
-            log_->error("{} by UDP: {}; restarts of hosts that hold locks go unnoticed there",
-                        address.to_string(), std::generic_category().message(errno));
+            log_->error(
+                "cannot listen on UDP {}: {}; restarts of NFS lock holders will not be detected on "
+                "this address",
+                address.to_string(), std::generic_category().message(errno));
             continue;
         }
         datagrams_.push_back(std::move(fd));
@@ -140,8 +142,7 @@ void Server::Loop::restore_replies() {
     const auto notes = files_.notes(now > age ? now - age : 0, limits.replies);
     if (!notes) {
         log_->error(
-            "the replies of before the start cannot be read, so repeated requests may be "
-            "executed twice: {}",
+            "cannot restore the NFS reply cache; retransmitted requests may be executed twice: {}",
             notes.error().detail);
         return;
     }
@@ -161,7 +162,7 @@ void Server::Loop::restore_replies() {
         replies_.finish(decoded->key, std::move(decoded->reply),
                         steady - seconds(now - std::min(now, note.time)));
     }
-    if (damaged > 0) log_->warn("{} notes of changes are not understood; ignored", damaged);
+    if (damaged > 0) log_->warn("ignoring {} invalid NFS reply cache records", damaged);
 }
 
 // --- Connections ---
@@ -245,7 +246,7 @@ Result<std::vector<ClientStatus>> Server::Loop::clients() {
         answer->set_value(std::move(all));
     });
     if (future.wait_for(kClientsPatience) != std::future_status::ready) {
-        return fail(Errno::TimedOut, "the NFS server does not answer");
+        return fail(Errno::TimedOut, "the NFS server is not responding");
     }
     return future.get();
 }

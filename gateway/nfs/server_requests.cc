@@ -49,7 +49,7 @@ public:
         const auto give_up = [this] {
             give({error_reply(xid_, RPC2_SYSTEM_ERR), {}, NFS3ERR_SERVERFAULT});
         };
-        contain("answering an NFS change", give_up);
+        contain("replying to an NFS change", give_up);
     }
     ReplyTo(const ReplyTo&) = delete;
     ReplyTo& operator=(const ReplyTo&) = delete;
@@ -154,9 +154,11 @@ KnownCredential Server::Loop::judge_credential(Connection& connection,
     if (judgement.beyond) {
         counters.beyond_proof.fetch_add(1, std::memory_order_relaxed);
         if (!std::exchange(connection.said_beyond, true) && refused_log_.allows(now_)) {
-            log_->warn("{}: claims to be uid {}, gid {}, more than is proven: {}",
-                       connection.describe(), claim.uid, claim.gid,
-                       judgement.identity ? "squashed" : "refused");
+            log_->warn(
+                "credential mismatch: {} claims uid {}, gid {}, which exceeds its verified "
+                "identity: {}",
+                connection.describe(), claim.uid, claim.gid,
+                judgement.identity ? "squashed" : "refused");
         }
     }
     if (judgement.identity) {
@@ -176,18 +178,18 @@ void Server::Loop::serve(Connection& connection, const RpcCall& call,
         if (credential->as == nullptr) {
             ++connection.errors;
             connection.last_error = credential->refusal == RPC2_AUTH_TOOWEAK
-                                        ? "claims more than is proven"
-                                        : "a malformed credential";
+                                        ? "credential exceeds the verified identity"
+                                        : "malformed credential";
             return append_record(connection.out,
                                  {auth_error_reply(call.xid, credential->refusal), {}, 0});
         }
         request.as = credential->as;
     }
     const CallName name{call.program, call.procedure};
-    auto answer = contain("answering an NFS request", [&] { return program(adapter_, request); });
+    auto answer = contain("handling an NFS request", [&] { return program(adapter_, request); });
     if (!answer) {
         ++connection.errors;
-        connection.last_error = "an internal error in " + name.text();
+        connection.last_error = "internal error in " + name.text();
         return append_record(connection.out, {error_reply(call.xid, RPC2_SYSTEM_ERR), {}, 0});
     }
     if (auto* done = std::get_if<Reply>(&*answer)) {
@@ -199,7 +201,7 @@ void Server::Loop::serve(Connection& connection, const RpcCall& call,
     const bool bad = std::holds_alternative<BadArguments>(*answer);
     if (bad) counters.bad_arguments.fetch_add(1, std::memory_order_relaxed);
     ++connection.errors;
-    connection.last_error = (bad ? "bad arguments of " : "unknown procedure ") + name.text();
+    connection.last_error = (bad ? "invalid arguments for " : "unknown procedure ") + name.text();
     append_record(connection.out,
                   {error_reply(call.xid, bad ? RPC2_GARBAGE_ARGS : RPC2_PROC_UNAVAIL), {}, 0});
 }

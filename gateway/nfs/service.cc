@@ -35,7 +35,7 @@ std::string describe_listener(std::uint16_t port) {
             if (state != kListens) continue;
             if (std::strtoul(local.substr(local.rfind(':') + 1).c_str(), nullptr, 16) != port)
                 continue;
-            return "; user " + user + " has port " + std::to_string(port);
+            return "; user " + user + " is listening on port " + std::to_string(port);
         }
     }
     return "";
@@ -105,11 +105,11 @@ NfsService::NfsService(FileSystem& files, const NfsOptions& options,
     const auto wanted = to_server_options(options, deadline);
     if (!options.on || !wanted) {
         why_off_ = options.on ? wanted.error().detail : "switched off";
-        if (options.on) log_->error("no NFS export: {}", why_off_);
+        if (options.on) log_->error("NFS export unavailable: {}", why_off_);
         return;
     }
     if (start(*wanted)) return;
-    log_->error("no NFS export: {}{}; it begins as soon as that is possible", why_off(),
+    log_->error("NFS export unavailable: {}{}; retrying in the background", why_off(),
                 describe_listener(options.port));
     starter_.start("nfs-start", "starting the NFS export", [this, wanted = *wanted] {
         while (starter_.pause(kBetweenStarts) && !start(wanted)) {
@@ -128,7 +128,7 @@ bool NfsService::start(const nfs::ServerOptions& options) {
         }
         server_ = std::move(*started);
     }
-    log_->info("serving {} by NFS at {}", "/etc/pve", addresses());
+    log_->info("serving {} over NFS at {}", "/etc/pve", addresses());
     return true;
 }
 
@@ -155,7 +155,7 @@ std::string NfsService::addresses() const {
 Result<json> NfsService::clients() const {
     const nfs::Server* const server = this->server();
     if (server == nullptr) {
-        return fail(Errno::NotSupported, "there is no NFS export: " + why_off());
+        return fail(Errno::NotSupported, "the NFS export is unavailable: " + why_off());
     }
     const std::int64_t now = system_wall_clock()();
     json clients = json::array();
@@ -170,15 +170,15 @@ void prepare_for_memory_pressure(const Logger& log) {
     // as there is memory.
 #ifdef PR_SET_IO_FLUSHER
     if (::prctl(PR_SET_IO_FLUSHER, 1, 0, 0, 0) != 0) {
-        log->debug("no I/O-flusher flag: {}", std::generic_category().message(errno));
+        log->debug("cannot set PR_SET_IO_FLUSHER: {}", std::generic_category().message(errno));
     }
 #endif
 #if !defined(__SANITIZE_ADDRESS__) && !defined(__SANITIZE_THREAD__)
     // With a limit, later mappings could fail; so without one or not at all.
     if (!may_lock_without_limit()) {
-        log->debug("memory is not locked: no CAP_IPC_LOCK");
+        log->debug("cannot lock memory: missing CAP_IPC_LOCK");
     } else if (::mlockall(MCL_CURRENT | MCL_FUTURE | MCL_ONFAULT) != 0) {
-        log->debug("memory is not locked: {}", std::generic_category().message(errno));
+        log->debug("cannot lock memory: {}", std::generic_category().message(errno));
     }
 #endif
 }

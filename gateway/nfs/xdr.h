@@ -74,7 +74,7 @@ Result<Decoded<T>> Decoded<T>::front(std::string_view& bytes) {
     Decoded decoded;
     XDR stream = detail::reading_stream(bytes);
     if (xdr_value(&stream, &decoded.value_) == FALSE) {
-        return fail(Errno::BadMessage, "does not decode");
+        return fail(Errno::BadMessage, "cannot decode XDR data");
     }
     bytes.remove_prefix(XDR_GETPOS(&stream));
     return decoded;
@@ -83,7 +83,7 @@ Result<Decoded<T>> Decoded<T>::front(std::string_view& bytes) {
 template <class T>
 Result<Decoded<T>> Decoded<T>::whole(std::string_view bytes) {
     Decoded decoded = CFSGATE_TRY(front(bytes));
-    if (!bytes.empty()) return fail(Errno::BadMessage, "bytes left over");
+    if (!bytes.empty()) return fail(Errno::BadMessage, "unexpected trailing bytes");
     return decoded;
 }
 

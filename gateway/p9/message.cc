@@ -41,7 +41,7 @@ Result<std::optional<Message>> MessageReader::next(std::string_view& input,
     }
     const std::uint32_t size = ByteReader(begins_here ? input : held_).take<std::uint32_t>();
     if (size < kHeaderBytes || size > size_max) {
-        return fail(Errno::BadMessage, "a message of " + std::to_string(size) + " bytes");
+        return fail(Errno::BadMessage, "invalid message size: " + std::to_string(size) + " bytes");
     }
     if (begins_here && input.size() >= size) {
         const std::string_view whole = input.substr(0, size);

@@ -200,9 +200,11 @@ private:
             counters.beyond_proof.fetch_add(1, std::memory_order_relaxed);
             if (refused_log_.allows(now_)) {
                 const Stream* const stream = find(session.client().id);
-                log_->warn("{}: claims to be uid {}, more than is proven: {}",
-                           stream != nullptr ? stream->describe() : "a client", claim.uid,
-                           judgement.identity ? "squashed" : "refused");
+                log_->warn(
+                    "credential mismatch: {} claims uid {}, which exceeds its verified identity: "
+                    "{}",
+                    stream != nullptr ? stream->describe() : "a client", claim.uid,
+                    judgement.identity ? "squashed" : "refused");
             }
         }
         return judgement;

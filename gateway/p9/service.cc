@@ -27,7 +27,7 @@ P9Service::P9Service(FileSystem& files, const P9Options& options, const Logger& 
         return;
     }
     start_error_ = started.error().detail;
-    log->error("9P is not served: {}", start_error_);
+    log->error("9P export unavailable: {}", start_error_);
 }
 
 }  // namespace cfsgate::gateway::daemon

@@ -71,7 +71,7 @@ std::size_t read_bytes(const Message& message, std::uint32_t size_max) {
 // --- Outcomes ---
 
 Outcome::~Outcome() {
-    contain("answering a 9P request", [this] { give(refusal(EIO)); });
+    contain("handling a 9P request", [this] { give(refusal(EIO)); });
 }
 
 void Outcome::give(Finish finish) {
@@ -173,7 +173,7 @@ void Session::serve(const Message& message) {
         return append_reply(out_, message.type, message.tag, refusal(EPROTO));
     }
     if (hold_back(message)) return;
-    auto reply = contain("answering a 9P request", [&]() -> Result<std::optional<Reply>> {
+    auto reply = contain("handling a 9P request", [&]() -> Result<std::optional<Reply>> {
         return perform_request(*this, message);
     });
     if (!reply) return append_reply(out_, message.type, message.tag, refusal(EIO));

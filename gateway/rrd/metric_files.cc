@@ -47,14 +47,14 @@ public:
             if (handle == nullptr) handle = ::dlopen(name, RTLD_NOW | RTLD_LOCAL);
         }
         if (handle == nullptr) {
-            return fail(Errno::NotFound, "librrd is not installed (package rrdcached brings it)");
+            return fail(Errno::NotFound, "librrd is not installed; install the rrdcached package");
         }
         std::unique_ptr<Library> library(new Library);
         if (!get(handle, "rrd_create_r", library->create_) ||
             !get(handle, "rrd_update_r", library->update_) ||
             !get(handle, "rrd_get_error", library->get_error_) ||
             !get(handle, "rrd_clear_error", library->clear_error_)) {
-            return fail(Errno::NotSupported, "librrd lacks a function that metrics need");
+            return fail(Errno::NotSupported, "librrd lacks a required function");
         }
         return library;
     }
@@ -102,8 +102,8 @@ MetricFiles::MetricFiles(MetricFilesOptions options, Logger log)
         std::filesystem::create_directories(options_.directory + "/" + name, error);
         if (error) {
             log_->warn(
-                "{}/{}: {}; programs will send no load of nodes and guests, which balancing "
-                "needs",
+                "cannot create RRD directory {}/{}: {}; Proxmox VE will not send the node and "
+                "guest load data that HA balancing needs",
                 options_.directory, name, error.message());
         }
     }
@@ -160,7 +160,7 @@ void MetricFiles::store_next() {
 void MetricFiles::say_once(const std::string& what) {
     if (!said_.empty()) return;
     said_ = what;
-    log_->warn("a metric is not stored: {}; further failures are only counted", what);
+    log_->warn("cannot store RRD data: {}; further failures are counted but not logged", what);
 }
 
 Status MetricFiles::write(const replication::MetricUpdate& update) {
@@ -229,7 +229,7 @@ std::string MetricFiles::await_answer() {
 Status MetricFiles::ask_cached(const std::string& command) {
     // A name with a blank or a line's end would be another command.
     if (std::count(command.begin(), command.end(), '\n') != 0) {
-        return fail(Errno::Invalid, "a metric's name has more than one line");
+        return fail(Errno::Invalid, "the metric name contains a newline");
     }
     for (const bool again : {true, false}) {
         if (!cached_.valid()) CFSGATE_TRY(connect_to_cached());
@@ -245,7 +245,7 @@ Status MetricFiles::ask_cached(const std::string& command) {
         cached_.reset();
         if (!again) break;  // it may have been started anew
     }
-    return fail(Errno::InputOutput, options_.socket + ": no answer");
+    return fail(Errno::InputOutput, options_.socket + ": no response");
 }
 
 }  // namespace cfsgate::gateway::rrd

@@ -7,8 +7,7 @@
 namespace cfsgate::replication {
 namespace {
 
-const Error kDropped{Errno::TimedOut,
-                     "this node left the group meanwhile; the change may still happen"};
+const Error kDropped{Errno::TimedOut, "this node left the group; the change may still be applied"};
 
 void drop_one(Work& work) {
     if (auto* change = std::get_if<OrderedChange>(&work)) {
@@ -76,7 +75,8 @@ void Applier::perform(std::vector<OrderedChange>& changes) {
     const Status applied = tree_.apply(changes);
     if (applied) return;
     // The others apply what is ordered.
-    const std::string why = "it may have happened on the other nodes; here it cannot be stored: ";
+    const std::string why =
+        "the change may have been applied on other nodes, but cannot be stored on this node: ";
     for (OrderedChange& change : changes) {
         change.result = fail(Errno::TimedOut, why + applied.error().detail);
     }
@@ -86,7 +86,7 @@ void Applier::perform(std::vector<OrderedChange>& changes) {
 void Applier::break_off(const Error& error) {
     broken_ = true;
     tree_.stop_reading_updates();
-    log_->error("what the group has ordered cannot be applied: {}", error.detail);
+    log_->error("cannot apply a replicated change: {}", error.detail);
     callbacks_.broken(error);
 }
 

@@ -72,7 +72,7 @@ void ApplierThread::push(std::vector<Work> works) {
         bytes_ += bytes;
     }
     changed_.notify_one();
-    if (too_many) broken_({Errno::Busy, "this node is too far behind the others"});
+    if (too_many) broken_({Errno::Busy, "this node is too far behind the cluster"});
 }
 
 void ApplierThread::restart() {
@@ -111,7 +111,7 @@ void ApplierThread::run() {
             done_bytes = bytes_;
             restart = std::exchange(restart_asked_, false);
         }
-        const bool done = contain("performing what the group has ordered", [&] {
+        const bool done = contain("applying replicated changes", [&] {
             if (restart) return applier_.restart(std::move(works));
             while (!works.empty()) answer(applier_.perform_next(works));
         });
@@ -129,7 +129,7 @@ void ApplierThread::answer(std::vector<OrderedChange> changes) {
     bool soon = false;
     for (OrderedChange& change : changes) {
         soon = soon || (change.own && change.own->need == Need::Soon);
-        contain("answering a change", [&] {
+        contain("completing a change", [&] {
             auto waiter = answer_caller(change);
             if (!waiter) return;
             if (!store_.needs_flush(waiter->upto)) return waiter->done({});
@@ -232,7 +232,7 @@ void ApplierThread::flush_once(std::vector<FlushWaiter> waiters) {
     }
     if (more) to_flush_.notify_one();
     for (FlushWaiter& waiter : waiters) {
-        contain("answering a change", [&] { waiter.done(status); });
+        contain("completing a change", [&] { waiter.done(status); });
     }
     if (!status) broken_(status.error());
 }

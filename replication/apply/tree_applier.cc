@@ -56,8 +56,7 @@ bool says(const Index& index, const Entry& entry) {
 }
 
 tl::unexpected<Error> damaged(const std::string& what) {
-    return fail(Errno::Corrupt,
-                "this node's tree is damaged, and no other node could have it: " + what);
+    return fail(Errno::Corrupt, "cannot send this node's state because it is corrupt: " + what);
 }
 
 std::string describe(const Member& member) { return "node " + std::to_string(member.node.value()); }
@@ -90,7 +89,7 @@ Status TreeApplier::apply_at_once(std::span<OrderedChange> changes) {
         const store::Applied applied =
             batch->apply(operation, Stamp{change.what.from.node, change.what.time},
                          change.own ? change.own->annotate : store::Store::Annotate());
-        if (applied.broken) return fail(applied.error, "an ordered change could not be stored");
+        if (applied.broken) return fail(applied.error, "cannot store a replicated change");
         if (!applied.ok) {
             change.result = fail(applied.error);
             continue;
@@ -147,7 +146,7 @@ StateRead TreeApplier::read_state(const ReadState& effect) const {
     // Others would only refuse it.
     const auto decoded = index ? decode_index(*index) : tl::unexpected(index.error());
     if (!decoded) {
-        log_->error("the index of the tree cannot be made: {}", decoded.error().detail);
+        log_->error("cannot build the state index: {}", decoded.error().detail);
         condemn_tree(decoded.error());
         return {effect.epoch, {}};
     }
@@ -207,7 +206,7 @@ Result<std::vector<std::string>> TreeApplier::next_updates(Sending& sending) {
         auto entry = store::entry_as_stored(*sending.tree, number);
         if (!entry && entry.error().code == Errno::NotFound) return damaged(name + " is missing");
         if (!entry) return tl::unexpected(entry.error());
-        if (!says(sending.index, *entry)) return damaged(name + " is not what its index says");
+        if (!says(sending.index, *entry)) return damaged(name + " does not match its index entry");
         std::string update = encode_update(*entry);
         bytes += update.size();
         if (bytes > kPieceBytes && !updates.empty()) break;
@@ -232,16 +231,15 @@ Result<Committed> TreeApplier::commit(Commit effect) {
 
 void TreeApplier::tell_of_lost(const store::TakeoverReport& report, const Member& leader) const {
     if (report.snapshot) {
-        log_->info("the tree as it was before that of {} is kept in {}", describe(leader),
+        log_->info("saved the state before the resync from {} in {}", describe(leader),
                    *report.snapshot);
     }
     // The corosync.conf with which a new member came is all that its own tree had.
     const bool is_new = report.lost_total == 1 && !report.lost.empty() &&
                         report.lost.front().path == kCorosyncConfFile;
     if (!report.diverged || is_new) return;
-    log_->warn(
-        "this node's tree and that of {} had gone different ways; {} entries here have lost:",
-        describe(leader), report.lost_total);
+    log_->warn("state diverged from {}; the resync discarded local changes to {} entries:",
+               describe(leader), report.lost_total);
     const std::size_t shown = std::min(report.lost.size(), kLostLogged);
     for (std::size_t i = 0; i < shown; ++i) {
         const auto& lost = report.lost[i];

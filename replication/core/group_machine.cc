@@ -39,7 +39,7 @@ std::size_t entries_of(const std::string& index) { return index.size() / 40; }
 Status keep_update(AwaitingUpdates& awaiting, std::string_view body) {
     auto update = CFSGATE_TRY(decode_update(body));
     if (awaiting.updates.size() >= entries_of(awaiting.leader_index)) {
-        return fail(Errno::BadMessage, "more updates than the leader has entries");
+        return fail(Errno::BadMessage, "received more updates than the leader has entries");
     }
     awaiting.updates.push_back(std::move(update));
     return {};
@@ -122,7 +122,8 @@ void GroupMachine::on(const ViewChanged& event, std::uint32_t now) {
     synced_.clear();
     plain_.clear();
     if (!member_) {
-        if (!std::holds_alternative<Joining>(mode_)) leave("this node is not in the view any more");
+        if (!std::holds_alternative<Joining>(mode_))
+            leave("this node is no longer in the CPG membership");
         return;
     }
     // Corosync may tell of a new ring's quorum after the view, but always before any message in that ring. So a
@@ -180,7 +181,7 @@ void GroupMachine::on(const Restarted&, std::uint32_t) {
 void GroupMachine::on(const ApplierFailed& event, std::uint32_t) { leave(event.reason); }
 
 void GroupMachine::on(const SendFailed& event, std::uint32_t) {
-    leave("a message could not be sent: " + event.reason);
+    leave("cannot send a message: " + event.reason);
 }
 
 // --- Messages ---
@@ -192,7 +193,7 @@ void GroupMachine::on(const Delivered& event, std::uint32_t now) {
 
 void GroupMachine::take_in(const Delivered& event, std::uint32_t now) {
     if (is_left()) return;
-    if (!had_view_) return leave("a message came before any view");
+    if (!had_view_) return leave("received a message before the first membership event");
     auto decoded = decode_message(event.bytes, protocol());
     if (!decoded) return leave(decoded.error().detail);
     if (std::holds_alternative<OlderProtocol>(*decoded)) return;
@@ -207,7 +208,7 @@ void GroupMachine::take_in(const Delivered& event, std::uint32_t now) {
 
 void GroupMachine::on_normal(Member from, NormalMessage message) {
     if (is_synced()) return apply(from, std::move(message));
-    if (!view_.contains(from)) return leave("a message from one that is not a member");
+    if (!view_.contains(from)) return leave("received a message from a non-member");
     // While we wait for updates, the synced members apply what arrives at once, whoever sent it;
     // so it has its place in the order of arrival here too.
     const bool like_the_synced = conduct_ != Conduct::AsTheOriginal || synced_.contains(from);
@@ -237,8 +238,7 @@ void GroupMachine::apply(const Member& from, NormalMessage message) {
     auto operation = decode_operation(message.subtype, message.body);
     if (!operation || !quorate_) {
         if (own) effects_.push_back(Refuse{message.count});
-        return leave(operation ? "a change came while this node has no quorum"
-                               : operation.error().detail);
+        return leave(operation ? "received a change without quorum" : operation.error().detail);
     }
     Apply effect{std::move(*operation), from, message.time, {}, is_first()};
     if (own) effect.own_count = message.count;
@@ -287,9 +287,11 @@ void GroupMachine::on(const SubmitValue& event, std::uint32_t now) {
 void GroupMachine::on_sync(Member from, SyncMessage message, std::uint32_t now) {
     const bool start = message.type == static_cast<std::uint16_t>(MessageType::SyncStart);
     if (!start && message.epoch != epoch_) return;  // of another round
-    if (std::holds_alternative<Joining>(mode_)) return leave("a sync message while joining");
+    if (std::holds_alternative<Joining>(mode_))
+        return leave("received a sync message while joining");
     if (message.type > static_cast<std::uint16_t>(last_known_type(conduct_))) {
-        if (!is_synced()) leave("a message of unknown type " + std::to_string(message.type));
+        if (!is_synced())
+            leave("received a message of unknown type " + std::to_string(message.type));
         return;
     }
     switch (static_cast<MessageType>(message.type)) {
@@ -310,7 +312,7 @@ void GroupMachine::on_sync_start(const Member& from, const SyncMessage& message,
                                  std::uint32_t now) {
     if (is_synced()) return tell_to_join_again(from, message.epoch, now);
     auto* const collecting = std::get_if<CollectingIndexes>(&mode_);
-    if (collecting == nullptr) return leave("a state sync began while updates are awaited");
+    if (collecting == nullptr) return leave("a new state sync started while waiting for updates");
     epoch_ = message.epoch;
     patience_.moved();
     collecting->started = true;
@@ -332,7 +334,7 @@ void GroupMachine::tell_to_join_again(const Member& from, const Epoch& round, st
 
 void GroupMachine::on(const StateRead& event, std::uint32_t now) {
     if (event.epoch != epoch_ || !std::holds_alternative<CollectingIndexes>(mode_)) return;
-    if (event.state.empty()) return leave("this node's state cannot be read");
+    if (event.state.empty()) return leave("cannot read this node's state");
     SyncMessage state{static_cast<std::uint16_t>(MessageType::State), now, epoch_, event.state};
     if (kind_ == GroupKind::Configuration && conduct_ == Conduct::Careful) {
         state.abilities = kUnpacks;
@@ -343,10 +345,10 @@ void GroupMachine::on(const StateRead& event, std::uint32_t now) {
 void GroupMachine::on_state(Member from, SyncMessage message, std::uint32_t now) {
     if (is_synced()) return;
     auto* const collecting = std::get_if<CollectingIndexes>(&mode_);
-    if (collecting == nullptr) return leave("a state came while updates are awaited");
-    if (!view_.contains(from)) return leave("a state from one that is not a member");
+    if (collecting == nullptr) return leave("received a state message while waiting for updates");
+    if (!view_.contains(from)) return leave("received a state message from a non-member");
     if (!collecting->received.emplace(from, std::move(message.body)).second) {
-        return leave("a second state from one member");
+        return leave("received a duplicate state message from a member");
     }
     const bool plain = kind_ == GroupKind::Configuration && (message.abilities & kUnpacks) == 0;
     if (plain) collecting->plain.insert(from);
@@ -374,10 +376,10 @@ void GroupMachine::conclude(std::map<Member, std::string> states, SyncDecision d
                             std::uint32_t now) {
     const auto own = decision.left_out.find(self_);
     if (own != decision.left_out.end()) {
-        return leave("this node's index makes no sense: " + own->second);
+        return leave("this node's state index is invalid: " + own->second);
     }
     for (auto& [member, why] : decision.left_out) {
-        effects_.push_back(LeftOut{member, "its index makes no sense: " + why});
+        effects_.push_back(LeftOut{member, "its state index is invalid: " + why});
     }
     synced_ = std::move(decision.synced);
     last_leader_ = decision.leader;
@@ -425,7 +427,7 @@ void GroupMachine::on_updates(const Member& from, const SyncMessage& message) {
         return;
     }
     auto* const awaiting = std::get_if<AwaitingUpdates>(&mode_);
-    if (awaiting == nullptr) return leave("an update that nobody awaits");
+    if (awaiting == nullptr) return leave("received an unexpected update");
     patience_.moved();
     const auto keep = [&](std::string_view body) { return keep_update(*awaiting, body); };
     const bool packed = message.type == static_cast<std::uint16_t>(MessageType::PackedUpdates);
@@ -435,7 +437,7 @@ void GroupMachine::on_updates(const Member& from, const SyncMessage& message) {
 
 void GroupMachine::on_update_complete() {
     if (std::holds_alternative<CollectingIndexes>(mode_)) {
-        return leave("the end of updates that nobody awaits");
+        return leave("received an unexpected end-of-updates message");
     }
     synced_.insert(view_.members().begin(), view_.members().end());
     if (auto* awaiting = std::get_if<AwaitingUpdates>(&mode_)) {
@@ -475,7 +477,7 @@ void GroupMachine::on(const TimePassed& event, std::uint32_t now) {
     }
     const auto* const awaiting = std::get_if<AwaitingUpdates>(&mode_);
     if (awaiting != nullptr && patience_.waited() >= Patience::kForUpdates) {
-        leave(name_of(awaiting->leader) + " has the newest tree, and sends nothing of it");
+        leave(name_of(awaiting->leader) + " has the newest state but is not sending updates");
     }
 }
 
@@ -529,7 +531,7 @@ void GroupMachine::on_go_on(const Member& from, std::uint32_t now) {
     auto* const collecting = std::get_if<CollectingIndexes>(&mode_);
     if (collecting == nullptr) return;
     if (!collecting->received.contains(from))
-        return leave("the group has gone on without this node");
+        return leave("the group excluded this node from the state sync");
     SyncDecision decision;
     if (kind_ == GroupKind::Configuration) {
         auto found = decide_sync(collecting->received);
@@ -538,13 +540,14 @@ void GroupMachine::on_go_on(const Member& from, std::uint32_t now) {
         decision.leader = from;
     }
     if (!collecting->received.contains(self_)) {
-        return leave("the group has gone on without this node: its state came too late");
+        return leave(
+            "the group excluded this node from the state sync: its state arrived too late");
     }
     for (const Member& member : awaited()) {
         patience_.give_up(member);
         effects_.push_back(LeftOut{member, patience_.is_absent(member)
-                                               ? "it sends no state, and its node is not there"
-                                               : "it sends no state"});
+                                               ? "it sent no state and its node is offline"
+                                               : "it sent no state"});
     }
     std::map<Member, std::string> states = std::move(collecting->received);
     plain_ = std::move(collecting->plain);
@@ -567,7 +570,7 @@ void GroupMachine::on_verify_request(Member from, const SyncMessage& message) {
     if (!is_synced() || kind_ == GroupKind::Values) return;
     ByteReader in(message.body);
     const auto number = in.take<std::uint64_t>();
-    if (!in.finish("verify request")) return leave("a malformed verify request");
+    if (!in.finish("verify request")) return leave("received a malformed verify request");
     verification_ = Verification{number, message.epoch, {}, from == self_, {}};
     verification_id_ = number;
     effects_.push_back(ComputeChecksum{message.epoch, number});
@@ -594,7 +597,7 @@ void GroupMachine::on_verify(const SyncMessage& message) {
     const auto number = in.take<std::uint64_t>();
     Digest digest{};
     const auto bytes = in.take_bytes(digest.size());
-    if (!in.finish("verify")) return leave("a malformed verify message");
+    if (!in.finish("verify")) return leave("received a malformed verify message");
     if (!verification_ || verification_->number != number ||
         verification_->epoch != message.epoch) {
         return;
@@ -609,7 +612,8 @@ void GroupMachine::compare_verification() {
     const bool equal = *verification_->own == *verification_->requester;
     effects_.push_back(VerifyFinished{verification_->number, equal});
     verification_.reset();
-    if (!equal) leave("the checksum of this node's tree is not that of the lowest node");
+    if (!equal)
+        leave("this node's checksum does not match that of the member with the lowest node ID");
 }
 
 }  // namespace cfsgate::replication

@@ -33,17 +33,17 @@ Result<Message> decode_message(std::string_view bytes, std::uint32_t protocol) {
     const auto version = in.take<std::uint32_t>();
     const auto time = in.take<std::uint32_t>();
     const auto abilities = in.take<std::uint32_t>();
-    if (in.failed()) return fail(Errno::BadMessage, "message header cut short");
+    if (in.failed()) return fail(Errno::BadMessage, "truncated message header");
     if (version > protocol) return Message(NewerProtocol());
     if (version < protocol) return Message(OlderProtocol());
     if (type == static_cast<std::uint16_t>(MessageType::Normal)) {
         NormalMessage message{subtype, time, in.take<std::uint64_t>(), {}};
-        if (in.failed()) return fail(Errno::BadMessage, "normal message header cut short");
+        if (in.failed()) return fail(Errno::BadMessage, "truncated normal message header");
         message.body = in.take_rest();
         return Message(std::move(message));
     }
     SyncMessage message{type, time, take_epoch(in), {}, abilities};
-    if (in.failed()) return fail(Errno::BadMessage, "sync message header cut short");
+    if (in.failed()) return fail(Errno::BadMessage, "truncated sync message header");
     message.body = in.take_rest();
     return Message(std::move(message));
 }

@@ -30,7 +30,7 @@ Result<std::string> decompressed(std::string_view frame, std::size_t size) {
     const std::size_t found =
         ZSTD_decompress(bytes.data(), bytes.size(), frame.data(), frame.size());
     if (ZSTD_isError(found) != 0 || found != size) {
-        return fail(Errno::BadMessage, "a packed message cannot be decompressed");
+        return fail(Errno::BadMessage, "cannot decompress a packed message");
     }
     return bytes;
 }
@@ -50,7 +50,7 @@ std::string pack(const std::vector<std::string>& parts) {
 Status unpack(std::string_view packed, const std::function<Status(std::string_view)>& sink) {
     ByteReader in(packed);
     const auto size = in.take<std::uint32_t>();
-    if (in.failed()) return fail(Errno::BadMessage, "a packed message is cut short");
+    if (in.failed()) return fail(Errno::BadMessage, "truncated packed message");
     if (size > kUnpackedBytesMax) return fail(Errno::BadMessage, "a packed message is too large");
     std::string bytes;
     std::string_view all = in.take_rest();

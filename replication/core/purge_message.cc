@@ -31,7 +31,7 @@ Status check_purge_path(std::string_view path) {
     if (path.size() > limits::kPathBytesMax)
         return fail(Errno::NameTooLong, "the path is too long");
     const auto components = path_components(path);
-    if (components.empty()) return fail(Errno::Invalid, "the path names the whole tree");
+    if (components.empty()) return fail(Errno::Invalid, "the path is the root directory");
     std::string normalised;
     for (const std::string_view component : components) {
         if (const auto fault = find_name_fault(component, limits::kNameBytesMax)) {
@@ -44,9 +44,9 @@ Status check_purge_path(std::string_view path) {
         }
         normalised = join_path(normalised, component);
     }
-    if (path != normalised) return fail(Errno::Invalid, "the path has slashes too many");
+    if (path != normalised) return fail(Errno::Invalid, "the path contains redundant slashes");
     if (std::any_of(path.begin(), path.end(), is_control)) {
-        return fail(Errno::Invalid, "the path has control characters in it");
+        return fail(Errno::Invalid, "the path contains control characters");
     }
     return {};
 }

@@ -37,7 +37,7 @@ Result<SyncDecision> decide_sync(const std::map<Member, std::string>& indexes) {
             decision.left_out.emplace(member, index.error().detail);
         }
     }
-    if (decoded.empty()) return fail(Errno::BadMessage, "no index makes sense");
+    if (decoded.empty()) return fail(Errno::BadMessage, "no member sent a valid state index");
     auto leader = decoded.begin();
     for (auto candidate = std::next(leader); candidate != decoded.end(); ++candidate) {
         if (is_newer(candidate->second.head, leader->second.head)) leader = candidate;
@@ -86,7 +86,7 @@ Result<Entry> decode_update(std::string_view body) {
     inode.size = in.take<std::uint32_t>();
     const auto name_size = in.take<std::uint32_t>();
     const auto type = in.take<std::uint8_t>();
-    if (in.failed()) return fail(Errno::BadMessage, "update: cut short");
+    if (in.failed()) return fail(Errno::BadMessage, "update: truncated");
     if (type != static_cast<std::uint8_t>(EntryType::Directory) &&
         type != static_cast<std::uint8_t>(EntryType::File)) {
         return fail(Errno::BadMessage, "update: unknown type");

@@ -49,7 +49,7 @@ CpgGroup& owner_of(cpg_handle_t handle) {
 
 template <class Event>
 void CpgGroup::take(const Event& event) noexcept {
-    if (failed_ || !contain("taking what the group has ordered", event)) failed_ = true;
+    if (failed_ || !contain("receiving CPG messages", event)) failed_ = true;
 }
 
 Result<std::unique_ptr<CpgGroup::Handle>> CpgGroup::Handle::connect(CpgGroup* owner) {
@@ -86,7 +86,7 @@ Result<std::unique_ptr<CpgGroup::Handle>> CpgGroup::Handle::connect(CpgGroup* ow
 
 Result<std::unique_ptr<CpgGroup>> CpgGroup::connect(std::string_view group, GroupEvents events) {
     if (group.empty() || group.size() >= CPG_MAX_NAME_LENGTH) {
-        return fail(Errno::NameTooLong, "the name of the group is empty or too long");
+        return fail(Errno::NameTooLong, "the group name is empty or too long");
     }
     std::unique_ptr<CpgGroup> made(new CpgGroup(group, std::move(events)));
     made->handle_ = CFSGATE_TRY(Handle::connect(made.get()));

@@ -71,7 +71,7 @@ Result<std::unique_ptr<QuorumSource>> QuorumSource::connect(OnQuorum on_quorum) 
     callbacks.quorum_notify_fn = [](quorum_handle_t from, std::uint32_t quorate, std::uint64_t,
                                     std::uint32_t count, std::uint32_t* list) noexcept {
         QuorumSource& source = Handles::owner_of(from);
-        const bool taken = contain("taking a notice of quorum", [&] {
+        const bool taken = contain("handling a quorum notification", [&] {
             std::vector<NodeId> members;
             for (std::uint32_t i = 0; i < count; ++i) members.emplace_back(list[i]);
             source.notices_.push_back({quorate != 0, std::move(members)});
@@ -109,7 +109,7 @@ Status QuorumSource::dispatch() {
     for (Notice& notice : std::exchange(notices_, {})) {
         on_quorum_(notice.quorate, std::move(notice.members));
     }
-    if (failed_) return fail(Errno::InputOutput, "a notice of quorum was lost");
+    if (failed_) return fail(Errno::InputOutput, "a quorum notification was lost");
     return check_corosync(result, "quorum_dispatch");
 }
 

@@ -24,7 +24,8 @@ std::string path_to_log(const GroupOperation& operation) {
 
 void ChangeQueue::hold(HeldChange change) {
     if (held_.size() >= held_max_) {
-        if (change.done) change.done(fail(Errno::Busy, "too many changes wait; nothing was sent"));
+        if (change.done)
+            change.done(fail(Errno::Busy, "too many pending changes; nothing was sent"));
         return;
     }
     held_.push_back(std::move(change));
@@ -86,10 +87,10 @@ void ChangeQueue::give_up_sent(const std::string& reason) {
         if (flying.path.empty() || ++named > kPathsLogged) continue;
         paths += (paths.empty() ? ": " : ", ") + flying.path;
     }
-    log_->warn("{} of this node's changes were on their way, and may happen yet{}", sent.size(),
-               paths);
+    log_->warn("outcome unknown for {} in-flight changes, which may still be applied{}",
+               sent.size(), paths);
     for (auto& [count, flying] : sent) {
-        flying.own.done(fail(Errno::TimedOut, reason + "; the change may still happen"));
+        flying.own.done(fail(Errno::TimedOut, reason + "; the change may still be applied"));
     }
 }
 

@@ -201,7 +201,7 @@ void ClusterNode::on_applier_ready(const Status& ready) {
     if (!ready) {
         refusal_.set(ready.error());
         queue_.refuse_held(ready.error().code, ready.error().detail);
-        log_->error("this node stays out of the group: {}", ready.error().detail);
+        log_->error("cannot rejoin the group: {}", ready.error().detail);
         return configuration_.not_ready();
     }
     refusal_.set({});
@@ -214,7 +214,7 @@ void ClusterNode::on_applier_broken(const Error& error) {
     const bool disk = error.code == Errno::NoSpace || error.code == Errno::InputOutput ||
                       error.code == Errno::ReadOnly;
     refusal_.set(disk ? error : Error{Errno::Busy, error.detail});
-    configuration_.feed(ApplierFailed{"what was ordered cannot be stored here: " + error.detail});
+    configuration_.feed(ApplierFailed{"cannot store a replicated change: " + error.detail});
 }
 
 void ClusterNode::begin_anew(const std::string& reason) {
@@ -243,10 +243,10 @@ struct ClusterNode::Performer {
     void operator()(StopReadingUpdates stop) const { node.works_.emplace_back(stop); }
     void operator()(ComputeChecksum compute) const { node.works_.emplace_back(std::move(compute)); }
     void operator()(const Refuse& refuse) const {
-        node.queue_.answer_sent(refuse.own_count,
-                                {Errno::TimedOut,
-                                 "this node could not apply the change when its turn came; others "
-                                 "may have done so"});
+        node.queue_.answer_sent(
+            refuse.own_count,
+            {Errno::TimedOut,
+             "this node could not apply the change; other nodes may have applied it"});
     }
     /// Other members may have the changes that were sent, and may apply them.
     void operator()(const Leave& leave) const {
@@ -256,9 +256,9 @@ struct ClusterNode::Performer {
     void operator()(const VerifyFinished& verified) const {
         node.verification_ = Verification{verified.number, verified.equal, node.options_.clock()};
         if (verified.equal) {
-            node.log_->info("verification {}: equal", verified.number);
+            node.log_->info("verification {}: checksums match", verified.number);
         } else {
-            node.log_->error("verification {}: this node's tree differs", verified.number);
+            node.log_->error("verification {}: checksum mismatch on this node", verified.number);
         }
     }
     /// The link has done the rest.

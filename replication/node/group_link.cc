@@ -21,7 +21,7 @@ std::string names_of(const GroupMachine& machine, const std::vector<Member>& mem
     std::string text;
     for (const Member& member : members) {
         text += (text.empty() ? "node " : ", node ") + std::to_string(member.node.value());
-        if (machine.is_absent(member)) text += " (not in corosync's ring)";
+        if (machine.is_absent(member)) text += " (not in the corosync membership)";
     }
     return text;
 }
@@ -71,7 +71,7 @@ void GroupLink::feed(const Event& event) {
     // that tree, and would be performed twice; one that was never sent was made for the old tree.
     const bool careful = conduct_ != Conduct::AsTheOriginal;
     if (careful && std::holds_alternative<AwaitingUpdates>(machine_->mode())) {
-        drop_normal("this node has taken over another tree", Errno::Busy);
+        drop_normal("this node resynced from another member", Errno::Busy);
     }
 }
 
@@ -87,7 +87,7 @@ void GroupLink::carry_out(Effects effects) {
         }
         if (const auto* left = std::get_if<Leave>(&effect)) leave(left->reason);
         if (const auto* missing = std::get_if<LeftOut>(&effect)) {
-            log_->warn("{}: the group goes on without node {}: {}", group_name(kind_),
+            log_->warn("{}: continuing the state sync without node {}: {}", group_name(kind_),
                        missing->member.node.value(), missing->why);
         }
         owner_.perform(std::move(effect));
@@ -113,9 +113,9 @@ void GroupLink::drop_normal(const std::string& why, Errno unsent) {
 /// `why` it is not sent again.
 void GroupLink::give_up(std::uint64_t own_count, const std::string& why, Errno unsent) {
     if (own_count > highest_sent_) {
-        owner_.given_up(own_count, {unsent, "the change could not be sent; nothing has happened"});
+        owner_.given_up(own_count, {unsent, "cannot send the change; it was not applied"});
     } else {
-        owner_.given_up(own_count, {Errno::TimedOut, why + "; it may have happened"});
+        owner_.given_up(own_count, {Errno::TimedOut, why + "; it may have been applied"});
     }
 }
 
@@ -130,7 +130,7 @@ bool GroupLink::send_one(const std::string& bytes, Status& sent) {
     if (!blocked_since_) blocked_since_ = ports_.now();
     if (ports_.now() - *blocked_since_ < kBlockedMax) return false;
     blocked_since_.reset();
-    sent = fail(Errno::Busy, "corosync has taken no message for ten seconds");
+    sent = fail(Errno::Busy, "corosync has not accepted a message for 10 s");
     return true;
 }
 
@@ -163,8 +163,8 @@ void GroupLink::flush_normal() {
             // Nobody waits for a value, so nobody would repeat it. All of them travel when this node joins.
             return feed(SendFailed{sent.error().detail});
         }
-        log_->warn("{}: a change could not be sent: {}", group_name(kind_), sent.error().detail);
-        give_up(count, "the change could not be sent again");
+        log_->warn("{}: cannot send a change: {}", group_name(kind_), sent.error().detail);
+        give_up(count, "cannot resend the change");
     }
 }
 
@@ -216,7 +216,7 @@ bool GroupLink::dispatch(int most) {
         const Status dispatched = group_->dispatch_one();
         if (!dispatched && dispatched.error().code == Errno::TryAgain) return false;  // no more
         if (!dispatched) {
-            lose_connection("corosync is gone: " + dispatched.error().detail);
+            lose_connection("lost the connection to corosync: " + dispatched.error().detail);
             return false;
         }
         leave_handle();
@@ -245,7 +245,7 @@ void GroupLink::connect() {
     group_ = std::move(*group);
     if (!machine_) machine_.emplace(kind_, group_->self(), conduct_);
     if (machine_->self() != group_->self()) {
-        log_->error("{}: corosync calls this node {} now and {} before; restart the daemon",
+        log_->error("{}: corosync node ID changed to {} from {}; restart the daemon",
                     group_name(kind_), group_->self().node.value(), machine_->self().node.value());
         group_.reset();
     }
@@ -315,7 +315,8 @@ void GroupLink::say_who_is_missing() {
     if (waits.empty() || missing == said_missing_) return;
     said_missing_ = std::move(missing);
     log_->warn(
-        "{}: everybody waits for {}; changes wait as well. See whether the daemon there answers",
+        "{}: state sync is waiting for {} and writes are blocked; check that the daemon on that "
+        "node is responding",
         group_name(kind_), waits);
 }
 

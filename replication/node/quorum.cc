@@ -43,15 +43,15 @@ std::uint32_t Quorum::votes_of_group(const std::vector<NodeId>& members) const {
 }
 
 std::string Quorum::why_not(const std::vector<NodeId>& members) const {
-    if (!corosync_) return "corosync is not there";
-    if (!votes_) return "corosync says so";
+    if (!corosync_) return "corosync is not reachable";
+    if (!votes_) return "corosync reports no quorum";
     if (daemons_are_few(members)) {
         return "the daemons in the group have " + std::to_string(votes_of_group(members)) + " of " +
                std::to_string(votes_->expected) + " votes, " + std::to_string(votes_->needed) +
-               " are needed with --ack=rotation";
+               " required with --ack=rotation";
     }
-    return std::to_string(votes_->total) + " of " + std::to_string(votes_->expected) +
-           " votes are here, " + std::to_string(votes_->needed) + " are needed";
+    return std::to_string(votes_->total) + " of " + std::to_string(votes_->expected) + " votes, " +
+           std::to_string(votes_->needed) + " required";
 }
 
 }  // namespace cfsgate::replication

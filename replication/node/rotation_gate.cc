@@ -7,7 +7,7 @@ namespace cfsgate::replication {
 namespace {
 
 constexpr const char* kUnknown =
-    "; the change is applied here, and nobody knows whether the others have it";
+    "; the change was applied on this node, but other nodes may not have received it";
 
 void answer_all(std::vector<RotationGate::Answer> answers, const Status& status) {
     for (const auto& answer : answers) answer(status);
@@ -18,7 +18,7 @@ void answer_all(std::vector<RotationGate::Answer> answers, const Status& status)
 void RotationGate::add(Sequence record, Answer answer) {
     if (record <= overwritten_) {
         return answer(fail(Errno::TimedOut,
-                           std::string("the tree of another member was taken over") + kUnknown));
+                           std::string("this node resynced from another member") + kUnknown));
     }
     waiting_.push_back(std::move(answer));
 }
@@ -40,7 +40,7 @@ void RotationGate::marker_back(const Status& back) {
 
 void RotationGate::overwritten(Sequence upto) {
     overwritten_ = upto;
-    release("the tree of another member was taken over");
+    release("this node resynced from another member");
 }
 
 void RotationGate::release(const std::string& reason) {

@@ -102,7 +102,7 @@ Result<LogEntry> decode_log_entry(std::string_view bytes) {
     const std::size_t tag = in.take<std::uint8_t>();
     const std::size_t message = in.take<std::uint32_t>();
     if (node == 0 || user == 0 || tag == 0 || message == 0) {
-        return fail(Errno::BadMessage, "log entry: a string without its end");
+        return fail(Errno::BadMessage, "log entry: unterminated string");
     }
     entry.node = in.take_c_string(node);
     entry.user = in.take_c_string(user);
@@ -117,12 +117,12 @@ LogRing::LogRing() : bytes_(kLogRingBytes, '\0') { set_field(0, kLogRingBytes); 
 
 Result<LogRing> LogRing::read(std::string_view bytes) {
     LogRing ring;
-    if (bytes.size() != kLogRingBytes) return fail(Errno::BadMessage, "log ring: another size");
+    if (bytes.size() != kLogRingBytes) return fail(Errno::BadMessage, "log ring: unexpected size");
     ring.bytes_ = bytes;
     const std::uint32_t newest = ring.field(kNewestAt);
     if (ring.field(0) != kLogRingBytes || newest + kHeaderBytes > kLogRingBytes ||
         (newest != 0 && newest < kFirstEntry)) {
-        return fail(Errno::BadMessage, "log ring: its newest entry lies outside");
+        return fail(Errno::BadMessage, "log ring: the newest entry is out of bounds");
     }
     return ring;
 }

@@ -46,7 +46,8 @@ Values::Values(std::string node, std::string address, WallClock clock)
 
 Status Values::set(std::string_view key, std::string_view value) {
     if (value.size() > kValueBytesMax) {
-        return fail(Errno::FileTooBig, std::string(key) + ": a value has 32 KiB at most");
+        return fail(Errno::FileTooBig,
+                    std::string(key) + ": the value exceeds the limit of 32 KiB");
     }
     key = key.substr(0, kValueKeyBytesMax);
     MetricObserver observer;
@@ -54,7 +55,7 @@ Status Values::set(std::string_view key, std::string_view value) {
         const MutexLock lock(mutex_);
         const bool was_there = tables_.find(node_)->second.contains(key);
         if (apply(node_, key, value) == Outcome::Refused) {
-            return fail(Errno::Invalid, std::string(key) + ": the value cannot be used");
+            return fail(Errno::Invalid, std::string(key) + ": invalid value");
         }
         if (!value.empty()) {
             removed_.erase(std::string(key));

@@ -49,7 +49,8 @@ std::string encode_base64(std::string_view bytes) {
 }
 
 Result<std::string> decode_base64(std::string_view text) {
-    if (text.size() % 4 != 0) return fail(Errno::BadMessage, "base64: length is no multiple of 4");
+    if (text.size() % 4 != 0)
+        return fail(Errno::BadMessage, "base64: length is not a multiple of 4");
     const std::size_t padding = padding_of(text);
     const std::size_t digits = text.size() - padding;
     std::string bytes;
@@ -58,7 +59,7 @@ Result<std::string> decode_base64(std::string_view text) {
     unsigned held = 0;  // number of bits in `bits` that are not yet written
     for (std::size_t i = 0; i < digits; ++i) {
         const std::uint32_t value = value_of(text[i]);
-        if (value == 64) return fail(Errno::BadMessage, "base64: a character out of place");
+        if (value == 64) return fail(Errno::BadMessage, "base64: invalid character");
         bits = (bits << 6 | value) & 0xffffU;
         held += 6;
         if (held >= 8) {
@@ -66,7 +67,8 @@ Result<std::string> decode_base64(std::string_view text) {
             bytes += static_cast<char>(bits >> held & 0xffU);
         }
     }
-    if ((bits & ((1U << held) - 1)) != 0) return fail(Errno::BadMessage, "base64: stray bits");
+    if ((bits & ((1U << held) - 1)) != 0)
+        return fail(Errno::BadMessage, "base64: nonzero padding bits");
     return bytes;
 }
 

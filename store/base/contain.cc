@@ -26,7 +26,7 @@ std::string describe_current() {
     } catch (const std::exception& error) {
         return error.what();
     } catch (...) {
-        return "of an unknown kind";
+        return "unknown exception type";
     }
 }
 
@@ -43,7 +43,7 @@ Error detail::on_contained(const char* what) noexcept {
     // Memory may be what is missing.
     try {
         const std::string why =
-            std::string("an exception while ") + what + ": " + describe_current();
+            std::string("unexpected exception while ") + what + ": " + describe_current();
         if (number <= kToldAtFirst || number % kToldThen == 0) {
             if (observer()) {
                 observer()(why);

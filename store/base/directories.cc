@@ -30,18 +30,19 @@ bool is_ours(const struct stat& info) { return info.st_uid == 0 || info.st_uid =
 
 tl::unexpected<Error> refuse_owner(const std::string& path, const struct stat& info) {
     return fail(Errno::NoAccess,
-                path + ": belongs to the user " + std::to_string(info.st_uid) +
-                    ", who could have root write to other files; choose a directory that only root "
-                    "can write to, or give it to root: chown -h root " +
+                path + ": insecure directory: owned by user " + std::to_string(info.st_uid) +
+                    ", who could redirect root's writes to other files; choose a directory that "
+                    "only root can write to, or run: chown -h root " +
                     path);
 }
 
 tl::unexpected<Error> refuse_mode(const std::string& path) {
-    return fail(Errno::NoAccess,
-                path +
-                    ": its group or everybody may write to it, and could have root write to other "
-                    "files; choose a directory that only root can write to, or: chmod go-w " +
-                    path);
+    return fail(
+        Errno::NoAccess,
+        path +
+            ": insecure directory: writable by group or others, who could redirect root's writes "
+            "to other files; choose a directory that only root can write to, or run: chmod go-w " +
+            path);
 }
 
 class Walk {
@@ -99,7 +100,7 @@ private:
         if (::lstat(path.c_str(), &info) != 0) {
             if (errno != ENOENT || !step.mode) return fail_posix(errno, path);
             if (::mkdir(path.c_str(), *step.mode) != 0 && errno != EEXIST) {
-                return fail_posix(errno, path + ": create directory");
+                return fail_posix(errno, path + ": cannot create directory");
             }
         } else if (S_ISLNK(info.st_mode)) {
             if (others_write && !is_ours(info)) return refuse_owner(path, info);

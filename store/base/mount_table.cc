@@ -94,7 +94,7 @@ Result<std::string> to_mount_point(const std::string& path) {
     fs::path whole = fs::absolute(path, error).lexically_normal();
     if (!whole.has_filename()) whole = whole.parent_path();  // "/a/b/" ends in an empty name
     if (error || !whole.has_filename()) {
-        return fail(Errno::Invalid, path + ": no directory to mount on");
+        return fail(Errno::Invalid, path + ": not a valid mount point");
     }
     const fs::path directory = fs::canonical(whole.parent_path(), error);
     if (error) return fail_posix(error.value(), whole.parent_path().string());

@@ -198,7 +198,7 @@ std::string encode_takeover_record(const TakeoverRecord& record,
 Result<TakeoverRecord> decode_takeover_record(std::string_view bytes) {
     ByteReader in(bytes);
     if (in.take<std::uint8_t>() != kTakeoverRecord) {
-        return fail(Errno::BadMessage, "journal record: no takeover");
+        return fail(Errno::BadMessage, "journal record: not a state transfer");
     }
     TakeoverRecord record;
     record.head.version = Version(in.take<std::uint64_t>());
@@ -217,7 +217,7 @@ Result<TakeoverRecord> decode_takeover_record(std::string_view bytes) {
         std::string_view content;
         Inode inode = take_entry(in, &content);
         if (in.failed() || !content_fits(inode, content)) {
-            return fail(Errno::BadMessage, "journal record: an entry is damaged");
+            return fail(Errno::BadMessage, "journal record: corrupt entry");
         }
         record.entries.push_back({std::move(inode), std::string(content)});
     }
@@ -233,7 +233,7 @@ Result<RecordHead> decode_record_head(std::string_view bytes) {
     in.take<std::uint32_t>();  // the node, of a takeover the tree's last writer
     head.time = in.take<std::uint32_t>();
     if (takeover) head.time = in.take<std::uint32_t>();
-    if (in.failed()) return fail(Errno::BadMessage, "journal record: cut short");
+    if (in.failed()) return fail(Errno::BadMessage, "journal record: truncated");
     return head;
 }
 

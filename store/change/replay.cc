@@ -30,7 +30,7 @@ Result<std::optional<InodeNumber>> replay_record(TreeWriter& tree, std::string_v
     ApplyContext context{tree, guests, leases, counters, nobody};
     const Applied applied = apply(context, record.operation, record.stamp);
     if (!applied.ok || applied.version != record.version) {
-        return fail(Errno::Corrupt, "does not apply to the tree");
+        return fail(Errno::Corrupt, "does not apply to the current state");
     }
     return std::optional<InodeNumber>(applied.inode);
 }
@@ -49,7 +49,7 @@ Result<std::optional<InodeNumber>> Replay::add(Sequence sequence, std::string_vi
     }
     const std::string record = "journal record " + std::to_string(sequence.value());
     if (sequence.value() != tree_->journal().value() + 1) {
-        return fail(Errno::NotFound, record + ": records are missing before it");
+        return fail(Errno::NotFound, record + ": preceding records are missing");
     }
     auto entry = replay_record(*tree_, payload);
     if (!entry) {

@@ -26,13 +26,14 @@ Status check_entry(const Inode& inode, std::string_view content) {
             inode.size == 0 && content.empty()) {
             return {};
         }
-        return refuse(inode.number, "this is no root");
+        return refuse(inode.number, "invalid root entry");
     }
-    if (find_name_fault(inode.name)) return refuse(inode.number, "its name cannot be");
+    if (find_name_fault(inode.name)) return refuse(inode.number, "invalid name");
     if (inode.is_directory() && (inode.size != 0 || inode.unbacked)) {
-        return refuse(inode.number, "a directory with content");
+        return refuse(inode.number, "directory has content");
     }
-    if (!content_fits(inode, content)) return refuse(inode.number, "content and size disagree");
+    if (!content_fits(inode, content))
+        return refuse(inode.number, "size does not match the content");
     return {};
 }
 
@@ -139,7 +140,7 @@ Status apply_takeover(TreeWriter& tree, const TakeoverPlan& plan) {
     for (const auto& [number, step] : plan.steps) {
         if (!step.after) continue;
         const auto taken = tree.lookup(step.after->parent, step.after->name);
-        if (taken) return refuse(number, "another entry has its name");
+        if (taken) return refuse(number, "duplicate name");
         if (taken.error().code != Errno::NotFound) return tl::unexpected(taken.error());
         CFSGATE_TRY(tree.put_in(*step.after, step.content));
     }
@@ -206,7 +207,7 @@ Status replay_takeover(TreeWriter& tree, const TakeoverRecord& record) {
     if (record.index == kUncheckedIndex) return {};
     const Index index = CFSGATE_TRY(compute_index(tree));
     if (Sha256::of(encode_index(index)) != record.index) {
-        return fail(Errno::Corrupt, "the result is not the tree of that time");
+        return fail(Errno::Corrupt, "the replayed state does not match the recorded state");
     }
     return {};
 }

@@ -100,7 +100,7 @@ Status check_table(sqlite3* database, const std::string& file) {
     auto table = CFSGATE_TRY(sqlite::prepare(
         database, "SELECT 1 FROM sqlite_master WHERE type = 'table' AND name = 'tree'", file));
     if (!CFSGATE_TRY(sqlite::step(table.get(), file))) {
-        return fail(Errno::Corrupt, file + ": there is no table 'tree'");
+        return fail(Errno::Corrupt, file + ": table 'tree' does not exist");
     }
     std::vector<std::string> present;
     auto columns = CFSGATE_TRY(
@@ -120,7 +120,7 @@ Status check_table(sqlite3* database, const std::string& file) {
 Status check_pages(sqlite3* database, const std::string& file) {
     auto check = CFSGATE_TRY(sqlite::prepare(database, "PRAGMA quick_check(1)", file));
     if (!CFSGATE_TRY(sqlite::step(check.get(), file)) || text_of(check.get(), 0) != "ok") {
-        return fail(Errno::Corrupt, file + ": damaged: " + std::string(text_of(check.get(), 0)));
+        return fail(Errno::Corrupt, file + ": corrupt: " + std::string(text_of(check.get(), 0)));
     }
     return {};
 }
@@ -204,7 +204,7 @@ private:
         const int type = type_of(kData);
         // Text is what an edit by hand leaves; its bytes are the content all the same.
         if (type != SQLITE_NULL && type != SQLITE_BLOB && type != SQLITE_TEXT) {
-            refuse("data is neither bytes nor NULL");
+            refuse("data is neither a blob nor NULL");
             return {};
         }
         const auto data = text_of(row_, kData);
@@ -217,7 +217,7 @@ private:
             return {};
         }
         if (data.size() > limits::kFileBytesMax) {
-            refuse(std::to_string(data.size()) + " bytes of data are too many");
+            refuse(std::to_string(data.size()) + " bytes of data exceed the maximum file size");
             return {};
         }
         return std::string(data);
@@ -243,7 +243,7 @@ void add_row(ConfigDb& tree, Entry entry, bool& has_header, Problems& problems) 
         return;
     }
     if (has_header) {
-        problems.add(row_name(kRootInode, entry.inode.name), "the inode is there twice");
+        problems.add(row_name(kRootInode, entry.inode.name), "duplicate inode");
     }
     has_header = true;
     tree.head = {entry.inode.version, entry.inode.writer, entry.inode.mtime};

@@ -152,7 +152,7 @@ bool has_logs(const std::string& database) {
 /// Errors: NotFound, and what the system says.
 Status rename_file(const std::string& from, const std::string& to) {
     if (std::rename(from.c_str(), to.c_str()) == 0) return {};
-    return fail_posix(errno, from + ": rename to " + to);
+    return fail_posix(errno, from + ": cannot rename to " + to);
 }
 
 Status rename_if_there(const std::string& from, const std::string& to) {
@@ -271,7 +271,7 @@ Status write_config_db_copy(const std::string& directory, const TreeHead& head,
         known = CFSGATE_TRY(find_known(directory, *present));
         if (!known) {
             remove_unfinished(directory);
-            return fail(Errno::Exists, database + ": somebody else has put it there or changed it");
+            return fail(Errno::Exists, database + ": was created or modified externally");
         }
         known->fingerprint = *present;
     }

@@ -52,7 +52,7 @@ private:
         for (std::size_t i = 1; i < tree_.entries.size(); ++i) {
             const Inode& inode = tree_.entries[i].inode;
             if (inode.number == tree_.entries[i - 1].inode.number) {
-                refuse(inode, "the inode is there twice");
+                refuse(inode, "duplicate inode");
             }
         }
     }
@@ -96,7 +96,7 @@ private:
             const auto circle = std::find(way.begin(), way.end(), at);
             for (auto member = circle; member != way.end(); ++member) {
                 refuse(**member, "parent " + number((*member)->parent) +
-                                     " is the entry itself or lies below it");
+                                     " is the entry itself or one of its descendants");
             }
         }
     }
@@ -120,7 +120,7 @@ private:
             if (!vmid) continue;
             const auto [first, added] = seen.try_emplace(*vmid, &entry.inode);
             if (!added) {
-                refuse(entry.inode, "VMID " + std::to_string(*vmid) + " is also that of " +
+                refuse(entry.inode, "VMID " + std::to_string(*vmid) + " is also used by " +
                                         row_name(first->second->number, first->second->name));
             }
         }

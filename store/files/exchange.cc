@@ -144,7 +144,7 @@ private:
     Status move_file(const std::string& from, const std::string& to) const {
         CFSGATE_TRY(step());
         if (std::rename(from.c_str(), to.c_str()) == 0 || errno == ENOENT) return {};
-        return fail_posix(errno, from + ": move to " + to);
+        return fail_posix(errno, from + ": cannot move to " + to);
     }
 
     std::string directory_;
@@ -180,7 +180,7 @@ Result<std::string> begin_new_store(const std::string& directory) {
     const std::string folder = directory + "/" + kNewStore;
     std::error_code error;
     std::filesystem::remove_all(folder, error);
-    if (error) return fail_posix(error.value(), folder + ": remove what was left there");
+    if (error) return fail_posix(error.value(), folder + ": cannot remove leftover files");
     if (::mkdir(folder.c_str(), 0700) != 0) return fail_posix(errno, folder);
     const std::string aside = folder_for_old_files(folder);
     if (::mkdir(aside.c_str(), 0700) != 0) return fail_posix(errno, aside);
@@ -227,11 +227,11 @@ Result<std::optional<std::string>> finish_exchange(const std::string& directory,
     const std::string made = directory + "/" + marker->made;
     const bool out = marker->step == Marker::Step::Out;
     if (!exists(made + "/" + kStateFileName) || (out && !exists(made + "/" + kMoveOut))) {
-        return fail(Errno::Corrupt, made +
-                                        ": the new store that was being put in place is gone; the "
-                                        "former one is in " +
-                                        directory + " and " + directory + "/" + marker->aside +
-                                        ": put its files together again, the one named state last");
+        return fail(Errno::Corrupt,
+                    made +
+                        ": the replacement store is missing; the previous store is split between " +
+                        directory + " and " + directory + "/" + marker->aside +
+                        ": move its files back into one directory, the file named state last");
     }
     CFSGATE_TRY(Performer(directory, before_step).go_on(*marker));
     return std::optional<std::string>(marker->aside);

@@ -145,13 +145,13 @@ Status write_all(int fd, std::string_view bytes, std::uint64_t offset, const std
 }
 
 Status sync_data(int fd, const std::string& path) {
-    if (::fdatasync(fd) != 0) return fail_posix(errno, path + ": flush to the disk");
+    if (::fdatasync(fd) != 0) return fail_posix(errno, path + ": cannot flush to disk");
     return {};
 }
 
 Status sync_directory(const std::string& directory) {
     const UniqueFd fd = CFSGATE_TRY(open_file(directory, O_RDONLY | O_DIRECTORY));
-    if (::fsync(fd.get()) != 0) return fail_posix(errno, directory + ": flush to the disk");
+    if (::fsync(fd.get()) != 0) return fail_posix(errno, directory + ": cannot flush to disk");
     return {};
 }
 

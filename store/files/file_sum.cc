@@ -58,12 +58,12 @@ Result<FileSum> sum_file(const std::string& path) {
     std::thread helper;
     if (sum.pieces.size() > 1) {
         const auto help = [&] {
-            if (!contain("reading a file for its checksum", work)) error = EIO;
+            if (!contain("computing a file checksum", work)) error = EIO;
         };
         // Without a second thread the first one does it all.
         contain("starting a thread", [&] { helper = std::thread(help); });
     }
-    if (!contain("reading a file for its checksum", work)) error = EIO;
+    if (!contain("computing a file checksum", work)) error = EIO;
     if (helper.joinable()) helper.join();
     if (const int code = error) return fail_posix(code, path);
     return sum;

@@ -108,11 +108,11 @@ Status Journal::note_segments(const std::vector<std::uint64_t>& numbers) {
         const auto header = read_segment_header(options_.directory, number);
         if (!header && !is_damage(header.error())) return tl::unexpected(header.error());
         if (!header) {
-            log_->error("{}; left out", header.error().detail);
+            log_->error("skipping journal segment: {}", header.error().detail);
             continue;
         }
         if (!header->belongs_to(options_.store_id, number)) {
-            return fail(Errno::Corrupt, path + ": belongs to another store or place");
+            return fail(Errno::Corrupt, path + ": belongs to another store or journal position");
         }
         MutexLock lock(mutex_);
         add_segment(segments_, {.number = number, .first = header->first});
@@ -146,7 +146,7 @@ Status Journal::adopt(std::vector<std::uint64_t> numbers) {
     };
     CFSGATE_TRY(read_last());
     if (!numbers.empty() && was_never_begun(numbers.back(), last)) {
-        log_->warn("{}: was never begun, and is made anew", path_);
+        log_->warn("recreating uninitialized journal segment {}", path_);
         segment_to_begin_ = numbers.back();
         numbers.pop_back();
         CFSGATE_TRY(read_last());
@@ -165,20 +165,20 @@ Status Journal::adopt(std::vector<std::uint64_t> numbers) {
     }
     if (appended() >= options_.known.last) return {};
     return fail(Errno::Corrupt, options_.directory + ": the journal ends at record " +
-                                    std::to_string(appended().value()) + ", and record " +
+                                    std::to_string(appended().value()) + ", but record " +
                                     std::to_string(options_.known.last.value()) +
                                     " had been written");
 }
 
 Status Journal::check_end(const SegmentInfo& last) const {
     if (last.cut_short()) {
-        return fail(Errno::Corrupt, path_ + ": is cut short: " + std::to_string(last.file_bytes) +
+        return fail(Errno::Corrupt, path_ + ": truncated to " + std::to_string(last.file_bytes) +
                                         " bytes of " + std::to_string(last.made_bytes));
     }
     const std::uint64_t next = last.first.value() + last.records;
     if (last.damaged || next <= options_.known.last.value()) {
         return fail(Errno::Corrupt, path_ + ": record " + std::to_string(next) +
-                                        " is damaged, and it had been flushed or applied");
+                                        " is corrupt, although it had been flushed or applied");
     }
     return {};
 }
@@ -209,7 +209,7 @@ Status Journal::begin_writing() {
     if (segment_to_begin_ != 0) return begin_segment(segment_to_begin_, 0);
     if (!end_is_torn_) return {};
     // Records behind a torn one would continue the chain, were it written again as it was.
-    log_->warn("{}: erasing an unfinished write behind record {}", path_, appended().value());
+    log_->warn("discarding torn write in {} after record {}", path_, appended().value());
     CFSGATE_TRY(erase(offset_, size_));
     CFSGATE_TRY(sync());
     return {};
@@ -334,7 +334,7 @@ Status Journal::check_place() {
     const auto found = file_identity(path_);
     if (found && *found == file_identity_) return {};
     return give_up({Errno::InputOutput,
-                    found ? path_ + ": another file has taken its place" : found.error().detail});
+                    found ? path_ + ": was replaced by another file" : found.error().detail});
 }
 
 tl::unexpected<Error> Journal::give_up(const Error& error) {
@@ -352,7 +352,8 @@ tl::unexpected<Error> Journal::give_up_locked(const Error& error) {
 Status Journal::not_failed() const {
     if (!failed_) return {};
     const MutexLock lock(mutex_);
-    return fail(Errno::InputOutput, "the journal has failed earlier: " + failure_.detail);
+    return fail(Errno::InputOutput,
+                "the journal is unavailable after an earlier failure: " + failure_.detail);
 }
 
 Result<Sequence> Journal::sync() {

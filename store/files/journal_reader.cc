@@ -26,7 +26,7 @@ Result<JournalReader> JournalReader::open(const std::string& directory, std::uin
         const std::string path = segment_path(directory, number);
         auto header = read_segment_header(directory, number);
         if (header && !header->belongs_to(store_id, number)) {
-            header = fail(Errno::Corrupt, path + ": belongs to another store or place");
+            header = fail(Errno::Corrupt, path + ": belongs to another store or journal position");
         }
         if (!header && !is_damage(header.error())) return tl::unexpected(std::move(header).error());
         if (!header) {

@@ -21,7 +21,7 @@ Result<JournalTail::Stretch> JournalTail::find_next() const {
         return Stretch{std::move(reader), segment.end};
     }
     return fail(Errno::NotFound,
-                "journal record " + std::to_string(next.value()) + " is not kept any more");
+                "journal record " + std::to_string(next.value()) + " is no longer retained");
 }
 
 Status JournalTail::read(Sequence upto, std::size_t most, const RecordSink& sink) {

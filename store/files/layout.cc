@@ -63,14 +63,14 @@ Result<std::string> free_name(const std::string& directory, const std::string& n
         if (errno == ENOENT) return free;
         return fail_posix(errno, directory + "/" + free);
     }
-    return fail(Errno::Exists, directory + "/" + name + ": exists already");
+    return fail(Errno::Exists, directory + "/" + name + ": already exists");
 }
 
 Status set_aside(const std::string& directory, const std::string& name) {
     const std::string aside = CFSGATE_TRY(free_name(directory, kDamagedPrefix + name));
     const std::string path = directory + "/" + name;
     if (std::rename(path.c_str(), (directory + "/" + aside).c_str()) == 0) return {};
-    return fail_posix(errno, path + ": rename to " + aside);
+    return fail_posix(errno, path + ": cannot rename to " + aside);
 }
 
 }  // namespace cfsgate::store

@@ -168,16 +168,16 @@ Result<SegmentHeader> decode_segment_header(std::string_view bytes, const std::s
     header.file_bytes = in.take<std::uint64_t>();
     if (header.file_bytes == 0) header.file_bytes = kOldSegmentBytes;
     if (in.failed() || bytes.size() < kSegmentHeaderBytes || magic != kSegmentMagic) {
-        return fail(Errno::Corrupt, path + ": no journal segment");
+        return fail(Errno::Corrupt, path + ": not a journal segment");
     }
     ByteReader tail(bytes.substr(kSegmentHeaderBytes - 4, 4));
     header.crc = tail.take<std::uint32_t>();
     if (header.crc != Crc32c::of(bytes.substr(0, kSegmentHeaderBytes - 4))) {
-        return fail(Errno::Corrupt, path + ": the segment's header is damaged");
+        return fail(Errno::Corrupt, path + ": corrupt segment header");
     }
     if (format != kSegmentFormat) {
         return fail(Errno::Corrupt,
-                    path + ": journal format " + std::to_string(format) + " is not known");
+                    path + ": journal format " + std::to_string(format) + " is not supported");
     }
     return header;
 }
@@ -192,8 +192,8 @@ Result<SegmentPlace> SegmentReader::first_place(const std::string& directory, st
                                                 std::uint64_t store_id) {
     const SegmentHeader header = CFSGATE_TRY(read_segment_header(directory, number));
     if (!header.belongs_to(store_id, number)) {
-        return fail(Errno::Corrupt,
-                    segment_path(directory, number) + ": belongs to another store or place");
+        return fail(Errno::Corrupt, segment_path(directory, number) +
+                                        ": belongs to another store or journal position");
     }
     return SegmentPlace{number, kSegmentHeaderBytes, header.crc, header.first};
 }
@@ -215,7 +215,7 @@ Result<std::string_view> SegmentReader::bytes_from_here(std::size_t size) {
             const ssize_t count =
                 ::pread(file_.get(), piece_.data() + filled, piece_.size() - filled,
                         static_cast<off_t>(piece_offset_ + filled));
-            if (count < 0) return fail_posix(errno, "the journal cannot be read");
+            if (count < 0) return fail_posix(errno, "cannot read the journal");
             if (count == 0) break;
             filled += static_cast<std::size_t>(count);
         }
@@ -269,7 +269,7 @@ Result<SegmentInfo> scan_segment_bytes(std::string_view bytes, const std::string
                                        const RecordSink& sink) {
     const SegmentHeader header = CFSGATE_TRY(decode_segment_header(bytes, path));
     if (!header.belongs_to(store_id, number)) {
-        return fail(Errno::Corrupt, path + ": belongs to another store or place");
+        return fail(Errno::Corrupt, path + ": belongs to another store or journal position");
     }
     SegmentInfo info;
     info.number = number;
@@ -306,7 +306,7 @@ Result<std::optional<std::string>> change_segment(const std::string& directory,
     const std::uint64_t next = info.first.value() + info.records;
     if (next < end.value() && !all_zero(std::string_view(before).substr(info.end))) {
         return fail(Errno::Corrupt, path + ": record " + std::to_string(next) +
-                                        " is damaged, and there may be others behind it");
+                                        " is corrupt, and more records may follow it");
     }
     std::string bytes = before.substr(0, kSegmentHeaderBytes);
     std::uint32_t crc = CFSGATE_TRY(decode_segment_header(bytes, path)).crc;

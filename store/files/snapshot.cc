@@ -99,7 +99,7 @@ Result<SnapshotHeader> take_header(ByteReader& in, const std::string& path) {
     const bool known = in.take_bytes(kSnapshotMagic.size()) == kSnapshotMagic;
     const auto format = in.take<std::uint32_t>();
     if (!known || format != kSnapshotFormat)
-        return fail(Errno::Corrupt, path + ": not a known snapshot");
+        return fail(Errno::Corrupt, path + ": not a snapshot in a supported format");
     SnapshotHeader header;
     header.store_id = in.take<std::uint64_t>();
     header.journal = Sequence(in.take<std::uint64_t>());
@@ -107,7 +107,7 @@ Result<SnapshotHeader> take_header(ByteReader& in, const std::string& path) {
     header.head.writer = NodeId(in.take<std::uint32_t>());
     header.head.mtime = in.take<std::uint32_t>();
     header.entries = in.take<std::uint64_t>();
-    if (in.failed()) return fail(Errno::Corrupt, path + ": cut short");
+    if (in.failed()) return fail(Errno::Corrupt, path + ": truncated");
     return header;
 }
 
@@ -125,12 +125,12 @@ Result<SnapshotHeader> read_snapshot_file(const std::string& path, const EntryRe
 
 Result<SnapshotHeader> decode_snapshot(std::string_view bytes, const std::string& path,
                                        const EntryReader& sink) {
-    if (bytes.size() < sizeof(Digest)) return fail(Errno::Corrupt, path + ": cut short");
+    if (bytes.size() < sizeof(Digest)) return fail(Errno::Corrupt, path + ": truncated");
     const std::string_view body = bytes.substr(0, bytes.size() - sizeof(Digest));
     const Digest digest = Sha256::of(body);
     if (!std::equal(digest.begin(), digest.end(), bytes.end() - sizeof(Digest),
                     [](unsigned char a, char b) { return a == static_cast<unsigned char>(b); })) {
-        return fail(Errno::Corrupt, path + ": the checksum does not fit the content");
+        return fail(Errno::Corrupt, path + ": checksum mismatch");
     }
     ByteReader in(body);
     const SnapshotHeader header = CFSGATE_TRY(take_header(in, path));
@@ -138,11 +138,11 @@ Result<SnapshotHeader> decode_snapshot(std::string_view bytes, const std::string
         std::string_view content;
         const Inode inode = take_entry(in, &content);
         if (in.failed() || !content_fits(inode, content)) {
-            return fail(Errno::Corrupt, path + ": an entry is damaged");
+            return fail(Errno::Corrupt, path + ": corrupt entry");
         }
         if (sink) CFSGATE_TRY(sink(inode, content));
     }
-    if (!in.finish("snapshot")) return fail(Errno::Corrupt, path + ": the entries do not fit");
+    if (!in.finish("snapshot")) return fail(Errno::Corrupt, path + ": inconsistent entries");
     return header;
 }
 

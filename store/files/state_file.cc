@@ -93,13 +93,13 @@ Result<StateFile> read_state_file(const std::string& directory) {
     const std::string text = CFSGATE_TRY(read_file(path));
     auto fields = parse_lines(text);
     if (fields.contains("exchange") || fields.contains("repair")) {
-        return fail(Errno::Corrupt, path +
-                                        ": a new store is being put in place, and that has not "
-                                        "ended; start the daemon or run cfsgate repair");
+        return fail(
+            Errno::Corrupt,
+            path + ": a store replacement was interrupted; start the daemon or run cfsgate repair");
     }
     if (is_whole(text) && fields.contains("format") && fields["format"] != "1") {
         return fail(Errno::Corrupt, path + ": format " + fields["format"] +
-                                        " is that of a newer release; install that one again");
+                                        " was written by a newer release; reinstall that release");
     }
     StateFile state;
     const auto journal = parse_mark(fields["journal"]);
@@ -111,7 +111,7 @@ Result<StateFile> read_state_file(const std::string& directory) {
     const std::string begins = fields["begins"];
     if (fields["format"] != "1" || !is_whole(text) || !journal || !store || !file_system ||
         !former || !word || !tree || (begins != "empty" && begins != "snapshot")) {
-        return fail(Errno::Corrupt, path + ": not a state file of this program");
+        return fail(Errno::Corrupt, path + ": not a valid cfsgate state file");
     }
     state.journal = *journal;
     state.ids = {*store, *file_system};

@@ -56,7 +56,7 @@ Result<Cursor> parse_cursor(std::string_view text) {
         const auto mark = parse_number<std::uint32_t>(text.substr(second + 1));
         if (version && record && mark) return Cursor{Version(*version), Sequence(*record), *mark};
     }
-    return fail(Errno::Invalid, "'" + std::string(text) + "' is no cursor");
+    return fail(Errno::Invalid, "'" + std::string(text) + "' is not a valid cursor");
 }
 
 Result<ChangeFeed> ChangeFeed::behind(const std::string& directory, Sequence record) {
@@ -93,9 +93,9 @@ Result<ChangeFeed> ChangeFeed::from(const std::string& directory, const Cursor& 
     const StateFile state = CFSGATE_TRY(read_state_file(directory));
     const auto common = CFSGATE_TRY(newest_common(directory, state.ids.store, cursor));
     return fail(Errno::NotFound,
-                "this node's history does not have the change of cursor " + to_string(cursor) +
-                    (common ? "; the newest version in common is " + std::to_string(common->value())
-                            : ", nor any before it"));
+                "this node's history does not contain cursor " + to_string(cursor) +
+                    (common ? "; the newest common version is " + std::to_string(common->value())
+                            : " or any earlier change"));
 }
 
 /// In their place comes the next snapshot behind them.

@@ -114,7 +114,7 @@ private:
 
 Result<std::uint64_t> need_number(std::string_view text) {
     if (const auto number = parse_number(text)) return *number;
-    return fail(Errno::Invalid, "'" + std::string(text) + "' is no number");
+    return fail(Errno::Invalid, "'" + std::string(text) + "' is not a valid number");
 }
 
 }  // namespace
@@ -179,7 +179,7 @@ Result<Position> parse_position(std::string_view text) {
     const bool is_number =
         std::all_of(text.begin(), text.end(), [](char c) { return c >= '0' && c <= '9'; });
     if (text.empty() || !is_number) {
-        if (text.empty()) return fail(Errno::Invalid, "a position is missing behind '@'");
+        if (text.empty()) return fail(Errno::Invalid, "missing position after '@'");
         return Position(std::string(text));
     }
     return Position(Version(CFSGATE_TRY(need_number(text))));
@@ -273,25 +273,22 @@ Result<Sequence> History::locate_version(Version version) const {
     }
     if (found && lower <= *found) return *found;
     if (found) {
-        return fail(
-            Errno::NotFound,
-            "version " + std::to_string(version.value()) +
-                " in this node's history is of an earlier tree, whose place another one has "
-                "taken; if you mean that tree, use #" +
-                std::to_string(found->value()));
+        return fail(Errno::NotFound, "version " + std::to_string(version.value()) +
+                                         " in this node's history belongs to a state that was "
+                                         "later replaced; to select it anyway, use #" +
+                                         std::to_string(found->value()));
     }
     if (version == TreeHead().version && source_.from_empty) return Sequence(0);
-    return fail(Errno::NotFound, "this node's history has no version " +
-                                     std::to_string(version.value()) +
-                                     "; cfsgate log and cfsgate snapshot list show what it has");
+    return fail(Errno::NotFound,
+                "this node's history has no version " + std::to_string(version.value()) +
+                    "; list the available versions with cfsgate log or cfsgate snapshot list");
 }
 
 Result<Sequence> History::locate_snapshot(const std::string& name) const {
     for (const SnapshotFile& snapshot : CFSGATE_TRY(snapshots())) {
         if (snapshot.name == name) return snapshot.journal;
     }
-    return fail(Errno::NotFound,
-                "'" + name + "': no snapshot has this name; see cfsgate snapshot list");
+    return fail(Errno::NotFound, "'" + name + "': no such snapshot; see cfsgate snapshot list");
 }
 
 Result<Sequence> History::locate_time(std::uint32_t time) const {
@@ -319,17 +316,16 @@ Result<Sequence> History::locate_time(std::uint32_t time) const {
             unreadable = next;
         }
     }
-    if (!last) return fail(Errno::NotFound, "there is no journal");
+    if (!last) return fail(Errno::NotFound, "the journal is missing");
     if (unreadable) {
-        return fail(
-            Errno::Corrupt,
-            "journal record " + std::to_string(unreadable->value()) +
-                " cannot be read, so nothing tells what was there at that time; cfsgate log "
-                "and cfsgate snapshot list show what can be had");
+        return fail(Errno::Corrupt,
+                    "journal record " + std::to_string(unreadable->value()) +
+                        " cannot be read, so the state at that time is unknown; list the available "
+                        "versions with cfsgate log or cfsgate snapshot list");
     }
     if (*last != Sequence(segments.front().first.value() - 1)) return *last;
     const auto too_old =
-        fail(Errno::NotFound, "this node's history does not reach back to that time");
+        fail(Errno::NotFound, "that time is before the start of this node's history");
     if (*last == Sequence(0) && source_.from_empty) return too_old;
     // All of the journal is later: what was there when it began is as old as it says.
     const auto oldest = CFSGATE_TRY(tree_at(*last));

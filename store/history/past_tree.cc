@@ -108,7 +108,7 @@ Status PastTree::advance(Sequence upto, const Watch& watch) {
     CFSGATE_TRY(replay.finish());
     if (at_ == upto) return {};
     return fail(Errno::NotFound,
-                "journal record " + std::to_string(at_.value() + 1) + " is not there any more");
+                "journal record " + std::to_string(at_.value() + 1) + " is no longer retained");
 }
 
 Status PastTree::move_to(const std::string& path) {
@@ -126,7 +126,7 @@ namespace {
 Result<std::unique_ptr<PastTree>> try_past_tree(const PastSource& source, Sequence at) {
     const auto snapshots = CFSGATE_TRY(list_snapshots(source.directory));
     Error error{Errno::NotFound,
-                "the history does not reach back to journal record " + std::to_string(at.value())};
+                "the history no longer contains journal record " + std::to_string(at.value())};
     for (auto base = snapshots.rbegin(); base != snapshots.rend(); ++base) {
         if (base->journal > at) continue;
         auto past = PastTree::load(source, &*base);

@@ -33,7 +33,7 @@ Result<Purged> read_purged(const std::string& directory) {
         while (words >> inode) purged.add(InodeNumber(inode), {Sequence(from), Sequence(upto)});
         known = known && words.eof();
     }
-    if (!known) return fail(Errno::Corrupt, path + ": not a list of what was purged");
+    if (!known) return fail(Errno::Corrupt, path + ": not a valid purge list");
     return purged;
 }
 

@@ -77,7 +77,7 @@ public:
         find_files();
         CFSGATE_TRY(place_guests());
         if (!was_there && wanted_.empty()) {
-            return fail(Errno::NotFound, path_ + ": was not there then");
+            return fail(Errno::NotFound, path_ + ": did not exist at that time");
         }
         keep_purged();
         keep_locks();
@@ -166,7 +166,7 @@ private:
         const std::string below = path + "/";
         for (auto entry = wanted_.lower_bound(below);
              entry != wanted_.end() && entry->first.starts_with(below);) {
-            leave(entry->first, "a file that stays is in the place of a directory above it");
+            leave(entry->first, "a parent directory is now a file that is being kept");
             entry = wanted_.erase(entry);
         }
         make_directories_stay_above(path);
@@ -176,7 +176,7 @@ private:
         for (std::string above = parent_of(path); now_.contains(above); above = parent_of(above)) {
             const auto [place, added] = wanted_.try_emplace(above, Wanted{now_.at(above), true});
             if (added || place->second.inode.is_directory()) continue;
-            leave(above, "a directory that holds what stays is in its place");
+            leave(above, "the path is now a directory containing entries that are being kept");
             place->second = Wanted{now_.at(above), true};
         }
     }
@@ -208,7 +208,7 @@ private:
             if (request_.is_purged(wanted.inode)) purged.emplace_back(path, wanted.inode.number);
         }
         for (const auto& [path, inode] : purged) {
-            leave(path, "its content of that time was purged");
+            leave(path, "the content of this version has been purged");
             wanted_.erase(path);
         }
         for (const auto& [path, inode] : purged) {
@@ -235,7 +235,7 @@ private:
             return std::optional<std::string>(CFSGATE_TRY(view.content(inode)));
         };
         if (CFSGATE_TRY(text(now_view_)) == CFSGATE_TRY(text(then_view_))) return {};
-        leave(std::string(kCorosyncConfFile), "restore it by its name");
+        leave(std::string(kCorosyncConfFile), "restore it explicitly by name");
         return {};
     }
 
@@ -264,8 +264,8 @@ private:
 
     Status leave_guest(std::uint32_t vmid, const GuestPlace& was, const GuestPlace& is) {
         const bool other_guest = was.type != is.type;
-        leave(was.path, describe(vmid, is) + " now, and stays there; --move-guests " +
-                            (other_guest ? "puts what was here in its place" : "moves it back"));
+        leave(was.path, describe(vmid, is) + " now and is left there; --move-guests " +
+                            (other_guest ? "replaces it with the earlier guest" : "moves it back"));
         wanted_.erase(was.path);
         if (!is_inside(is.path)) return {};
         if (other_guest) {
@@ -290,7 +290,7 @@ private:
                               CFSGATE_TRY(now_view_.inode(*directory)).is_directory();
         if (!possible) {
             leave(is.path, describe(vmid, is) + " now, and " + parent_of(was.path) +
-                               ", where it was, is not there");
+                               ", its former directory, does not exist");
             keep(is.path);
             return {};
         }
@@ -325,7 +325,7 @@ private:
             }
         }
         for (const std::string& path : second) {
-            leave(path, "its VMID is configured elsewhere too");
+            leave(path, "its VMID is in use by another configuration file");
             wanted_.erase(path);
             keep(path);
         }
@@ -343,7 +343,7 @@ private:
             const auto number = now_view_.resolve(above);
             if (number) {
                 if (CFSGATE_TRY(now_view_.inode(*number)).is_directory()) continue;
-                return fail(Errno::NotDirectory, above + ": is a file now, and was a directory");
+                return fail(Errno::NotDirectory, above + ": was a directory but is now a file");
             }
             if (number.error().code != Errno::NotFound) return tl::unexpected(number.error());
             const Inode was = CFSGATE_TRY(then_view_.inode(CFSGATE_TRY(then_view_.resolve(above))));

@@ -57,12 +57,12 @@ Status move_old_import_aside(const std::string& directory, const Logger& log) {
     for (const std::string& name : CFSGATE_TRY(store_files(directory))) {
         const std::string from = directory + "/" + name;
         if (std::rename(from.c_str(), (folder + "/" + name).c_str()) != 0) {
-            return fail_posix(errno, from + ": move to " + folder);
+            return fail_posix(errno, from + ": cannot move to " + folder);
         }
     }
     CFSGATE_TRY(sync_directory(folder));
     CFSGATE_TRY(sync_directory(directory));
-    log->warn("{}: an import had not ended; what it left is in {}", directory, folder);
+    log->warn("interrupted import found in {}; its files were moved to {}", directory, folder);
     return {};
 }
 
@@ -73,7 +73,7 @@ Result<std::string> create_store(const StoreOptions& options, const StoreContent
     const std::string& directory = options.directory;
     const bool replaces = CFSGATE_TRY(has_store(directory));
     if (replaces && aside.empty()) {
-        return fail(Errno::Exists, directory + " holds a store already");
+        return fail(Errno::Exists, directory + " already contains a store");
     }
     Exchange exchange;
     exchange.aside = aside;
@@ -88,8 +88,8 @@ Result<std::string> create_store(const StoreOptions& options, const StoreContent
 
 Status settle_directory(const std::string& directory, const Logger& log) {
     if (const auto aside = CFSGATE_TRY(finish_exchange(directory))) {
-        log->warn("{}: a new store was being put in place, which is done now{}", directory,
-                  aside->empty() ? "" : "; the former one is in " + *aside);
+        log->warn("completed an interrupted store replacement in {}{}", directory,
+                  aside->empty() ? "" : "; the previous store is in " + *aside);
     }
     return move_old_import_aside(directory, log);
 }

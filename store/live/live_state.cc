@@ -18,13 +18,13 @@ Status LiveState::read() {
     const std::string path = directory_ + "/" + kStateFileName;
     auto state = read_state_file(directory_);
     if (!state && state.error().code == Errno::NotFound) {
-        return fail(Errno::Corrupt, path + ": is missing, and other files of a store are there");
+        return fail(Errno::Corrupt, path + ": is missing, but other store files exist");
     }
     state_ = CFSGATE_TRY(std::move(state));
     if (state_.word == StateFile::Word::Filling) {
         return fail(Errno::Corrupt, path +
-                                        ": an import that has not ended wrote it over that of "
-                                        "another store, whose files are there");
+                                        ": was overwritten by an interrupted import, but the files "
+                                        "of the previous store still exist");
     }
     return {};
 }
@@ -105,7 +105,7 @@ std::uint64_t LiveState::file_system_id() const {
 }
 
 Status LiveState::set_file_system_id(std::uint64_t id) {
-    if (id == 0) return fail(Errno::Invalid, "0 is no file-system id");
+    if (id == 0) return fail(Errno::Invalid, "0 is not a valid file system ID");
     const MutexLock writing(writing_);
     if (id == state_.ids.file_system) return {};
     StateFile state = state_;

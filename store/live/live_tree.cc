@@ -55,8 +55,8 @@ Status LiveTree::learn_guests() {
     if (!view->lookup(kRootInode, "nodes") && guests_.list().guests.empty()) return {};
     for (const auto& guest : guests_.rebuild(CFSGATE_TRY(find_guests(*view)))) {
         log_->error(
-            "guest {} is configured twice: the second one, on node {}, is left out of the "
-            "guest list; remove one of the two",
+            "duplicate VMID {}: the configuration on node {} is omitted from the guest list; "
+            "remove one of the two",
             guest.vmid, guest.node);
     }
     return {};
@@ -92,7 +92,7 @@ Status LiveTree::read_whole() const {
         const auto found = tree->lookup(inode.parent, inode.name);
         if (found && *found == inode.number) return {};
         return fail(Errno::Corrupt, "inode " + std::to_string(inode.number.value()) +
-                                        ": its directory does not list it");
+                                        ": not listed in its parent directory");
     }));
     if (entries != tree->usage().entries) {
         return fail(Errno::Corrupt, "the tree has " + std::to_string(entries) + " entries of " +

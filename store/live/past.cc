@@ -114,7 +114,7 @@ Result<std::string> PastImpl::save(const TreeReader& tree, std::string name) {
     const ReadingFor purpose("a snapshot");
     const std::string file = CFSGATE_TRY(write_snapshot_file(options_.directory, state_.store_id(),
                                                              tree, std::move(name), check_tree_));
-    log_->info("{} written: {} entries, version {}", file, tree.usage().entries,
+    log_->info("snapshot written: {}, {} entries, version {}", file, tree.usage().entries,
                tree.head().version.value());
     return file;
 }
@@ -155,7 +155,7 @@ Result<bool> PastImpl::is_good_beginning(Sequence at) {
     const std::string name = snapshot_name(at);
     const auto header = read_snapshot_file(options_.directory + "/" + name, nullptr);
     if (header && header->store_id == state_.store_id()) return true;
-    log_->error("{}; it is set aside, and what is older stays",
+    log_->error("unusable snapshot: {}; older history is retained",
                 header ? name + ": belongs to another store" : header.error().detail);
     if (header || is_damage(header.error())) {
         CFSGATE_TRY(set_aside(options_.directory, name));
@@ -193,13 +193,13 @@ Status PastImpl::drop_old() {
 Status PastImpl::create_snapshot(const std::string& name) {
     if (!is_snapshot_name(name) || name.starts_with(kGuardNamePrefix)) {
         return fail(Errno::Invalid, "'" + name +
-                                        "': the name of a snapshot has letters, digits, '-' and "
-                                        "'_', at most 64, and does not begin with " +
+                                        "': invalid snapshot name: use at most 64 letters, digits, "
+                                        "'-' and '_', and do not begin with " +
                                         kGuardNamePrefix);
     }
     const MutexLock lock(mutex_);
     if (CFSGATE_TRY(has_snapshot(options_.directory, name))) {
-        return fail(Errno::Exists, "'" + name + "': there is a snapshot of this name");
+        return fail(Errno::Exists, "'" + name + "': a snapshot with this name already exists");
     }
     const auto view = CFSGATE_TRY(tree_.read());
     // After a power cut other records could take the numbers of those that it has. A start goes on behind automatic
@@ -214,16 +214,17 @@ Status PastImpl::delete_snapshot(const std::string& name) {
     for (const SnapshotFile& snapshot : CFSGATE_TRY(list_snapshots(options_.directory))) {
         if (snapshot.name != name) continue;
         if (snapshot.kind == SnapshotKind::Automatic) {
-            return fail(Errno::Invalid, "'" + name +
-                                            "' is an automatic snapshot, which the store needs; it "
-                                            "goes by itself");
+            return fail(
+                Errno::Invalid,
+                "'" + name +
+                    "' is an automatic snapshot that the store needs; it expires automatically");
         }
         CFSGATE_TRY(remove_file(options_.directory + "/" + snapshot.file));
         CFSGATE_TRY(sync_directory(options_.directory));
-        log_->info("{} deleted", snapshot.file);
+        log_->info("snapshot deleted: {}", snapshot.file);
         return {};
     }
-    return fail(Errno::NotFound, "'" + name + "': there is no snapshot of this name");
+    return fail(Errno::NotFound, "'" + name + "': no such snapshot");
 }
 
 Result<std::vector<Note>> PastImpl::notes(std::uint32_t since, std::size_t most) const {
@@ -244,8 +245,8 @@ Status PastImpl::remake_tree(Sequence last) {
     const bool is_gone =
         made.error().code == Errno::NotFound || made.error().code == Errno::Corrupt;
     return fail(is_gone ? Errno::Corrupt : made.error().code,
-                "tree.mdb is damaged, and cannot be made anew: " + made.error().detail +
-                    (is_gone ? "; end the daemon, and the next start takes what there is" : ""));
+                "cannot rebuild corrupt tree.mdb: " + made.error().detail +
+                    (is_gone ? "; restart the daemon to recover from the remaining files" : ""));
 }
 
 // --- The guard ---
@@ -281,12 +282,11 @@ void PastImpl::keep_tree_before_burst() {
     if (!burst_waiting_.exchange(false) || !burst) return;
     const auto name = write_guard_snapshot(*burst);
     if (name) guard_.set_snapshot(*name);
-    log_->warn(
-        "many entries were removed: {} below '{}' within {} s; {}", burst->removed, burst->path,
-        options_.guard.seconds,
-        name ? "the tree before that is kept as snapshot " + *name +
-                   "; to undo all of it: " + undo_command(burst->path, *name)
-             : "the tree before that could not be kept as a snapshot: " + name.error().detail);
+    log_->warn("mass deletion detected: {} entries below '{}' within {} s; {}", burst->removed,
+               burst->path, options_.guard.seconds,
+               name ? "the previous state is saved as snapshot " + *name +
+                          "; to undo, run: " + undo_command(burst->path, *name)
+                    : "cannot save a snapshot of the previous state: " + name.error().detail);
 }
 
 }  // namespace cfsgate::store

@@ -18,7 +18,7 @@ constexpr std::chrono::seconds kLongestPause{10};
 
 std::string text_of(const Error& error) {
     if (!error.detail.empty()) return error.detail;
-    return "the change could not be applied: " + std::string(to_string(error.code));
+    return "cannot apply the change: " + std::string(to_string(error.code));
 }
 
 }  // namespace
@@ -26,14 +26,14 @@ std::string text_of(const Error& error) {
 void StoreImpl::consider(const Error& error) {
     const std::string why = text_of(error);
     if (error.code == Errno::NoSpace) short_of_space_ = true;
-    if (health_.begin_trouble(why)) log_->error("a change could not be stored: {}", why);
+    if (health_.begin_trouble(why)) log_->error("cannot store a change: {}", why);
     if (error.code == Errno::Corrupt) return condemn_tree(why);
     if (journal_->failed() || tree_.environment().is_stuck()) fail_store(why);
 }
 
 void StoreImpl::fail_store(const std::string& why) {
     if (!health_.fail(why)) return;
-    log_->critical("changes are refused until the cause is gone, reads go on: {}", why);
+    log_->critical("store is read-only until the fault is cleared: {}", why);
     recovery_.wake();
 }
 
@@ -43,7 +43,7 @@ Status StoreImpl::mend_checkpoint() {
     if (!written) {
         consider(written.error());
     } else if (!failure() && health_.end_trouble()) {
-        log_->info("changes are stored again");
+        log_->info("store writes have resumed");
     }
     return written;
 }
@@ -59,10 +59,10 @@ Status StoreImpl::need_whole_tree() {
 /// Somebody could not read an entry. One of an earlier tree that he still has in his hands looks like damage
 /// too, so the whole tree is read.
 void StoreImpl::examine_tree() {
-    const ReadingFor purpose("looking for damage");
+    const ReadingFor purpose("an integrity check");
     const Status whole = tree_.read_whole();
     if (whole) {
-        log_->info("tree.mdb is not damaged");
+        log_->info("integrity check passed: tree.mdb is intact");
     } else if (whole.error().code != Errno::Busy) {
         condemn_tree(whole.error().detail);
     }
@@ -77,7 +77,7 @@ void StoreImpl::condemn_tree(const std::string& why) {
         if (!noted) log_->error("{}", noted.error().detail);
     }
     // Also if that was known: the way back may have ended since, with this tree.
-    fail_store(why + "; tree.mdb is damaged, and is made anew from snapshot and journal");
+    fail_store(why + "; rebuilding corrupt tree.mdb from snapshot and journal");
 }
 
 // --- The way back ---
@@ -94,20 +94,17 @@ Status StoreImpl::try_recover() {
     // Another directory may have taken the place of the one that was opened. A store written there would have
     // no past.
     if (CFSGATE_TRY(file_identity(options_.directory)) != directory_id_) {
-        return fail(
-            Errno::InputOutput,
-            options_.directory +
-                ": is not the directory that was opened at the start; put that one back, or "
-                "end the daemon");
+        return fail(Errno::InputOutput, options_.directory +
+                                            ": the state directory was replaced after startup; "
+                                            "move the original back, or stop the daemon");
     }
     CFSGATE_TRY(probe_flush(options_.directory));
     if (!need_whole_tree()) {
         const Sequence last = journal_->appended();
         CFSGATE_TRY(past_.remake_tree(last));
         state_.trust_tree();
-        log_->warn(
-            "tree.mdb was damaged, and was made anew up to journal record {}: nothing is lost",
-            last.value());
+        log_->warn("rebuilt corrupt tree.mdb up to journal record {}; no data was lost",
+                   last.value());
     }
     CFSGATE_TRY(tree_.environment().unstick());
     CFSGATE_TRY(checkpoints_.write());
@@ -120,16 +117,15 @@ Status StoreImpl::try_recover() {
     CFSGATE_TRY(state_.write());
     CFSGATE_TRY(tree_.learn_guests());
     short_of_space_ = false;
-    if (health_.end_trouble()) log_->info("changes are stored again");
+    if (health_.end_trouble()) log_->info("store writes have resumed");
     health_.recover();
     CFSGATE_TRY(need_whole_tree());  // somebody may have condemned it in the meantime
-    log_->info(
-        "the store is back in service: a snapshot was written and a new journal segment begun");
+    log_->info("store recovered: wrote a snapshot and started a new journal segment");
     return {};
 }
 
 void StoreImpl::recover_by_itself() {
-    recovery_.start("recovery", "bringing the store back", [this] { keep_recovering(); });
+    recovery_.start("recovery", "recovering the store", [this] { keep_recovering(); });
 }
 
 /// Tries until the store is well, or has to end.
@@ -137,11 +133,11 @@ void StoreImpl::keep_recovering() {
     Clock::duration pause = kFirstPause;
     std::string said;
     while (failure() && recovery_.pause(pause)) {
-        const auto recovered = contain("bringing the store back", [this] { return try_recover(); });
+        const auto recovered = contain("recovering the store", [this] { return try_recover(); });
         pause = std::min<Clock::duration>(2 * pause, kLongestPause);
         if (recovered || recovered.error().detail == said) continue;
         said = recovered.error().detail;
-        log_->warn("not yet back in service: {}", said);
+        log_->warn("store recovery failed, retrying: {}", said);
     }
 }
 

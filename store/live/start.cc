@@ -30,7 +30,7 @@ std::string damaged_tree_file(const std::string& directory) {
 bool is_proven(const TreeWatch& watch, const std::string& file, const Logger& log) {
     const Status proven = watch.prove(file);
     if (proven) return true;
-    constexpr auto kText = "{}; so the tree is made anew from snapshot and journal";
+    constexpr auto kText = "rebuilding tree.mdb from snapshot and journal: {}";
     if (proven.error().code == Errno::NotFound) {
         log->info(kText, proven.error().detail);
     } else {
@@ -65,7 +65,7 @@ Status Start::look_for_tree() {
         const bool rebuilding_may_help = !trusted && (trusted.error().code == Errno::Corrupt ||
                                                       trusted.error().code == Errno::NoSpace);
         if (!rebuilding_may_help) return trusted;
-        log_->error("{}; rebuilding the tree from snapshot and journal", trusted.error().detail);
+        log_->error("rebuilding tree.mdb from snapshot and journal: {}", trusted.error().detail);
         kind_ = StartKind::Rebuilt;
         tree_.close();
     }
@@ -87,7 +87,7 @@ Status Start::trust_tree() {
     if (info.st_size == 0) return fail(Errno::Corrupt, file + " is empty");
     const StateFile& state = state_.found();
     if (state.clean() && state.tree && CFSGATE_TRY(sum_file(file)) != *state.tree) {
-        return fail(Errno::Corrupt, file + " is not as it was left");
+        return fail(Errno::Corrupt, file + " has changed since the daemon stopped");
     }
     CFSGATE_TRY(tree_.open(file));
     const auto txn = CFSGATE_TRY(lmdb::Transaction::read(tree_.environment()));
@@ -152,12 +152,12 @@ Status Start::look_at_trusted_tree() {
         if (kind_ != StartKind::Clean)
             at = CFSGATE_TRY(replay_what_is_readable(at, Sequence(UINT64_MAX)));
         log_->error(
-            "{}; the tree is whole, so the journal goes on behind it, at record {}; the history "
-            "has a gap there, and the damaged file stays as it is{}",
+            "journal is corrupt: {}; tree.mdb is intact, so the journal resumes at record {}. The "
+            "history has a gap, and the corrupt file is kept{}",
             journal.error().detail, at.value(),
             kind_ == StartKind::Clean ? ""
-                                      : "; what was changed in the last moments before the daemon "
-                                        "ended may be missing: compare with another node");
+                                      : "; the last changes before the daemon exited may be lost: "
+                                        "compare with another node");
         tree_is_ahead_ = true;
         journal = Journal::look_behind(std::move(options), at, log_);
     }
@@ -190,19 +190,19 @@ Status Start::load_base(const std::vector<std::string>& snapshots) {
         const bool cannot_write = !added && (added.error().code == Errno::NoSpace ||
                                              added.error().code == Errno::InputOutput);
         if (cannot_write) return added;
-        log_->error("{}; trying an older snapshot",
+        log_->error("cannot load snapshot: {}; trying an older snapshot",
                     header ? name + ": belongs to another store" : header.error().detail);
         if (header || is_damage(header.error())) bad_snapshots_.push_back(name);
     }
     // With records, their versions tell whether they begin with an empty tree.
     if (!snapshots.empty() && journal_->appended() == Sequence()) {
         return fail(Errno::Corrupt,
-                    options_.directory + ": no snapshot can be read, and the journal is empty");
+                    options_.directory + ": no readable snapshot, and the journal is empty");
     }
     if (!state_.source().from_empty) {
         return fail(Errno::Corrupt, options_.directory +
-                                        ": no snapshot can be read, and without one the tree "
-                                        "cannot be rebuilt; restore the directory from a backup");
+                                        ": cannot rebuild tree.mdb without a readable snapshot; "
+                                        "restore the directory from a backup");
     }
     return CFSGATE_TRY(begin_tree())->commit();
 }
@@ -252,7 +252,7 @@ Status Start::replay(Replay::Commits commits) {
     }));
     if (at < journal_->appended()) {
         return fail(Errno::Corrupt, "journal record " + std::to_string(at.value() + 1) +
-                                        " is damaged, and newer ones follow it");
+                                        " is corrupt, and newer records follow it");
     }
     CFSGATE_TRY(replay.finish());
     replayed_ = replay.count();
@@ -272,9 +272,8 @@ Status Start::begin_journal() {
     if (!begun) {
         // The kernel drops what it could not write, and says so once; the tree has it.
         log_->error(
-            "{}. The tree is whole, and the journal goes on behind a snapshot of it; the kernel's "
-            "log "
-            "may say more about the disk",
+            "journal is unusable: {}. tree.mdb is intact, so the journal resumes after a new "
+            "snapshot; check the kernel log for disk errors",
             begun.error().detail);
         CFSGATE_TRY(write_snapshot_file(options_.directory, state_.store_id(), *view));
     }

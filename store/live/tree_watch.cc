@@ -32,10 +32,11 @@ int error_of_writing(int fd) {
 Status TreeWatch::prove(const std::string& file) const {
     const UniqueFd kept = keeper_.take ? keeper_.take() : UniqueFd();
     if (!kept.valid()) {
-        return fail(Errno::NotFound, file + ": nobody has kept it open since the last process");
+        return fail(Errno::NotFound, file + ": was not held open across the restart");
     }
     if (CFSGATE_TRY(file_identity(kept.get(), file)) != CFSGATE_TRY(file_identity(file))) {
-        return fail(Errno::StaleHandle, file + ": is not the file that the last process used");
+        return fail(Errno::StaleHandle,
+                    file + ": was replaced after the previous process opened it");
     }
     return sync_data(kept.get(), file);
 }
@@ -56,7 +57,7 @@ Status TreeWatch::check() const {
     const MutexLock lock(mutex_);
     if (!damage_ && file_.valid()) {
         if (const int code = error_of_writing(file_.get())) {
-            damage_ = fail_posix(code, path_ + ": pages of it did not reach the disk").value();
+            damage_ = fail_posix(code, path_ + ": writeback to disk failed").value();
         }
     }
     if (damage_) return tl::unexpected(*damage_);

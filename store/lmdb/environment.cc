@@ -107,7 +107,7 @@ Result<std::shared_ptr<Environment::Handle>> Environment::Handle::open(
                            (options.read_only ? unsigned{MDB_RDONLY} : 0U) |
                            (options.alone ? unsigned{MDB_NOLOCK} : 0U);
     const int opened = open_once(env, options.file.c_str(), flags);
-    if (opened == EBUSY) return fail(Errno::Busy, options.file + ": is open in this process");
+    if (opened == EBUSY) return fail(Errno::Busy, options.file + ": already open in this process");
     CFSGATE_TRY(step(opened));
     struct stat status {};
     if (::fstat(handle->descriptor(), &status) != 0) return fail_posix(errno, options.file);
@@ -133,7 +133,7 @@ Status Environment::Handle::check_size() {
     bytes = static_cast<std::uint64_t>(status.st_size);
     readers.file_has(bytes);
     if (bytes >= bytes_needed()) return {};
-    return fail(Errno::Corrupt, file + ": cut short: " + std::to_string(bytes) + " bytes of " +
+    return fail(Errno::Corrupt, file + ": truncated to " + std::to_string(bytes) + " bytes of " +
                                     std::to_string(bytes_needed()));
 }
 
@@ -274,7 +274,8 @@ Status Environment::wait_for_retired() {
     const auto deadline = retired_since_ + kReadersPatience;
     while (retired_ != nullptr && retired_.use_count() > 1) {
         if (std::chrono::steady_clock::now() > deadline) {
-            return fail(Errno::Busy, options_.file + ": is still being read as it was");
+            return fail(Errno::Busy,
+                        options_.file + ": read transactions on the old file are still open");
         }
         std::this_thread::sleep_for(std::chrono::milliseconds(1));
     }
@@ -290,7 +291,7 @@ Result<std::shared_ptr<Environment::Handle>> Environment::open_anew(bool keeps_m
     if (keeps_memory) {
         const auto before = handle();
         if (fresh->inode != before->inode) {
-            return fail(Errno::Corrupt, options_.file + ": another file has taken its place");
+            return fail(Errno::Corrupt, options_.file + ": was replaced by another file");
         }
         fresh->memory = before->memory;
     }
@@ -329,7 +330,7 @@ Status Environment::renew() {
     // Once the file is opened anew, nothing can be written to it until those who read now have ended.
     const auto reader = oldest_reader();
     if (!stuck_ && reader && reader->age > kShortRead) {
-        return fail(Errno::Busy, options_.file + ": has been read for " +
+        return fail(Errno::Busy, options_.file + ": read transaction held for " +
                                      std::to_string(reader->age.count()) + " ms by " +
                                      reader->purpose);
     }

@@ -64,7 +64,7 @@ Result<std::unique_ptr<Transaction>> Transaction::write_to_memory(Environment& e
 
 Result<std::unique_ptr<Transaction>> Transaction::write(Environment& environment) {
     if (environment.stuck_) {
-        return fail(Errno::InputOutput, environment.options_.file + ": has to be opened anew");
+        return fail(Errno::InputOutput, environment.options_.file + ": must be reopened");
     }
     std::unique_ptr<Transaction> transaction(new Transaction(environment, Kind::WriteFile));
     transaction->handle_ = environment.handle();
@@ -97,10 +97,9 @@ tl::unexpected<Error> Transaction::fail_to(const char* what, int code) const {
 }
 
 tl::unexpected<Error> Transaction::fail_for_length() const {
-    return fail(Errno::Busy,
-                handle_->file +
-                    ": was read for so long, while others changed it, that it has grown "
-                    "too much; reading has to begin again");
+    return fail(Errno::Busy, handle_->file +
+                                 ": a long-running read transaction was aborted because it made "
+                                 "the file grow too much; retry the operation");
 }
 
 /// A writer's errors reach whoever has begun the change.

@@ -88,7 +88,7 @@ public:
     }
     Result<ConfSection> finish() {
         if (depth() == 0) return std::move(open_.front());
-        return wrong(inner().blocks.back().first, quoted(inner().name + " {") + " has no end");
+        return wrong(inner().blocks.back().first, quoted(inner().name + " {") + " is not closed");
     }
     std::size_t path_bytes() const {
         std::size_t bytes = 0;
@@ -99,7 +99,7 @@ public:
 private:
     Status attach(ConfSection done, std::size_t line) {
         if (!merge_ && !is_list(done.name) && !inner().section(done.name).name.empty()) {
-            return wrong(line, quoted(done.name) + " stands there twice");
+            return wrong(line, quoted(done.name) + " appears twice");
         }
         merge(inner().sections, std::move(done));
         return {};
@@ -110,8 +110,9 @@ private:
 };
 
 Status take_line(Builder& builder, std::string_view line, std::size_t number) {
-    if (line.size() > kLineBytesMax) return wrong(number, "it is too long");
-    if (line.find('\0') != std::string_view::npos) return wrong(number, "it has a zero byte");
+    if (line.size() > kLineBytesMax) return wrong(number, "the line is too long");
+    if (line.find('\0') != std::string_view::npos)
+        return wrong(number, "the line contains a NUL byte");
     if (is_comment_or_empty(line)) return {};
     const auto check_length = [&](std::string_view name) -> Status {
         if (builder.path_bytes() + name.size() + 1 <= kPathBytesMax) return {};
@@ -119,9 +120,9 @@ Status take_line(Builder& builder, std::string_view line, std::size_t number) {
     };
     if (const auto brace = line.find('{'); brace != std::string_view::npos) {
         const auto name = trimmed(line.substr(0, brace), " \t\xA0:");
-        if (name.empty()) return wrong(number, "a name is missing before '{'");
+        if (name.empty()) return wrong(number, "missing section name before '{'");
         if (!trimmed(line.substr(brace + 1)).empty()) {
-            return wrong(number, "nothing may stand behind '{'");
+            return wrong(number, "unexpected text after '{'");
         }
         CFSGATE_TRY(check_length(name));
         builder.open(name, number);
@@ -129,7 +130,7 @@ Status take_line(Builder& builder, std::string_view line, std::size_t number) {
     }
     if (const auto colon = line.find(':'); colon != std::string_view::npos) {
         const auto key = trimmed(line.substr(0, colon));
-        if (key.empty()) return wrong(number, "a name is missing before ':'");
+        if (key.empty()) return wrong(number, "missing key before ':'");
         CFSGATE_TRY(check_length(key));
         const auto value = trimmed(line.substr(colon + 1));
         builder.inner().values.push_back({std::string(key), std::string(value), number});
@@ -138,7 +139,7 @@ Status take_line(Builder& builder, std::string_view line, std::size_t number) {
     const auto content = trimmed(line);
     if (content == "}") return builder.close(number);
     if (content.find('}') != std::string_view::npos) {
-        return wrong(number, "'}' must stand alone in its line");
+        return wrong(number, "'}' must be on a line of its own");
     }
     return wrong(number, quoted(content) + " has no value");
 }
@@ -235,11 +236,12 @@ bool can_stand(std::string_view text) {
 
 Status check_value(std::string_view key, std::string_view value) {
     if (can_stand(key) && can_stand(value) && key.find(':') == std::string_view::npos) return {};
-    return fail(Errno::Invalid, quoted(key) + " cannot be " + quoted(value));
+    return fail(Errno::Invalid, quoted(key) + " has the invalid value " + quoted(value));
 }
 
 Status check_section(const ConfSection& section) {
-    if (!can_stand(section.name)) return fail(Errno::Invalid, quoted(section.name) + ": no name");
+    if (!can_stand(section.name))
+        return fail(Errno::Invalid, quoted(section.name) + ": missing name");
     for (const ConfValue& one : section.values) CFSGATE_TRY(check_value(one.key, one.value));
     for (const ConfSection& one : section.sections) CFSGATE_TRY(check_section(one));
     return {};

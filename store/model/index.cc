@@ -67,12 +67,13 @@ Result<Index> decode_index(std::string_view bytes) {
     const auto total = in.take<std::uint32_t>();
     // Before memory is taken for `count` entries.
     if (in.failed() || count == 0 || total != bytes.size() || total != encoded_bytes(count)) {
-        return fail(Errno::BadMessage, "index: the counts disagree with its length");
+        return fail(Errno::BadMessage, "index: the entry counts do not match its length");
     }
     index.entries.reserve(count);
     for (std::uint32_t i = 0; i < count; ++i) index.entries.push_back(take_entry(in));
     CFSGATE_TRY(in.finish("index"));
-    if (!ascends(index.entries)) return fail(Errno::BadMessage, "index: inodes do not ascend");
+    if (!ascends(index.entries))
+        return fail(Errno::BadMessage, "index: inodes are not in ascending order");
     return index;
 }
 

@@ -16,7 +16,7 @@ std::string_view to_string(NameFault fault) {
         case NameFault::Empty: return "is empty";
         case NameFault::TooLong: return "is too long";
         case NameFault::Reserved: return "is reserved";
-        case NameFault::Separator: return "holds a slash or a NUL";
+        case NameFault::Separator: return "contains a slash or a NUL";
     }
     return {};
 }

@@ -52,7 +52,7 @@ Result<ChangeNote> decode_change_note(std::string_view bytes) {
     note.origin.user = take_note_text(in);
     note.origin.host = take_note_text(in);
     note.reply = take_note_text(in);
-    CFSGATE_TRY(in.finish("the note of a change"));
+    CFSGATE_TRY(in.finish("change annotation"));
     return note;
 }
 

@@ -21,15 +21,15 @@ void TreeShape::add(const Inode& inode) {
 Status TreeShape::check() const {
     for (const auto& [inode, parent] : entries_) {
         if (parent == kRootInode || parents_.contains(parent)) continue;
-        return refuse(
-            inode, "its parent " + std::to_string(parent.value()) + " is missing or no directory");
+        return refuse(inode, "its parent " + std::to_string(parent.value()) +
+                                 " is missing or not a directory");
     }
     std::unordered_map<InodeNumber, bool> reached{{kRootInode, true}};  // false: on the way up
     for (const auto& directory : parents_) {
         std::vector<InodeNumber> way;
         InodeNumber at = directory.first;
         for (; reached.try_emplace(at, false).second; at = parents_.at(at)) way.push_back(at);
-        if (!reached.at(at)) return refuse(at, "its parents form a circle");
+        if (!reached.at(at)) return refuse(at, "its parent directories form a cycle");
         for (const InodeNumber passed : way) reached[passed] = true;
     }
     return {};

@@ -132,9 +132,9 @@ private:
 Status check_absent(const BackupTarget& target) {
     struct stat info {};
     if (::lstat(target.file.c_str(), &info) != 0) return {};
-    if (!target.replace) return fail(Errno::Exists, target.file + ": exists already");
+    if (!target.replace) return fail(Errno::Exists, target.file + ": already exists");
     if (S_ISREG(info.st_mode)) return {};
-    return fail(Errno::Exists, target.file + ": exists already, and is no file");
+    return fail(Errno::Exists, target.file + ": already exists and is not a regular file");
 }
 
 }  // namespace
@@ -184,34 +184,34 @@ Result<Backup> decode_backup(std::string_view bytes, const std::string& path) {
     const auto damaged = [&](const char* what) { return fail(Errno::Corrupt, path + ": " + what); };
     ByteReader start(bytes);
     if (start.take_bytes(kBackupMagic.size()) != kBackupMagic)
-        return damaged("not a backup of cfsgate");
+        return damaged("not a cfsgate backup");
     const auto format = start.take<std::uint32_t>();
-    if (start.remaining() < sizeof(Digest)) return damaged("cut short");
+    if (start.remaining() < sizeof(Digest)) return damaged("truncated");
     const std::string_view body = bytes.substr(0, bytes.size() - sizeof(Digest));
     const Digest digest = Sha256::of(body);
     if (!std::equal(digest.begin(), digest.end(), bytes.end() - sizeof(Digest),
                     [](unsigned char a, char b) { return a == static_cast<unsigned char>(b); })) {
-        return damaged("damaged: the checksum does not fit the content");
+        return damaged("corrupt: checksum mismatch");
     }
     if (format != kBackupFormat)
-        return damaged("a backup of another format, made by a newer program");
+        return damaged("unsupported backup format, written by a newer release");
     ByteReader in(body.substr(kBackupMagic.size() + sizeof(format)));
     Backup backup;
     backup.header = take_header(in);
     for (std::uint64_t i = 0; i < backup.header.entries && !in.failed(); ++i) {
         std::string_view content;
         Inode inode = take_entry(in, &content);
-        if (in.failed() || !content_fits(inode, content)) return damaged("an entry is damaged");
+        if (in.failed() || !content_fits(inode, content)) return damaged("corrupt entry");
         const auto& entries = backup.tree.entries;
         if (!entries.empty() && inode.number <= entries.back().inode.number) {
-            return damaged("its entries are in disorder");
+            return damaged("entries are out of order");
         }
         backup.tree.entries.push_back({std::move(inode), std::string(content)});
     }
-    if (!in.finish("backup")) return damaged("its entries do not fit");
+    if (!in.finish("backup")) return damaged("inconsistent entries");
     backup.tree.head = backup.header.head;
     if (content_bytes_of(backup.tree) != backup.header.content_bytes) {
-        return damaged("its totals do not fit");
+        return damaged("totals do not match the entries");
     }
     return backup;
 }

@@ -40,12 +40,12 @@ public:
         report_.tree_checksum = to_hex(sum.finish());
         report_.version = view_.head().version.value();
         if (report_.entries != view_.usage().entries) {
-            say("the tree", "counts " + std::to_string(view_.usage().entries) + " entries, holds " +
-                                std::to_string(report_.entries));
+            say("the tree", "counts " + std::to_string(view_.usage().entries) +
+                                " entries but contains " + std::to_string(report_.entries));
         }
         if (report_.content_bytes != view_.usage().content_bytes) {
             say("the tree", "counts " + std::to_string(view_.usage().content_bytes) +
-                                " bytes, holds " + std::to_string(report_.content_bytes));
+                                " bytes but contains " + std::to_string(report_.content_bytes));
         }
         return check_names();
     }
@@ -80,23 +80,23 @@ private:
         const std::string where = name_of(inode);
         if (inode.version > view_.head().version) say(where, "is newer than the tree");
         if (inode.number.value() > view_.head().version.value()) {
-            say(where, "has a number above the tree's version");
+            say(where, "has an inode number above the tree's version");
         }
         if (inode.is_directory() && (inode.size != 0 || !content.empty())) {
             say(where, "is a directory with content");
         }
-        if (inode.size > limits::kFileBytesMax) say(where, "is larger than a file may be");
-        if (find_name_fault(inode.name)) say(where, "has a name that cannot be");
+        if (inode.size > limits::kFileBytesMax) say(where, "exceeds the maximum file size");
+        if (find_name_fault(inode.name)) say(where, "has an invalid name");
         const auto parent = view_.inode(inode.parent);
         if (!parent) {
             say(where, "its parent " + std::to_string(inode.parent.value()) + " does not exist");
         } else if (!parent->is_directory()) {
             say(where, "its parent is a file");
         } else if (!view_.path_of(inode.number)) {
-            say(where, "cannot be reached from the root");
+            say(where, "is unreachable from the root");
         }
         const auto named = view_.lookup(inode.parent, inode.name);
-        if (!named || *named != inode.number) say(where, "its directory does not list it");
+        if (!named || *named != inode.number) say(where, "is not listed in its parent directory");
         check_guest(inode, where);
     }
 
@@ -119,7 +119,7 @@ private:
             const auto names = view_.names_version(directory);
             if (!names || *names > view_.head().version) {
                 say("directory " + std::to_string(directory.value()),
-                    names ? "its names are newer than the tree" : names.error().detail);
+                    names ? "its directory version is newer than the tree" : names.error().detail);
             }
             CFSGATE_TRY(view_.children(directory, kRootInode, [&](const ReadView::Child& child) {
                 ++listed;
@@ -127,13 +127,14 @@ private:
                 if (!inode || inode->parent != directory || inode->name != child.name ||
                     inode->type != child.type) {
                     say("directory " + std::to_string(directory.value()),
-                        "lists " + std::string(child.name) + ", which is not so");
+                        "lists " + std::string(child.name) + ", which does not match the entry");
                 }
                 return true;
             }));
         }
         if (listed + 1 != report_.entries) {
-            say("the tree", "directories list " + std::to_string(listed) + " entries, there are " +
+            say("the tree", "directories list " + std::to_string(listed) +
+                                " entries, but the tree has " +
                                 std::to_string(report_.entries - 1));
         }
         return {};
@@ -204,16 +205,16 @@ Status check_journal(const std::string& directory, const StateFile& state, Seque
             continue;
         }
         if (info->fault) say(info->fault->detail);
-        if (is_last && info->cut_short()) say("is cut short");
+        if (is_last && info->cut_short()) say("is truncated");
         const std::uint64_t next = std::min(info->first.value() + info->records, end);
         if (expected != 0 && info->first.value() != expected) {
-            if (info->first.value() > held.value() + 1) say("records are missing before it");
+            if (info->first.value() > held.value() + 1) say("preceding records are missing");
         }
         if (info->torn && end != UINT64_MAX && next != end && end > held.value() + 1) {
-            say("a damaged record, and newer segments follow");
+            say("has a corrupt record, and newer segments follow");
         }
         if (info->damaged && end == UINT64_MAX) {
-            say("record " + std::to_string(next) + " is damaged, and it had been flushed");
+            say("record " + std::to_string(next) + " is corrupt, although it had been flushed");
         }
         *last = std::max(*last, Sequence(info->first.value() - 1));
         expected = next;
@@ -222,7 +223,7 @@ Status check_journal(const std::string& directory, const StateFile& state, Seque
         report.findings.push_back({segment_path(directory, known.segment), "is missing"});
     } else if (known.last > std::max(*last, held)) {
         report.findings.push_back(
-            {"the journal", "ends at record " + std::to_string(last->value()) + ", and record " +
+            {"the journal", "ends at record " + std::to_string(last->value()) + ", but record " +
                                 std::to_string(known.last.value()) + " had been written"});
     }
     return {};
@@ -257,7 +258,7 @@ Result<CheckReport> check_directory(const std::string& directory) {
     CheckReport report;
     const StateFile state = CFSGATE_TRY(read_state_file(directory));
     if (state.word == StateFile::Word::Filling) {
-        return fail(Errno::NotFound, directory + ": an import did not end; import again");
+        return fail(Errno::NotFound, directory + ": an import was interrupted; run it again");
     }
     report.state = state.clean() ? "clean" : "in use";
 

@@ -69,7 +69,7 @@ Status JournalSurvey::read(Sequence from, Sequence upto, const RecordSink& sink)
         CFSGATE_TRY(journal_.read(segment.place, deliver));
     }
     if (expected > upto.value()) return {};
-    return fail(Errno::InputOutput, directory_ + ": the journal has changed meanwhile");
+    return fail(Errno::InputOutput, directory_ + ": the journal changed while it was being read");
 }
 
 /// `bytes`: the whole file.

@@ -53,9 +53,10 @@ Status move_node(const RecoverOptions& options, Backup& backup, RecoverReport& r
     const std::string& from = backup.header.node;
     const std::string& to = options.node_name;
     if (to.empty() || from == to) return {};
-    if (!is_valid_node_name(to)) return fail(Errno::Invalid, "'" + to + "' is no node name");
+    if (!is_valid_node_name(to))
+        return fail(Errno::Invalid, "'" + to + "' is not a valid node name");
     if (from.empty()) {
-        report.why_not_moved = "the backup does not say which node it is of";
+        report.why_not_moved = "the backup does not record its node name";
         return {};
     }
     if (!resolve(backup.tree, join_path(kNodes, from))) {
@@ -77,10 +78,10 @@ Status rename_node(SavedTree& tree, const std::string& from, const std::string& 
     if (const auto taken = resolve(tree, join_path(kNodes, to))) {
         const Entry* entry = find_entry(tree, *taken);
         if (!entry->inode.is_directory() || !children_of(tree, *taken).empty()) {
-            return fail(Errno::Exists,
-                        "nodes/" + to + " has something in it already, so nodes/" + from +
-                            " cannot take its place; recover without --node-name and move what "
-                            "you need");
+            return fail(
+                Errno::Exists,
+                "nodes/" + to + " is not empty, so nodes/" + from +
+                    " cannot replace it; recover without --node-name and move the files you need");
         }
         const InodeNumber number = *taken;
         std::erase_if(tree.entries, [&](const Entry& one) { return one.inode.number == number; });

@@ -56,7 +56,7 @@ Status check_made(const std::string& folder) {
     if (checked.findings.empty()) return {};
     const Finding& first = checked.findings.front();
     return fail(Errno::Corrupt,
-                "the repaired tree is not well: " + first.where + ": " + first.what);
+                "the repaired tree failed verification: " + first.where + ": " + first.what);
 }
 
 // --- What is moved aside ---

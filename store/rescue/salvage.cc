@@ -121,17 +121,17 @@ std::vector<Finding> differences(const SavedTree& file, const SavedTree& rebuilt
     for (const Entry& entry : file.entries) {
         const auto other = others.find(entry.inode.number);
         if (other == others.end()) {
-            say(entry, "is not what the journal says: it should not be there");
+            say(entry, "does not match the journal: it should not exist");
             continue;
         }
-        if (!(*other->second == entry)) say(entry, "is not what the journal says");
+        if (!(*other->second == entry)) say(entry, "does not match the journal");
         others.erase(other);
     }
     for (const auto& [inode, entry] : others) {
-        say(*entry, "is not what the journal says: it is missing");
+        say(*entry, "does not match the journal: it is missing");
     }
     if (found.empty() && file.head != rebuilt.head) {
-        found.push_back({"tree.mdb", "its head is not what the journal says"});
+        found.push_back({"tree.mdb", "its head record does not match the journal"});
     }
     if (found.size() > kListedMax) {
         const std::size_t more = found.size() - kListedMax;
@@ -194,7 +194,8 @@ private:
             CFSGATE_TRY(find_store(state ? state->ids.store : std::uint64_t{0}));
         if (state && state->ids.store == store) {
             if (state->word == StateFile::Word::Filling) {
-                return fail(Errno::NotFound, directory_ + ": an import did not end; import again");
+                return fail(Errno::NotFound,
+                            directory_ + ": an import was interrupted; run it again");
             }
             result_.state = std::move(*state);
             result_.state_known = true;
@@ -207,7 +208,7 @@ private:
         damaged(kStateFileName, state ? "belongs to another store than the other files"
                                 : state.error().code == Errno::NotFound
                                     ? "is missing"
-                                    : "is no state file of this program, or cannot be read");
+                                    : "is unreadable or not a valid cfsgate state file");
         return {};
     }
 
@@ -217,8 +218,7 @@ private:
         const auto sum = sum_file(directory_ + "/tree.mdb");
         if (sum ? *sum == *result_.state.tree : sum.error().code == Errno::NotFound) return;
         was_altered_ = true;
-        damaged("tree.mdb",
-                sum ? "is not what it was when the daemon stopped" : sum.error().detail);
+        damaged("tree.mdb", sum ? "has changed since the daemon stopped" : sum.error().detail);
     }
 
     /// Most of what is there belongs to the store; a file of another one is the exception. `of_state`: the
@@ -235,7 +235,8 @@ private:
         }
         if (probe_ && probe_->ids.store != 0) votes[probe_->ids.store] += 2;
         if (votes.empty()) {
-            if (!probe_) return fail(Errno::NotFound, directory_ + ": there is no store (--state)");
+            if (!probe_)
+                return fail(Errno::NotFound, directory_ + ": no store found; check --state");
             return random_id();
         }
         const auto most =
@@ -300,7 +301,7 @@ private:
             end_is_open_ = !newest.good && !newest.empty;
         }
         if (last != nullptr && last->is_short) {
-            damaged(last->name, "is cut short");
+            damaged(last->name, "is truncated");
             end_is_open_ = end_is_open_ || last->cut;
         }
         end_is_open_ = end_is_open_ || (last != nullptr && last->hidden);
@@ -319,8 +320,8 @@ private:
         }
         if (missing_upto_.value() < next) return;
         damaged(last == nullptr ? "the journal" : last->name,
-                range_text(next, missing_upto_.value()) + " cannot be read, and " +
-                    (clean ? "was there after a clean stop" : "had been flushed"));
+                range_text(next, missing_upto_.value()) + " cannot be read, but " +
+                    (clean ? "existed at the last clean stop" : "had been flushed"));
     }
 
     /// Without a state file nothing else tells that no segment is missing at the end.
@@ -436,7 +437,7 @@ private:
         } else if (file.journal > rebuilt->tree.journal && is_believable(file.journal, end)) {
             if (trusted && sound && file.journal > end) {
                 damaged("the journal", "ends at record " + std::to_string(end.value()) +
-                                           ", and tree.mdb is at " +
+                                           ", but tree.mdb is at " +
                                            std::to_string(file.journal.value()));
             }
             use_tree_file(file, sound && trusted && result_.damage.empty());
@@ -467,14 +468,14 @@ private:
                     probe_error_.code == Errno::NotFound ? "is missing" : probe_error_.detail);
             return;
         }
-        if (tree_was_set_aside_) damaged("tree.mdb", "has ended the daemon, which set it aside");
+        if (tree_was_set_aside_) damaged("tree.mdb", "crashed the daemon and was moved aside");
         if (!probe_is_ours()) damaged("tree.mdb", "belongs to another store");
         for (const Finding& finding : probe_->unreadable) damaged(finding.where, finding.what);
         for (const Finding& finding : probe_->findings) damaged(finding.where, finding.what);
     }
 
     Status nothing_can_be_had() const {
-        std::string text = directory_ + ": no tree can be had from it";
+        std::string text = directory_ + ": no state can be recovered";
         for (const Finding& finding : result_.damage) {
             text += "; " + finding.where + ": " + finding.what;
         }
@@ -485,7 +486,7 @@ private:
         if (probe_->unreadable.empty()) {
             result_.source = "tree.mdb";
         } else {
-            result_.source = "what can be read of tree.mdb";
+            result_.source = "the readable part of tree.mdb";
             for (const Finding& finding : probe_->unreadable) result_.lost.push_back(finding);
         }
         if (tree.journal > probe_->tree.journal) result_.source += " and the journal";
@@ -527,15 +528,14 @@ private:
         const std::string version = std::to_string(result_.tree.head.version.value());
         const bool doubtful = tree_file_is_used_ && !is_vouched_for_;
         if (doubtful) {
-            result_.lost.push_back(
-                {"tree.mdb",
-                 "is not as it was left, and the journal that could tell what has changed "
-                 "is damaged: any entry may be wrong or missing"});
+            result_.lost.push_back({"tree.mdb",
+                                    "has changed since the daemon stopped, and the journal needed "
+                                    "to verify it is corrupt: any entry may be wrong or missing"});
             // It may be an old one.
             end_is_open_ = end_is_open_ || !result_.state_known;
         } else if (end_is_open_) {
             result_.lost.push_back(
-                {"the journal", "nothing tells what followed record " +
+                {"the journal", "nothing is readable after record " +
                                     std::to_string(result_.tree.journal.value()) +
                                     ": changes after version " + version + " may be lost"});
         }
@@ -581,7 +581,7 @@ private:
 Result<Salvage> salvage(const std::string& directory, const SalvageOptions& options) {
     std::error_code error;
     if (!std::filesystem::is_directory(directory, error)) {
-        return fail(Errno::NotFound, directory + ": there is no such directory (--state)");
+        return fail(Errno::NotFound, directory + ": no such directory; check --state");
     }
     return Salvager(directory, options).run();
 }

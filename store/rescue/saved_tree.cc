@@ -55,9 +55,9 @@ private:
         kept.reserve(entries.size());
         for (Entry& entry : entries) {
             if (entry.inode.number == kRootInode) {
-                take_out(std::move(entry), "has the number of the root");
+                take_out(std::move(entry), "has the root's inode number");
             } else if (!kept.empty() && kept.back().inode.number == entry.inode.number) {
-                take_out(std::move(entry), "its number is that of a newer entry");
+                take_out(std::move(entry), "a newer entry has the same inode number");
             } else {
                 kept.push_back(std::move(entry));
             }
@@ -76,11 +76,11 @@ private:
                 inode.size = 0;
                 inode.unbacked = false;
                 entry.content.clear();
-                say(inode, "a directory with content: it is kept without");
+                say(inode, "directory had content, which was removed");
             }
             if (find_name_fault(inode.name)) {
                 inode.name = "inode-" + number_text(inode.number);
-                say(inode, "its name could not be; this is its new one");
+                say(inode, "renamed because its name was invalid");
             }
         }
     }
@@ -91,8 +91,8 @@ private:
             return "neither a file nor a directory";
         }
         if (inode.is_directory()) return {};
-        if (!content_fits(inode, entry.content)) return "content and size disagree";
-        if (inode.size > limits::kFileBytesMax) return "larger than a file may be";
+        if (!content_fits(inode, entry.content)) return "size does not match the content";
+        if (inode.size > limits::kFileBytesMax) return "exceeds the maximum file size";
         return {};
     }
 
@@ -134,7 +134,7 @@ private:
             return "its parent " + number_text(inode.parent) + " does not exist";
         }
         if (!tree_.entries[parent->second].inode.is_directory()) return "its parent is a file";
-        return "cannot be reached from the root";
+        return "unreachable from the root";
     }
 
     void find_place(std::size_t start) {
@@ -171,7 +171,7 @@ private:
             const std::size_t loser = older(i, found->second);
             found->second = loser == i ? found->second : i;
             do {
-                rename(loser, "another entry has its name");
+                rename(loser, "duplicate name");
             } while (!names
                           .try_emplace(
                               {tree_.entries[loser].inode.parent, tree_.entries[loser].inode.name},
@@ -190,7 +190,7 @@ private:
         const std::string before = path_of(inode);
         inode.name.resize(std::min(inode.name.size(), limits::kNameBytesStoredMax - suffix.size()));
         inode.name += suffix;
-        done_.changed.push_back({before, why + "; it is now " + path_of(inode)});
+        done_.changed.push_back({before, why + "; renamed to " + path_of(inode)});
     }
 
     void mend_guests() {
@@ -216,9 +216,9 @@ private:
             newest = std::max({newest, entry.inode.number.value(), entry.inode.version.value()});
         }
         if (newest == tree_.head.version.value()) return;
-        done_.changed.push_back({"the tree", "its version was " +
-                                                 std::to_string(tree_.head.version.value()) +
-                                                 ", and an entry is of " + std::to_string(newest)});
+        done_.changed.push_back(
+            {"the tree", "its version was " + std::to_string(tree_.head.version.value()) +
+                             ", but an entry has version " + std::to_string(newest)});
         tree_.head.version = Version(newest);
     }
 
@@ -299,7 +299,7 @@ Result<InodeNumber> resolve(const SavedTree& tree, std::string_view path) {
                 return entry.inode.parent == at && entry.inode.name == component;
             });
         if (found == tree.entries.end()) {
-            return fail(Errno::NotFound, std::string(path) + ": there is no such entry");
+            return fail(Errno::NotFound, std::string(path) + ": no such entry");
         }
         at = found->inode.number;
     }

@@ -20,7 +20,7 @@ constexpr std::uint64_t kMarginBytes = 64ULL << 20;
 
 Result<UniqueFd> make_memory() {
     UniqueFd fd(::memfd_create("cfsgate", MFD_CLOEXEC));
-    if (!fd.valid()) return fail_posix(errno, "memory for a copy of the tree");
+    if (!fd.valid()) return fail_posix(errno, "cannot allocate memory for a copy of tree.mdb");
     return fd;
 }
 
@@ -40,7 +40,7 @@ Status copy_file(const std::string& path, int to) {
     }
     if (offset == 0) return fail(Errno::Corrupt, path + ": is empty");
     if (::ftruncate(to, static_cast<off_t>(offset + kMarginBytes)) != 0) {
-        return fail_posix(errno, "memory for a copy of the tree");
+        return fail_posix(errno, "cannot allocate memory for a copy of tree.mdb");
     }
     return {};
 }

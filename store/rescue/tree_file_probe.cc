@@ -189,7 +189,7 @@ Result<TreeFileProbe> probe_tree_file(const std::string& path) {
     }
     if (!bytes) return tl::unexpected(bytes.error());
     if (!WIFEXITED(status) || WEXITSTATUS(status) != 0) {
-        return fail(Errno::Corrupt, path + ": its pages are damaged beyond reading");
+        return fail(Errno::Corrupt, path + ": its pages are corrupt and unreadable");
     }
     return decode(*bytes, path);
 }

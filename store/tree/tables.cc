@@ -83,7 +83,7 @@ Result<TreeState> decode_state(std::string_view bytes) {
     state.usage.entries = in.take<std::uint64_t>();
     state.usage.content_bytes = in.take<std::uint64_t>();
     state.journal = Sequence(in.take<std::uint64_t>());
-    if (!in.finish("tree state")) return fail(Errno::Corrupt, "the tree's head record is damaged");
+    if (!in.finish("tree state")) return fail(Errno::Corrupt, "the tree's head record is corrupt");
     return state;
 }
 
@@ -128,7 +128,7 @@ Result<Inode> decode_inode_record(InodeNumber number, std::string_view record,
     const auto type = in.take<std::uint8_t>();
     const auto flags = in.take<std::uint8_t>();
     inode.name = in.take_bytes(in.take<std::uint16_t>());
-    if (in.failed()) return corrupt_inode(number, "record cut short");
+    if (in.failed()) return corrupt_inode(number, "truncated record");
     if (type != static_cast<std::uint8_t>(EntryType::Directory) &&
         type != static_cast<std::uint8_t>(EntryType::File)) {
         return corrupt_inode(number, "unknown type");
@@ -138,7 +138,7 @@ Result<Inode> decode_inode_record(InodeNumber number, std::string_view record,
     const std::string_view rest = in.take_rest();
     const bool with_content = (flags & kInlineFlag) != 0;
     if (with_content ? rest.size() != (inode.unbacked ? 0 : inode.size) : !rest.empty()) {
-        return corrupt_inode(number, "content and size disagree");
+        return corrupt_inode(number, "size does not match the content");
     }
     if (inline_content != nullptr) *inline_content = rest;
     if (is_inline != nullptr) *is_inline = with_content;
@@ -153,10 +153,10 @@ Result<StoreIds> read_ids(const lmdb::Transaction& txn) {
     StoreIds ids;
     ids.store = in.take<std::uint64_t>();
     ids.file_system = in.take<std::uint64_t>();
-    if (!in.finish("ids")) return fail(Errno::Corrupt, "the tree's identity record is damaged");
+    if (!in.finish("ids")) return fail(Errno::Corrupt, "the tree's identity record is corrupt");
     if (format != kTreeFormat) {
-        return fail(Errno::Corrupt, "tree format " + std::to_string(format) +
-                                        " is not known to this program (knows 2)");
+        return fail(Errno::Corrupt,
+                    "tree format " + std::to_string(format) + " is not supported (expected 2)");
     }
     return ids;
 }
@@ -215,13 +215,14 @@ Result<std::string_view> TreeReader::stored_content(const Inode& inode) const {
         if (!record) return fail(Errno::NotFound);
         std::string_view content;
         CFSGATE_TRY(decode(inode.number, *record, &content, nullptr));
-        if (content.size() != inode.size) return damaged(inode.number, "not the same entry");
+        if (content.size() != inode.size)
+            return damaged(inode.number, "the stored entry does not match");
         return content;
     }
     const auto content = CFSGATE_TRY(txn_->get(Table::Content, inode_key(inode.number)));
     if (!content) return damaged(inode.number, "content is missing");
     if (content->size() != inode.size) {
-        return damaged(inode.number, "content and size disagree");
+        return damaged(inode.number, "size does not match the content");
     }
     return *content;
 }
@@ -238,7 +239,7 @@ Result<InodeNumber> TreeReader::lookup(InodeNumber parent, std::string_view name
     if (name.empty() || name.size() > limits::kNameBytesStoredMax) return fail(Errno::NotFound);
     const auto value = CFSGATE_TRY(txn_->get(Table::Dirent, dirent_key(parent, name)));
     if (!value) return fail(Errno::NotFound);
-    if (value->size() < 8) return damaged(parent, "a directory entry is damaged");
+    if (value->size() < 8) return damaged(parent, "corrupt directory entry");
     return InodeNumber(read_big_endian(*value));
 }
 
@@ -256,7 +257,7 @@ Result<std::string> TreeReader::path_of(InodeNumber number) const {
     std::string path;
     path.reserve(kUsualBytes);
     for (int depth = 0; number != kRootInode; ++depth) {
-        if (depth > kDepthMax) return damaged(number, "its parents form a circle");
+        if (depth > kDepthMax) return damaged(number, "its parent directories form a cycle");
         const Inode entry = CFSGATE_TRY(inode(number));
         if (!path.empty()) path.insert(0, 1, '/');
         path.insert(0, entry.name);
@@ -274,7 +275,7 @@ Status TreeReader::children(InodeNumber directory, InodeNumber after,
     CFSGATE_TRY(txn_->scan(Table::Child, from, [&](std::string_view key, std::string_view value) {
         if (key.substr(0, 8) != prefix) return false;
         if (key.size() != 16 || value.size() < 2) {
-            status = damaged(directory, "its list of children is damaged");
+            status = damaged(directory, "its list of children is corrupt");
             return false;
         }
         Child child;
@@ -310,7 +311,7 @@ Status TreeReader::headers(InodeNumber directory, InodeNumber after,
 Result<Version> TreeReader::names_version(InodeNumber directory) const {
     const auto value = CFSGATE_TRY(txn_->get(Table::Child, child_key(directory, kRootInode)));
     if (!value || value->size() != 8) {
-        return damaged(directory, "the version of its names is missing");
+        return damaged(directory, "its directory version is missing");
     }
     return Version(read_big_endian(*value));
 }
@@ -328,7 +329,7 @@ Status TreeReader::scan_inodes(const std::function<Status(const InodeRecord&)>& 
     Status status;
     CFSGATE_TRY(txn_->scan(Table::Inode, {}, [&](std::string_view key, std::string_view record) {
         status = [&]() -> Status {
-            if (key.size() != 8) return damaged(kRootInode, "a key below it is damaged");
+            if (key.size() != 8) return damaged(kRootInode, "a child key is corrupt");
             InodeRecord found;
             found.inode = CFSGATE_TRY(decode(InodeNumber(read_big_endian(key)), record,
                                              &found.inline_content, &found.is_inline));

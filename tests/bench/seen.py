@@ -78,7 +78,7 @@ def measure(options):
             watcher.stop()
             print(f"{alone[-1]:.0f} files a second alone, {watched[-1]:.0f} watched; {told} changes told, the last "
                   f"{lags[-1] * 1000:.0f} ms after the end")
-        place = re.search(r"metrics for Prometheus at (\S+)", daemon.log()).group(1)
+        place = re.search(r"serving Prometheus metrics at (\S+)", daemon.log()).group(1)
         before = processor_time(daemon.pid)
         for _ in range(SCRAPES):
             connection = http.client.HTTPConnection(place, timeout=10)

@@ -78,7 +78,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     for (const Finding& finding : checked->findings) {
         // A replay does not judge guests again, and those who make records know what a name is.
         const bool expected = finding.what.find("is configured twice") != std::string::npos ||
-                              finding.what == "has a name that cannot be";
+                              finding.what == "has an invalid name";
         expect(expected, "what applies leaves a good tree");
     }
     return 0;

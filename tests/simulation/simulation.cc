@@ -127,7 +127,8 @@ void Simulation::trace(std::size_t node, const std::string& what) {
     say("node " + std::to_string(node + 1) + ": " + what);
     if (what.starts_with("took over")) ++totals_.takeovers;
     if (what.find(kPackedUnknown) != std::string::npos) misunderstood_ = node;
-    if (what.find(": the group goes on without node") != std::string::npos) ++totals_.left_out;
+    if (what.find(": continuing the state sync without node") != std::string::npos)
+        ++totals_.left_out;
 }
 
 void Simulation::answered(std::uint64_t call, const Result<Outcome>& result) {

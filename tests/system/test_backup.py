@@ -136,7 +136,7 @@ def test_an_existing_file_is_not_replaced(node, tmp_path):
     file = tmp_path / "backup"
     file.write_text("precious")
     done = node.client("backup", file, check=False)
-    assert done.returncode == 1 and "exists already" in done.stderr
+    assert done.returncode == 1 and "already exists" in done.stderr
     assert file.read_text() == "precious"
     node.client("backup", "--force", file)
     look(str(file))
@@ -181,12 +181,12 @@ def test_a_flipped_byte_is_refused(node, tmp_path):
         file.write_bytes(whole[:at] + bytes([whole[at] ^ 1]) + whole[at + 1:])
         done = cfs.cfsgate("backup", "--check", str(file))
         assert done.returncode == 1
-        assert "checksum does not fit" in done.stderr or "not a backup" in done.stderr, done.stderr
+        assert "checksum mismatch" in done.stderr or "not a cfsgate backup" in done.stderr, done.stderr
         done = cfs.cfsgate("recover", "--state", str(tmp_path / "new"), str(file))
         assert done.returncode == 1 and not os.path.exists(tmp_path / "new")
     file.write_bytes(whole[:-100])
     done = cfs.cfsgate("backup", "--check", str(file))
-    assert done.returncode == 1 and "checksum does not fit" in done.stderr
+    assert done.returncode == 1 and "checksum mismatch" in done.stderr
 
 
 @pytest.fixture
@@ -353,7 +353,7 @@ def test_listing(node):
     assert node.client("ls", "priv").stdout == private
     assert node.client("ls", "storage.cfg").stdout.split()[-1] == "storage.cfg"
     done = node.client("ls", "nowhere", check=False)
-    assert done.returncode == 1 and "there is no such entry" in done.stderr
+    assert done.returncode == 1 and "no such entry" in done.stderr
     done = node.client("cat", "nodes", check=False)
     assert done.returncode == 1 and "is a directory" in done.stderr
 

@@ -494,7 +494,7 @@ def test_the_disk_of_a_member_vanishes_and_returns(ring):
 
 def times_mended(node):
     with open(node.log_path("daemon"), encoding="utf-8", errors="replace") as stream:
-        return stream.read().count("tree.mdb was damaged, and was made anew")
+        return stream.read().count("rebuilt corrupt tree.mdb up to")
 
 
 @pytest.mark.parametrize("found_by", ["a reader", "a state sync"])
@@ -665,7 +665,7 @@ def test_a_secret_is_purged_on_all_nodes(ring):
         assert status(ring[3], checksum=True)["tree"] == before
         assert status(ring[3])["store"]["journal"]["appended"] == records
     for number in (1, 3):
-        expect_in_log(ring[number], "info", "'priv/key' purged as node 2 has asked: ")
+        expect_in_log(ring[number], "info", "purge completed for 'priv/key' (requested by node 2): ")
     refused = cfsgate(ring[2], "history", "purge", "priv/../key", "--all-nodes", check=False)
     assert refused.returncode == 1 and "'..'" in refused.stdout
 

@@ -166,7 +166,7 @@ def test_a_full_disk_on_one_node(ring, small_disk):
             assert code in ("ENOSPC", "EIO", "EROFS", "EBUSY") and seconds < DEADLINE / 2
             time.sleep(0.5)
         found = status(ring[3])
-        assert "cannot be stored" in found["cluster"]["configuration"]["last_leave"]
+        assert "cannot store" in found["cluster"]["configuration"]["last_leave"]
         assert read(ring[3], "before") == b"before"
     assert not writers.errors()
     assert writers.slowest() < DEADLINE / 2

@@ -46,7 +46,7 @@ def test_who_is_left_goes_on_and_both_sides_keep_what_they_did():
         assert "Nothing to do" in first.cfsgate("cluster", "force-quorum").stdout
         hosts.partition([1], [2, 3])
         await_quorum(first, False)
-        cluster.wait_for(lambda: "1 of 3 votes are here" in said(first), 30, "its own vote")
+        cluster.wait_for(lambda: "1 of 3 votes, 2 required" in said(first), 30, "its own vote")
         cluster.wait_for(lambda: "missing: n2 (1 vote, since 20" in said(first), 30, "its votes")
         assert "n3 (1 vote, since 20" in said(first)
         refused = first.cfsgate("cluster", "force-quorum", check=False)

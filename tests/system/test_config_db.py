@@ -231,7 +231,7 @@ def test_a_host_that_was_killed_is_asked_before_it_joins(lab):
         lab.config_version += 1
         lab.write_conf(host.node)
         said = host("systemctl start pve-cluster 2>&1 && echo started || true")
-        assert "belongs to no cluster" in said and "started" not in said, said
+        assert "belongs to a standalone node" in said and "started" not in said, said
         host(f"{cfs.program('cfsgated')} --config-db=keep --use=config.db")
         assert not host.has("/etc/pve/storage.cfg") and host.has("/etc/pve/corosync.conf")
         assert host.cfsgate(f"show storage.cfg@{host.kept_tree()}") == "mine"

@@ -427,7 +427,7 @@ def test_a_ring_that_is_cut_and_healed_while_the_page_is_open(page):
             check_accessibility(page)
 
             ring.partition([2, 3], [1])
-            page.sees("No quorum", "1 of 3 votes are here", "Offline: n2")
+            page.sees("No quorum", "1 of 3 votes, 2 required", "Offline: n2")
             page.sees("n1 has no quorum: /etc/pve is read-only")  # the alert, half a minute later
             keep_picture(page, "cut")
             check_accessibility(page)

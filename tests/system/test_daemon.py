@@ -164,7 +164,7 @@ def test_a_directory_that_another_user_has_prepared_is_refused(make_daemon, plac
     setattr(daemon, place, os.path.join(prepared, "x") if inside else prepared)
     done = cfs.run(*daemon.command(), env=daemon.full_environment())
     assert done.returncode == 255, done.stderr
-    assert f"{prepared}: belongs to the user {cfs.NOBODY.pw_uid}" in done.stderr
+    assert f"{prepared}: insecure directory: owned by user {cfs.NOBODY.pw_uid}" in done.stderr
     assert cfs.read(victim) == b"precious"
     assert not cfs.mounts_at(prepared)
 
@@ -241,7 +241,7 @@ def test_a_dead_mount_is_taken_away_without_a_start(make_daemon):
     assert cfs.mounts_at(daemon.mount), "a mount that answers stays"
     with cfs.stopped(daemon):
         done = unmount_dead()
-    assert done.returncode == 255 and "does not answer" in done.stderr
+    assert done.returncode == 255 and "is not responding" in done.stderr
     assert cfs.mounts_at(daemon.mount), "one that hangs as well"
     cfs.wait_for(daemon.answers, "it answers again", 10)
     inside = os.open(daemon.mount, os.O_RDONLY)  # it is busy
@@ -249,7 +249,7 @@ def test_a_dead_mount_is_taken_away_without_a_start(make_daemon):
         daemon.kill(clean=False)
         with cfs.raises(errno.ENOTCONN):
             os.listdir(daemon.mount)
-        for said in ("took away", ""):
+        for said in ("unmounted stale mount", ""):
             done = unmount_dead()
             assert (done.returncode, said in done.stderr) == (0, True), done.stderr
             assert not cfs.mounts_at(daemon.mount)
@@ -419,7 +419,7 @@ def test_a_unit_that_cannot_start_tries_less_and_less(make_daemon):
     now = int(time.clock_gettime(time.CLOCK_BOOTTIME))
     cfs.write(since, f"{now - 60} {now}\n".encode())
     daemon.spawn()
-    cfs.wait_for(lambda: "the next attempt is in" in daemon.log(), "it waits", 20)
+    cfs.wait_for(lambda: "previous start failed; retrying in" in daemon.log(), "it waits", 20)
     daemon.process.terminate()
     assert daemon.process.wait(20) == 255
     daemon._ended()
@@ -721,7 +721,7 @@ def test_systemd_is_told_of_the_start_and_that_the_mount_answers(make_daemon, tm
         assert came("STOPPING=1")
 
 
-FAILED_PROBE = "the mount does not answer"
+FAILED_PROBE = "mount is not responding"
 
 
 @pytest.mark.without_sanitizers("a probe is a program, whose start takes long with a sanitizer")

@@ -137,7 +137,7 @@ def test_errors_of_the_disk(make_daemon, tmp_path, fault):
     assert status["trouble"], status
     if stops:
         assert status["failure"], status
-        assert "changes are refused until the cause is gone" in node.daemon.log()
+        assert "store is read-only until the fault is cleared" in node.daemon.log()
     node.faults.end()
     node.wait_for_service()
     # What a flush did not confirm may have happened, once.
@@ -171,7 +171,7 @@ def test_a_daemon_ends_cleanly_while_its_disk_fails(make_daemon, tmp_path):
     node.faults.begin(*RUNNING["every write and flush"][0])
     node.refused()
     node.daemon.stop()
-    assert "not marked clean" in node.daemon.log()
+    assert "cannot mark the store clean" in node.daemon.log()
     node.faults.end()
     node.daemon.start()
     node.check_over_restarts()
@@ -255,7 +255,7 @@ def test_a_state_directory_that_vanishes_and_comes_back(make_daemon, tmp_path):
     assert "journal." in node.store_status()["failure"]
     # An empty one in its place is not taken for it.
     os.mkdir(state)
-    cfs.wait_for(lambda: "not the directory that was opened" in node.daemon.log(), "it says so", 20)
+    cfs.wait_for(lambda: "state directory was replaced" in node.daemon.log(), "it says so", 20)
     assert os.listdir(state) == []
     os.rmdir(state)
     os.rename(f"{state}.away", state)
@@ -297,7 +297,7 @@ def test_tree_mdb_cut_short_while_it_is_used(make_daemon, tmp_path):
     assert cfs.in_child(cfs.errno_of, os.listdir, node.daemon.path("d")) != 0
     code = node.daemon.process.wait(20)
     assert code != 0
-    assert "SIGBUS" in node.daemon.log() and "rebuilds" in node.daemon.log()
+    assert "SIGBUS" in node.daemon.log() and "will be rebuilt" in node.daemon.log()
     node.daemon.kill()
     node.daemon.start()
     assert node.store_status()["start"] == "rebuilt"
@@ -314,8 +314,8 @@ def test_a_damaged_entry_of_tree_mdb_while_it_is_used(make_daemon, tmp_path):
         disks.damage_entry(f"{node.daemon.state}/tree.mdb", f"damaged-{round_}")
         # Past the mount, since the kernel still knows it.
         shown = node.daemon.client("cat", f"d/damaged-{round_}", check=False)
-        assert shown.returncode != 0 and "damaged" in shown.stderr + node.daemon.log(), shown
-        cfs.wait_for(lambda: node.daemon.log(1000).count("was made anew up to") == round_ + 1,
+        assert shown.returncode != 0 and "corrupt" in shown.stderr + node.daemon.log(), shown
+        cfs.wait_for(lambda: node.daemon.log(1000).count("rebuilt corrupt tree.mdb up to") == round_ + 1,
                      "it is mended", RETURN_SECONDS)
         node.wait_for_service()
         node.check_content()
@@ -359,7 +359,7 @@ def test_a_damaged_journal_beside_a_good_tree(make_daemon, tmp_path, where, end)
     assert ("ahead of the journal" if where == "last" else journal) in node.findings()
     node.daemon.start()
     assert node.store_status()["start"] == ("clean" if end == "clean" else "resumed")
-    assert "the journal goes on behind it" in node.daemon.log()
+    assert "the journal resumes at record" in node.daemon.log()
     assert cfs.read(journal) == damaged
     node.write("after", b"after")
     node.check_content()
@@ -374,7 +374,7 @@ def test_a_journal_that_cannot_be_read_after_a_clean_stop(make_daemon, tmp_path)
     node.faults.begin("read 5 /s/journal.")
     node.daemon.start()
     assert node.store_status()["start"] == "clean"
-    assert "the journal goes on behind it" in node.daemon.log()
+    assert "the journal resumes at record" in node.daemon.log()
     node.write("after", b"after")
     node.faults.end()
     node.check_over_restarts()
@@ -409,7 +409,7 @@ def test_a_damaged_journal_after_a_power_cut(make_daemon, tmp_path, where):
         node.daemon.spawn()
         assert node.daemon.process.wait(20) == 255
         node.daemon.kill()
-    assert f"{journal}: " in node.daemon.log() and "damaged" in node.daemon.log()
+    assert f"{journal}: " in node.daemon.log() and "corrupt" in node.daemon.log()
     assert cfs.read(journal) == damaged
     # It was the only thing wrong.
     flip(journal, {"header": 30, "middle": end_of_journal(journal) // 2}[where])
@@ -434,7 +434,7 @@ def test_a_bad_last_record_after_a_power_cut(make_daemon, tmp_path, how):
         os.truncate(journal, end_of_journal(journal) - 2)
         os.truncate(journal, size)
     node.daemon.start()
-    assert "unfinished write" in node.daemon.log()
+    assert "discarding torn write" in node.daemon.log()
     assert not os.path.exists(node.daemon.path("last"))
     node.write("after", b"after")
     node.check_over_restarts()
@@ -467,7 +467,7 @@ def test_flipped_bits_in_tree_mdb(make_daemon, tmp_path):
         flip(tree, int(os.path.getsize(tree) // 4096 * part) * 4096 + 100)
         node.daemon.start()
         assert node.store_status()["start"] == "rebuilt"
-        assert "is not as it was left" in node.daemon.log()
+        assert "has changed since the daemon stopped" in node.daemon.log()
         node.check_content()
     node.check_over_restarts()
 

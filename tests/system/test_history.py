@@ -336,7 +336,7 @@ def test_point_in_time(daemon):
     expected = dict(before)
     expected["corosync.conf"] = after["corosync.conf"]
     expect_listing(daemon, expected)
-    assert done["left"] == [{"path": "corosync.conf", "why": "restore it by its name"}]
+    assert done["left"] == [{"path": "corosync.conf", "why": "restore it explicitly by name"}]
 
     # And back, from the snapshot that was made first.
     assert done["snapshot"].startswith("before-restore-")
@@ -399,7 +399,7 @@ def test_a_restore_goes_the_way_of_every_change():
             cfs.write(daemon.path(f"other{i}"), b"x")
         done = ask(daemon, "restore", f"d@{then}", check=False)
         assert done.returncode == 1
-        assert re.search(r"stopped at 'create d/4'.*13 of 32 operations were done", done.stderr)
+        assert re.search(r"restore failed at 'create d/4'.*13 of 32 operations completed", done.stderr)
         for i in range(8):
             os.unlink(daemon.path(f"other{i}"))
         ask(daemon, "restore", f"d@{then}")
@@ -586,7 +586,7 @@ def test_the_guard_keeps_what_goes_in_masses(daemon):
     assert guard["path"] == "nodes/pve1/firewall" and guard["removed"] == 149
     assert abs(guard["time"] - time.time()) < 60
     cfs.write(daemon.path("other"), b"later")
-    warnings = [line for line in daemon.log(1000).splitlines() if "many entries were removed" in line]
+    warnings = [line for line in daemon.log(1000).splitlines() if "mass deletion detected" in line]
     assert len(warnings) == 1, "once for a burst"
     guards = [s for s in ask_json(daemon, "snapshot", "list")["snapshots"]
               if s["name"].startswith("guard-")]

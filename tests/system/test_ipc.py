@@ -275,7 +275,7 @@ def test_a_name_that_is_taken_ends_the_start_with_a_reason(node, make_daemon):
     second = make_daemon(arguments=["--ipc", service()])
     second.spawn()
     assert second.process.wait(20) == 255
-    assert "another program answers as IPC service" in second.log()
+    assert "another process already provides the IPC service" in second.log()
     with Client(service()) as client:
         with pytest.raises(FileNotFoundError):
             client.config("nothing")
@@ -306,7 +306,7 @@ def test_a_name_that_another_user_has_taken_costs_nobody_the_tree(make_daemon):
         pid = other.start(hold_name, other, b"\0" + service().encode().ljust(107, b"\0"), user=(65534, 65534, []))
         other.paused()
         node.start()
-        assert f"process {pid} of user 65534 has taken the name" in node.log()
+        assert f"process {pid} of user 65534 has bound the service name" in node.log()
         other.go_on()
         other.results()
     cfs.wait_for(answers, "the service answers", 30)

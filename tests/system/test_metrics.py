@@ -28,7 +28,7 @@ def _daemon():
 
 
 def place(daemon):
-    return re.search(r"metrics for Prometheus at (\S+)", daemon.log()).group(1)
+    return re.search(r"serving Prometheus metrics at (\S+)", daemon.log()).group(1)
 
 
 def get(connection, path="/metrics"):
@@ -103,7 +103,7 @@ def test_a_unix_socket_is_for_root_and_leaves_with_the_daemon():
 
 def test_a_port_that_is_taken_costs_nobody_the_tree(daemon):
     with cfs.Daemon(arguments=["--metrics-listen", place(daemon)]) as other:
-        assert "there are no metrics by HTTP" in other.log()
+        assert "metrics listener disabled" in other.log()
         cfs.write(other.path("x"), b"x")
 
 

@@ -543,7 +543,7 @@ def test_a_port_that_somebody_has_taken_meanwhile(daemon):
     with socket.create_server((kernel_client.ADDRESS, daemon.port)):
         daemon.start()
         assert not daemon.status()["nfs"]["on"]
-        assert f"has port {daemon.port}" in daemon.log()
+        assert f"is listening on port {daemon.port}" in daemon.log()
     cfs.wait_for(lambda: daemon.status()["nfs"]["on"], "the export is back", 60)
     attempt = Attempt(append, f"{daemon.nfs_mount}/file")
     attempt.result()

@@ -567,7 +567,7 @@ def test_refusals_are_counted_and_logged_once_for_each_connection(make_daemon):
         start = time.monotonic()
         cfs.in_child(claim, user=USERS["nobody"])
         assert service.counters()["beyond_proof"] == 40
-        lines = service.log_lines("claims to be")
+        lines = service.log_lines("credential mismatch")
         assert 1 <= len(lines) <= 1 + (time.monotonic() - start) / 10, lines
         nobody = USERS["nobody"][0]
         assert f"uid {nobody} at 127.0.0.1:" in lines[0] and "uid 0, gid 0" in lines[0]
@@ -582,8 +582,7 @@ def test_connections_that_nobody_proves_are_counted_and_logged(make_daemon):
             for _ in range(50):
                 Connection(service.port).close()
         cfs.wait_for(lambda: service.counters()["refused"] == 50, "50 are refused")
-        assert len(service.log_lines("refused: nobody owns the socket")) + len(
-            service.log_lines("refused: the peer")) == 1
+        assert len(service.log_lines("refused: the peer")) == 1
 
 
 def test_clients_are_listed_with_what_is_proven_of_them(service):
@@ -600,4 +599,4 @@ def test_clients_are_listed_with_what_is_proven_of_them(service):
         waiting.go_on()
         waiting.results()
     assert [(client["owner"], client["last_error"]) for client in clients] == [
-        (uid, "claims more than is proven")], clients
+        (uid, "credential exceeds the verified identity")], clients

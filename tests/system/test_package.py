@@ -468,7 +468,7 @@ def test_without_the_original(host):
     # Nobody knows whether this node is to join, so a start under the other name would be refused.
     host("""sed -i 's/^127.0.1.1/192.0.2.1/' /etc/hosts; mkdir -p /etc/corosync
         echo 'totem { version: 2 }' >/etc/corosync/corosync.conf""")
-    assert "belongs to no cluster" in host.refuses(f"{APT} /host/cfsgate-pmxcfs.deb")
+    assert "belongs to a standalone node" in host.refuses(f"{APT} /host/cfsgate-pmxcfs.deb")
     assert (host.state("cfsgated"), host("systemctl is-enabled cfsgated")) == ("active", "enabled")
     host("rm /etc/corosync/corosync.conf")
 

@@ -476,5 +476,5 @@ def test_a_start_that_asks_is_answered_once(night):
         cfsgate export --state /root/look /var/lib/pve-cluster/config.db
         if systemctl start cfsgated; then exit 1; fi
         """, page, "grep -q 'nodes n1' /etc/pve/storage.cfg")
-    assert "holds two databases" in text
+    assert "contains both a store and a config.db" in text
     assert codes == [0] * 5, text

@@ -64,7 +64,7 @@ def test_a_start_that_would_succeed_changes_nothing(daemon):
     daemon.wait_for_checkpoint()
     before = files_of(daemon.state, daemon.run)
     done = check_start(daemon)
-    assert (done.returncode, done.stdout, done.stderr) == (0, f"this program can serve {daemon.mount}\n", "")
+    assert (done.returncode, done.stdout, done.stderr) == (0, f"startup check passed for {daemon.mount}\n", "")
     assert files_of(daemon.state, daemon.run) == before
 
 
@@ -74,7 +74,7 @@ def test_options_that_would_fail(daemon):
     os.chmod(open_folder, 0o777)
     for option, value, code, text in (
             ("--tree-bytes-max", "0", 1, "tree-bytes-max: invalid value '0'"),
-            ("--node-name", "no_name", 255, "'no_name' is no node name"),
+            ("--node-name", "no_name", 255, "'no_name' is not a valid node name"),
             ("--state", f"{daemon.base}/none", 255, f"{daemon.base}/none: No such file"),
             ("--state", open_folder, 255, f"chmod go-w {open_folder}"),
             ("--run", open_folder, 255, f"chmod go-w {open_folder}")):
@@ -115,7 +115,7 @@ def test_beside_a_clusters_configuration_a_missing_config_db_is_asked_about(daem
 @contextlib.contextmanager
 def newer_state(daemon):
     cfs.change_state(daemon.state, format="2")
-    yield "state: format 2 is that of a newer release"
+    yield "state: format 2 was written by a newer release"
     cfs.change_state(daemon.state, format="1")
 
 
@@ -135,7 +135,7 @@ def another_layout(daemon):
     with open(path, "r+b", buffering=0) as memory:
         layout, = struct.unpack("I", os.pread(memory.fileno(), 4, 8))
         os.pwrite(memory.fileno(), struct.pack("I", layout + 1), 8)
-        yield "so the mount would end"
+        yield "cannot hand over the mount"
         os.pwrite(memory.fileno(), struct.pack("I", layout), 8)
 
 
@@ -263,7 +263,7 @@ def test_systemd_gets_the_program_before(make_daemon, new_program, step, how):
         starts = restart(daemon, new_program)
         assert program_of(daemon) == old
         assert starts == (1 if how == "fail" else 2), "one that fails is replaced in the same process"
-        assert "so the one that served before goes on" in daemon.log()
+        assert "falling back to the previous binary" in daemon.log()
         assert cfs.read(f"/proc/{daemon.pid}/comm") == b"cfsgated\n", "its name is not the number of a file"
         daemon.environment = {}
         assert restart(daemon, new_program) == 1

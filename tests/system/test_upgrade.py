@@ -55,7 +55,7 @@ END""")
                      f"the program before serves: {how}: {said}", 60)
         assert how != "fail" or "the new binary failed to start" in said, said
         assert host("cat /etc/pve/file") == "there"
-        assert "so the one that served before goes on" in host(f"journalctl -b -u {UNIT} -p err")
+        assert "falling back to the previous binary" in host(f"journalctl -b -u {UNIT} -p err")
     host(f"rm -r {drop_in}; systemctl daemon-reload; systemctl restart {UNIT}")
     assert program(host) == "/usr/bin/cfsgated"
     assert (host("stat -c %d /etc/pve"), host.state("holder")) == (connection, "active")

@@ -136,7 +136,7 @@ def test_a_cursor_of_another_history_is_refused(daemon):
     version, record, mark = present(daemon).split(".")
     done = subprocess.run(command(daemon, "--since", f"{version}.{record}.{int(mark) - 100}"),
                           capture_output=True, text=True, timeout=30, check=False)
-    assert done.returncode == 1 and "does not have the change" in done.stderr
+    assert done.returncode == 1 and "does not contain cursor" in done.stderr
 
 
 def test_a_watcher_that_does_not_read_holds_up_nobody(daemon):

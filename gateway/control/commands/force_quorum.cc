@@ -16,7 +16,7 @@ Status done_or_there(const Status& done) {
 Result<json> answer_force_quorum(ControlContext& context, const requests::ForceQuorum& request,
                                  const std::stop_token&) {
     ForcedQuorum* const quorum = context.forced_quorum;
-    if (quorum == nullptr) return fail(Errno::NotSupported, "this node is in no cluster");
+    if (quorum == nullptr) return fail(Errno::NotSupported, "this node is not in a cluster");
     if (request.minutes == 0) {
         CFSGATE_TRY(quorum->end());
         return json::object();

@@ -33,7 +33,7 @@ Status can_order(const replication::ClusterSequencer* cluster) {
         return fail(Errno::NoAccess, "this node has no quorum: " + status.why_not_quorate);
     }
     if (status.configuration.state != replication::GroupState::InSync) {
-        return fail(Errno::Busy, "this node is not in the group, or not in sync with it");
+        return fail(Errno::Busy, "this node is out of sync with the cluster; see cfsgate status");
     }
     return {};
 }
@@ -82,9 +82,9 @@ Result<json> answer_history_purge(ControlContext& context, const requests::Histo
         await<Members>([&](auto done) { context.cluster->order_purge(wanted, std::move(done)); },
                        context.deadline, stop);
     if (!members) {
-        return fail(
-            members.error().code,
-            "this node's past was purged; asking the others failed: " + members.error().detail);
+        return fail(members.error().code,
+                    "history was purged on this node, but the request to the other nodes failed: " +
+                        members.error().detail);
     }
     answer["nodes"] = describe_members(context.cluster->cluster_status(), *members);
     return answer;

@@ -15,8 +15,8 @@ using store::HistoryRecord;
 Result<json> answer_log(ControlContext& context, const requests::Log& request,
                         const std::stop_token&) {
     if (request.count > requests::Log::kCountMax) {
-        return fail(Errno::Invalid,
-                    "\"count\" is no number from 0 to " + std::to_string(requests::Log::kCountMax));
+        return fail(Errno::Invalid, "\"count\" must be an integer from 0 to " +
+                                        std::to_string(requests::Log::kCountMax));
     }
     store::HistoryQuery query;
     if (request.path) query.path = context.tree.stored_path(*request.path);

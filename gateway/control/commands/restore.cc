@@ -54,7 +54,7 @@ Result<std::string> keep_present(store::Store& store) {
 
 Result<store::Position> position_of(const requests::Restore& request) {
     if (request.time) return store::Position(store::At{*request.time});
-    if (!request.at) return fail(Errno::Invalid, "the request has no text \"at\"");
+    if (!request.at) return fail(Errno::Invalid, "invalid request: missing string field \"at\"");
     return store::parse_position(*request.at);
 }
 
@@ -62,10 +62,11 @@ Result<store::RestorePlan> make_plan(const ControlContext& context,
                                      const requests::Restore& request, json& answer) {
     store::RestoreRequest wanted;
     if (!request.all) {
-        if (!request.path) return fail(Errno::Invalid, "the request has no text \"path\"");
+        if (!request.path)
+            return fail(Errno::Invalid, "invalid request: missing string field \"path\"");
         wanted.path = context.tree.stored_path(*request.path);
         if (path_components(wanted.path).empty()) {
-            return fail(Errno::Invalid, "for the whole tree use --all");
+            return fail(Errno::Invalid, "cannot restore the root directory by path; use --all");
         }
     }
     wanted.move_guests = request.move_guests;
@@ -102,7 +103,7 @@ Status perform(TreeAccess& tree, const Operation& operation, const std::stop_tok
     if (const auto* op = std::get_if<SetMtime>(&operation)) {
         return tree.set_time(op->path, op->mtime, stop);
     }
-    return fail(Errno::NotSupported, "no restore does this");
+    return fail(Errno::NotSupported, "unsupported operation in the restore plan");
 }
 
 Status perform_all(ControlContext& context, const std::vector<Operation>& operations,
@@ -111,10 +112,10 @@ Status perform_all(ControlContext& context, const std::vector<Operation>& operat
         if (const auto performed = perform(context.tree, operation, stop); !performed) {
             const Error& error = performed.error();
             return fail(error.code,
-                        "stopped at '" + text_of(operation) + "': " + error.detail + "; " +
+                        "restore failed at '" + text_of(operation) + "': " + error.detail + "; " +
                             std::to_string(context.restore.done) + " of " +
                             std::to_string(operations.size()) +
-                            " operations were done, and the same command goes on from there");
+                            " operations completed; run the same command again to resume");
         }
         ++context.restore.done;
     }
@@ -142,7 +143,7 @@ Result<json> answer_restore(ControlContext& context, const requests::Restore& re
     std::optional<Running> running;
     if (!request.dry_run && !running.emplace(context.restore.running).is_alone()) {
         return fail(Errno::Busy,
-                    "a restore is under way; cfsgate status --all shows how far it is");
+                    "another restore is in progress; cfsgate status --all shows its progress");
     }
     json answer;
     const store::RestorePlan plan = CFSGATE_TRY(make_plan(context, request, answer));

@@ -64,7 +64,7 @@ bool is_at_or_below(std::string_view path, std::string_view directory) {
 
 Result<json> answer_search(ControlContext& context, const requests::Search& request,
                            const std::stop_token& stop) {
-    if (request.text.empty()) return fail(Errno::Invalid, "there is nothing to search for");
+    if (request.text.empty()) return fail(Errno::Invalid, "the search text is empty");
     const std::string below = context.tree.stored_path(request.path.value_or(""));
     const std::uint64_t most = std::min(request.count, requests::Search::kCountMax);
     const MutexLock lock(context.purges.past_mutex());
@@ -76,7 +76,7 @@ Result<json> answer_search(ControlContext& context, const requests::Search& requ
     bool is_cut = false;
     const Status searched =
         tree.view->for_each([&](const Inode& inode, std::string_view content) -> Status {
-            if (stop.stop_requested()) return fail(Errno::Interrupted, "the daemon ends");
+            if (stop.stop_requested()) return fail(Errno::Interrupted, "the daemon is stopping");
             const auto at = tree.is_purged(inode) ? std::nullopt : finder.find(content);
             if (!at && !finder.find(inode.name)) return {};
             const std::string path = CFSGATE_TRY(tree.view->path_of(inode.number));

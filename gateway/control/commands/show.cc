@@ -18,7 +18,7 @@ using nlohmann::json;
 Result<Inode> find_entry(const store::ReadView& view, const std::string& path) {
     const auto number = view.resolve(path);
     if (!number && number.error().code == Errno::NotFound) {
-        return fail(Errno::NotFound, "'" + path + "' was not there then");
+        return fail(Errno::NotFound, "'" + path + "' did not exist at that time");
     }
     return view.inode(CFSGATE_TRY(Result<InodeNumber>(number)));
 }
@@ -61,7 +61,8 @@ Result<json> answer_show(ControlContext& context, const requests::Show& request,
     if (!inode.is_directory()) {
         if (is_private && request.hide_private) return answer;
         if (tree.is_purged(inode)) {
-            return fail(Errno::NotFound, "'" + path + "': its content of that time was purged");
+            return fail(Errno::NotFound,
+                        "'" + path + "': the content of this version has been purged");
         }
         answer["data"] = encode_base64(CFSGATE_TRY(tree.view->content(inode)));
         return answer;

@@ -135,7 +135,7 @@ Result<json> answer_watch(ControlContext& context, const requests::Watch& reques
                           const std::stop_token& stop) {
     using Clock = std::chrono::steady_clock;
     if (request.count == 0 || request.count > requests::Watch::kCountMax) {
-        return fail(Errno::Invalid, "\"count\" is no number from 1 to " +
+        return fail(Errno::Invalid, "\"count\" must be an integer from 1 to " +
                                         std::to_string(requests::Watch::kCountMax));
     }
     auto feed = CFSGATE_TRY(open_feed(context, request.since));

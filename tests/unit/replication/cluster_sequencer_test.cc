@@ -308,7 +308,7 @@ TEST_F(ClusterSequencerTest, ADamagedTreeCostsItsNodeTheMembershipAndNobodyElse)
     StoreNode& other = add_member(1);
     join(other);
     run_until([this] { return group().leaves > 0; }, "the damaged one has left");
-    EXPECT_NE(group().last_leave.find("damaged"), std::string::npos) << group().last_leave;
+    EXPECT_NE(group().last_leave.find("corrupt"), std::string::npos) << group().last_leave;
     run_until([&] { return other.machine.is_synced(); }, "the other one goes on");
     run_until([&] { return group().state == GroupState::InSync && group().members.size() == 2; },
               "the damaged one is mended, and back");
@@ -369,7 +369,7 @@ TEST_F(ClusterSequencerTest, AGhostIsNamedAndThenLeftOut) {
     in_group.insert({NodeId(1), 77});
     tell_view(true);
     run_until([this] { return !group().waits_for.empty(); }, "the status says who is missing");
-    EXPECT_EQ(group().waits_for.find("node 1 (not in corosync's ring), for "), 0U);
+    EXPECT_EQ(group().waits_for.find("node 1 (not in the corosync membership), for "), 0U);
     EXPECT_TRUE(change("without it").ok());
     run_until([this] { return group().waits_for.empty(); }, "nobody is missing any more");
 }

@@ -373,7 +373,7 @@ TEST_F(StoreTest, AMissingSegmentIsRefused) {
     ASSERT_GE(directory.files("journal.").size(), 4U);
     const std::string missing = segment(1);
     std::filesystem::remove(missing);
-    EXPECT_NE(directory.findings().find("records are missing before it"), std::string::npos);
+    EXPECT_NE(directory.findings().find("preceding records are missing"), std::string::npos);
     directory.pretend_power_cut();
     const auto store = directory.try_open();
     ASSERT_FALSE(store);

@@ -69,8 +69,8 @@ TEST_F(PurgeWorkerTest, WhatAnotherNodeAsksForIsDoneAndLogged) {
     EXPECT_FALSE(holds(kSecret));
     EXPECT_EQ(test::content_of(*store, "key"), "new");
     EXPECT_EQ(lines().front(),
-              "info 'key' purged as node 2 has asked: 1 journal records and 0 snapshots have lost "
-              "content, 1 files keep that of the present");
+              "info purge completed for 'key' (requested by node 2): content removed from 1 "
+              "journal records and 0 snapshots; 1 files keep their current content");
 }
 
 TEST_F(PurgeWorkerTest, ABadPathIsRefusedWithOneLine) {
@@ -81,7 +81,7 @@ TEST_F(PurgeWorkerTest, ABadPathIsRefusedWithOneLine) {
     }
     EXPECT_EQ(end().size(), 7U);
     for (const auto& line : lines()) {
-        EXPECT_TRUE(line.starts_with("error what node 2 asks to purge is refused: ")) << line;
+        EXPECT_TRUE(line.starts_with("error purge request rejected from node 2: ")) << line;
     }
     EXPECT_TRUE(holds(kSecret));
 }
@@ -91,8 +91,7 @@ TEST_F(PurgeWorkerTest, AFailureIsLoggedWithItsReason) {
     worker->order("key", NodeId(2));
     await([&] { return !lines().empty(); });
     ASSERT_EQ(end().size(), 1U);
-    EXPECT_TRUE(
-        lines().front().starts_with("error 'key', asked for by node 2, is not purged here: "))
+    EXPECT_TRUE(lines().front().starts_with("error purge failed for 'key' (requested by node 2): "))
         << lines().front();
 }
 
@@ -104,7 +103,7 @@ TEST_F(PurgeWorkerTest, SoManyWaitAndNoMore) {
             worker->order("key", NodeId(2));
         }
         EXPECT_EQ(lines().at(0),
-                  "error 'key', asked for by node 2, is not purged here: too many wait");
+                  "error purge failed for 'key' (requested by node 2): too many pending requests");
     }
     // What waited is done, or given up at the end, and never forgotten.
     EXPECT_EQ(end().size(), PurgeWorker::kWaitingMax + 2);
@@ -124,7 +123,7 @@ TEST_F(PurgeWorkerTest, TheCopyInConfigDbIsRenewedBehindThePurge) {
     renewed = fail(Errno::NoSpace, "full");
     const auto refused = worker->purge("file");
     ASSERT_FALSE(refused);
-    EXPECT_NE(refused.error().detail.find("config.db may still hold"), std::string::npos);
+    EXPECT_NE(refused.error().detail.find("config.db may still contain"), std::string::npos);
 }
 
 }  // namespace

@@ -78,7 +78,7 @@ TEST_F(PatientLogTest, ALogThatHangsHoldsNobodyUp) {
     for (std::size_t i = 1; i < PatientLog::kLinesMax + lost + 1; ++i) to.info(std::to_string(i));
     EXPECT_TRUE(log->lines().empty());
     log->open(true);
-    log->wait_for(std::to_string(lost) + " lines are missing here");
+    log->wait_for(std::to_string(lost) + " log lines dropped");
     EXPECT_EQ(log->lines().size(), PatientLog::kLinesMax + 2);
     EXPECT_EQ(log->lines().front(), "0");
     to.info("again");

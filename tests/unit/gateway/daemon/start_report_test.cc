@@ -36,7 +36,7 @@ TEST(StartReport, AFailureIsPrintedByTheParent) {
 TEST(StartReport, AChildThatDiesFailsTheStart) {
     ::testing::internal::CaptureStderr();
     const int code = parent_exit([](StartReport&) { ::raise(SIGKILL); });
-    EXPECT_NE(::testing::internal::GetCapturedStderr().find("ended during its start"),
+    EXPECT_NE(::testing::internal::GetCapturedStderr().find("exited during startup"),
               std::string::npos);
     EXPECT_EQ(code, kExitStartFailed);
 }

@@ -53,7 +53,7 @@ TEST_F(StopSignalsTest, ASignalAsksForTheEnd) {
 TEST_F(StopSignalsTest, AnEndThatTakesTooLongIsForced) {
     const auto signals = start(milliseconds(20), kLong);
     ::kill(::getpid(), SIGTERM);
-    EXPECT_NE(given_up.get_future().get().find("too long"), std::string::npos);
+    EXPECT_NE(given_up.get_future().get().find("timed out"), std::string::npos);
 }
 
 TEST_F(StopSignalsTest, ASecondSignalForcesTheEnd) {

@@ -41,36 +41,39 @@ TEST(ExportRulesTest, OptionsComeInAnyOrder) {
 }
 
 TEST(ExportRulesTest, WhatIsWrongIsNamed) {
-    EXPECT_THAT(error_of(""), HasSubstr("begins with an address"));
-    EXPECT_THAT(error_of(" \t"), HasSubstr("begins with an address"));
-    EXPECT_THAT(error_of("rw 10.0.0.0/8"), HasSubstr("\"rw\" is no IP address"));
-    EXPECT_THAT(error_of("10.0.0.1/8"), HasSubstr("bits behind"));
+    EXPECT_THAT(error_of(""), HasSubstr("must begin with an address"));
+    EXPECT_THAT(error_of(" \t"), HasSubstr("must begin with an address"));
+    EXPECT_THAT(error_of("rw 10.0.0.0/8"), HasSubstr("\"rw\" is not a valid IP address"));
+    EXPECT_THAT(error_of("10.0.0.1/8"), HasSubstr("host bits set"));
     EXPECT_THAT(error_of("10.0.0.0/8 RW"), HasSubstr("unknown option \"RW\""));
     EXPECT_THAT(error_of("10.0.0.0/8 ro,insecure"), HasSubstr("unknown option \"ro,insecure\""));
     EXPECT_THAT(error_of("10.0.0.0/8 insecure=1"), HasSubstr("unknown option"));
     EXPECT_THAT(error_of("10.0.0.0/8 =root"), HasSubstr("unknown option"));
-    EXPECT_THAT(error_of("10.0.0.0/8 squash"), HasSubstr("squash is root, all or none"));
+    EXPECT_THAT(error_of("10.0.0.0/8 squash"), HasSubstr("squash must be root, all or none"));
     EXPECT_THAT(error_of("10.0.0.0/8 squash=no"), HasSubstr("not \"no\""));
-    EXPECT_THAT(error_of("10.0.0.0/8 private="), HasSubstr("names no subtree"));
-    EXPECT_THAT(error_of("10.0.0.0/8 private=priv,,priv"), HasSubstr("\"\" is no private subtree"));
-    EXPECT_THAT(error_of("10.0.0.0/8 private=nodes"), HasSubstr("\"nodes\" is no private subtree"));
-    EXPECT_THAT(error_of("10.0.0.0/8 private=private"), HasSubstr("is no private subtree"));
-    EXPECT_THAT(error_of("10.0.0.0/8 private=priv/../nodes"), HasSubstr("is no plain path"));
-    EXPECT_THAT(error_of("10.0.0.0/8 private=./priv"), HasSubstr("is no plain path"));
+    EXPECT_THAT(error_of("10.0.0.0/8 private="), HasSubstr("requires at least one directory"));
+    EXPECT_THAT(error_of("10.0.0.0/8 private=priv,,priv"),
+                HasSubstr("\"\" is not a private directory"));
+    EXPECT_THAT(error_of("10.0.0.0/8 private=nodes"),
+                HasSubstr("\"nodes\" is not a private directory"));
+    EXPECT_THAT(error_of("10.0.0.0/8 private=private"), HasSubstr("is not a private directory"));
+    EXPECT_THAT(error_of("10.0.0.0/8 private=priv/../nodes"),
+                HasSubstr("is not a normalized path"));
+    EXPECT_THAT(error_of("10.0.0.0/8 private=./priv"), HasSubstr("is not a normalized path"));
 }
 
 TEST(ExportRulesTest, NothingIsSaidTwice) {
     for (const char* text :
          {"10.0.0.0/8 ro rw", "10.0.0.0/8 ro ro", "10.0.0.0/8 insecure insecure",
           "10.0.0.0/8 squash=none rw squash=root", "10.0.0.0/8 private=priv private=priv"}) {
-        EXPECT_THAT(error_of(text), HasSubstr("says again")) << text;
+        EXPECT_THAT(error_of(text), HasSubstr("repeats or contradicts")) << text;
     }
 }
 
 TEST(ExportRulesTest, NoRuleIsForThisHost) {
     for (const char* text :
          {"127.0.0.1", "127.0.0.0/8", "127.1.0.0/16 rw", "::1", "::ffff:127.0.0.1"}) {
-        EXPECT_THAT(error_of(text), HasSubstr("this host itself")) << text;
+        EXPECT_THAT(error_of(text), HasSubstr("is a loopback address")) << text;
     }
     EXPECT_TRUE(parse_export_rule("0.0.0.0/0"));
     EXPECT_TRUE(parse_export_rule("::/0"));

@@ -134,7 +134,7 @@ TEST_F(UserGroupsTest, StopEndsWhatWaitsAndTakesNoMore) {
     // Too many may wait before the stop has begun.
     const auto is_stopping = [&] {
         const Status asked = users.request(3, [](const GroupsPtr&) {});
-        return !asked && asked.error().detail == "no more users are looked up";
+        return !asked && asked.error().detail == "the user lookup service is stopping";
     };
     while (!is_stopping()) std::this_thread::yield();
     held = false;

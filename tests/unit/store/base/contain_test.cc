@@ -35,10 +35,10 @@ TEST_F(ContainTest, AnExceptionBecomesAnErrorAndIsToldOf) {
     ASSERT_FALSE(result);
     EXPECT_EQ(result.error().code, Errno::InputOutput);
     ASSERT_EQ(told.size(), 1U);
-    EXPECT_TRUE(told[0].starts_with("an exception while looking: vector::")) << told[0];
+    EXPECT_TRUE(told[0].starts_with("unexpected exception while looking: vector::")) << told[0];
     EXPECT_TRUE(result.error().detail.starts_with(told[0]));
     EXPECT_FALSE(contain("throwing a number", [] { throw 3; }));
-    EXPECT_EQ(told.at(1), "an exception while throwing a number: of an unknown kind");
+    EXPECT_EQ(told.at(1), "unexpected exception while throwing a number: unknown exception type");
     EXPECT_EQ(contained_exceptions(), before + 2);
 }
 

@@ -208,7 +208,7 @@ TEST(GuestDuplicateTest, TheFirstWinsAndTheOtherIsLogged) {
         "test", std::make_shared<spdlog::sinks::ostream_sink_mt>(text)));
     const auto store = directory.open(log);
     EXPECT_EQ(store->guests().find(100)->node, "b");
-    EXPECT_NE(text.str().find("guest 100 is configured twice"), std::string::npos);
+    EXPECT_NE(text.str().find("duplicate VMID 100"), std::string::npos);
     EXPECT_NE(text.str().find("node a"), std::string::npos);
 }
 

@@ -321,7 +321,7 @@ TEST_F(ImportTest, DamageThatHidesRowsIsFound) {
     const auto tree = read_config_db(file_);
     ASSERT_FALSE(tree);
     EXPECT_EQ(tree.error().code, Errno::Corrupt);
-    EXPECT_THAT(tree.error().detail, HasSubstr("damaged"));
+    EXPECT_THAT(tree.error().detail, HasSubstr(": corrupt: "));
 }
 
 constexpr const char* kLooseTable =
@@ -352,9 +352,9 @@ TEST_F(RefusalTest, SoundRowsAreNotRefused) {
 
 TEST_F(RefusalTest, NoTable) {
     make_database("CREATE TABLE other (x)");
-    EXPECT_THAT(read_config_db(file_).error().detail, HasSubstr("no table 'tree'"));
+    EXPECT_THAT(read_config_db(file_).error().detail, HasSubstr("table 'tree' does not exist"));
     make_database("CREATE VIEW tree AS SELECT 0 AS inode");
-    EXPECT_THAT(read_config_db(file_).error().detail, HasSubstr("no table 'tree'"));
+    EXPECT_THAT(read_config_db(file_).error().detail, HasSubstr("table 'tree' does not exist"));
 }
 
 TEST_F(RefusalTest, MissingColumn) {
@@ -382,7 +382,7 @@ TEST_F(RefusalTest, ValuesOfTheWrongKind) {
     EXPECT_EQ(refusal(row("2,0,2,1,x'01',8,'f',NULL")), "inode 2 'f': mtime is not an integer");
     EXPECT_EQ(refusal(row("2,0,2,1,1,8,7,NULL")), "inode 2 '7': the name is not text");
     EXPECT_EQ(refusal(row("2,0,2,1,1,8,x'61',NULL")), "inode 2 'a': the name is not text");
-    EXPECT_EQ(refusal(row("2,0,2,1,1,8,'f',7")), "inode 2 'f': data is neither bytes nor NULL");
+    EXPECT_EQ(refusal(row("2,0,2,1,1,8,'f',7")), "inode 2 'f': data is neither a blob nor NULL");
 }
 
 TEST_F(RefusalTest, NumbersOutOfRange) {
@@ -398,9 +398,9 @@ TEST_F(RefusalTest, Names) {
     EXPECT_EQ(refusal(row("2,0,2,1,1,8,'.',NULL")), "inode 2 '.': the name is reserved");
     EXPECT_EQ(refusal(row("2,0,2,1,1,8,'..',NULL")), "inode 2 '..': the name is reserved");
     EXPECT_EQ(refusal(row("2,0,2,1,1,8,'a/b',NULL")),
-              "inode 2 'a/b': the name holds a slash or a NUL");
+              "inode 2 'a/b': the name contains a slash or a NUL");
     EXPECT_EQ(refusal(row("2,0,2,1,1,8,CAST(x'610062' AS TEXT),NULL")),
-              "inode 2 'a\\x00b': the name holds a slash or a NUL");
+              "inode 2 'a\\x00b': the name contains a slash or a NUL");
     const std::string longest(limits::kNameBytesStoredMax, 'n');
     EXPECT_EQ(refusal(row("2,0,2,1,1,8,'" + longest + "',NULL")), "");
     EXPECT_EQ(refusal(row("2,0,2,1,1,8,'" + longest + "n',NULL")),
@@ -421,7 +421,7 @@ TEST_F(RefusalTest, DirectoryWithData) {
 TEST_F(RefusalTest, FileSize) {
     EXPECT_EQ(refusal(row("2,0,2,1,1,8,'f',zeroblob(1048576)")), "");
     EXPECT_EQ(refusal(row("2,0,2,1,1,8,'f',zeroblob(1048577)")),
-              "inode 2 'f': 1048577 bytes of data are too many");
+              "inode 2 'f': 1048577 bytes of data exceed the maximum file size");
 }
 
 TEST_F(RefusalTest, Header) {
@@ -436,7 +436,7 @@ TEST_F(RefusalTest, Header) {
               "inode 0 '__version__': inode 0 has data");
     EXPECT_EQ(refusal("", "INSERT INTO tree VALUES (0,0,1,0,0,7,'__version__',NULL);"),
               "inode 0 '__version__': type 7 is neither 4 nor 8");
-    EXPECT_EQ(refusal(kHeader), "inode 0 '__version__': the inode is there twice");
+    EXPECT_EQ(refusal(kHeader), "inode 0 '__version__': duplicate inode");
 }
 
 TEST_F(RefusalTest, Parents) {
@@ -447,13 +447,13 @@ TEST_F(RefusalTest, Parents) {
 
 TEST_F(RefusalTest, Circles) {
     EXPECT_EQ(refusal(row("2,2,2,1,1,4,'d',NULL")),
-              "inode 2 'd': parent 2 is the entry itself or lies below it");
+              "inode 2 'd': parent 2 is the entry itself or one of its descendants");
     // The file below the circle is not to blame.
     EXPECT_EQ(refusal(row("2,4,2,1,1,8,'f',NULL") + row("3,5,3,1,1,4,'a',NULL") +
                       row("4,3,4,1,1,4,'b',NULL") + row("5,4,5,1,1,4,'c',NULL")),
-              "inode 4 'b': parent 3 is the entry itself or lies below it; "
-              "inode 3 'a': parent 5 is the entry itself or lies below it; "
-              "inode 5 'c': parent 4 is the entry itself or lies below it");
+              "inode 4 'b': parent 3 is the entry itself or one of its descendants; "
+              "inode 3 'a': parent 5 is the entry itself or one of its descendants; "
+              "inode 5 'c': parent 4 is the entry itself or one of its descendants");
 }
 
 TEST_F(RefusalTest, SameNameTwice) {
@@ -464,7 +464,7 @@ TEST_F(RefusalTest, SameNameTwice) {
 
 TEST_F(RefusalTest, SameInodeTwice) {
     EXPECT_EQ(refusal(row("2,0,2,1,1,8,'x',NULL") + row("2,0,2,1,1,8,'y',NULL")),
-              "inode 2 'y': the inode is there twice");
+              "inode 2 'y': duplicate inode");
 }
 
 TEST_F(RefusalTest, AboveTheVersionOfTheRoot) {
@@ -495,7 +495,7 @@ protected:
 
 TEST_F(GuestRefusalTest, SameVmidTwice) {
     EXPECT_EQ(tree(row("7,5,7,1,1,8,'100.conf',NULL") + row("8,6,8,1,1,8,'100.conf',NULL")),
-              "inode 8 '100.conf': VMID 100 is also that of inode 7 '100.conf'");
+              "inode 8 '100.conf': VMID 100 is also used by inode 7 '100.conf'");
     EXPECT_EQ(tree(row("7,5,7,1,1,8,'100.conf',NULL") + row("8,6,8,1,1,8,'101.conf',NULL")), "");
 }
 
@@ -516,7 +516,7 @@ TEST_F(GuestRefusalTest, OnlyRegularFilesInTheirPlaceCount) {
 
 TEST_F(GuestRefusalTest, GuestInACircleDoesNotHang) {
     EXPECT_EQ(tree(row("7,7,7,1,1,4,'lxc',NULL") + row("8,7,8,1,1,8,'100.conf',NULL")),
-              "inode 7 'lxc': parent 7 is the entry itself or lies below it");
+              "inode 7 'lxc': parent 7 is the entry itself or one of its descendants");
 }
 
 TEST_F(GuestRefusalTest, FileNamedLikeAGuestDirectoryIsAccepted) {

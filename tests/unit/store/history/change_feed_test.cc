@@ -116,7 +116,7 @@ TEST_F(ChangeFeedTest, AnotherHistoryIsNotTakenForThisOne) {
     const auto refused = ChangeFeed::from(directory.path(), {Version(4), Sequence(3), 102});
     ASSERT_FALSE(refused);
     EXPECT_EQ(refused.error().code, Errno::NotFound);
-    EXPECT_NE(refused.error().detail.find("the newest version in common is 3"), std::string::npos)
+    EXPECT_NE(refused.error().detail.find("the newest common version is 3"), std::string::npos)
         << refused.error().detail;
     EXPECT_FALSE(ChangeFeed::from(directory.path(), {Version(9), Sequence(8), 400}));
     EXPECT_FALSE(ChangeFeed::from(directory.path(), {Version(0), Sequence(0), 1}));

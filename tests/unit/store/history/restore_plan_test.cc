@@ -149,7 +149,7 @@ TEST_F(RestorePlanTest, AGuestStaysWhereItIsAndGetsTheConfigurationOfThen) {
     ASSERT_EQ(left_by(all), Lines{k100On1});
     EXPECT_EQ(
         all.left[0].why,
-        "virtual machine 100 is on node n2 now, and stays there; --move-guests moves it back");
+        "virtual machine 100 is on node n2 now and is left there; --move-guests moves it back");
     EXPECT_EQ(perform(all), (Lines{std::string("write ") + k100On2 + " 9 bytes",
                                    std::string("mtime ") + k100On2 + " 5"}));
     EXPECT_EQ(test::content_of(*store, k100On2), "memory: 1");

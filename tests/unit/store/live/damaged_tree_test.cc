@@ -144,7 +144,7 @@ TEST_F(RecoveryTest, AnEntryOfAnEarlierTreeIsNoDamage) {
     Inode earlier = test::inode_of(*store, "before");
     earlier.size = 3;
     EXPECT_EQ(take(store->read())->content(earlier).error().code, Errno::Corrupt);
-    wait_for([&] { return messages->has("tree.mdb is not damaged"); });
+    wait_for([&] { return messages->has("integrity check passed"); });
     EXPECT_FALSE(store->failure());
     EXPECT_EQ(result_of(*store, CreateFile{"after"}), 0);
 }

@@ -96,7 +96,7 @@ TEST_F(RecoveryTest, ATreeThatWasCutShortIsRebuilt) {
         if (clean) take(store->close());
         store.reset();
         std::filesystem::resize_file(directory.file("tree.mdb"), 5 * 4096);
-        EXPECT_NE(directory.findings().find("cut short"), std::string::npos);
+        EXPECT_NE(directory.findings().find("truncated"), std::string::npos);
         store = directory.open();
         EXPECT_EQ(store->start_kind(), StartKind::Rebuilt);
         EXPECT_EQ(checksum_of(*store), expected);

@@ -503,7 +503,7 @@ TEST_F(RecoveryTest, AnotherDirectoryInItsPlaceIsNotWrittenTo) {
     EXPECT_TRUE(store->failure());
     const auto still = store->try_recover();
     ASSERT_FALSE(still);
-    EXPECT_NE(still.error().detail.find("not the directory"), std::string::npos);
+    EXPECT_NE(still.error().detail.find("state directory was replaced"), std::string::npos);
     EXPECT_TRUE(directory.files("").empty());
     std::filesystem::remove(directory.path());
     std::filesystem::rename(away, directory.path());

@@ -40,7 +40,7 @@ TEST_F(EnvironmentTest, ASecondOneOfTheSameFileIsRefused) {
             {.file = directory.file("tree.mdb"), .map_bytes = 16 << 20, .read_only = read_only});
         ASSERT_FALSE(second);
         EXPECT_EQ(second.error().code, Errno::Busy);
-        EXPECT_NE(second.error().detail.find("is open in this process"), std::string::npos);
+        EXPECT_NE(second.error().detail.find("already open in this process"), std::string::npos);
     }
     write(*first);
 }

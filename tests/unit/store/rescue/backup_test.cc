@@ -114,7 +114,7 @@ TEST_F(BackupTest, AnotherFormatIsNamed) {
     bytes.resize(bytes.size() - 32);
     bytes[16] = 9;
     for (const unsigned char byte : Sha256::of(bytes)) bytes.push_back(static_cast<char>(byte));
-    EXPECT_NE(decode_backup(bytes, "file").error().detail.find("newer program"), std::string::npos);
+    EXPECT_NE(decode_backup(bytes, "file").error().detail.find("newer release"), std::string::npos);
 }
 
 TEST_F(BackupTest, TheClusterIsThatOfCorosyncConf) {

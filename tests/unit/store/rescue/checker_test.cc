@@ -104,15 +104,15 @@ TEST_F(CheckerTest, AnEntryNewerThanTheTree) {
 
 TEST_F(CheckerTest, ANumberAboveTheVersion) {
     const auto text = after([](auto& txn) { add(txn, 50, 0, "late"); });
-    EXPECT_FINDING(text, "inode 50 (late): has a number above the tree's version");
-    EXPECT_FINDING(text, "counts 8 entries, holds 9");
+    EXPECT_FINDING(text, "inode 50 (late): has an inode number above the tree's version");
+    EXPECT_FINDING(text, "counts 8 entries but contains 9");
 }
 
 TEST_F(CheckerTest, AMissingParent) {
     const auto text = after([](auto& txn) { patch(txn, 3, kParent, std::uint64_t{77}); });
     EXPECT_FINDING(text, "its parent 77 does not exist");
-    EXPECT_FINDING(text, "its directory does not list it");
-    EXPECT_FINDING(text, "directory 2: lists f, which is not so");
+    EXPECT_FINDING(text, "is not listed in its parent directory");
+    EXPECT_FINDING(text, "directory 2: lists f, which does not match the entry");
 }
 
 TEST_F(CheckerTest, AFileAsParent) {
@@ -122,7 +122,7 @@ TEST_F(CheckerTest, AFileAsParent) {
 
 TEST_F(CheckerTest, ACircleOfParents) {
     const auto text = after([](auto& txn) { patch(txn, 5, kParent, std::uint64_t{6}); });
-    EXPECT_FINDING(text, "cannot be reached from the root");
+    EXPECT_FINDING(text, "is unreachable from the root");
 }
 
 TEST_F(CheckerTest, ADirectoryWithContent) {
@@ -137,7 +137,7 @@ TEST_F(CheckerTest, ContentThatIsMissing) {
 
 TEST_F(CheckerTest, ContentOfAnotherSize) {
     EXPECT_FINDING(after([](auto& txn) { take(txn.put(Table::Content, key(4), "short")); }),
-                   "inode 4: content and size disagree");
+                   "inode 4: size does not match the content");
 }
 
 TEST_F(CheckerTest, ContentThatBelongsToNobody) {
@@ -147,7 +147,7 @@ TEST_F(CheckerTest, ContentThatBelongsToNobody) {
 
 TEST_F(CheckerTest, InlineContentOfAnotherSize) {
     EXPECT_FINDING(after([](auto& txn) { patch(txn, 3, kSize, std::uint32_t{3}); }),
-                   "inode 3: content and size disagree");
+                   "inode 3: size does not match the content");
 }
 
 TEST_F(CheckerTest, ATypeThatIsNone) {
@@ -157,7 +157,7 @@ TEST_F(CheckerTest, ATypeThatIsNone) {
 
 TEST_F(CheckerTest, ARecordCutShort) {
     EXPECT_FINDING(after([](auto& txn) { take(txn.put(Table::Inode, key(3), "short")); }),
-                   "inode 3: record cut short");
+                   "inode 3: truncated record");
 }
 
 TEST_F(CheckerTest, NamesThatCannotBe) {
@@ -167,7 +167,7 @@ TEST_F(CheckerTest, NamesThatCannotBe) {
         for (std::size_t i = 0; i < names.size(); ++i) add(txn, 20 + i, 0, names[i]);
     });
     std::size_t found = 0;
-    for (std::size_t at = 0; (at = text.find("has a name that cannot be", at)) != text.npos; ++at) {
+    for (std::size_t at = 0; (at = text.find("has an invalid name", at)) != text.npos; ++at) {
         ++found;
     }
     EXPECT_EQ(found, names.size()) << text;
@@ -176,7 +176,7 @@ TEST_F(CheckerTest, NamesThatCannotBe) {
 TEST_F(CheckerTest, ANameThatLeadsNowhere) {
     const auto text =
         after([](auto& txn) { take(txn.erase(Table::Dirent, dirent_key(InodeNumber(2), "f"))); });
-    EXPECT_FINDING(text, "inode 3 (d/f): its directory does not list it");
+    EXPECT_FINDING(text, "inode 3 (d/f): is not listed in its parent directory");
 }
 
 TEST_F(CheckerTest, ANameTooMany) {
@@ -190,7 +190,7 @@ TEST_F(CheckerTest, AChildThatIsNotListed) {
     const auto text = after([](auto& txn) {
         take(txn.erase(Table::Child, child_key(InodeNumber(2), InodeNumber(3))));
     });
-    EXPECT_FINDING(text, "directories list 6 entries, there are 7");
+    EXPECT_FINDING(text, "directories list 6 entries, but the tree has 7");
 }
 
 TEST_F(CheckerTest, AChildOfAnotherType) {
@@ -199,7 +199,7 @@ TEST_F(CheckerTest, AChildOfAnotherType) {
                      "\x04"
                      "f"));
     });
-    EXPECT_FINDING(text, "directory 2: lists f, which is not so");
+    EXPECT_FINDING(text, "directory 2: lists f, which does not match the entry");
 }
 
 TEST_F(CheckerTest, AGuestTwice) {
@@ -229,8 +229,8 @@ TEST_F(CheckerTest, WrongTotals) {
         head[25] = 0;
         take(txn.put(Table::Meta, "head", head));
     });
-    EXPECT_FINDING(text, "counts 3 entries, holds 8");
-    EXPECT_FINDING(text, "counts 17 bytes, holds 5000");
+    EXPECT_FINDING(text, "counts 3 entries but contains 8");
+    EXPECT_FINDING(text, "counts 17 bytes but contains 5000");
 }
 
 TEST_F(CheckerTest, ATreeBehindTheJournalAfterACleanStop) {

@@ -211,13 +211,13 @@ TEST_F(RepairTest, AFlippedBitInContentIsFoundByTheJournal) {
          at = bytes.find("xxxxxxxx", at + 8)) {
         flip("tree.mdb", at);
     }
-    EXPECT_THAT(repaired(), HasSubstr("(large) is not what the journal says"));
+    EXPECT_THAT(repaired(), HasSubstr("(large) does not match the journal"));
     EXPECT_EQ(content("large"), std::string(5000, 'x'));
 }
 
 TEST_F(RepairTest, AFlippedBitAnywhereIsFoundBySum) {
     flip("tree.mdb", test::read_file(file("tree.mdb")).size() - 1);
-    EXPECT_THAT(repaired(), HasSubstr("tree.mdb: is not what it was"));
+    EXPECT_THAT(repaired(), HasSubstr("tree.mdb: has changed since the daemon stopped"));
     EXPECT_EQ(content("d/f"), numbered(199));
 }
 
@@ -288,13 +288,13 @@ TEST_F(RepairTest, WhatWasKeptIsFoundByItsVersion) {
 TEST_F(RepairTest, TheLastRecordAfterACleanStop) {
     damage_record(numbered(199).substr(0, 100));
     EXPECT_THAT(repaired(),
-                HasSubstr("record 208 cannot be read, and was there after a clean stop"));
+                HasSubstr("record 208 cannot be read, but existed at the last clean stop"));
     EXPECT_EQ(content("d/f"), numbered(199));
 }
 
 TEST_F(RepairTest, ASegmentWithADamagedHeader) {
     flip(state.files("journal.").back(), 20);
-    EXPECT_THAT(repaired(), HasSubstr("the segment's header is damaged"));
+    EXPECT_THAT(repaired(), HasSubstr("corrupt segment header"));
     EXPECT_EQ(content("d/f"), numbered(199));
 }
 
@@ -332,7 +332,7 @@ TEST_F(RepairTest, ASegmentThatLostItsUnusedEndAfterAKill) {
     const std::size_t used = test::read_file(segment).find_last_not_of('\0') + 1;
     std::filesystem::resize_file(segment, used + 1000);
     EXPECT_EQ(state.try_open().error().code, Errno::Corrupt);
-    EXPECT_THAT(repaired(), HasSubstr("is cut short"));
+    EXPECT_THAT(repaired(), HasSubstr("is truncated"));
     EXPECT_EQ(content("d/f"), "the last change");
 }
 
@@ -355,7 +355,7 @@ TEST_F(RepairTest, ADamagedSnapshot) {
     const auto names = state.files("snapshot.");
     ASSERT_EQ(names.size(), 2U);
     flip(names[1], 300);
-    EXPECT_THAT(repaired(), HasSubstr("checksum does not fit"));
+    EXPECT_THAT(repaired(), HasSubstr("checksum mismatch"));
     EXPECT_TRUE(std::filesystem::exists(aside(names[1])));
     EXPECT_EQ(content("d/f"), numbered(199));
 }
@@ -379,7 +379,8 @@ TEST_F(RepairTest, AMissingStateFile) {
 
 TEST_F(RepairTest, ADamagedStateFile) {
     test::write_file(file("state"), "nonsense\n");
-    EXPECT_THAT(repaired(), HasSubstr("damaged: state: is no state file"));
+    EXPECT_THAT(repaired(),
+                HasSubstr("damaged: state: is unreadable or not a valid cfsgate state file"));
     EXPECT_EQ(test::read_file(aside("state")), "nonsense\n");
     EXPECT_EQ(content("d/f"), numbered(199));
 }
@@ -477,7 +478,7 @@ TEST_F(InconsistentTest, ANameTwiceIsKeptTwice) {
     leave_the_tree_alone();
     in_tables([](auto& txn) { put(txn, 20, 2, "f", "the other"); });
     const std::string text = repaired(true);
-    EXPECT_THAT(text, HasSubstr("another entry has its name"));
+    EXPECT_THAT(text, HasSubstr("duplicate name"));
     EXPECT_EQ(content("d/f"), numbered(199));
     EXPECT_EQ(content("d/f.duplicate-20"), "the other");
 }
@@ -586,7 +587,7 @@ TEST_F(RepairTest, WhereverItStopsTheNextOneGoesOn) {
             // Nothing was touched yet.
             EXPECT_EQ(state.files("new.store").size() + state.files("damaged.").size(), 0U);
         } else {
-            EXPECT_THAT(state.findings(), HasSubstr("put in place"));
+            EXPECT_THAT(state.findings(), HasSubstr("store replacement was interrupted"));
         }
         const RepairReport done = take(repair(state.path(), "20260131-000001"));
         EXPECT_TRUE(done.repaired);
@@ -632,8 +633,8 @@ TEST_F(RepairTest, AMarkerThatLeadsOutsideIsNone) {
 TEST_F(RepairTest, AnExchangeWhoseNewFilesAreGoneIsRefused) {
     test::write_file(file("state"), "format 1\nexchange in new.store damaged.x\n");
     const auto before = state.files("");
-    EXPECT_THAT(state.try_open().error().detail, HasSubstr("put its files together"));
-    EXPECT_THAT(repair(state.path(), "t").error().detail, HasSubstr("put its files together"));
+    EXPECT_THAT(state.try_open().error().detail, HasSubstr("move its files back"));
+    EXPECT_THAT(repair(state.path(), "t").error().detail, HasSubstr("move its files back"));
     EXPECT_EQ(state.files(""), before);
 }
 
