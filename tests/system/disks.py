@@ -4,8 +4,8 @@
 Everything is taken away at the end of its `with`, also when the test has failed.
 """
 import contextlib
-import mmap
 import os
+import re
 import subprocess
 import tempfile
 
@@ -54,16 +54,15 @@ def make_ext4(path):
 def damage_entry(tree, name):
     """The entries of this name in a tree.mdb, which may be in use, cannot be read as what was written."""
     name = name.encode()
-    with open(tree, "r+b") as file, mmap.mmap(file.fileno(), 0) as memory:
-        damaged = 0
-        at = memory.find(name)
-        while at >= 0:
-            # store/tree/tables.cc, encode_inode_record(): type, flags, length of the name, name.
-            if memory[at - 4] in (4, 8) and memory[at - 2:at] == len(name).to_bytes(2, "little"):
-                memory[at - 4] = 0x77
-                damaged += 1
-            at = memory.find(name, at + 1)
-        assert damaged > 0
+    # Not mapped: the daemon may truncate the file as soon as it finds the first damaged entry.
+    with open(tree, "r+b") as file:
+        content = file.read()
+        # store/tree/tables.cc, encode_inode_record(): type, flags, length of the name, name.
+        record = rb"[\x04\x08]." + re.escape(len(name).to_bytes(2, "little") + name)
+        entries = [found.start() for found in re.finditer(record, content, re.DOTALL)]
+        assert entries
+        for at in entries:
+            os.pwrite(file.fileno(), b"\x77", at)
 
 
 @contextlib.contextmanager
