@@ -19,6 +19,12 @@ bool lacks_host_key(const Result<ProgramOutput>& done) {
            done->errors.find("Host key verification failed") != std::string::npos;
 }
 
+/// A hashed entry can be that of any host.
+bool may_list_host(const std::string& known_hosts, const std::string& name) {
+    return known_hosts.find(name) != std::string::npos ||
+           known_hosts.find("|1|") != std::string::npos;
+}
+
 /// ssh closes the descriptors that it inherits, so it has to open those of this process.
 Result<std::string> path_for_ssh(const UniqueFd& file) {
     std::error_code error;
@@ -42,8 +48,8 @@ struct SshClient::Route {
         std::vector<std::string> options{"BatchMode=yes", "ConnectTimeout=10",
                                          "ServerAliveInterval=5"};
         if (!alias.empty()) options.push_back("HostKeyAlias=" + alias);
-        // With accept-new in ssh_config, a fallback would trust the key that was just rejected.
-        if (is_fallback) options.emplace_back("StrictHostKeyChecking=yes");
+        // With accept-new in ssh_config, ssh would trust a key that only another file contradicts.
+        if (is_fallback || !host_keys.empty()) options.emplace_back("StrictHostKeyChecking=yes");
         UniqueFd keys;
         if (!host_keys.empty()) {
             keys = CFSGATE_TRY(make_memory_file(host_keys));
@@ -92,7 +98,7 @@ SshClient::SshClient(const std::string& local_configuration, const ReadFile& rea
     const std::string shared_keys = read("priv/known_hosts");
     for (auto& [name, keys] : host_keys_) {
         keys = read("nodes/" + name + "/ssh_known_hosts");
-        if (keys.empty()) keys = shared_keys;
+        if (keys.empty() && may_list_host(shared_keys, name)) keys = shared_keys;
         const std::string address = text_field(membership, {"nodelist", name.c_str(), "ip"});
         if (!address.empty()) members_.try_emplace(address, name);
     }

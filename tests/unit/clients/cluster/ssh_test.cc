@@ -80,6 +80,14 @@ TEST_F(MemberSsh, UsesTheSharedHostKeysOfOlderClusters) {
     EXPECT_EQ(echo(client({{"priv/known_hosts", "node2 ssh-rsa KEY\n"}})), "ok\n");
 }
 
+TEST_F(MemberSsh, NeverAcceptsAnUnknownKeyInPlaceOfTheLocalKnownHosts) {
+    accept_if("true");
+    const std::string report = "x${UserKnownHostsFile:+replaced} $StrictHostKeyChecking";
+    EXPECT_EQ(echo(client({{"priv/known_hosts", "|1|salt|hash ssh-rsa KEY\n"}}), report),
+              "xreplaced yes\n");
+    EXPECT_EQ(echo(client({{"priv/known_hosts", "node7 ssh-rsa KEY\n"}}), report), "x\n");
+}
+
 TEST_F(MemberSsh, FallsBackToLocalKnownHostsWithStrictChecking) {
     accept_if(kKnownByAddress);
     EXPECT_EQ(echo(client(), "x$StrictHostKeyChecking"), "x\n");
