@@ -34,12 +34,12 @@ std::optional<std::string> path_in_mount(const Arguments& arguments, std::string
     return path_below((parent / mount.filename()).native(), path);
 }
 
+}  // namespace
+
 bool starts_with_dots(std::string_view operand) {
     const std::string_view first = operand.substr(0, operand.find('/'));
     return first == "." || first == "..";
 }
-
-}  // namespace
 
 std::optional<std::string> path_below(std::string_view mount, std::string_view path) {
     if (!path.starts_with('/')) return {};

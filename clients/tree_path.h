@@ -12,6 +12,9 @@
 
 namespace cfsgate::clients {
 
+/// Whether the first component is "." or "..".
+bool starts_with_dots(std::string_view operand);
+
 /// Returns `path` without the leading components `mount`, or nothing if it is outside the mount.
 std::optional<std::string> path_below(std::string_view mount, std::string_view path);
 

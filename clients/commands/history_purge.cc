@@ -55,15 +55,17 @@ int report_missed(const json& answer) {
 int run_history_purge(const Arguments& arguments) {
     int code = kOk;
     const std::string path = tree_path(arguments, arguments.operands[0]);
-    const auto response = ask_and_report(
-        arguments, requests::HistoryPurge{.path = path, .all_nodes = arguments.has(kAllNodes)},
-        code);
-    if (!response) return code;
+    auto [response, error, body] =
+        ask(arguments.control,
+            requests::HistoryPurge{.path = path, .all_nodes = arguments.has(kAllNodes)});
+    if (!response) return report(error);
     // Checked afterwards, because other nodes may have history that this one lacks.
     if (number_field(*response, {"records"}).value_or(0) == 0 &&
         list_field(*response, {"snapshots"}).empty()) {
         code = require_known_path(arguments, path, arguments.operands[0]);
     }
+    (*response)["ok"] = code == kOk;
+    if (arguments.json) print_json(*response);
     if (!arguments.json && (code == kOk || arguments.has(kAllNodes)))
         print_purged(arguments, *response, path);
     if (const int missed = report_missed(*response); missed != kOk) code = missed;

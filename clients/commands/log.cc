@@ -43,7 +43,7 @@ TableRow row_of(const json& record) {
             change_text(record)};
 }
 
-/// Leaves `target` unchanged if the option is not given.
+/// Leaves `target` unchanged if the option is missing or empty.
 Status read_time_option(const Arguments& arguments, const Option& option, std::uint32_t& target) {
     if (!arguments.has(option)) return {};
     const auto moment = parse_moment(arguments.text(option), std::time(nullptr));
@@ -140,12 +140,15 @@ int print_log(const Arguments& arguments, requests::Log request) {
         if (page.size() < request.count) break;
         request.from = number_field(page.back(), {"sequence"}).value_or(0);
     }
-    printer.finish(gaps, true);
+    int code = kOk;
+    if (gaps.empty() && !found_path && request.path) {
+        code = require_known_path(arguments, *request.path, arguments.operands[0]);
+    }
+    printer.finish(gaps, code == kOk);
     if (std::fflush(stdout) != 0 || std::ferror(stdout) != 0) {
         return report({kFailed, "cannot write to standard output; the list is incomplete"});
     }
-    if (!gaps.empty() || found_path || !request.path) return report_gaps(gaps);
-    return require_known_path(arguments, *request.path, arguments.operands[0]);
+    return gaps.empty() ? code : report_gaps(gaps);
 }
 
 int run_log(const Arguments& arguments) {

@@ -28,13 +28,15 @@ int run_search(const Arguments& arguments) {
         request.path = wanted.path;
         if (!wanted.position.empty()) request.at = wanted.position;
     }
+    auto [response, error, body] = ask(arguments.control, request);
+    if (!response) return report(error);
     int code = kOk;
-    const auto response = ask_and_report(arguments, request, code);
-    if (!response) return code;
     if (request.path && list_field(*response, {"found"}).empty()) {
-        return require_known_path(arguments, *request.path, arguments.operands[1]);
+        code = require_known_path(arguments, *request.path, arguments.operands[1]);
     }
-    if (arguments.json) return code;
+    (*response)["ok"] = code == kOk;
+    if (arguments.json) print_json(*response);
+    if (arguments.json || code != kOk) return code;
     for (const json& found : list_field(*response, {"found"})) print_line(found_text(found));
     if (is_true(*response, {"more"}))
         return report({kFailed, "too many matches; specify a PATH to narrow the search"});

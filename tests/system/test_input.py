@@ -65,8 +65,22 @@ def test_a_path_that_never_existed_is_an_error(daemon, folder, words):
     done = client(daemon, *words, "typo", cwd=folder)
     assert done.returncode == 1 and "cannot find 'typo'" in done.stderr
     assert "use './typo'" in done.stderr
+    assert json.loads(client(daemon, *words, "--json", "typo", cwd=folder).stdout)["ok"] is False
     os.unlink(f"{folder}/typo")
     client(daemon, *words, f"{folder}/typo", check=True)
+
+
+def test_mv_does_not_mix_the_two_kinds_of_relative_path(daemon, folder):
+    cfs.write(f"{folder}/token.new", b"secret")
+    done = client(daemon, "mv", "./token.new", "token", cwd=folder)
+    assert done.returncode == 2 and "use './token'" in done.stderr
+    client(daemon, "mv", "./token.new", "./token", cwd=folder, check=True)
+    assert os.listdir(folder) == ["token"] and not os.path.exists(daemon.path("token"))
+
+
+def test_an_empty_time_is_no_limit(daemon, folder):
+    unlimited = client(daemon, "log", folder, check=True).stdout
+    assert client(daemon, "log", folder, "--since", "", "--until", "").stdout == unlimited != ""
 
 
 def test_names_are_bytes(daemon, folder):
