@@ -411,6 +411,9 @@ Status Daemon::make_sequencer() {
         sequencer_ = replication::make_local_sequencer(*store_, system_wall_clock());
         return {};
     }
+    if (!options_.cluster_mode_error.empty()) {
+        return fail(Errno::Invalid, options_.cluster_mode_error);
+    }
     CFSGATE_TRY(need_address());
     corosync_conf_ = std::make_unique<CorosyncConf>(
         *store_, options_.corosync_conf, options_.state_directory + "/corosync.conf.written",

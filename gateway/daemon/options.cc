@@ -12,6 +12,7 @@
 
 #include <boost/program_options.hpp>
 
+#include "gateway/daemon/database_choice.h"
 #include "gateway/http/server.h"
 #include "store/base/config_file.h"
 #include "store/base/files.h"
@@ -403,8 +404,9 @@ Options load_options(const std::string& file, bool required, const po::variables
     }
     Options options = apply_config_with_locations(used, values, line);
     // Earlier releases read an empty value as yes. On a cluster node, neither guess is safe.
-    if (!empty_local.empty() && !options.local && exists(options.corosync_conf)) {
-        throw BadValue{empty_local};
+    if (!empty_local.empty() && !options.local) {
+        if (has_cluster_configuration(options.corosync_conf)) throw BadValue{empty_local};
+        options.cluster_mode_error = empty_local;
     }
     options.warnings = std::move(warnings);
     return options;

@@ -37,6 +37,8 @@ enum class ConfigDbUse : std::uint8_t {
 struct Options {
     std::string identity = "cfsgated";  ///< in the system log; "pmxcfs" when started by that name
     bool local = false;
+    /// If set, the start fails with this text where the store would select cluster mode.
+    std::string cluster_mode_error;
     bool foreground = false;
     bool debug = false;
     std::string mount_point = default_paths::kMountPoint;

@@ -12,6 +12,8 @@ import pytest
 
 import cfs
 
+CLUSTER = b"totem {\n cluster_name: lab\n config_version: 1\n}\n"
+
 
 def client(daemon, *words, **options):
     """Runs `cfsgate` with a mount point that ends in a slash, as shell completion leaves it."""
@@ -41,9 +43,37 @@ def test_daemon_and_client_read_the_same_configuration(make_daemon):
 def test_configuration_errors_name_file_line_and_key(make_daemon, line):
     daemon = make_daemon(local=False, nfs=True)
     config = f"{daemon.base}/cfsgate.conf"
-    cfs.write(config, f"ack = delivery\n{line}\ncorosync-conf = {config}\n".encode())
+    cluster = f"{daemon.base}/corosync.conf"
+    cfs.write(cluster, CLUSTER)
+    cfs.write(config, f"ack = delivery\n{line}\ncorosync-conf = {cluster}\n".encode())
     done = cfs.run(*daemon.command(), "--config", config, "--check-start")
     assert done.returncode == 1 and f"{config}:2: {line.split()[0]}: " in done.stderr
+
+
+def empty_local(make_daemon, corosync_conf, **options):
+    daemon = make_daemon(local=False, **options)
+    cfs.write(f"{daemon.base}/cfsgate.conf", f"local =\ncorosync-conf = {corosync_conf}\n".encode())
+    command = daemon.command()
+    daemon.command = lambda name=None: [*command, "--config", f"{daemon.base}/cfsgate.conf"]
+    return daemon
+
+
+def test_an_empty_local_still_starts_with_debians_sample_corosync_conf(make_daemon, tmp_path):
+    sample = tmp_path / "corosync.conf"
+    sample.write_text("totem {\n cluster_name: debian\n}\nnodelist {\n node {\n name: node1\n"
+                      " nodeid: 1\n ring0_addr: 127.0.0.1\n }\n}\n")
+    assert empty_local(make_daemon, sample).start().status()["mode"] == "local"
+
+
+def test_an_empty_local_does_not_return_a_separated_node_to_its_cluster(make_daemon, tmp_path):
+    separated = make_daemon().start()
+    separated.put("corosync.conf", CLUSTER)
+    separated.stop()
+    daemon = empty_local(make_daemon, tmp_path / "corosync.conf", state=separated.state)
+    assert daemon.spawn().process.wait(30) == 255
+    failures = [line for line in daemon.log().splitlines() if "critical" in line]
+    assert any("local: missing value" in line for line in failures), daemon.log()
+    assert not (tmp_path / "corosync.conf").exists()
 
 
 def test_dot_paths_resolve_against_the_working_directory(daemon, folder):
