@@ -47,6 +47,7 @@ struct StoreOptions {
     std::uint64_t snapshot_after_bytes = 64ULL << 20;  ///< journal gathered since the last snapshot
     /// The past is kept as long as it is within both (store/history/snapshots.h).
     std::uint64_t journal_keep_bytes = 256ULL << 20;
+    bool journal_keep_bytes_configured = false;  ///< so a small disk does not reduce it
     std::uint32_t journal_keep_seconds = 30U * 24 * 3600;
     /// So long changes gather in memory, beside the journal, before they are written to tree.mdb. 0: each is written
     /// there at once.

@@ -73,6 +73,7 @@ store::StoreOptions store_options(const Options& options) {
     result.durability = options.durability;
     result.journal_keep_seconds = options.history_days * 24U * 3600U;
     result.journal_keep_bytes = options.history_mib << 20;
+    result.journal_keep_bytes_configured = options.history_mib_configured;
     return result;
 }
 

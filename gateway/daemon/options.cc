@@ -271,6 +271,7 @@ Options to_options(const po::variables_map& values, const CommandLine& line) {
     options.history_days =
         static_cast<std::uint32_t>(number_within(values, "history-days", 1, 36500));
     options.history_mib = number_within(values, "history-mib", 1, 1ULL << 20);
+    options.history_mib_configured = !values["history-mib"].defaulted();
     options.config_db = config_db_use(values, line.is_original);
     options.config_db_age =
         std::chrono::seconds(number_within(values, "config-db-age", 1, 31'536'000));

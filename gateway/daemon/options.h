@@ -53,6 +53,7 @@ struct Options {
     ChmodPolicy chmod_policy = ChmodPolicy::Strict;
     std::uint32_t history_days = 30;
     std::uint64_t history_mib = 256;
+    bool history_mib_configured = false;
     std::uint64_t tree_bytes_max = limits::kTreeBytesMax;
     std::uint64_t entries_max = limits::kEntriesMax;
     std::chrono::seconds deadline{30};

@@ -49,11 +49,12 @@ Status check_start_space(const std::string& directory, bool imports_config_db) {
         needed +=
             import_bytes(directory) + store::file_bytes(directory + "/" + store::kTreeFileName);
     }
-    if (space->available >= needed) return {};
+    // The daemon runs as root, and can start on a file system that df shows as full.
+    if (space->free >= needed) return {};
     return fail(Errno::NoSpace,
                 "not enough free space in " + directory + ": a start needs " +
                     std::to_string((needed + 1023) / 1024) + " KiB, " +
-                    std::to_string(space->available / 1024) +
+                    std::to_string(space->free / 1024) +
                     " KiB are available; free some space or enlarge the file system");
 }
 

@@ -12,7 +12,7 @@ std::optional<DiskSpace> disk_space(const std::string& directory) {
     std::error_code error;
     const auto space = std::filesystem::space(directory, error);
     if (error || space.capacity == 0) return {};
-    return DiskSpace{.capacity = space.capacity, .available = space.available};
+    return DiskSpace{.capacity = space.capacity, .available = space.available, .free = space.free};
 }
 
 std::uint64_t scaled_segment_bytes(const std::string& directory, std::uint64_t bytes_max) {

@@ -13,6 +13,7 @@ inline constexpr std::uint64_t kScaledSegmentBytesMin = 256U << 10;
 struct DiskSpace {
     std::uint64_t capacity = 0;   ///< bytes
     std::uint64_t available = 0;  ///< bytes
+    std::uint64_t free = 0;       ///< bytes, including those reserved for root
 };
 
 /// Nothing if the file system cannot be queried or reports no size, as ramfs does.

@@ -36,8 +36,7 @@ void fit_history_to_disk(StoreOptions& options, const Logger& log) {
 
     const std::uint64_t fitting = space->capacity / 4;
     if (options.journal_keep_bytes <= fitting) return;
-    if (options.journal_keep_bytes != StoreOptions().journal_keep_bytes ||
-        has_unscaled_segment(options.directory)) {
+    if (options.journal_keep_bytes_configured || has_unscaled_segment(options.directory)) {
         log->warn("history may fill the file system of {}: set history-mib to {} or less",
                   options.directory, std::max<std::uint64_t>(fitting >> 20, 1));
         return;

@@ -46,9 +46,9 @@ def loop_device(file, *options):
         cfs.run("losetup", "-d", device)
 
 
-def make_ext4(path):
-    cfs.run("mkfs.ext4", "-q", "-F", "-m", "0", "-E", "lazy_itable_init=0,lazy_journal_init=0,nodiscard",
-            path, check=True, timeout=60)
+def make_ext4(path, reserved_percent=0):
+    cfs.run("mkfs.ext4", "-q", "-F", "-m", reserved_percent,
+            "-E", "lazy_itable_init=0,lazy_journal_init=0,nodiscard", path, check=True, timeout=60)
 
 
 def damage_entry(tree, name):
@@ -76,13 +76,13 @@ def mounted(device, *options):
 
 
 @contextlib.contextmanager
-def ext4(mebibytes):
+def ext4(mebibytes, reserved_percent=0):
     """A real disk of that size: its directory and its device."""
     with tmpfs(mebibytes + 8) as space:
         file = f"{space}/disk"
         with open(file, "wb") as disk:
             disk.truncate(mebibytes * MIB)
-        make_ext4(file)
+        make_ext4(file, reserved_percent)
         with loop_device(file) as device, mounted(device) as path:
             yield path, device
 

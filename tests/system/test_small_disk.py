@@ -67,7 +67,7 @@ def test_history_does_not_fill_a_small_disk(make_daemon):
 @pytest.mark.parametrize("reason", ["configured limit", "history from a larger disk"])
 def test_a_small_disk_does_not_shorten_promised_history(make_daemon, reason):
     with disks.tmpfs(1024 if reason == "history from a larger disk" else 128) as disk:
-        arguments = ["--history-mib", "100"] if reason == "configured limit" else []
+        arguments = ["--history-mib", "256"] if reason == "configured limit" else []
         daemon = make_daemon(state=f"{disk}/s", arguments=arguments).start()
         cfs.write(daemon.path("file"), b"first")
         first = daemon.status()["tree"]["version"]
@@ -113,3 +113,13 @@ def test_check_start_refuses_a_store_that_cannot_be_written(make_daemon, fault, 
         done = check_start(daemon)
         assert done.returncode == 255 and reason in done.stderr, done.stderr
         assert daemon.spawn().process.wait(30) == 255, "the start does fail"
+
+
+def test_check_start_counts_the_space_reserved_for_root(make_daemon):
+    with disks.ext4(128, reserved_percent=20) as (disk, _):
+        daemon = make_daemon(state=f"{disk}/s")
+        daemon.start().stop()
+        leave_free(disk, 0)
+        assert shutil.disk_usage(disk).free == 0
+        assert check_start(daemon).returncode == 0
+        daemon.start().stop()
