@@ -99,8 +99,8 @@ ApplierStatus ApplierThread::status() const {
 
 void ApplierThread::run() {
     std::size_t done_bytes = 0;
+    std::deque<Work> works;  // its constructor allocates, and nothing here may throw
     while (true) {
-        std::deque<Work> works;
         bool restart = false;
         {
             const MutexLock lock(mutex_);
@@ -116,7 +116,19 @@ void ApplierThread::run() {
             while (!works.empty()) answer(applier_.perform_next(works));
         });
         // Nobody knows which part has happened; the next state sync finds out.
-        if (!done) applier_.break_off({Errno::InputOutput, "an internal error"});
+        if (!done) leave_after_exception();
+        works.clear();
+    }
+}
+
+/// Leaving the group needs memory, which may be what is missing, so it is retried.
+void ApplierThread::leave_after_exception() {
+    constexpr std::chrono::milliseconds kRetryDelay{10};
+    const auto leave = [this] { applier_.break_off({Errno::InputOutput, "an internal error"}); };
+    while (!contain("leaving the group after an internal error", leave)) {
+        const MutexLock lock(mutex_);
+        if (stopping_) return;
+        changed_.wait_until(mutex_, std::chrono::steady_clock::now() + kRetryDelay);
     }
 }
 

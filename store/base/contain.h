@@ -15,6 +15,7 @@
 #include <functional>
 #include <string>
 #include <type_traits>
+#include <utility>
 
 #include "store/base/result.h"
 
@@ -60,11 +61,11 @@ auto contain(const char* what, Work&& work) ->
     } catch (const abi::__forced_unwind&) {
         throw;  // how pthread_exit() and pthread_cancel() end a thread
     } catch (...) {
-        const Error error = detail::on_contained(what);
+        Error error = detail::on_contained(what);
         if constexpr (std::is_void_v<std::invoke_result_t<Work&>>) {
             return false;
         } else {
-            return tl::unexpected<Error>(error);
+            return tl::unexpected<Error>(std::move(error));  // a copy could throw again
         }
     }
 }

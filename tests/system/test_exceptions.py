@@ -126,7 +126,12 @@ def test_no_exception_in_any_thread_takes_the_tree_away(make_daemon, tmp_path):
 
 @pytest.mark.needs(cluster.why_not)
 @pytest.mark.seconds(400)
-def test_an_exception_costs_a_member_the_group_and_nothing_else():
+@pytest.mark.parametrize("threads, rates", [
+    pytest.param(("applier",), (1,), id="also while the applier handles one"),
+    pytest.param(("cluster", "applier", "journal flush"), (7,), id="each thread"),
+    pytest.param(("cluster", "applier", "journal flush"), EVERY, id="each thread and rate",
+                 marks=pytest.mark.long)])
+def test_an_exception_costs_a_member_the_group_and_nothing_else(threads, rates):
     """It leaves, comes back, and takes the tree of the others. So many exceptions keep it out for longer than
     high availability waits."""
     with cluster.Cluster(3, agents=False) as ring:
@@ -142,8 +147,8 @@ def test_an_exception_costs_a_member_the_group_and_nothing_else():
         cfs.wait_for(lambda: not cfs.errno_of(cfs.write, f"{ring[1].tree}/stays", b"x"),
                      "changes are taken", 60)
         hit = set()
-        for thread in ("cluster", "applier", "journal flush"):
-            for every in EVERY:
+        for thread in threads:
+            for every in rates:
                 with thrower.on(thread, every):
                     for number in range(ROUNDS):
                         cfs.in_child(use, ring[2].tree, number, seconds=100)
@@ -155,4 +160,4 @@ def test_an_exception_costs_a_member_the_group_and_nothing_else():
             cfs.wait_for(lambda: not cfs.errno_of(cfs.write, f"{ring[2].tree}/after", text),
                          f"changes are taken again after exceptions in {thread}", 100)
             cfs.wait_for(lambda: cfs.read(f"{ring[3].tree}/after") == text, "the others have it", 60)
-        assert hit >= {"cluster", "applier"}, hit
+        assert hit >= set(threads) - {"journal flush"}, hit
