@@ -70,6 +70,21 @@ def test_a_faulty_new_file_fails(clone, name):
     assert done.returncode == 1 and finding in done.stdout, done.stdout + done.stderr
 
 
+@pytest.mark.parametrize("name", ["store/names.cc", "tests/names.h"])
+def test_a_batch_reports_the_faulty_file(clone, name):
+    clone.write(name, FAULTY[name][0])
+    clone.write(f"{os.path.dirname(name)}/good.cc", "int good() { return 0; }\n")
+    done = clone.lint()
+    assert done.returncode == 1 and f"{name}:" in done.stdout, done.stdout + done.stderr
+
+
+def test_files_of_a_batch_may_define_the_same_name(clone):
+    for name in ("store/one.cc", "store/two.cc"):
+        clone.write(name, "int main() { return 0; }\n")
+    done = clone.lint()
+    assert done.returncode == 0, done.stdout + done.stderr
+
+
 def test_an_untracked_file_is_new(clone):
     clone.write("unused.py", "import os\n")
     assert "F401" in clone.lint().stdout
