@@ -206,6 +206,7 @@ def test_a_change_that_does_not_work_goes_back_by_itself():
         assert not [line for line in hosts.agents_said() if '"fenced"' in line]
 
 
+@pytest.mark.long
 @pytest.mark.seconds(500)
 def test_the_first_of_two_links_is_cut():
     with members(3, ("10.88.0",)) as hosts:

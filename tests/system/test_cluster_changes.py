@@ -42,6 +42,7 @@ def conf_of(node):
         return file.read()
 
 
+@pytest.mark.long
 @pytest.mark.seconds(600)
 def test_links_and_addresses_change_under_load():
     with machines.Machines(3) as hosts:

@@ -44,6 +44,7 @@ def make_hosts():
         yield hosts
 
 
+@pytest.mark.long
 @pytest.mark.seconds(400)
 def test_a_node_leaves_with_its_guests_and_without_the_keys(hosts):
     first, second, third = hosts.nodes

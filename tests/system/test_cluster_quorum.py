@@ -73,6 +73,7 @@ def test_who_is_left_goes_on_and_both_sides_keep_what_they_did():
         assert machines.status(first)["lost_tree"] is None
 
 
+@pytest.mark.long
 @pytest.mark.seconds(400)
 def test_a_forced_quorum_ends_when_it_is_told_to():
     with machines.Machines(2) as hosts:
@@ -136,6 +137,7 @@ def problems(node):
     return [one["text"] for one in json.loads(done.stdout)["findings"] if one["level"] == "problem"]
 
 
+@pytest.mark.long
 @pytest.mark.seconds(500)
 def test_a_corosync_that_does_not_start_is_mended():
     with machines.Machines(2) as hosts:

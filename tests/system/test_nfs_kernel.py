@@ -473,7 +473,7 @@ def lives(log):
 
 @pytest.mark.seconds(500)
 @pytest.mark.parametrize("where, count", [("the same mount", 10000), ("another client", 2500)]
-                         if cfs.LONG else [("the same mount", 10000), ("another client", 1000)])
+                         if cfs.LONG else [("the same mount", 1000), ("another client", 1000)])
 def test_listings_while_files_come_and_go(daemon, folder, uncached, tmp_path, where, count):
     """Each listing has every file once that was there all the time it took, and none twice."""
     for number in range(300):

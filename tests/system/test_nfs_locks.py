@@ -319,6 +319,7 @@ def test_a_crash_of_a_host_frees_its_locks_when_it_is_back(server, a, b, file):
     assert a.tries(file, "lockf") == "ok"
 
 
+@pytest.mark.long
 def test_a_host_that_has_vanished_does_not_get_the_lock_that_it_waited_for(server, b, file):
     first = server.hold(file, "lockf")
     assert first.result() == "ok"

@@ -268,6 +268,7 @@ def test_kills_under_load(daemon, seed):
     under_load(daemon, interrupt, 6 if cfs.LONG else 3, seed)
 
 
+@pytest.mark.long
 @pytest.mark.seconds(900)
 def test_restarts_under_load(daemon):
     under_load(daemon, lambda prng: daemon.restart(), 5 if cfs.LONG else 2, 3)

@@ -58,9 +58,10 @@ class Entry:
         return int(seconds * (SLOWDOWN if self.sanitized or self.lane() == "guest" else 1))
 
     def cmake(self, results):
+        first = self.items[0]
         command = [sys.executable, "-m", "pytest", "-q", "-rfEx", "-p", "no:cacheprovider",
-                   f"--junitxml={results}/{self.name}.xml", f"--tier={self.tier}",
-                   str(self.items[0].path)]
+                   f"--junitxml={results}/{self.name}.xml", f"--tier={tiers.tier_of(first)}",
+                   str(first.path)]
         properties = {
             "ENVIRONMENT": f"CFSGATE_BUILD={self.build};PYTHONDONTWRITEBYTECODE=1",
             "LABELS": "system",
@@ -100,13 +101,16 @@ def entries_of(items, build, with_sanitizers):
         groups[item.path.stem.removeprefix("test_"), tiers.tier_of(item)].append(item)
     for (stem, tier), group in groups.items():
         name = f"system.{stem}" + ("" if tier == tiers.DEFAULT else f".{tier}")
-        yield Entry(name, tier, build, group, sanitized=False)
+        plain = Entry(name, tier, build, group, sanitized=False)
         marker = group[0].get_closest_marker("sanitizers")
         if with_sanitizers and marker:
-            group = [item for item in group if not item.get_closest_marker("without_sanitizers")]
+            applicable = [one for one in group if not one.get_closest_marker("without_sanitizers")]
             for preset in marker.args:
                 other = os.path.join(os.path.dirname(build), preset)
-                yield Entry(f"{preset}.{name}", tier, other, group, sanitized=True)
+                yield Entry(f"{preset}.{name}", tier, other, applicable, sanitized=True)
+            if tier == tiers.DEFAULT and applicable == group:
+                plain.tier = "long"  # it would only repeat the sanitizer's run
+        yield plain
 
 
 def main():
