@@ -129,6 +129,7 @@ def changes_by_a_late_write(daemon, others):
     return daemon.status()["tree"]["version"] - before - len(others) if in_time else None
 
 
+@pytest.mark.without_sanitizers("the writes must finish within 0.4 s")
 def test_a_daemon_that_is_late_takes_the_write_first(make_daemon):
     daemon = make_daemon().start()
     others = [os.open(daemon.path(f"other-{i}"), os.O_WRONLY | os.O_CREAT) for i in range(4)]
