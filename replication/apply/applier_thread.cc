@@ -115,17 +115,21 @@ void ApplierThread::run() {
             if (restart) return applier_.restart(std::move(works));
             while (!works.empty()) answer(applier_.perform_next(works));
         });
-        // Nobody knows which part has happened; the next state sync finds out.
-        if (!done) leave_after_exception();
+        if (!done) handle_exception(restart);
         works.clear();
     }
 }
 
-/// Leaving the group needs memory, which may be what is missing, so it is retried.
-void ApplierThread::leave_after_exception() {
+/// The handling needs memory, which may be what is missing, so it is retried.
+void ApplierThread::handle_exception(bool during_restart) {
     constexpr std::chrono::milliseconds kRetryDelay{10};
-    const auto leave = [this] { applier_.break_off({Errno::InputOutput, "an internal error"}); };
-    while (!contain("leaving the group after an internal error", leave)) {
+    const auto handle = [&] {
+        // The node does not rejoin until the restart is answered.
+        if (during_restart) return applier_.restart({});
+        // Nobody knows which part has happened; the next state sync finds out.
+        applier_.break_off({Errno::InputOutput, "an internal error"});
+    };
+    while (!contain("handling an internal error", handle)) {
         const MutexLock lock(mutex_);
         if (stopping_) return;
         changed_.wait_until(mutex_, std::chrono::steady_clock::now() + kRetryDelay);

@@ -47,7 +47,7 @@ private:
     using SteadyTime = std::chrono::steady_clock::time_point;
 
     void run() CFSGATE_EXCLUDES(mutex_);
-    void leave_after_exception() CFSGATE_EXCLUDES(mutex_);
+    void handle_exception(bool during_restart) CFSGATE_EXCLUDES(mutex_);
     void run_flush() CFSGATE_EXCLUDES(mutex_);
     void answer(std::vector<OrderedChange> changes) CFSGATE_EXCLUDES(mutex_);
     /// The journal has new records, which are flushed within that time though nobody waits for it.
