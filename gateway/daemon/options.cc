@@ -447,11 +447,12 @@ std::vector<OptionHelp> help_of(const po::options_description& options) {
 
 EarlyExit help(const CommandLine& line) {
     std::vector<OptionHelp> options = help_of(line.visible);
-    const auto others = std::ranges::stable_partition(options, [&](const OptionHelp& option) {
-        return option.file_key.empty() || !option.letter.empty();
-    });
-    const std::vector<OptionHelp> keys(others.begin(), others.end());
-    options.erase(others.begin(), others.end());
+    const auto others =
+        std::stable_partition(options.begin(), options.end(), [&](const OptionHelp& option) {
+            return option.file_key.empty() || !option.letter.empty();
+        });
+    const std::vector<OptionHelp> keys(others, options.end());
+    options.erase(others, options.end());
     return {0,
             "Usage: " + line.identity +
                 " [OPTION...]\n\nMount and serve the Proxmox VE cluster file system\n" +

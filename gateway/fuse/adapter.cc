@@ -36,9 +36,9 @@ std::vector<HandlePtr> Handles::restore(const Make& make) {
         HandlePtr handle = make(slot);
         handle->number = slot.number;
         handle->slot = &slot;
-        handles_.emplace(handle->number, handle);
         restored.push_back(std::move(handle));
     });
+    for (const HandlePtr& handle : restored) handles_.emplace(handle->number, handle);
     return restored;
 }
 

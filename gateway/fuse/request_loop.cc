@@ -152,7 +152,9 @@ void RequestLoop::give_up(Place& place) {
         if (!is_needed || ending_) return;
         if (resting_ == offered_) {
             if (places_.size() >= kThreadsMax) return;
-            contain("starting a FUSE worker thread", [this] { start_thread(); });
+            // The analysis does not see that the lambda runs under the lock.
+            contain("starting a FUSE worker thread",
+                    [this]() CFSGATE_ATTRIBUTE(no_thread_safety_analysis) { start_thread(); });
             return;
         }
         ++offered_;
