@@ -17,7 +17,8 @@ DOCS = pathlib.Path(cfs.HERE).parents[1] / "docs"
 PAGES = ("install.md", "migrate.md", "upgrade.md", "cluster.md")
 
 # The daemon polls for what these report, so they can lag behind the change before them.
-POLLED = ("cfsgate status", "cfsgate cluster qdevice-status")
+POLLED = ("cfsgate status", "cfsgate cluster qdevice-status",
+          "cfsgate guests recover n3 --allow unfenced-node --dry-run")
 POLLED_SECONDS = 30
 
 # Only ssh-copy-id gets its questions answered. Any other SSH connection must work without.
