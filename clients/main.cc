@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "clients/arguments.h"
-#include "clients/cluster/pvecm.h"
+#include "clients/cluster/commands/pvecm.h"
 #include "clients/command_table.h"
 #include "clients/control_client.h"
 #include "clients/exit_code.h"

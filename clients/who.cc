@@ -7,8 +7,8 @@
 #include <map>
 #include <utility>
 
-#include "clients/cluster/member_ssh.h"
-#include "clients/cluster/ssh.h"
+#include "clients/cluster/node/member_ssh.h"
+#include "clients/cluster/node/ssh.h"
 #include "clients/command_process.h"
 #include "clients/status_client.h"
 #include "clients/text/json_fields.h"

@@ -66,7 +66,7 @@ OURS = {
                          "gateway/nfs/service.h", "gateway/net/"],
     "gateway/daemon/": ["store/", "replication/", "gateway/"],
     "clients/": ["store/", "gateway/control/requests.h", "gateway/control/responses.h"],
-    "clients/cluster/invite_main.cc": ["store/", "clients/", "gateway/http/"],
+    "clients/cluster/join_server/invite_main.cc": ["store/", "clients/", "gateway/http/"],
     "clients/console/": ["store/", "clients/", "gateway/http/"],
     "tests/": ["store/", "replication/", "gateway/", "clients/", "tests/"],
 }
@@ -84,7 +84,7 @@ COSTLY = {"store/base/json.h": ["store/base/json.cc", "store/base/json_bytes.",
 LIBRARIES = {
     "lmdb.h": ["store/lmdb/"],
     "sqlite3.h": ["store/config_db/", "tests/"],
-    "openssl/": ["store/model/digest.cc", "clients/cluster/certificates.cc",
+    "openssl/": ["store/model/digest.cc", "clients/cluster/formats/certificates.cc",
                  "clients/console/entrance.cc", "clients/encryption.cc", "clients/openssl_objects.",
                  "gateway/daemon/certificate_times.cc",
                  "tests/unit/clients/cluster/certificates_test.cc"],

@@ -10,9 +10,9 @@
 #include <cstdio>
 #include <ctime>
 
-#include "clients/cluster/configuration.h"
-#include "clients/cluster/mend.h"
-#include "clients/cluster/options.h"
+#include "clients/cluster/commands/mend.h"
+#include "clients/cluster/commands/options.h"
+#include "clients/cluster/formats/configuration.h"
 #include "clients/commands.h"
 #include "clients/control_client.h"
 #include "clients/doctor_checks.h"

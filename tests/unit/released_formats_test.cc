@@ -14,7 +14,7 @@
 
 #include <gtest/gtest.h>
 
-#include "clients/cluster/invitation.h"
+#include "clients/cluster/formats/invitation.h"
 #include "gateway/fuse/mount_memory.h"
 
 namespace cfsgate {

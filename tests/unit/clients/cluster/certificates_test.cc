@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "clients/cluster/certificates.h"
+#include "clients/cluster/formats/certificates.h"
 
 #include <memory>
 

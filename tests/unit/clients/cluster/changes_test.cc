@@ -7,11 +7,11 @@
 
 #include <gtest/gtest.h>
 
-#include "clients/cluster/machine.h"
-#include "clients/cluster/plans.h"
-#include "clients/cluster/reload_check.h"
-#include "clients/cluster/reload_rules.h"
-#include "clients/cluster/ssh.h"
+#include "clients/cluster/formats/reload_rules.h"
+#include "clients/cluster/node/machine.h"
+#include "clients/cluster/node/reload_check.h"
+#include "clients/cluster/node/ssh.h"
+#include "clients/cluster/plans/plans.h"
 #include "clients/command_process.h"
 #include "store/base/files.h"
 #include "tests/support/temp_directory.h"

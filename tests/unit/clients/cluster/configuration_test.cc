@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "clients/cluster/configuration.h"
+#include "clients/cluster/formats/configuration.h"
 
 #include <gtest/gtest.h>
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "clients/cluster/datacenter.h"
+#include "clients/cluster/formats/datacenter.h"
 
 #include <gtest/gtest.h>
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // What plans do where agents of high availability would reset a host.
-#include "clients/cluster/high_availability.h"
+#include "clients/cluster/model/high_availability.h"
 
 #include <gtest/gtest.h>
 

@@ -7,7 +7,7 @@
 
 #include <gtest/gtest.h>
 
-#include "clients/cluster/plans.h"
+#include "clients/cluster/plans/plans.h"
 
 namespace cfsgate::clients {
 

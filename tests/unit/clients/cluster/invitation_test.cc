@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "clients/cluster/invitation.h"
+#include "clients/cluster/formats/invitation.h"
 
 #include <atomic>
 #include <thread>
@@ -7,8 +7,8 @@
 
 #include <gtest/gtest.h>
 
-#include "clients/cluster/invitation_look.h"
-#include "clients/cluster/plans.h"
+#include "clients/cluster/join_server/invitation_look.h"
+#include "clients/cluster/plans/plans.h"
 #include "store/base/base64.h"
 #include "tests/unit/clients/cluster/hosts.h"
 #include "tests/unit/clients/recorded.h"

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "clients/cluster/options.h"
+#include "clients/cluster/commands/options.h"
 
 #include <string>
 #include <variant>

@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "clients/cluster/plans.h"
+#include "clients/cluster/plans/plans.h"
 
 #include <thread>
 
 #include <gtest/gtest.h>
 
-#include "clients/cluster/join_text.h"
-#include "clients/cluster/network_probe.h"
-#include "clients/cluster/pvecm.h"
-#include "clients/cluster/separate_tree.h"
+#include "clients/cluster/commands/pvecm.h"
+#include "clients/cluster/formats/join_text.h"
+#include "clients/cluster/node/network_probe.h"
+#include "clients/cluster/plans/separate_tree.h"
 #include "store/base/base64.h"
 #include "tests/unit/clients/cluster/hosts.h"
 #include "tests/unit/clients/recorded.h"

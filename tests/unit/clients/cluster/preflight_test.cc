@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "clients/cluster/preflight.h"
+#include "clients/cluster/model/preflight.h"
 
 #include <gtest/gtest.h>
 

@@ -4,7 +4,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "clients/cluster/web_texts.h"
+#include "clients/cluster/node/web_texts.h"
 #include "tests/unit/clients/cluster/hosts.h"
 
 namespace cfsgate::clients {

@@ -4,8 +4,8 @@
 
 #include <gtest/gtest.h>
 
-#include "clients/cluster/node_names.h"
-#include "clients/cluster/plans.h"
+#include "clients/cluster/formats/node_names.h"
+#include "clients/cluster/plans/plans.h"
 #include "tests/unit/clients/cluster/hosts.h"
 #include "tests/unit/clients/recorded.h"
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // A script replaces ssh, to record calls and inject failures.
-#include "clients/cluster/ssh.h"
+#include "clients/cluster/node/ssh.h"
 
 #include <chrono>
 #include <filesystem>
@@ -10,7 +10,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "clients/cluster/member_ssh.h"
+#include "clients/cluster/node/member_ssh.h"
 #include "store/base/files.h"
 #include "tests/support/temp_directory.h"
 #include "tests/unit/clients/cluster/first_in_path.h"

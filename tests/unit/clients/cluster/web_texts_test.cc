@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "clients/cluster/web_texts.h"
+#include "clients/cluster/node/web_texts.h"
 
 #include <gtest/gtest.h>
 
-#include "clients/cluster/configuration.h"
-#include "clients/cluster/datacenter.h"
-#include "clients/cluster/section_text.h"
+#include "clients/cluster/formats/configuration.h"
+#include "clients/cluster/formats/datacenter.h"
+#include "clients/cluster/formats/section_text.h"
 #include "clients/curl.h"
 
 namespace cfsgate::clients {

@@ -2,8 +2,8 @@
 // A cluster that does not run: missing nodes, and a corosync that does not start.
 #include <gtest/gtest.h>
 
-#include "clients/cluster/mend.h"
-#include "clients/cluster/reload_check.h"
+#include "clients/cluster/commands/mend.h"
+#include "clients/cluster/node/reload_check.h"
 #include "tests/unit/clients/cluster/hosts.h"
 #include "tests/unit/clients/recorded.h"
 

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 // A quorum device whose host no member logs in to.
-#include "clients/cluster/witness.h"
+#include "clients/cluster/plans/witness.h"
 
 #include <gtest/gtest.h>
 
-#include "clients/cluster/device_state.h"
+#include "clients/cluster/formats/device_state.h"
 #include "tests/unit/clients/cluster/hosts.h"
 #include "tests/unit/clients/recorded.h"
 

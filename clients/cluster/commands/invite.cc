@@ -1,0 +1,167 @@
+// SPDX-License-Identifier: Apache-2.0
+// Lets one new host join, without ssh and passwords. Any member answers it: each one's daemon runs `cfsgate-invite`
+// while an invitation holds.
+#include <sys/random.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <chrono>
+#include <ctime>
+#include <thread>
+
+#include "clients/cluster/executor/run.h"
+#include "clients/cluster/model/tree_keys.h"
+#include "clients/cluster/node/invitation_files.h"
+#include "clients/cluster/node/inviting_cluster.h"
+#include "clients/cluster/node/machine.h"
+#include "clients/cluster/plans/plans.h"
+#include "clients/commands.h"
+#include "clients/control_client.h"
+#include "clients/status_client.h"
+#include "clients/text/output.h"
+#include "store/base/base64.h"
+
+namespace cfsgate::clients {
+namespace {
+
+constexpr Option kMinutes{.name = "minutes",
+                          .value = "MINUTES",
+                          .help = "lifetime of the token, 1 to 1440",
+                          .initial = "30",
+                          .max = 1440};
+constexpr Option kRevoke{.name = "revoke", .help = "revoke the token for NODE"};
+
+/// Terminals take 4095 characters in a line.
+constexpr std::size_t kMembersInLineMax = 16;
+constexpr std::chrono::seconds kUntilAnswered{20};
+constexpr std::chrono::seconds kForAnswer{20};
+constexpr std::chrono::milliseconds kBetweenQuestions{200};
+
+Result<std::string> make_secret() {
+    std::string bytes(24, '\0');
+    if (::getrandom(bytes.data(), bytes.size(), 0) != static_cast<ssize_t>(bytes.size())) {
+        return fail_posix(errno, "random bytes");
+    }
+    return encode_base64(bytes);
+}
+
+/// The places where those members answer that are there; this one comes first.
+std::vector<std::string> places_in(const responses::Status& status) {
+    if (!status.invite_port) return {};
+    const std::string port = std::to_string(*status.invite_port);
+    std::vector<std::string> places;
+    for (const responses::Node& node : status.nodes()) {
+        std::string address = node.ip.value_or("");
+        if (!node.online || address.empty()) continue;
+        if (address.find(':') != std::string::npos) address = "[" + address + "]";
+        const bool is_own = node.name == status.node;
+        places.insert(is_own ? places.begin() : places.end(), address + ":" + port);
+    }
+    places.resize(std::min(places.size(), kMembersInLineMax));
+    return places;
+}
+
+Result<Invitation> make_invitation(const Arguments& arguments, const Host& host,
+                                   const TreeFiles& tree) {
+    const StatusAnswer answer = ask_status(arguments.control);
+    if (!answer.status) return fail(Errno::InputOutput, answer.error.text);
+    const std::string authority = CFSGATE_TRY(tree.read(tree_keys::kAuthority));
+    if (authority.empty()) {
+        return fail(Errno::NotFound,
+                    "the cluster has no certificates yet; run: cfsgate cluster updatecerts");
+    }
+    Invitation invitation;
+    invitation.node = arguments.operands[0];
+    invitation.cluster = cluster_name_of(*host.tree).value_or("the cluster");
+    invitation.members = places_in(*answer.status);
+    invitation.pin = CFSGATE_TRY(certificate_pin(authority));
+    invitation.secret = CFSGATE_TRY(make_secret());
+    invitation.until = std::time(nullptr) + Moment{60} * arguments.number(kMinutes);
+    return invitation;
+}
+
+/// The daemon here has just learned that it is to answer. So a line that nobody can use is never given away.
+Status await_answer(const Invitation& invitation) {
+    Invitation to_here = invitation;
+    to_here.members.resize(1);
+    InvitingCluster here(std::move(to_here));
+    const auto end = std::chrono::steady_clock::now() + kUntilAnswered;
+    for (;;) {
+        const auto answered = here.run({"true"}, kForAnswer);
+        if (answered) return {};
+        if (std::chrono::steady_clock::now() > end) return tl::unexpected(answered.error());
+        std::this_thread::sleep_for(kBetweenQuestions);
+    }
+}
+
+int revoke(const Arguments& arguments, const InvitationFiles& files) {
+    const std::string& node = arguments.operands[0];
+    const Status removed = files.remove(node);
+    if (!removed) return refuse(arguments, removed.error().detail, kFailed);
+    if (arguments.json) {
+        print_json({{"ok", true}});
+    } else {
+        print_line("No invitation for " + node + " holds any more.");
+    }
+    return kOk;
+}
+
+int print_invitation(const Arguments& arguments, const Invitation& invitation) {
+    const std::string line = invitation_text(invitation);
+    if (arguments.json) {
+        print_json({{"ok", true},
+                    {"node", invitation.node},
+                    {"until", invitation.until},
+                    {"invitation", line}});
+        return kOk;
+    }
+    std::fprintf(stderr,
+                 "On %s run 'cfsgate cluster join -' and give it the line below. It is a secret, "
+                 "and holds for %u minutes.\n",
+                 invitation.node.c_str(), arguments.number(kMinutes));
+    print_line(line);
+    return kOk;
+}
+
+int run_cluster_invite(const Arguments& arguments) {
+    const Machine machine(arguments);
+    const InvitationFiles files(machine.tree());
+    if (!is_name(arguments.operands[0]))
+        return refuse(arguments, arguments.operands[0] + ": no name of a node");
+    if (arguments.has(kRevoke)) return revoke(arguments, files);
+    const Host host = machine.look();
+    const auto problems = problems_of_change(host);
+    if (!problems.empty()) return refuse(arguments, problems.front().text, kFailed);
+    const auto invitation = make_invitation(arguments, host, machine.tree());
+    if (!invitation) return refuse(arguments, invitation.error().detail, kFailed);
+    const bool is_member = find_member(members_of(host), invitation->node) != nullptr;
+    const Status written = files.write({.node = invitation->node,
+                                        .secret_digest = digest_of_secret(invitation->secret),
+                                        .until = invitation->until,
+                                        .made_on = host.name,
+                                        .is_member = is_member});
+    if (!written) return refuse(arguments, written.error().detail, kFailed);
+    const Status answered = await_answer(*invitation);
+    if (answered) return print_invitation(arguments, *invitation);
+    [[maybe_unused]] const Status removed = files.remove(invitation->node);
+    return refuse(arguments,
+                  "the new host would get no answer here: " + answered.error().detail +
+                      "; the log of the daemon says more",
+                  kFailed);
+}
+
+}  // namespace
+
+const Command kClusterInviteCommand{
+    .name = "cluster invite",
+    .operands = "NODE",
+    .summary = "Create or revoke a join token",
+    .description =
+        "The token lets the host NODE join once without SSH access to a member. Keep it secret: "
+        "anyone who has it can join under that name.",
+    .examples = {"cfsgate cluster invite n4", "cfsgate cluster invite n4 --revoke"},
+    .options = {kMinutes, kRevoke},
+    .run = run_cluster_invite,
+};
+
+}  // namespace cfsgate::clients

@@ -1,0 +1,54 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "clients/cluster/executor/run.h"
+#include "clients/cluster/formats/certificates.h"
+#include "clients/cluster/formats/join_text.h"
+#include "clients/cluster/node/machine.h"
+#include "clients/commands.h"
+#include "clients/text/output.h"
+
+namespace cfsgate::clients {
+namespace {
+
+/// A certificate that the administrator has put there comes before the cluster's own.
+Result<std::string> fingerprint_of(const TreeFiles& tree, const std::string& node) {
+    std::string certificate = CFSGATE_TRY(tree.read("nodes/" + node + "/pveproxy-ssl.pem"));
+    if (certificate.empty()) {
+        certificate = CFSGATE_TRY(tree.read(tree_keys::node_certificate(node)));
+    }
+    if (certificate.empty()) {
+        return fail(Errno::NotFound,
+                    node + " has no certificate yet: run there 'cfsgate cluster updatecerts'");
+    }
+    return certificate_fingerprint(certificate);
+}
+
+int run_cluster_join_info(const Arguments& arguments) {
+    const Machine machine(arguments);
+    const Host host = machine.look();
+    const auto problems = problems_of_change(host);
+    if (!problems.empty()) return refuse(arguments, problems.front().text, kFailed);
+    const auto fingerprint = fingerprint_of(machine.tree(), host.name);
+    if (!fingerprint) return refuse(arguments, fingerprint.error().detail, kFailed);
+    const auto text = make_join_text(*host.tree, host.name,
+                                     host.addresses.empty() ? "" : host.addresses[0], *fingerprint);
+    if (!text) return refuse(arguments, text.error().detail, kFailed);
+    if (arguments.json) {
+        print_json({{"ok", true}, {"information", *text}, {"fingerprint", *fingerprint}});
+    } else {
+        print_line(*text);
+    }
+    return kOk;
+}
+
+}  // namespace
+
+const Command kClusterJoinInfoCommand{
+    .name = "cluster join-info",
+    .summary = "Print the join information",
+    .description =
+        "Pass the output to \"cfsgate cluster join\" on a new node. It contains no secret; the new "
+        "node still needs SSH access or the root password.",
+    .run = run_cluster_join_info,
+};
+
+}  // namespace cfsgate::clients

@@ -1,0 +1,81 @@
+// SPDX-License-Identifier: Apache-2.0
+// The next free id for a guest, by the same rule as the management stack.
+#include <algorithm>
+#include <set>
+#include <string_view>
+
+#include "clients/cluster/executor/run.h"
+#include "clients/cluster/formats/datacenter.h"
+#include "clients/cluster/formats/guests.h"
+#include "clients/cluster/node/tree_files.h"
+#include "clients/commands.h"
+#include "clients/control_client.h"
+#include "clients/text/json_fields.h"
+#include "clients/text/output.h"
+#include "store/base/base64.h"
+#include "store/base/json.h"
+#include "store/base/numbers.h"
+
+namespace cfsgate::clients {
+
+using nlohmann::json;
+
+IdRange id_range_in(std::string_view datacenter) {
+    IdRange range;
+    const auto read = [&](std::string_view name, std::uint64_t& bound) {
+        if (const auto number = parse_number(datacenter_value(datacenter, "next-id", name)))
+            bound = *number;
+    };
+    read("lower", range.lower);
+    read("upper", range.upper);
+    return range;
+}
+
+std::optional<std::uint64_t> next_free_id(const std::set<std::uint64_t>& taken, IdRange range) {
+    for (std::uint64_t id = range.lower; id < range.upper; ++id) {
+        if (!taken.contains(id)) return id;
+    }
+    return {};
+}
+
+namespace {
+
+int run_guests_next_id(const Arguments& arguments) {
+    const Answer answer = ask(arguments.control, requests::Get{".vmlist"});
+    if (!answer.response) return report(answer.error);
+    const auto text = decode_base64(text_field(*answer.response, {"data"}));
+    const json list = json::parse(text.value_or(""), nullptr, false);
+    if (!list.is_object()) return refuse(arguments, "the list of guests does not decode", kFailed);
+    const auto datacenter = TreeFiles(arguments.control).read("datacenter.cfg");
+    if (!datacenter) return refuse(arguments, datacenter.error().detail, kFailed);
+    std::set<std::uint64_t> taken;
+    for (const auto& [id, guest] : field(list, {"ids"}).items()) {
+        if (const auto number = parse_number(id)) taken.insert(*number);
+    }
+    const IdRange range = id_range_in(*datacenter);
+    const auto id = next_free_id(taken, range);
+    if (!id) {
+        return refuse(arguments,
+                      "no id from " + std::to_string(range.lower) + " to " +
+                          std::to_string(range.upper - 1) +
+                          " is free; see next-id in datacenter.cfg",
+                      kFailed);
+    }
+    if (arguments.json) {
+        print_json({{"ok", true}, {"id", *id}});
+    } else {
+        print_line(std::to_string(*id));
+    }
+    return kOk;
+}
+
+}  // namespace
+
+const Command kGuestsNextIdCommand{
+    .name = "guests next-id",
+    .summary = "Print the lowest unused VMID",
+    .description = "Respects the next-id range in datacenter.cfg. The VMID is not reserved.",
+    .run = run_guests_next_id,
+};
+
+}  // namespace cfsgate::clients

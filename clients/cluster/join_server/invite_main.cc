@@ -1,0 +1,196 @@
+// SPDX-License-Identifier: Apache-2.0
+// The program `cfsgate-invite NODE ADDRESS:PORT` answers hosts that are invited to the cluster. The daemon of each
+// member runs it while an invitation holds, and holds its input open for as long. It is a program of its own so that
+// the daemon never runs commands for others, and `cfsgate` does not have to load the library for HTTPS.
+#include <unistd.h>
+
+#include <atomic>
+#include <cerrno>
+#include <chrono>
+#include <cstdio>
+#include <cstdlib>
+#include <ctime>
+#include <string>
+#include <string_view>
+#include <thread>
+#include <utility>
+#include <vector>
+
+#include "clients/cluster/join_server/invitation_look.h"
+#include "clients/cluster/model/tree_keys.h"
+#include "clients/cluster/node/invitation_files.h"
+#include "clients/command_process.h"
+#include "clients/control_client.h"
+#include "clients/status_client.h"
+#include "gateway/http/server.h"
+#include "store/base/base64.h"
+#include "store/base/default_paths.h"
+
+namespace {
+
+using namespace cfsgate;           // NOLINT(google-build-using-namespace): this file is its user
+using namespace cfsgate::clients;  // NOLINT(google-build-using-namespace)
+namespace http = cfsgate::gateway::http;
+using nlohmann::json;
+
+constexpr std::size_t kRequestBytesMax = 10'000;
+constexpr std::chrono::seconds kForAnswer{120};  // so long the new host waits
+constexpr std::chrono::seconds kForProgram{110};
+constexpr std::chrono::seconds kForQuorum{3};
+constexpr std::chrono::milliseconds kBetweenLooks{100};
+static_assert(2 * kForQuorum + kForProgram < kForAnswer, "a look that is under way, and the next");
+constexpr int kProgramsMax = 16;  // each asks the daemon, which takes 64 connections
+constexpr std::string_view kScheme = "Bearer ";
+
+/// Answers the requests of all hosts. Threads: any.
+class AnsweringMember {
+public:
+    AnsweringMember(TreeFiles tree, std::string certificates)
+        : tree_(std::move(tree)), certificates_(std::move(certificates)) {}
+
+    http::Answer answer(const http::Request& request) {
+        if (request.path == "/certificates") return {.type = kJson, .body = certificates_};
+        const auto seen = look_.get();
+        if (!seen) return {.status = 500, .body = seen.error().detail + "\n"};
+        // Its tree may be an old one, in which an invitation still holds that was taken back.
+        if (!seen->has_quorum) return {.status = 503, .body = "it has no quorum\n"};
+        const std::string node = invited_node(*seen, request.header("authorization"));
+        if (node.empty()) {
+            ++refused_;
+            return {.status = 403,
+                    .body =
+                        "this invitation does not hold: it was used or taken back, or its time "
+                        "is over\n"};
+        }
+        return run(node, request.body);
+    }
+
+    int refused() const { return refused_; }
+
+private:
+    static constexpr const char* kJson = "application/json";
+
+    struct Seen {
+        bool has_quorum = false;
+        std::vector<InvitationRecord> invitations;
+        std::string configuration;
+    };
+    /// A program counts for as long as this lives.
+    struct Running {
+        explicit Running(std::atomic<int>& programs) : all(programs), number(++programs) {}
+        ~Running() { --all; }
+        Running(const Running&) = delete;
+        Running& operator=(const Running&) = delete;
+
+        std::atomic<int>& all;
+        const int number;
+    };
+
+    /// Waits a little: corosync takes it away for a moment when the list of members changes.
+    static bool has_quorum() {
+        const auto end = std::chrono::steady_clock::now() + kForQuorum;
+        for (;;) {
+            const auto status = ask_status(default_paths::kControl).status;
+            if (status && status->quorate) return true;
+            if (std::chrono::steady_clock::now() > end) return false;
+            std::this_thread::sleep_for(kBetweenLooks);
+        }
+    }
+
+    Result<Seen> look() const {
+        if (!has_quorum()) return Seen{};
+        const Moment now = std::time(nullptr);
+        Seen seen{.has_quorum = true, .invitations = {}, .configuration = {}};
+        seen.invitations = CFSGATE_TRY(InvitationFiles(tree_).list(now - kForJoin));
+        seen.configuration = CFSGATE_TRY(tree_.read("corosync.conf"));
+        return seen;
+    }
+
+    /// Empty: nobody is invited with that.
+    static std::string invited_node(const Seen& seen, std::string_view authorization) {
+        if (!authorization.starts_with(kScheme)) return {};
+        const std::string_view secret = authorization.substr(kScheme.size());
+        const Moment now = std::time(nullptr);
+        for (const InvitationRecord& record : seen.invitations) {
+            if (admits(record, secret, now, seen.configuration)) return record.node;
+        }
+        return {};
+    }
+
+    http::Answer run(const std::string& node, const std::string& body) {
+        const json asked = json::parse(body, nullptr, false);
+        std::vector<std::string> words;
+        for (const json& word : asked.is_array() ? asked : json::array()) {
+            words.push_back(word.is_string() ? word.get<std::string>() : "");
+        }
+        if (!may_run(words, node)) {
+            return {.status = 403, .body = "an invitation does not allow that\n"};
+        }
+        const Running running(programs_);
+        if (running.number > kProgramsMax) {
+            return {.status = 503, .body = "too many hosts join at this moment\n"};
+        }
+        const auto done = read_program(words, kForProgram);
+        if (!done) return {.status = 500, .body = done.error().detail + "\n"};
+        // The ring's key is any bytes, which JSON does not take.
+        const json answer{{"code", done->code},
+                          {"output", encode_base64(done->output)},
+                          {"errors", done->errors}};
+        return {.type = kJson, .body = answer.dump(-1, ' ', false, json::error_handler_t::replace)};
+    }
+
+    const TreeFiles tree_;
+    const std::string certificates_;
+    SharedLook<Result<Seen>> look_{[this] { return look(); }, kBetweenLooks};
+    std::atomic<int> refused_ = 0;
+    std::atomic<int> programs_ = 0;
+};
+
+/// Returns when the daemon has closed its end, or has gone.
+void wait_for_end() {
+    char byte = 0;
+    for (;;) {
+        const ssize_t count = ::read(STDIN_FILENO, &byte, 1);
+        if (count == 0 || (count < 0 && errno != EINTR)) return;
+    }
+}
+
+Status serve(const std::string& node, const std::string& place) {
+    const TreeFiles tree(default_paths::kControl);
+    const std::string authority = CFSGATE_TRY(tree.read(tree_keys::kAuthority));
+    const std::string certificate = CFSGATE_TRY(tree.read(tree_keys::node_certificate(node)));
+    const std::string key = CFSGATE_TRY(tree.read(tree_keys::node_key(node)));
+    if (certificate.empty() || key.empty()) {
+        return fail(Errno::NotFound,
+                    "this node has no certificate yet; run: cfsgate cluster updatecerts");
+    }
+    AnsweringMember member(tree, json{{"authority", authority}, {"member", certificate}}.dump());
+    const auto server = CFSGATE_TRY(
+        http::Server::start({.place = place,
+                             .certificate = certificate,
+                             .key = key,
+                             .body_bytes_max = kRequestBytesMax,
+                             .handler_waits = true,
+                             .silence_seconds_max = kForAnswer.count()},
+                            [&](const auto& request) { return member.answer(request); }));
+    wait_for_end();
+    if (member.refused() > 0) {
+        std::fprintf(stderr, "%d requests came without an invitation that holds\n",
+                     member.refused());
+    }
+    [[maybe_unused]] const Status removed = InvitationFiles(tree).remove_old(std::time(nullptr));
+    // A program that still runs for somebody comes to its end without this one.
+    std::_Exit(0);
+}
+
+}  // namespace
+
+int main(int argc, char** argv) {
+    if (argc != 3) {
+        std::fputs("Usage: cfsgate-invite NODE ADDRESS:PORT, run by cfsgated alone\n", stderr);
+        return 2;
+    }
+    const Status served = serve(argv[1], argv[2]);
+    std::fprintf(stderr, "%s\n", served.error().detail.c_str());
+    return 1;
+}

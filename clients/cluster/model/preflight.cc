@@ -1,0 +1,52 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "clients/cluster/model/preflight.h"
+
+#include "clients/cluster/formats/datacenter.h"
+#include "clients/doctor_checks.h"
+#include "clients/host_names.h"
+
+namespace cfsgate::clients {
+namespace {
+
+constexpr std::uint64_t kFreeForTree = 256ULL << 20;
+
+std::string shared_link(unsigned number, const std::string& traffic) {
+    return "link " + std::to_string(number) + " is in the network of " + traffic +
+           ": when that is full, the ring parts. 'cfsgate cluster link-add' gives it a second one";
+}
+
+}  // namespace
+
+std::vector<Problem> problems_after_join(const Host& host, const std::string& cluster) {
+    std::vector<Problem> problems;
+    if (host.free_bytes && *host.free_bytes < kFreeForTree) {
+        problems.push_back({"space",
+                            "only " + std::to_string(*host.free_bytes >> 20) +
+                                " MiB are free for the cluster's tree and this node's old one",
+                            "make room on the disk of the state directory"});
+    }
+    const auto parsed = parse_corosync_conf(cluster);
+    if (!parsed) return problems;
+    const Diagnosis timeouts = check_timeouts(corosync_settings(*parsed));
+    if (timeouts.level != Level::Ok) {
+        problems.push_back({"timeouts", timeouts.text, "cfsgate cluster edit, on a member"});
+    }
+    return problems;
+}
+
+std::vector<std::string> notes_on_shared_links(const Peer& peer, const Links& links) {
+    std::vector<std::string> notes;
+    const std::string migration = datacenter_value(peer.world.datacenter, "migration", "network");
+    for (const auto& [number, link] : links) {
+        if (!migration.empty() && address_in(migration, {link.address})) {
+            notes.push_back(shared_link(number, "migrations"));
+        }
+        for (const auto& [storage, address] : peer.ways_to_storages) {
+            if (address == link.address)
+                notes.push_back(shared_link(number, "the storage " + storage));
+        }
+    }
+    return notes;
+}
+
+}  // namespace cfsgate::clients

@@ -1,0 +1,40 @@
+// SPDX-License-Identifier: Apache-2.0
+// Whether corosync could talk over a network, tried with packets like its own: UDP in its range of ports, as large,
+// and both ways, since a firewall lets answers through where it stops questions.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "clients/cluster/model/plan.h"
+#include "store/base/result.h"
+
+namespace cfsgate::clients {
+
+/// The last port of corosync's links, which is free unless there are eight.
+inline constexpr std::uint16_t kProbePort = 5412;
+
+struct NetworkTrial {
+    unsigned sent = 0;
+    unsigned answered = 0;
+    double median_ms = 0;     ///< until the answer
+    double worst_ms = 0;      ///< of 99 in 100
+    bool large_pass = false;  ///< packets as large as corosync's
+
+    double loss() const { return sent == 0 ? 1 : 1 - static_cast<double>(answered) / sent; }
+};
+
+/// Sends for so long, and some seconds more until the first answer: the other side may only be starting.
+/// Errors: Invalid for the address; what the system says.
+Result<NetworkTrial> try_network(const std::string& address, std::chrono::milliseconds time);
+/// How many trials are answered.
+enum class Trials : std::uint8_t { One, All };
+/// Sends back what comes to this address, until the time is over or the only trial has ended.
+Status answer_trials(const std::string& address, std::chrono::milliseconds time, Trials trials);
+
+/// `way`: as people read it, "from n2 to 10.0.0.1 (link 0)".
+std::vector<Problem> problems_of_network(const NetworkTrial& trial, const std::string& way);
+
+}  // namespace cfsgate::clients

@@ -1,0 +1,137 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "clients/cluster/node/store_swap.h"
+
+#include <unistd.h>
+
+#include <cerrno>
+#include <ctime>
+#include <filesystem>
+#include <system_error>
+#include <vector>
+
+#include "clients/cluster/plans/separate_tree.h"
+#include "clients/offline_store.h"
+#include "store/config_db/known_config_db.h"
+#include "store/files/exchange.h"
+#include "store/files/layout.h"
+#include "store/live/create.h"
+#include "store/rescue/recover.h"
+#include "store/store.h"
+
+namespace cfsgate::clients {
+namespace {
+
+const std::string kLeftStore = "store-of-cluster-";
+
+std::vector<std::string> left_stores(const Arguments& arguments) {
+    std::vector<std::string> found;
+    std::error_code error;
+    for (const auto& entry : std::filesystem::directory_iterator(arguments.state, error)) {
+        if (entry.path().filename().string().starts_with(kLeftStore)) found.push_back(entry.path());
+    }
+    return found;
+}
+
+/// A store without any change need not be kept.
+bool is_empty(const Arguments& arguments) {
+    const OfflineTree offline = read_state(arguments);
+    return offline.store && offline.store->is_well() && offline.store->tree.head == TreeHead{};
+}
+
+Result<store::DirectoryLock> lock(const Arguments& arguments) {
+    OfflineAccess access = lock_state(arguments);
+    if (!access.lock) return fail(Errno::Busy, access.error.text);
+    CFSGATE_TRY(store::settle_directory(arguments.state, null_logger()));
+    return std::move(*access.lock);
+}
+
+/// The same files under another name: whatever stops this, they are where they were.
+Status link_files(const std::string& from, const std::string& to) {
+    std::error_code error;
+    for (const auto& entry : std::filesystem::directory_iterator(from, error)) {
+        const std::string name = to + "/" + entry.path().filename().string();
+        if (!entry.is_regular_file(error)) continue;
+        if (::link(entry.path().c_str(), name.c_str()) != 0) return fail_posix(errno, name);
+    }
+    return error ? Status(fail_posix(error.value(), from)) : Status();
+}
+
+}  // namespace
+
+Result<std::string> empty_store(const Arguments& arguments) {
+    if (is_empty(arguments)) return std::string();
+    const auto held = CFSGATE_TRY(lock(arguments));
+    store::StoreOptions options;
+    options.directory = arguments.state;
+    store::StoreContent content;
+    // Or the next start would take a config.db for newer than the empty store.
+    content.files.push_back(CFSGATE_TRY(store::mark_of_config_db(arguments.state)));
+    return store::create_store(options, content,
+                               "store-before-join-" + store::folder_time(std::time(nullptr)));
+}
+
+Result<store::SavedTree> read_own_tree(const Arguments& arguments) {
+    // An earlier join may have been killed while it put an empty store in place.
+    if (store::exchange_is_under_way(arguments.state)) CFSGATE_TRY(lock(arguments));
+    OfflineTree offline = read_state(arguments);
+    if (offline.error.code == kInUse) return fail(Errno::Busy, offline.error.text);
+    const auto database = CFSGATE_TRY(store::look_at_config_db(arguments.state));
+    if (database == store::ConfigDbState::Unknown) {
+        return fail(Errno::Invalid, store::config_db_path(arguments.state) +
+                                        " has a tree that cfsgated has not read yet");
+    }
+    if (offline.store) return std::move(offline.store->tree);
+    if (!store::Store::exists(arguments.state)) return store::SavedTree();
+    return fail(Errno::InputOutput, offline.error.text);
+}
+
+Result<std::string> separate_store(const Arguments& arguments, const std::string& node) {
+    OfflineTree offline = read_state(arguments);
+    if (!offline.store) return fail(Errno::Busy, offline.error.text);
+    store::Backup backup;
+    backup.header.node = node;
+    backup.header.file_system = offline.store->state.ids.file_system;
+    backup.header.former = offline.store->state.former;
+    backup.tree = std::move(offline.store->tree);
+    offline.lock.reset();
+    const std::time_t now = std::time(nullptr);
+    separate_tree(backup.tree, node);
+    const auto held = CFSGATE_TRY(lock(arguments));
+    store::RecoverOptions options;
+    options.directory = arguments.state;
+    options.aside = kLeftStore + store::folder_time(now);
+    options.time = static_cast<std::uint32_t>(now);
+    options.files.push_back(CFSGATE_TRY(store::mark_of_config_db(arguments.state)));
+    return CFSGATE_TRY(store::recover(options, std::move(backup))).aside;
+}
+
+Status forget_stores(const Arguments& arguments) {
+    std::error_code error;
+    for (const std::string& old : left_stores(arguments)) {
+        std::filesystem::remove_all(old, error);
+        if (error) return fail_posix(error.value(), old);
+    }
+    return {};
+}
+
+bool has_left_store(const Arguments& arguments) { return !left_stores(arguments).empty(); }
+
+Status restore_store(const Arguments& arguments, const std::string& folder) {
+    if (folder.empty()) {
+        CFSGATE_TRY(empty_store(arguments));
+        return {};
+    }
+    const auto held = CFSGATE_TRY(lock(arguments));
+    const std::string& directory = arguments.state;
+    const std::string old = directory + "/" + folder;
+    CFSGATE_TRY(link_files(old, CFSGATE_TRY(store::begin_new_store(directory))));
+    store::Exchange exchange;
+    exchange.out = CFSGATE_TRY(store::store_files(directory));
+    exchange.aside = "store-after-join-" + store::folder_time(std::time(nullptr));
+    CFSGATE_TRY(store::exchange_files(directory, exchange));
+    std::error_code error;
+    std::filesystem::remove_all(old, error);
+    return error ? Status(fail_posix(error.value(), old)) : Status();
+}
+
+}  // namespace cfsgate::clients
