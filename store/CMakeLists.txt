@@ -30,6 +30,7 @@ add_library(cfsgate_model STATIC
   model/name.cc
   model/origin.cc
   model/path.cc
+  model/path_class.cc
   model/tree_shape.cc)
 target_link_libraries(cfsgate_model PUBLIC cfsgate_base PRIVATE PkgConfig::CRYPTO)
 

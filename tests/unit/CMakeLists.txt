@@ -22,6 +22,7 @@ cfsgate_test(store_model_test
     store/model/digest_test.cc
     store/model/index_test.cc
     store/model/origin_test.cc
+    store/model/path_class_test.cc
     store/model/path_test.cc
     store/model/tree_shape_test.cc
   LIBRARIES cfsgate_model cfsgate_test_support)
