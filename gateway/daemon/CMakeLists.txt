@@ -40,14 +40,13 @@ add_library(cfsgate_daemon STATIC
   control/target_file.cc
   daemon/certificate_times.cc
   daemon/cluster_id_maker.cc
-  daemon/config_db_keeper.cc
   daemon/corosync_conf.cc
   daemon/crash_guard.cc
   daemon/daemon.cc
-  daemon/database_choice.cc
   daemon/descriptor_store.cc
   daemon/directories.cc
   daemon/exclusive_resources.cc
+  daemon/host_check.cc
   daemon/instance.cc
   daemon/invite_listener.cc
   daemon/kept_mount.cc
@@ -60,10 +59,13 @@ add_library(cfsgate_daemon STATIC
   daemon/patient_log.cc
   daemon/previous_program.cc
   daemon/probe.cc
-  daemon/space_check.cc
-  daemon/start_check.cc
   daemon/start_report.cc
   daemon/start_time.cc
+  daemon/startup/config_db_keeper.cc
+  daemon/startup/database.cc
+  daemon/startup/database_choice.cc
+  daemon/startup/space_check.cc
+  daemon/startup/start_check.cc
   daemon/status_report.cc
   daemon/stop_signals.cc
   daemon/succession.cc

@@ -2,7 +2,6 @@
 #include "gateway/daemon/daemon.h"
 
 #include <fcntl.h>
-#include <malloc.h>
 #include <sys/mount.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
@@ -18,7 +17,6 @@
 
 #include "gateway/control/metrics_text.h"
 #include "gateway/daemon/crash_guard.h"
-#include "gateway/daemon/database_choice.h"
 #include "gateway/daemon/directories.h"
 #include "gateway/daemon/exclusive_resources.h"
 #include "gateway/daemon/instance.h"
@@ -65,16 +63,6 @@ void raise_descriptor_limit() {
     if (::getrlimit(RLIMIT_NOFILE, &limit) != 0 || limit.rlim_cur == limit.rlim_max) return;
     limit.rlim_cur = limit.rlim_max;
     ::setrlimit(RLIMIT_NOFILE, &limit);
-}
-
-store::StoreOptions store_options(const Options& options) {
-    store::StoreOptions result;
-    result.directory = options.state_directory;
-    result.durability = options.durability;
-    result.journal_keep_seconds = options.history_days * 24U * 3600U;
-    result.journal_keep_bytes = options.history_mib << 20;
-    result.journal_keep_bytes_configured = options.history_mib_configured;
-    return result;
 }
 
 /// systemd starts a unit that cannot serve again and again, and that must not fill the log. After a crash nobody
@@ -207,7 +195,7 @@ Status Daemon::start() {
     if (cluster_ != nullptr) start_cluster();
     start_nfs();
     start_p9();
-    if (config_db_) config_db_->start();
+    database_->start(*sequencer_);
     start_watchdog();
     // Without it `cfsgate --instance` does not work, and nothing else: no reason to refuse a start.
     if (const Status written = write_instance_file(options_, nfs_->addresses()); !written) {
@@ -288,48 +276,32 @@ Status Daemon::lock_state() {
     }
 }
 
-Status Daemon::open_tree() {
-    DatabaseOptions database;
-    database.store = store_options(options_);
-    database.store.keeper.take = [this] {
+Status Daemon::open_database() {
+    StartupOptions startup = startup_options(options_);
+    startup.store.keeper.take = [this] {
         UniqueFd kept = descriptors_.take(kTreeDescriptor);
         // As long as systemd has it, its file system cannot be unmounted; and it proves something once.
         if (kept.valid()) descriptors_.drop(kTreeDescriptor);
         return kept;
     };
-    database.store.keeper.keep = [this](int fd) {
+    startup.store.keeper.keep = [this](int fd) {
         fd >= 0 ? descriptors_.keep(kTreeDescriptor, fd) : descriptors_.drop(kTreeDescriptor);
     };
-    database.use = options_.config_db;
-    database.choice = options_.use;
-    // A daemon is stopped before its node joins a cluster; a restart or a crash leaves the mount.
-    database.joins_cluster = !options_.local && !kept_mount_.is_there() &&
-                             has_cluster_configuration(options_.corosync_conf);
-    OpenDatabase opened = CFSGATE_TRY(open_database(database, logging_.part("store")));
-    store_ = std::move(opened.store);
-    if (options_.config_db == ConfigDbUse::Keep) {
-        config_db_ = std::make_unique<ConfigDbKeeper>(
-            *store_,
-            ConfigDbKeeper::Options{.directory = options_.state_directory,
-                                    .age_max = options_.config_db_age,
-                                    .copied = opened.copied},
-            logging_.part("config.db"));
-    }
+    startup.inherits_mount = kept_mount_.is_there();
+    startup.member_address = need_address();
+    database_ =
+        CFSGATE_TRY(Database::open(startup, logging_.part("store"), logging_.part("config.db")));
+    store_ = &database_->store();
     return {};
 }
 
 Status Daemon::open_store() {
     doing_ = "opening the store";
     CFSGATE_TRY(install_crash_guard(options_.state_directory));
-    CFSGATE_TRY(open_tree());
+    CFSGATE_TRY(open_database());
     first_version_ = CFSGATE_TRY(store_->read())->head().version;
-    // An import, or the journal's last segment, was in memory whole; malloc would keep that.
-    ::malloc_trim(0);
-    if (!options_.local) CFSGATE_TRY(take_in_corosync_conf());
-    PurgeWorker::RenewCopy renew_copy;
-    if (config_db_) renew_copy = [this] { return config_db_->renew(); };
     purges_ =
-        std::make_unique<PurgeWorker>(*store_, logging_.part("history"), std::move(renew_copy));
+        std::make_unique<PurgeWorker>(*store_, logging_.part("history"), database_->renew_copy());
     values_ = std::make_unique<replication::Values>(node_name_, address_.value_or(""),
                                                     system_wall_clock());
     CFSGATE_TRY(make_sequencer());
@@ -359,31 +331,6 @@ Status Daemon::need_address() const {
     return fail(address_.error().code,
                 "corosync.conf exists, so this node needs an address that its peers can reach: " +
                     address_.error().detail + "; or start with --local");
-}
-
-/// A first start beside corosync's configuration is that of a cluster's member. The first start is
-/// over when the tree has changed, so one that fails here is none.
-Status Daemon::take_in_corosync_conf() const {
-    if (CFSGATE_TRY(store_->read())->head().version != Version(1)) return {};
-    const auto text = read_small_file(options_.corosync_conf, limits::kFileBytesMax);
-    if (!text) {
-        if (text.error().code == Errno::NotFound) return {};
-        return tl::unexpected(text.error());
-    }
-    if (is_example(*text)) return {};
-    CFSGATE_TRY(need_address());
-    const Stamp stamp{NodeId(0), start_time_};
-    auto batch = CFSGATE_TRY(store_->begin());
-    const std::string path(kCorosyncConfFile);
-    for (const Operation& operation :
-         {Operation(CreateFile{path}), Operation(WriteFile{path, *text})}) {
-        const store::Applied applied = batch->apply(operation, stamp);
-        if (!applied.ok)
-            return fail(applied.error, options_.corosync_conf + " could not be imported");
-    }
-    CFSGATE_TRY(store_->sync(CFSGATE_TRY(batch->commit())));
-    log_->info("cluster mode enabled: imported {}", options_.corosync_conf);
-    return {};
 }
 
 /// The same on every node, so that a file handle holds on all of them.
@@ -515,6 +462,7 @@ Result<nlohmann::json> Daemon::status(bool with_checksum) const {
                                 .node_name = node_name_,
                                 .start_time = start_time_,
                                 .store = *store_,
+                                .database = *database_,
                                 .sequencer = *sequencer_,
                                 .files = *files_,
                                 .mount = *mount_,
@@ -524,7 +472,6 @@ Result<nlohmann::json> Daemon::status(bool with_checksum) const {
                                 .metric_files = metric_files_.get(),
                                 .cluster = cluster_,
                                 .watchdog = watchdog_.get(),
-                                .config_db = config_db_.get(),
                                 .links = links_.get(),
                                 .forced_quorum = forced_quorum_.get()};
     return make_status(sources, control_counters_, with_checksum);
@@ -694,6 +641,7 @@ void Daemon::end_store() {
     if (values_) values_->observe_metrics({});
     metric_files_.reset();
     doing_ = "finishing in-flight changes";
+    if (database_) database_->stop();
     files_.reset();
     cluster_ = nullptr;
     sequencer_.reset();
@@ -701,27 +649,15 @@ void Daemon::end_store() {
     values_.reset();
     doing_ = "finishing a history purge";
     purges_.reset();
-    if (const Status closed = close_store(); !closed) {
+    const Status closed =
+        database_ ? database_->close([this](const char* phase) { doing_ = phase; }) : Status();
+    if (!closed) {
         log_->error("cannot close the store in {}: {}", options_.state_directory,
                     closed.error().detail);
     }
-    config_db_.reset();
-    store_.reset();
+    store_ = nullptr;
+    database_.reset();
     lock_.reset();
-}
-
-/// The copy in config.db comes last: if it takes too long, the store has been left as it should be.
-Status Daemon::close_store() {
-    if (!store_) return {};
-    doing_ = "stopping config.db updates";
-    if (config_db_) config_db_->stop();
-    const auto tree = store_->read();
-    const Sequence last = store_->journal_status().appended;
-    doing_ = "closing the store";
-    CFSGATE_TRY(store_->close());
-    doing_ = "writing config.db";
-    if (config_db_ && tree) config_db_->finish(**tree, last);
-    return {};
 }
 
 /// `may_leave`: the unit is being restarted (RestartKillSignal=), or another daemon has asked for the mount.

@@ -13,7 +13,6 @@
 #include "gateway/control/purge_worker.h"
 #include "gateway/control/server.h"
 #include "gateway/daemon/cluster_id_maker.h"
-#include "gateway/daemon/config_db_keeper.h"
 #include "gateway/daemon/corosync_conf.h"
 #include "gateway/daemon/descriptor_store.h"
 #include "gateway/daemon/invite_listener.h"
@@ -25,6 +24,7 @@
 #include "gateway/daemon/previous_program.h"
 #include "gateway/daemon/probe.h"
 #include "gateway/daemon/start_report.h"
+#include "gateway/daemon/startup/database.h"
 #include "gateway/daemon/stop_signals.h"
 #include "gateway/daemon/watchdog.h"
 #include "gateway/file_system/file_system.h"
@@ -63,9 +63,8 @@ private:
     Status take_place();
     Status lock_state();
     Status open_store();
-    Status open_tree();
+    Status open_database();
     Status need_address() const;
-    Status take_in_corosync_conf() const;
     Status make_sequencer();
     Status name_file_system();
     Status mount() CFSGATE_EXCLUDES(stoppable_mutex_);
@@ -86,7 +85,6 @@ private:
     void end() CFSGATE_EXCLUDES(stoppable_mutex_);
     void end_mount() CFSGATE_EXCLUDES(stoppable_mutex_);
     void end_store();
-    Status close_store();
     void leave_to_previous_program(bool was_asked_to_end) const;
     void stop_serving(bool may_leave) CFSGATE_REQUIRES(stoppable_mutex_);
     void request_stop(int signal) CFSGATE_EXCLUDES(stoppable_mutex_);
@@ -117,8 +115,8 @@ private:
 
     // In the order of the start; end() and the destructors go backwards.
     std::optional<LockKeeper> lock_;
-    std::unique_ptr<store::Store> store_;
-    std::unique_ptr<ConfigDbKeeper> config_db_;  ///< with --config-db=keep
+    std::unique_ptr<Database> database_;
+    store::Store* store_ = nullptr;  ///< that of database_
     std::unique_ptr<PurgeWorker> purges_;
     std::unique_ptr<CorosyncConf> corosync_conf_;  ///< in a cluster
     std::unique_ptr<replication::Values> values_;

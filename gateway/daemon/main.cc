@@ -11,12 +11,12 @@
 #include <vector>
 
 #include "gateway/daemon/daemon.h"
+#include "gateway/daemon/host_check.h"
 #include "gateway/daemon/logging.h"
 #include "gateway/daemon/mount_point.h"
 #include "gateway/daemon/options.h"
 #include "gateway/daemon/previous_program.h"
 #include "gateway/daemon/probe.h"
-#include "gateway/daemon/start_check.h"
 #include "gateway/daemon/start_report.h"
 #include "store/files/directory_lock.h"
 
@@ -74,7 +74,7 @@ int say_whether_it_starts(const daemon_ns::Options& options) {
     const auto checked = daemon_ns::check_start(options);
     cfsgate::EarlyExit exit;
     if (checked) {
-        exit.output = "startup check passed for " + options.mount_point + "\n";
+        exit.output = "startup check passed for " + options.mount_point + "\n" + *checked;
     } else {
         exit.code = daemon_ns::kExitStartFailed;
         exit.error = "startup check failed: " + checked.error().detail;

@@ -12,7 +12,7 @@
 
 #include <boost/program_options.hpp>
 
-#include "gateway/daemon/database_choice.h"
+#include "gateway/daemon/startup/database_choice.h"
 #include "gateway/http/server.h"
 #include "store/base/config_file.h"
 #include "store/base/files.h"
@@ -511,6 +511,21 @@ std::variant<Options, EarlyExit> parse(const std::vector<std::string>& arguments
 }
 
 }  // namespace
+
+StartupOptions startup_options(const Options& options) {
+    StartupOptions result;
+    result.store.directory = options.state_directory;
+    result.store.durability = options.durability;
+    result.store.journal_keep_seconds = options.history_days * 24U * 3600U;
+    result.store.journal_keep_bytes = options.history_mib << 20;
+    result.store.journal_keep_bytes_configured = options.history_mib_configured;
+    result.use = options.config_db;
+    result.choice = options.use;
+    result.config_db_age = options.config_db_age;
+    result.local = options.local;
+    result.corosync_conf = options.corosync_conf;
+    return result;
+}
 
 std::variant<Options, EarlyExit> parse_options(const std::vector<std::string>& arguments,
                                                const std::string& default_config) {

@@ -8,6 +8,7 @@
 #include <variant>
 #include <vector>
 
+#include "gateway/daemon/startup/startup_options.h"
 #include "gateway/file_system/file_system.h"
 #include "gateway/nfs/service.h"
 #include "gateway/p9/service.h"
@@ -22,17 +23,6 @@ namespace cfsgate::gateway::daemon {
 /// Exit codes, those of the original.
 inline constexpr int kExitUsage = 1;          ///< an option or a configuration key is wrong
 inline constexpr int kExitStartFailed = 255;  ///< left-over arguments, or the start failed
-
-/// Which database counts where a store and a changed config.db are found side by side.
-enum class DatabaseChoice : std::uint8_t { Ask, Store, ConfigDb };
-
-/// The purpose of config.db in the state directory, once there is a store.
-enum class ConfigDbUse : std::uint8_t {
-    Import,  ///< nothing: where it changes, the start asks
-    /// It is what the original's tools and procedures expect: a copy of the tree while the daemon
-    /// runs, and the tree that a start takes over where somebody has put another one there.
-    Keep,
-};
 
 struct Options {
     std::string identity = "cfsgated";  ///< in the system log; "pmxcfs" when started by that name
@@ -75,6 +65,9 @@ struct Options {
     std::vector<std::string> warnings;  ///< about the configuration file, to be logged at startup
     std::uint16_t invite_port = 8010;   ///< TCP; in a cluster, while an invitation holds
 };
+
+/// The part of the options that decides which data is served.
+StartupOptions startup_options(const Options& options);
 
 /// `arguments[0]` is the program's name; a basename of `pmxcfs` admits the original's options and --check-start alone.
 /// The default configuration file may be missing; one named by --config must be there.

@@ -13,7 +13,6 @@
 #include "gateway/file_system/lock_table.h"
 #include "store/base/contain.h"
 #include "store/base/last_backup.h"
-#include "store/config_db/known_config_db.h"
 #include "store/model/digest.h"
 
 namespace cfsgate::gateway::daemon {
@@ -150,13 +149,6 @@ std::optional<std::int64_t> modification_time(const std::string& file) {
     struct stat info {};
     if (::stat(file.c_str(), &info) != 0) return {};
     return info.st_mtime;
-}
-
-std::optional<responses::ConfigDb> config_db_part(const StatusSources& sources) {
-    if (sources.config_db == nullptr) return {};
-    const std::string file = store::config_db_path(sources.options.state_directory);
-    return responses::ConfigDb{.written = modification_time(file),
-                               .failure = sources.config_db->failure()};
 }
 
 /// None where no timer has ever made one.
@@ -357,7 +349,7 @@ Result<nlohmann::json> make_status(const StatusSources& sources, const ControlCo
     status.internal_errors = contained_exceptions();
     status.tree = CFSGATE_TRY(tree_part(sources, with_checksum));
     status.store = store_part(sources);
-    status.config_db = config_db_part(sources);
+    sources.database.report(status);
     status.backup = backup_part(sources);
     status.mass_removal = mass_removal_part(sources);
     status.mount = mount_part(sources);

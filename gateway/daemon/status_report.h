@@ -7,9 +7,9 @@
 
 #include "gateway/control/forced_quorum.h"
 #include "gateway/control/server.h"
-#include "gateway/daemon/config_db_keeper.h"
 #include "gateway/daemon/link_watch.h"
 #include "gateway/daemon/options.h"
+#include "gateway/daemon/startup/database.h"
 #include "gateway/daemon/watchdog.h"
 #include "gateway/file_system/file_system.h"
 #include "gateway/fuse/mount.h"
@@ -29,6 +29,7 @@ struct StatusSources {
     std::string node_name;
     std::uint32_t start_time = 0;  ///< seconds since 1970
     store::Store& store;
+    const Database& database;
     const replication::Sequencer& sequencer;
     const FileSystem& files;
     const fuse::Mount& mount;
@@ -38,7 +39,6 @@ struct StatusSources {
     const rrd::MetricFiles* metric_files = nullptr;          ///< none without the IPC service
     const replication::ClusterSequencer* cluster = nullptr;  ///< none in local mode
     const Watchdog* watchdog = nullptr;                      ///< none without systemd's watchdog
-    const ConfigDbKeeper* config_db = nullptr;               ///< none without --config-db=keep
     const LinkWatch* links = nullptr;                        ///< none in local mode
     const ForcedQuorum* forced_quorum = nullptr;             ///< the same
 };

@@ -12,7 +12,7 @@
 #include "gateway/control/purge_worker.h"
 #include "gateway/control/server.h"
 #include "gateway/daemon/crash_guard.h"
-#include "gateway/daemon/database_choice.h"
+#include "gateway/daemon/startup/database_choice.h"
 #include "gateway/file_system/await.h"
 #include "gateway/file_system/file_system.h"
 #include "gateway/nfs/service.h"

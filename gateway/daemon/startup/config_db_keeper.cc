@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "gateway/daemon/config_db_keeper.h"
+#include "gateway/daemon/startup/config_db_keeper.h"
 
 #include <algorithm>
 #include <ctime>

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "gateway/daemon/space_check.h"
+#include "gateway/daemon/startup/space_check.h"
 
 #include <unistd.h>
 

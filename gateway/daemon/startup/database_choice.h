@@ -6,7 +6,7 @@
 #include <memory>
 #include <optional>
 
-#include "gateway/daemon/options.h"
+#include "gateway/daemon/startup/startup_options.h"
 #include "store/base/log.h"
 #include "store/base/result.h"
 #include "store/store.h"

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "gateway/daemon/database_choice.h"
+#include "gateway/daemon/startup/database_choice.h"
 
 #include <algorithm>
 #include <ctime>

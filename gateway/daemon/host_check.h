@@ -1,0 +1,17 @@
+// SPDX-License-Identifier: Apache-2.0
+// --check-start: whether a new binary could replace the running daemon.
+#pragma once
+
+#include <string>
+
+#include "gateway/daemon/options.h"
+#include "store/base/result.h"
+
+namespace cfsgate::gateway::daemon {
+
+/// Checks everything that a start needs and that the running daemon does not hold. Writes nothing.
+/// Returns the startup decision as text. Errors: those of the start; NotSupported if the mount
+/// could not be handed over.
+Result<std::string> check_start(const Options& options);
+
+}  // namespace cfsgate::gateway::daemon

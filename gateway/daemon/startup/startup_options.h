@@ -1,0 +1,35 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <string>
+
+#include "store/base/result.h"
+#include "store/store.h"
+
+namespace cfsgate::gateway::daemon {
+
+/// Which side wins if a store and a changed config.db are found side by side.
+enum class DatabaseChoice : std::uint8_t { Ask, Store, ConfigDb };
+
+/// The purpose of config.db in the state directory, once there is a store.
+enum class ConfigDbUse : std::uint8_t {
+    Import,  ///< none; if the file changes, the start is refused until the administrator chooses
+    Keep,    ///< a copy of the tree while the daemon runs, and an input of every start
+};
+
+struct StartupOptions {
+    store::StoreOptions store;
+    ConfigDbUse use = ConfigDbUse::Import;
+    DatabaseChoice choice = DatabaseChoice::Ask;
+    std::chrono::seconds config_db_age{3600};
+    bool local = false;         ///< never run as a cluster member
+    std::string corosync_conf;  ///< corosync's own file, outside the tree
+    /// The mount of the previous process still exists: a restart or a crash, not a stop.
+    bool inherits_mount = false;
+    /// The error to return if this node must become a cluster member but has no usable address.
+    Status member_address;
+};
+
+}  // namespace cfsgate::gateway::daemon
