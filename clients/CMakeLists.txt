@@ -126,6 +126,7 @@ add_library(cfsgate_clients STATIC
   nfs/connection.cc
   nfs/mount_options.cc
   nfs/path.cc
+  nfs/port_conflict.cc
   nfs/rpc_session.cc
   offline_store.cc
   openssl_objects.cc

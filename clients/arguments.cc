@@ -107,7 +107,7 @@ using Settings = std::map<std::string, Setting, std::less<>>;
 
 /// The daemon complains of keys that it does not know; here only some matter.
 Settings read_settings(const std::string& file, bool required) {
-    const auto entries = read_config_file(file, required);
+    const auto entries = read_config_with_defaults(file, required);
     if (!entries) throw std::runtime_error(entries.error().detail);
     Settings settings;
     for (const ConfigEntry& entry : *entries) {

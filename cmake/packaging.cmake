@@ -110,11 +110,6 @@ install(FILES ${generated}/pve-cluster.service ${generated}/pve-cluster/srv-pve.
 file(CREATE_LINK ../../bin/cfsgated ${generated}/pmxcfs/check/pmxcfs SYMBOLIC)
 install(FILES ${generated}/pmxcfs/check/pmxcfs DESTINATION lib/cfsgate COMPONENT cfsgate)
 
-# The cluster manager under the name that scripts for the original know.
-file(MAKE_DIRECTORY ${generated}/pvecm)
-file(CREATE_LINK cfsgate ${generated}/pvecm/pvecm SYMBOLIC)
-install(FILES ${generated}/pvecm/pvecm DESTINATION ${CMAKE_INSTALL_BINDIR} COMPONENT pvecm)
-
 # --- Documentation of a package, as Debian wants it ---
 
 install(DIRECTORY docs/ DESTINATION ${CMAKE_INSTALL_DOCDIR} COMPONENT cfsgate
@@ -160,7 +155,15 @@ set(CPACK_DEBIAN_PACKAGE_RELEASE ${CFSGATE_PACKAGE_RELEASE})
 set(CPACK_DEBIAN_PACKAGE_MAINTAINER ${CFSGATE_MAINTAINER})
 set(CPACK_DEBIAN_PACKAGE_CONTROL_STRICT_PERMISSION ON)
 
+# apt resolves an unsatisfied dependency by removing the package that has it, and removing
+# cfsgate-pmxcfs reverts the node to pmxcfs. No package may therefore require an exact version of
+# another: the scripts and units of the add-on packages must work with cfsgate from this version on.
+set(cfsgate_dependency "cfsgate (>= 0.1.0-1+deb12)")
+
 set(CPACK_DEBIAN_CFSGATE_PACKAGE_NAME cfsgate)
+# The add-on packages up to 56b277a do require exact versions. These keep them installed.
+set(CPACK_DEBIAN_CFSGATE_PACKAGE_PROVIDES
+  "cfsgate (= 0.1.0-1), cfsgate (= 0.1.0-1+deb12), cfsgate (= 0.1.0-1+deb13)")
 set(CPACK_DEBIAN_CFSGATE_PACKAGE_SECTION admin)
 set(CPACK_DEBIAN_CFSGATE_PACKAGE_SHLIBDEPS ON)
 # The daemon is root and mounts by itself; so no fusermount.
@@ -183,7 +186,7 @@ set(CPACK_DEBIAN_PMXCFS_PACKAGE_NAME cfsgate-pmxcfs)
 set(CPACK_DEBIAN_PMXCFS_PACKAGE_SECTION admin)
 set(CPACK_DEBIAN_PMXCFS_PACKAGE_ARCHITECTURE all)
 # Before this package changes anything, its program says whether it can serve.
-set(CPACK_DEBIAN_PMXCFS_PACKAGE_PREDEPENDS "cfsgate (= ${package_version})")
+set(CPACK_DEBIAN_PMXCFS_PACKAGE_PREDEPENDS "${cfsgate_dependency}")
 # The original's package stays: it also has what the management stack loads. Its daemon, page and
 # unit are diverted. What conflicts is another package that does the same as this one.
 set(CPACK_DEBIAN_PMXCFS_PACKAGE_PROVIDES pmxcfs)
@@ -205,12 +208,14 @@ set(CPACK_DEBIAN_PMXCFS_PACKAGE_CONTROL_EXTRA
 set(CPACK_DEBIAN_PVECM_PACKAGE_NAME cfsgate-pvecm)
 set(CPACK_DEBIAN_PVECM_PACKAGE_SECTION admin)
 set(CPACK_DEBIAN_PVECM_PACKAGE_ARCHITECTURE all)
-set(CPACK_DEBIAN_PVECM_PACKAGE_DEPENDS "cfsgate (= ${package_version})")
-# It has the program itself.
-set(CPACK_DEBIAN_PVECM_PACKAGE_CONFLICTS pve-cluster)
+set(CPACK_DEBIAN_PVECM_PACKAGE_DEPENDS "${cfsgate_dependency}")
 set(CPACK_COMPONENT_PVECM_DESCRIPTION
 "pvecm-compatible command for the cfsgate cluster manager
 Provides pvecm for scripts on hosts without the pve-cluster package. It accepts
 the same commands and options, including the legacy single-dash forms. This
-package is not needed if pve-cluster is installed: its pvecm works with cfsgate.")
+package has no effect if pve-cluster is installed: its pvecm works with cfsgate.")
+set(CPACK_DEBIAN_PVECM_PACKAGE_CONTROL_EXTRA
+  ${PROJECT_SOURCE_DIR}/etc/deb/cfsgate-pvecm/postinst
+  ${PROJECT_SOURCE_DIR}/etc/deb/cfsgate-pvecm/prerm
+  ${PROJECT_SOURCE_DIR}/etc/deb/cfsgate-pvecm/triggers)
 include(CPack)

@@ -17,6 +17,7 @@
 #include "clients/control_client.h"
 #include "clients/doctor_checks.h"
 #include "clients/host_names.h"
+#include "clients/nfs/port_conflict.h"
 #include "clients/status_client.h"
 #include "clients/text/json_fields.h"
 #include "clients/text/output.h"
@@ -92,6 +93,7 @@ private:
                           "running, version " + status_->version + ", mode " +
                               std::string(identifier(status_->mode))});
         found_.push_back(check_store(status_->store));
+        if (auto conflict = check_nfs_port(inspect_nfs_port(*status_))) found_.push_back(*conflict);
         const Answer conf = ask(arguments_.control, requests::Get{"corosync.conf"});
         if (!conf.response) return;
         if (auto text = decode_base64(text_field(*conf.response, {"data"}))) {

@@ -1,11 +1,25 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "gateway/daemon/instance.h"
 
+#include <filesystem>
+
 #include "store/base/config_file.h"
 #include "store/base/files.h"
 #include "store/base/instance_file.h"
 
 namespace cfsgate::gateway::daemon {
+namespace {
+
+/// Empty if the export is disabled, or has not been assigned a port yet.
+std::string export_port(const NfsOptions& options, const std::string& addresses) {
+    // The port of the first address, which is that of IPv4: with port 0 each address has its own.
+    const std::string first = addresses.substr(0, addresses.find(' '));
+    if (!first.empty()) return first.substr(first.rfind(':') + 1);
+    // The export starts when the port becomes free.
+    return options.on && options.port != 0 ? std::to_string(options.port) : "";
+}
+
+}  // namespace
 
 Status write_instance_file(const Options& options, const std::string& nfs_addresses) {
     std::string text = "# Written by cfsgated at each start, for cfsgate --instance.\n";
@@ -16,15 +30,15 @@ Status write_instance_file(const Options& options, const std::string& nfs_addres
     add("mount", options.mount_point);
     add("pid-file", options.pid_file);
     add("corosync-conf", options.corosync_conf);
-    // The port of the first address, which is that of IPv4: with port 0 each address has its own.
-    const std::string first = nfs_addresses.substr(0, nfs_addresses.find(' '));
-    if (!first.empty()) {
-        add("nfs-port", first.substr(first.rfind(':') + 1));
-    } else if (options.nfs.on && options.nfs.port != 0) {
-        add("nfs-port", std::to_string(options.nfs.port));  // it begins when the port is free
-    }
-    return write_file_atomically(options.state_directory + "/" + kInstanceFile, text, 0600,
-                                 Flush::No);
+    const std::string port = export_port(options.nfs, nfs_addresses);
+    if (!port.empty()) add("nfs-port", port);
+    // First, because this needs no space on the state directory's disk.
+    const Status for_units = write_file_atomically(
+        std::filesystem::path(options.control).replace_filename("nfs.env"),
+        port.empty() ? "" : "CFSGATE_NFS_PORT=" + port + "\n", 0644, Flush::No);
+    CFSGATE_TRY(write_file_atomically(options.state_directory + "/" + kInstanceFile, text, 0600,
+                                      Flush::No));
+    return for_units;
 }
 
 }  // namespace cfsgate::gateway::daemon

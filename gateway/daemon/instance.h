@@ -8,8 +8,9 @@
 
 namespace cfsgate::gateway::daemon {
 
-/// Says in the state directory where its daemon is (store/base/instance_file.h). `nfs_addresses`: as
-/// NfsService::addresses() has them.
+/// Records the daemon's addresses in the state directory (store/base/instance_file.h), and the NFS
+/// port for srv-pve.mount in nfs.env next to the control socket. `nfs_addresses`: as returned by
+/// NfsService::addresses().
 Status write_instance_file(const Options& options, const std::string& nfs_addresses);
 
 }  // namespace cfsgate::gateway::daemon

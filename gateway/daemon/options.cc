@@ -384,7 +384,7 @@ Options apply_config_with_locations(std::span<const ConfigEntry> entries,
 
 Options load_options(const std::string& file, bool required, const po::variables_map& values,
                      const CommandLine& line) {
-    const auto entries = read_config_file(file, required);
+    const auto entries = read_config_with_defaults(file, required);
     if (!entries) throw BadValue{entries.error().detail};
     const auto keys = config_keys();
     std::vector<ConfigEntry> used;

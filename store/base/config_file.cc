@@ -196,6 +196,16 @@ Result<std::vector<ConfigEntry>> read_config_file(const std::string& file, bool 
     return parse_config(text, file);
 }
 
+Result<std::vector<ConfigEntry>> read_config_with_defaults(const std::string& file, bool required) {
+    const auto configured = CFSGATE_TRY(read_config_file(file, required));
+    auto entries = CFSGATE_TRY(read_config_file(file + ".defaults", false));
+    for (const ConfigEntry& entry : configured) {
+        std::erase_if(entries, [&](const ConfigEntry& other) { return other.key == entry.key; });
+    }
+    entries.insert(entries.end(), configured.begin(), configured.end());
+    return entries;
+}
+
 std::string quote_config_value(const std::string& value) {
     if (strip_comment(value) == value && !starts_with_quote(value)) return value;
     const char quote = value.find('"') == value.npos ? '"' : '\'';

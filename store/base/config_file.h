@@ -31,6 +31,10 @@ Result<std::vector<ConfigEntry>> parse_config(std::string_view text, const std::
 /// Errors: those of parse_config(); FileTooBig; system errors.
 Result<std::vector<ConfigEntry>> read_config_file(const std::string& file, bool required);
 
+/// As read_config_file(), plus the entries of the optional FILE.defaults whose keys FILE does not set.
+/// Packages write that file: changing cfsgate.conf would make dpkg prompt at each upgrade.
+Result<std::vector<ConfigEntry>> read_config_with_defaults(const std::string& file, bool required);
+
 /// Quotes `value` if parse_config() would otherwise change it.
 std::string quote_config_value(const std::string& value);
 

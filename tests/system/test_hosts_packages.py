@@ -1,8 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
 """The procedures of install.md, migrate.md and upgrade.md, on real hosts."""
+import json
+import shutil
+
 import pytest
 
-from harness import outcomes, profiles, scenarios
+from harness import outcomes, profiles, released_build, scenarios
 from harness.host import SHARE
 from harness.lab import PREREQUISITES, UPGRADE_SUFFIX
 from harness.manual import follow
@@ -99,18 +102,110 @@ def test_revert_and_migrate_a_cluster_node_by_node(proxmox):
     outcomes.assert_manageable(proxmox, nodes)
 
 
-@outcomes.known_defect("upgrading only the cfsgate package removes cfsgate-pmxcfs")
-def test_upgrading_one_package_does_not_revert_to_pmxcfs(proxmox):
+# --- Install commands that the manual does not give ---
+
+def released_host(lab):
+    """Runs the packages of the latest release."""
+    shutil.copytree(released_build.latest_packages(), lab.share / "released")
+    n1, = lab.add("n1")
+    n1(f"cd {SHARE}/released; apt install -y ./cfsgate_*.deb ./cfsgate-pmxcfs_*.deb")
+    scenarios.add_guest(n1, 100)
+
+
+def from_release(test):
+    return pytest.mark.needs(released_build.missing_packages)(
+        pytest.mark.seconds(released_build.BUILD_SECONDS + 900)(test))
+
+
+def install_commands(test):
+    # The hosts answer apt's questions with yes, so -y makes no difference.
+    return pytest.mark.parametrize("command", [
+        "apt install ./cfsgate_*.deb", "apt install ./cfsgate-pmxcfs_*.deb", "apt install ./*.deb",
+        "dpkg -i cfsgate_*.deb", "dpkg -i cfsgate*.deb"])(test)
+
+
+def check_upgrade(lab, setup, command):
+    """Nothing is removed, also not by apt's later repairs, and the installed binary serves."""
+    lab.restore(setup)
+    n1 = lab.hosts["n1"].boot()
+    lab.offer_upgrade([n1])
+    pvecm = n1("sha256sum /usr/bin/pvecm")
+    with outcomes.mount_is_kept(n1):
+        n1(command)
+        n1("apt-get check; apt-get --fix-broken install; apt-get dist-upgrade; apt-get autoremove")
+    assert is_installed(n1, "cfsgate-pmxcfs") and is_installed(n1, "pve-cluster")
+    assert program(lab, n1) == "/usr/bin/cfsgated"
+    assert n1("sha256sum /usr/bin/pvecm") == pvecm
+    assert outcomes.guests(n1) == {100: "n1"}
+    return n1
+
+
+@install_commands
+def test_an_upgrade_does_not_revert_to_pmxcfs(proxmox, command):
+    assert nfs_port(check_upgrade(proxmox, one_host, command)) == 12049
+
+
+@from_release
+@install_commands
+def test_an_upgrade_from_the_release_does_not_revert_to_pmxcfs(proxmox, command):
+    assert nfs_port(check_upgrade(proxmox, released_host, command)) == 2049
+
+
+def test_downgrading_one_package_does_not_revert_to_pmxcfs(proxmox):
     n1 = start(proxmox)
     proxmox.offer_upgrade([n1])
+    scenarios.upgrade(proxmox, n1)
+    n1(f"apt install --allow-downgrades {SHARE}/packages/cfsgate_*.deb")
     assert is_installed(n1, "cfsgate-pmxcfs")
-    n1.run("apt install -y ./cfsgate_*.deb")  # A refusal is acceptable.
-    outcomes.expect_fixed(is_installed(n1, "cfsgate-pmxcfs"))
+    assert program(proxmox, n1) == "/usr/bin/cfsgated"
 
 
-@outcomes.known_defect("installing all packages removes pve-cluster, a conflict of cfsgate-pvecm")
-def test_installing_all_packages_keeps_pve_cluster(proxmox):
+def test_cfsgate_provides_pvecm_only_without_pve_cluster(proxmox):
+    proxmox.clear()
+    n1, = proxmox.add("n1")
+    n1("apt install ./cfsgate*.deb; apt remove cfsgate-pvecm; apt install ./cfsgate-pvecm_*.deb")
+    assert is_installed(n1, "pve-cluster") and n1("dpkg --verify pve-cluster") == ""
+    assert n1.succeeds("test -f /usr/bin/pvecm -a ! -L /usr/bin/pvecm")
+    n1("apt remove pve-cluster")
+    assert n1("readlink /usr/bin/pvecm") == "cfsgate"
+    n1("apt remove cfsgate-pvecm")
+    assert not n1.succeeds("test -L /usr/bin/pvecm")
+
+
+# --- The NFS port ---
+
+def nfs_port(host):
+    """The port of the export. The commands must find it without options."""
+    host("cfsgate nfs ls")
+    address = json.loads(host("cfsgate status --json"))["nfs"]["addresses"][0]
+    return int(address.rpartition(":")[2])
+
+
+def mount_unit_options(host):
+    """What srv-pve.mount passes to mount.nfs. The hosts cannot mount NFS; test_package.py does."""
+    host("cat >/sbin/mount.nfs; chmod +x /sbin/mount.nfs",
+         '#!/bin/sh\necho "$4" >/run/mount-options\nexit 1\n')
+    assert not host.succeeds("systemctl start srv-pve.mount")
+    return set(host("cat /run/mount-options").split(","))
+
+
+def test_a_migrated_node_leaves_port_2049_to_the_host(proxmox):
     n1 = start(proxmox)
-    assert is_installed(n1, "pve-cluster")
-    n1.run("apt install -y ./cfsgate*.deb")  # A refusal is acceptable.
-    outcomes.expect_fixed(is_installed(n1, "pve-cluster"))
+    n1("ln -s /usr/lib/systemd/system/ssh.service "
+       "/etc/systemd/system/multi-user.target.wants/nfs-server.service")
+    assert n1("ss --listening --tcp --no-header sport = 2049") == ""
+    assert {"port=12049", "mountport=12049"} <= mount_unit_options(n1)
+    assert "NFS port" not in n1("cfsgate doctor")
+    assert n1("dpkg --verify cfsgate") == "", "dpkg would ask about cfsgate.conf at each upgrade"
+
+    n1("sed -i '1i nfs-port = 2049' /etc/cfsgate/cfsgate.conf; systemctl restart pve-cluster")
+    assert nfs_port(n1) == 2049
+    assert {"port=2049", "mountport=2049"} <= mount_unit_options(n1)
+    assert "nfs-server.service both use TCP port 2049" in n1("cfsgate doctor")
+
+
+def test_a_host_that_ran_cfsgated_keeps_its_nfs_port(debian):
+    n1 = start(debian)
+    n1("apt install ./cfsgate-pmxcfs_*.deb")
+    assert n1.unit("pve-cluster") == "active"
+    assert nfs_port(n1) == 2049

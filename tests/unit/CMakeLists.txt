@@ -243,6 +243,7 @@ cfsgate_test(clients_test
     clients/host_names_test.cc
     clients/nfs/mount_options_test.cc
     clients/nfs/path_test.cc
+    clients/nfs/port_conflict_test.cc
     clients/pasted_token_test.cc
     clients/tree_path_test.cc
     clients/text/cluster_test.cc

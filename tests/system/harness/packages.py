@@ -40,16 +40,15 @@ def _build(root, target):
 
 
 def repack(package, target, suffix):
-    """Copies the package with a suffix on its version, and on versions that it requires exactly.
+    """Copies the package with a suffix on its version.
 
     The copyright file gets a line with the suffix, which shows that the files were replaced.
     """
     root = pathlib.Path(f"{target}.d")
     cfs.run("dpkg-deb", "--raw-extract", package, root, check=True, timeout=300)
     control = root / "DEBIAN/control"
-    text = control.read_text()
-    version = re.search(r"^Version: (.*)$", text, re.MULTILINE)[1]
-    control.write_text(text.replace(version, version + suffix))
+    control.write_text(re.sub(r"^Version: .*$", lambda line: line[0] + suffix, control.read_text(),
+                              flags=re.MULTILINE))
     for path in root.glob("usr/share/doc/*/copyright"):
         path.write_text(f"{path.read_text()}The version {suffix}.\n")
     _build(root, target)

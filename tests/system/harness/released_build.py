@@ -11,6 +11,8 @@ from harness.checkout import REPOSITORY
 FIRST, LATEST = "455f11f", "56b277a"
 # Names an existing build of LATEST.
 VARIABLE = "CFSGATE_RELEASED_BUILD"
+# Names a directory with the packages of LATEST.
+PACKAGES_VARIABLE = "CFSGATE_RELEASED_PACKAGES"
 BUILD_SECONDS = 3000
 
 
@@ -68,3 +70,18 @@ def package(commit):
     source, build = _configure(commit)
     cfs.run(source / "scripts/package", "--build", build, check=True, timeout=BUILD_SECONDS)
     return packages.find("cfsgate", build / "packages")
+
+
+def missing_packages():
+    """What is missing for latest_packages(), or None."""
+    directory = os.environ.get(PACKAGES_VARIABLE)
+    if not directory:
+        return missing_source(LATEST)
+    if all(packages.find(name, directory) for name in packages.NAMES):
+        return None
+    return f"the packages of {LATEST} in {directory}, which {PACKAGES_VARIABLE} names"
+
+
+def latest_packages():
+    """The directory with all packages of the latest release."""
+    return os.environ.get(PACKAGES_VARIABLE) or os.path.dirname(package(LATEST))

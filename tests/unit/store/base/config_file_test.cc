@@ -2,6 +2,7 @@
 #include "store/base/config_file.h"
 
 #include <filesystem>
+#include <fstream>
 #include <string>
 
 #include <gmock/gmock.h>
@@ -88,6 +89,19 @@ TEST(ConfigFileTest, OnlyAMissingOptionalFileIsEmpty) {
     EXPECT_FALSE(read_config_file(directory.file("missing"), true));
     EXPECT_EQ(read_config_file(directory.file(""), false).error().code, Errno::IsDirectory);
     EXPECT_EQ(read_config_file("/dev/zero", false).error().code, Errno::FileTooBig);
+}
+
+TEST(ConfigFileTest, DefaultsApplyOnlyToKeysThatAreNotSet) {
+    const test::TempDirectory directory;
+    const std::string file = directory.file("conf");
+    std::ofstream(file + ".defaults") << "port = 1\nlisten = a\nlisten = b\n";
+    std::ofstream(file) << "listen = c\nlisten = d\n";
+    const auto entries = read_config_with_defaults(file, true);
+    ASSERT_TRUE(entries);
+    std::string merged;
+    for (const ConfigEntry& entry : *entries) merged += entry.key + "=" + entry.value + " ";
+    EXPECT_EQ(merged, "port=1 listen=c listen=d ");
+    EXPECT_EQ(entries->front().location, file + ".defaults:1");
 }
 
 TEST(ConfigFileTest, Booleans) {
