@@ -3,12 +3,26 @@
 add_executable(random_acts
   act.cc
   commands.cc
+  disk_model.cc
   generate.cc
-  kill_point.cc
+  host.cc
+  io_calls.cc
+  io_trace.cc
   main.cc
   processes.cc
   reduce.cc
   run.cc
   service.cc
+  simulated_disk.cc
   tree.cc)
 target_link_libraries(random_acts PRIVATE cfsgate_daemon cfsgate_clients)
+# It defines functions of the C library that the other sources call.
+set_source_files_properties(io_calls.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+
+# A seeded part. Like the simulations, it gets the CPU time that the other tests leave.
+function(cfsgate_random name)
+  add_test(NAME random.${name} COMMAND nice -n 19 $<TARGET_FILE:random_acts> ${ARGN})
+  set_tests_properties(random.${name} PROPERTIES
+    TIMEOUT 5400 LABELS simulation RESOURCE_LOCK simulation COST 10000000)
+endfunction()
+cfsgate_random(store --sequences 50)

@@ -11,7 +11,7 @@ namespace {
 
 using Kind = Act::Kind;
 
-constexpr std::array<std::pair<Kind, std::string_view>, 28> kKinds{{
+constexpr std::array<std::pair<Kind, std::string_view>, 29> kKinds{{
     {Kind::Write, "write"},
     {Kind::Append, "append"},
     {Kind::WriteAt, "write-at"},
@@ -28,6 +28,7 @@ constexpr std::array<std::pair<Kind, std::string_view>, 28> kKinds{{
     {Kind::Snapshot, "snapshot"},
     {Kind::CreateSnapshot, "snapshot-create"},
     {Kind::DeleteSnapshot, "snapshot-delete"},
+    {Kind::Heal, "heal"},
     {Kind::Backup, "backup"},
     {Kind::Export, "export"},
     {Kind::Start, "start"},
@@ -42,14 +43,20 @@ constexpr std::array<std::pair<Kind, std::string_view>, 28> kKinds{{
     {Kind::Spoil, "spoil"},
 }};
 
+constexpr std::array<std::string_view, 6> kFaultNames{"kill",   "power-cut",   "EIO",
+                                                      "ENOSPC", "lasting-EIO", "lasting-ENOSPC"};
+
 std::string word_of(const std::string& text) { return text.empty() ? "-" : text; }
 std::string text_of(const std::string& word) { return word == "-" ? "" : word; }
 
 }  // namespace
 
 bool needs_daemon(Kind kind) {
-    return kind <= Kind::DeleteSnapshot || kind == Kind::Stop || kind == Kind::Kill ||
-           kind == Kind::PowerCut;
+    return kind <= Kind::Heal || kind == Kind::Stop || kind == Kind::Kill;
+}
+
+std::string_view name_of(Fault::Kind kind) {
+    return kFaultNames.at(static_cast<std::size_t>(kind));
 }
 
 std::string to_text(const Act& act) {
@@ -58,7 +65,8 @@ std::string to_text(const Act& act) {
                          [&](const auto& name) { return name.first == act.kind; })
                 ->second
          << ' ' << word_of(act.path) << ' ' << word_of(act.target) << ' ' << act.number << ' '
-         << act.size << ' ' << act.offset << ' ' << act.dry_run << ' ' << act.killed_at;
+         << act.size << ' ' << act.offset << ' ' << act.dry_run << ' ' << act.fault.at;
+    if (act.fault.at > 0) line << ' ' << name_of(act.fault.kind);
     return line.str();
 }
 
@@ -67,10 +75,15 @@ std::optional<Act> parse_act(std::string_view line) {
     std::string name;
     Act act;
     words >> name >> act.path >> act.target >> act.number >> act.size >> act.offset >>
-        act.dry_run >> act.killed_at;
+        act.dry_run >> act.fault.at;
     const auto* found = std::find_if(kKinds.begin(), kKinds.end(),
                                      [&](const auto& known) { return known.second == name; });
     if (words.fail() || found == kKinds.end()) return {};
+    if (std::string fault; words >> fault) {
+        const auto* known = std::find(kFaultNames.begin(), kFaultNames.end(), fault);
+        if (known == kFaultNames.end()) return {};
+        act.fault.kind = static_cast<Fault::Kind>(known - kFaultNames.begin());
+    }
     act.kind = found->first;
     act.path = text_of(act.path);
     act.target = text_of(act.target);

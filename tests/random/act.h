@@ -8,6 +8,8 @@
 #include <string_view>
 #include <vector>
 
+#include "tests/random/fault.h"
+
 namespace cfsgate::sequences {
 
 struct Act {
@@ -30,6 +32,7 @@ struct Act {
         Snapshot,
         CreateSnapshot,
         DeleteSnapshot,
+        Heal,  ///< one attempt of the store to recover from an I/O error
         // With or without a daemon.
         Backup,
         Export,
@@ -54,15 +57,17 @@ struct Act {
     std::uint64_t number =
         0;                   ///< of a text or a mark; of a file act: which of them, from the newest
     std::uint64_t size = 0;  ///< bytes
-    std::uint64_t offset = 0;     ///< of a write; of a file act: in thousandths of the file
-    bool dry_run = false;         ///< of a restore or a repair
-    std::uint32_t killed_at = 0;  ///< SIGKILL before this call that changes a file; 0: none
+    std::uint64_t offset = 0;  ///< of a write; of a file act: in thousandths of the file
+    bool dry_run = false;      ///< of a restore or a repair
+    Fault fault = {};
 
     friend bool operator==(const Act&, const Act&) = default;
 };
 
 /// Whether only a running daemon can do it.
 bool needs_daemon(Act::Kind kind);
+
+std::string_view name_of(Fault::Kind kind);
 
 /// A line that parse_act() understands.
 std::string to_text(const Act& act);

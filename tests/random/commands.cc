@@ -44,6 +44,7 @@ std::string command_of(const Act& act) {
         case Kind::Snapshot: return "cfsgate snapshot";
         case Kind::CreateSnapshot: return "cfsgate snapshot create " + act.target;
         case Kind::DeleteSnapshot: return "cfsgate snapshot delete " + act.target;
+        case Kind::Heal: return "sleep 10";
         case Kind::Backup: return "cfsgate backup --force " + file;
         case Kind::Export: return "cfsgate export " + file;
         case Kind::Start: return "cfsgated --foreground --local --mount $M --state $S &";

@@ -39,6 +39,7 @@ constexpr std::array<std::uint64_t, 10> kSizes{0, 1, 20, 20, 100, 100, 1024, 102
 constexpr std::array<std::string_view, 3> kKept{"s1", "s2", "s3"};
 constexpr std::array<std::string_view, 6> kHarmed{"tree.mdb", "journal", "journal",
                                                   "snapshot", "state",   "named"};
+constexpr std::array<Kind, 4> kAfterError{Kind::Heal, Kind::Stop, Kind::Kill, Kind::PowerCut};
 constexpr std::size_t kNamesMin = 3;
 constexpr std::size_t kActsMin = 8;
 constexpr std::size_t kActsMore = 50;
@@ -55,12 +56,12 @@ const Weights kWithDaemon{
     {Kind::Stop, 4},           {Kind::Kill, 4},          {Kind::PowerCut, 3},
 };
 const Weights kWithoutDaemon{
-    {Kind::Start, 20}, {Kind::Repair, 2}, {Kind::Recover, 2},
-    {Kind::Import, 2}, {Kind::Backup, 1}, {Kind::Export, 1},
+    {Kind::Start, 20}, {Kind::Repair, 2}, {Kind::Recover, 2},  {Kind::Import, 2},
+    {Kind::Backup, 1}, {Kind::Export, 1}, {Kind::PowerCut, 4},
 };
 const Weights kHarmful{
     {Kind::Start, 12}, {Kind::Repair, 4}, {Kind::Recover, 1}, {Kind::Import, 1},
-    {Kind::Lose, 4},   {Kind::Cut, 4},    {Kind::Spoil, 4},
+    {Kind::Lose, 4},   {Kind::Cut, 4},    {Kind::Spoil, 4},   {Kind::PowerCut, 2},
 };
 
 class Generator {
@@ -70,7 +71,8 @@ public:
     explicit Generator(std::uint64_t seed)
         : prng_(seed),
           with_daemon_(some_of(kWithDaemon)),
-          without_daemon_(some_of(seed % 2 == 1 ? kHarmful : kWithoutDaemon)) {
+          without_daemon_(some_of(seed % 2 == 1 ? kHarmful : kWithoutDaemon)),
+          fault_rarity_(prng_.one_in(2) ? 5 : 15) {
         const std::size_t count = kNamesMin + prng_.below(kNames.size() - kNamesMin);
         for (std::size_t i = 0; i < count; ++i) names_.emplace_back(prng_.pick(kNames));
     }
@@ -93,17 +95,25 @@ public:
 
 private:
     void add(Act act) {
-        if (prng_.one_in(15) && act.kind != Kind::Kill && act.kind != Kind::PowerCut) {
-            act.killed_at = 1 + static_cast<std::uint32_t>(prng_.below(prng_.one_in(3) ? 60 : 8));
+        if (prng_.one_in(fault_rarity_) && act.kind != Kind::Kill && act.kind != Kind::PowerCut) {
+            const std::size_t calls = prng_.one_in(3) ? 60 : 16;
+            act.fault = choose_fault(prng_, act.kind <= Kind::Touch ? 4 : calls);
         }
         follow(act);
+        const bool failed = running_ && act.fault.at > 0 && !act.fault.kills();
         acts_.push_back(std::move(act));
+        // What follows an error is where errors and crashes do the most harm.
+        if (!failed || prng_.one_in(2)) return;
+        Act next = complete({.kind = prng_.pick(kAfterError)});
+        if (next.kind == Kind::Heal) next.fault = choose_fault(prng_, 24);
+        follow(next);
+        acts_.push_back(std::move(next));
     }
 
     /// What is there after it.
     void follow(const Act& act) {
         if (act.kind == Kind::Start) running_ = true;
-        if (needs_daemon(act.kind) && act.killed_at > 0) running_ = false;
+        if (needs_daemon(act.kind) && act.fault.at > 0 && act.fault.kills()) running_ = false;
         if (act.kind == Kind::Stop || act.kind == Kind::Kill || act.kind == Kind::PowerCut) {
             running_ = false;
         }
@@ -174,6 +184,7 @@ private:
                 act.target = "e" + std::to_string(prng_.below(3));
                 act.number = prng_.below(3);
                 break;
+            case Kind::Start: act.number = prng_.below(4); break;
             case Kind::PowerCut: act.number = prng_.below(1000); break;
             case Kind::Repair: act.dry_run = prng_.one_in(2); break;
             case Kind::Lose:
@@ -228,6 +239,7 @@ private:
     test::Prng prng_;
     Weights with_daemon_;
     Weights without_daemon_;
+    std::size_t fault_rarity_;
     std::vector<std::string> names_;
     std::vector<Act> acts_;
     bool running_ = false;

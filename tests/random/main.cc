@@ -18,16 +18,16 @@ using namespace cfsgate::sequences;  // NOLINT(google-build-using-namespace): th
 
 constexpr const char* kHelp =
     "Usage: random_acts [OPTION...] [FILE...]\n"
-    "Runs the sequences of the files, or random ones.\n"
-    "  --sequences N  how many, 1000 if not given\n"
-    "  --seconds N    ends after that time\n"
-    "  --from S       the seed of the first one, 1 if not given; `now`: another one each time\n"
-    "  --seed S       only this one\n"
-    "  --well         even seeds alone: no file of the store is lost or damaged\n"
-    "  --jobs N       processes, 1 if not given\n"
-    "  --failures N   ends after so many, 1 if not given\n"
-    "  --as-it-is     does not make a failing sequence short\n"
-    "  --show         prints what was done also where all is well\n";
+    "Replay the sequences in the files, or run random sequences.\n"
+    "  --sequences N  number of sequences (default 1000)\n"
+    "  --seconds N    time limit\n"
+    "  --from S       first seed (default 1); `now` derives it from the clock\n"
+    "  --seed S       run only this seed\n"
+    "  --well         only even seeds, which do not delete or corrupt store files\n"
+    "  --jobs N       parallel processes (default 1)\n"
+    "  --failures N   stop each process after N failures (default 1)\n"
+    "  --as-it-is     do not minimize a failing sequence\n"
+    "  --show         also print the transcripts of passing sequences\n";
 
 struct Command {
     std::uint64_t sequences = 1000;
@@ -51,25 +51,25 @@ struct Failure {
 };
 
 std::optional<Failure> run(const std::vector<Act>& acts, bool show = false) {
-    Run run;
+    Host host;
     try {
-        run.perform(acts);
+        Run(host).perform(acts);
         if (show) {
-            for (const std::string& line : run.transcript()) std::printf("  %s\n", line.c_str());
+            for (const std::string& line : host.transcript()) std::printf("  %s\n", line.c_str());
         }
         return {};
     } catch (const Broken& broken) {
-        return Failure{broken.rule(), broken.what(), run.transcript(), run.log()};
+        return Failure{broken.rule(), broken.what(), host.transcript(), host.log()};
     }
 }
 
 void print(const Failure& failure, const std::vector<Act>& acts) {
     std::printf("%s\n", failure.what.c_str());
     for (const std::string& line : failure.transcript) std::printf("  %s\n", line.c_str());
-    std::printf("the same for random_acts, in a file:\n");
+    std::printf("replay file for random_acts:\n");
     for (const Act& act : acts) std::printf("  %s\n", to_text(act).c_str());
     std::printf(
-        "what the processes said at the end:\n%s\n",
+        "end of the log:\n%s\n",
         failure.log.substr(failure.log.size() - std::min<std::size_t>(2000, failure.log.size()))
             .c_str());
 }
@@ -125,14 +125,14 @@ int run_files(const Command& command) {
             if (line.empty() || line.starts_with('#')) continue;
             const auto act = parse_act(line);
             if (!act) {
-                std::fprintf(stderr, "%s: no act: %s\n", file.c_str(), line.c_str());
+                std::fprintf(stderr, "%s: invalid action: %s\n", file.c_str(), line.c_str());
                 return 2;
             }
             acts.push_back(*act);
         }
         if (acts.empty() || !check(std::move(acts), command, file)) code = 1;
     }
-    std::printf("%zu files, %s\n", command.files.size(), code == 0 ? "all well" : "not all well");
+    std::printf("%zu files, %s\n", command.files.size(), code == 0 ? "passed" : "failed");
     return code;
 }
 
@@ -153,7 +153,8 @@ Command read_command(int argc, char** argv) {
             }
             char* end = nullptr;
             const std::uint64_t value = std::strtoull(argv[i], &end, 10);
-            if (*argv[i] == '\0' || *end != '\0') fail_usage("that is no number");
+            if (*argv[i] == '\0' || *end != '\0')
+                fail_usage(std::string(option) + " needs a number");
             return value;
         };
         if (option == "--sequences") {
@@ -179,7 +180,7 @@ Command read_command(int argc, char** argv) {
             std::fputs(kHelp, stdout);
             std::exit(0);
         } else if (option.starts_with('-')) {
-            fail_usage("there is no option " + std::string(option));
+            fail_usage("unknown option " + std::string(option));
         } else {
             command.files.emplace_back(option);
         }

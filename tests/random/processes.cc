@@ -20,7 +20,6 @@
 #include <iostream>
 
 #include "tests/random/broken.h"
-#include "tests/random/kill_point.h"
 
 namespace cfsgate::sequences {
 namespace {
@@ -97,9 +96,7 @@ UniqueFd connect_to(const std::string& path) {
     address.sun_family = AF_UNIX;
     path.copy(&address.sun_path[0], sizeof(address.sun_path) - 1);
     const auto* generic = static_cast<const sockaddr*>(static_cast<const void*>(&address));
-    if (::connect(socket.get(), generic, sizeof(address)) != 0) {
-        throw Broken("the daemon answers", path + ": " + std::strerror(errno));
-    }
+    if (::connect(socket.get(), generic, sizeof(address)) != 0) socket.reset();
     return socket;
 }
 
@@ -108,8 +105,8 @@ UniqueFd connect_to(const std::string& path) {
 bool Ending::killed() const { return signal == SIGKILL; }
 
 std::string Ending::text() const {
-    return signal != 0 ? std::string("ended by ") + ::strsignal(signal)
-                       : "ended with " + std::to_string(code);
+    return signal != 0 ? std::string("killed by ") + ::strsignal(signal)
+                       : "exit code " + std::to_string(code);
 }
 
 DaemonProcess::~DaemonProcess() {
@@ -119,7 +116,7 @@ DaemonProcess::~DaemonProcess() {
     }
 }
 
-DaemonProcess::Started DaemonProcess::start(std::uint32_t killed_at, bool tree_is_kept) {
+DaemonProcess::Started DaemonProcess::start(const ServiceOptions& options) {
     Pipe report;
     Pipe orders;
     pid_ = fork_child();
@@ -127,16 +124,17 @@ DaemonProcess::Started DaemonProcess::start(std::uint32_t killed_at, bool tree_i
         begin_child(places_);
         report.read.reset();
         orders.write.reset();
-        ::_exit(
-            serve(places_, clock_, tree_is_kept, killed_at, report.write.get(), orders.read.get()));
+        ::_exit(serve(places_, clock_, options, report.write.get(), orders.read.get()));
     }
     report.write.reset();
     orders_ = std::move(orders.write);
     Started started;
-    const auto said = read_line(report.read, "the start");
+    const auto said = read_line(report.read, "daemon startup");
     if (said == "ready\n") {
-        started.ready = true;
         socket_ = connect_to(places_.control);
+        // A fault may have struck a background thread and killed the daemon already.
+        started.ready = socket_.valid();
+        if (!started.ready) started.ending = reap();
         return started;
     }
     if (said) started.refusal = said->substr(0, said->size() - 1);
@@ -147,15 +145,14 @@ DaemonProcess::Started DaemonProcess::start(std::uint32_t killed_at, bool tree_i
 std::optional<nlohmann::json> DaemonProcess::ask(const nlohmann::json& request) {
     const std::string line = request.dump() + "\n";
     if (::send(socket_.get(), line.data(), line.size(), MSG_NOSIGNAL) < 0) return {};
-    const auto answer = read_line(socket_, "the request " + line);
+    const auto answer = read_line(socket_, "request " + line);
     if (!answer) return {};
     return nlohmann::json::parse(*answer);
 }
 
-Ending DaemonProcess::stop(std::uint32_t killed_at) {
+Ending DaemonProcess::stop() {
     socket_.reset();
-    const std::string order = std::to_string(killed_at) + "\n";
-    if (::write(orders_.get(), order.data(), order.size()) < 0) return kill();
+    orders_.reset();
     return reap();
 }
 
@@ -166,26 +163,21 @@ Ending DaemonProcess::kill() {
 
 Ending DaemonProcess::reap() {
     socket_.reset();
-    const Ending ending = wait_for(pid_, "the end of the daemon");
+    const Ending ending = wait_for(pid_, "daemon shutdown");
     orders_.reset();
     pid_ = 0;
     return ending;
 }
 
-Ending run_alone(const Places& places, std::uint32_t killed_at,
-                 const std::function<int()>& command) {
+Ending run_alone(const Places& places, const std::function<int()>& command) {
     const pid_t pid = fork_child();
     if (pid == 0) {
         begin_child(places);
-        int code = 0;
-        {
-            const KillPoint point(killed_at);
-            code = command();
-        }
+        const int code = command();
         std::fflush(stdout);
         ::_exit(code);
     }
-    return wait_for(pid, "a command");
+    return wait_for(pid, "offline command");
 }
 
 }  // namespace cfsgate::sequences

@@ -36,13 +36,12 @@ public:
         std::string refusal;           ///< what it said, if it did
         std::optional<Ending> ending;  ///< where it has ended
     };
-    /// `killed_at`: see KillPoint. `tree_is_kept`: see serve().
-    Started start(std::uint32_t killed_at, bool tree_is_kept);
+    Started start(const ServiceOptions& options);
     bool running() const { return pid_ > 0; }
     /// Nothing where the daemon has ended instead; reap() then says how. Throws Broken when no answer
     /// comes.
     std::optional<nlohmann::json> ask(const nlohmann::json& request);
-    Ending stop(std::uint32_t killed_at);
+    Ending stop();
     Ending kill();
     Ending reap();
 
@@ -55,7 +54,6 @@ private:
 };
 
 /// Runs `command` in a child; what it prints goes to places.log.
-Ending run_alone(const Places& places, std::uint32_t killed_at,
-                 const std::function<int()>& command);
+Ending run_alone(const Places& places, const std::function<int()>& command);
 
 }  // namespace cfsgate::sequences

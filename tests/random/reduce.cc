@@ -15,7 +15,7 @@ std::vector<Act> simpler(const Act& act) {
         change(other);
         if (other != act) forms.push_back(std::move(other));
     };
-    add([](Act& other) { other.killed_at = 0; });
+    add([](Act& other) { other.fault = {}; });
     if (act.kind == Act::Kind::Write) add([](Act& other) { other.size = 20; });
     if (act.kind == Act::Kind::PowerCut) {
         add([](Act& other) { other = {.kind = Act::Kind::Kill}; });

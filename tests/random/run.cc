@@ -4,14 +4,10 @@
 #include <algorithm>
 #include <cmath>
 #include <filesystem>
-#include <fstream>
-#include <sstream>
 
 #include "clients/commands.h"
 #include "clients/exit_code.h"
-#include "store/base/crc32c.h"
 #include "store/files/layout.h"
-#include "store/files/state_file.h"
 #include "store/model/path.h"
 #include "tests/random/commands.h"
 #include "tests/support/prng.h"
@@ -22,46 +18,8 @@ namespace {
 using Kind = Act::Kind;
 namespace fs = std::filesystem;
 
-constexpr std::uint32_t kStartTime = 1'700'000'000;
 constexpr std::uint32_t kSecondsAnAct = 10;
 constexpr std::size_t kPastLookedAt = 3;
-constexpr std::size_t kPageBytes = 4096;
-
-std::string read_file(const fs::path& path) {
-    std::ifstream in(path, std::ios::binary);
-    std::ostringstream bytes;
-    bytes << in.rdbuf();
-    return bytes.str();
-}
-
-void write_file(const fs::path& path, const std::string& bytes) {
-    std::ofstream out(path, std::ios::binary | std::ios::trunc);
-    out << bytes;
-    if (!out.flush()) throw std::runtime_error("cannot write " + path.string());
-}
-
-Places make_places(const std::string& root) {
-    return {.root = root,
-            .state = root + "/state",
-            .out = root + "/out",
-            .control = root + "/control",
-            .log = root + "/log"};
-}
-
-/// Runs a command of `cfsgate` as from a command line.
-int run_command(const clients::Command& command, const Places& places,
-                std::vector<std::string> words = {}) {
-    words.insert(words.end(), {"--config=/dev/null", "--control=" + places.control,
-                               "--state=" + places.state, "--mount=" + places.root + "/mount"});
-    const auto parsed = clients::parse_arguments(command, words);
-    const auto* arguments = std::get_if<clients::Arguments>(&parsed);
-    return arguments != nullptr ? command.run(*arguments) : int{clients::kUsage};
-}
-
-bool is_ok(const nlohmann::json& answer) { return answer.value("ok", false); }
-std::string error_of(const nlohmann::json& answer) {
-    return answer.value("code", "") + ": " + answer.value("error", "");
-}
 
 /// Files by what the acts call them; the newest first.
 std::vector<fs::path> files_called(const std::string& state, const std::string& what) {
@@ -77,24 +35,7 @@ std::vector<fs::path> files_called(const std::string& state, const std::string& 
     return found;
 }
 
-/// One that child processes see too.
-Clock* make_clock() {
-    constexpr int kReadWrite = PROT_READ | PROT_WRITE;
-    void* const memory =
-        ::mmap(nullptr, sizeof(Clock), kReadWrite, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
-    return new (memory) Clock;
-}
-
 }  // namespace
-
-Run::Run() : places_(make_places(folder_.path())), clock_(make_clock()), daemon_(places_, *clock_) {
-    fs::create_directory(places_.state);
-    fs::create_directory(places_.out);
-    clock_->now = kStartTime;
-    points_[1] = {};
-}
-
-std::string Run::log() const { return read_file(places_.log); }
 
 void Run::perform(const std::vector<Act>& acts) {
     for (const Act& act : acts) perform(act);
@@ -102,9 +43,21 @@ void Run::perform(const std::vector<Act>& acts) {
 }
 
 void Run::perform(const Act& act) {
-    const bool both = act.kind == Kind::Backup || act.kind == Kind::Export;
-    if (!both && needs_daemon(act.kind) != daemon_.running()) return;
-    clock_->now += kSecondsAnAct;
+    if (abandoned_) return;
+    const bool both =
+        act.kind == Kind::Backup || act.kind == Kind::Export || act.kind == Kind::PowerCut;
+    if (!both && needs_daemon(act.kind) != host_.running()) return;
+    const bool ends_daemon = act.kind >= Kind::Stop && act.kind <= Kind::PowerCut;
+    if (needs_healing_ && act.kind != Kind::Heal && !ends_daemon) heal({.kind = Kind::Heal});
+    host_.advance_clock(kSecondsAnAct);
+    const std::size_t boots = host_.disk().boots();
+    dispatch(act);
+    if (!host_.running()) needs_healing_ = false;
+    // tree.mdb is flushed only by a clean stop.
+    if (host_.disk().boots() != boots && damage_.unclean) damage_.tree = true;
+}
+
+void Run::dispatch(const Act& act) {
     switch (act.kind) {
         case Kind::Write:
         case Kind::Append:
@@ -122,16 +75,16 @@ void Run::perform(const Act& act) {
         case Kind::Snapshot:
         case Kind::CreateSnapshot:
         case Kind::DeleteSnapshot: return snapshot(act);
+        case Kind::Heal: return heal(act);
         case Kind::Backup:
         case Kind::Export: return back_up(act);
         case Kind::Start: return start(act);
         case Kind::Stop: return stop(act);
         case Kind::Kill:
-            say("kill -9 $!", act);
-            daemon_.kill();
-            damage_.unclean = true;
-            return;
-        case Kind::PowerCut: return cut_power(act);
+        case Kind::PowerCut:
+            host_.say(command_of(act));
+            damage_.unclean = damage_.unclean || host_.running();
+            return act.kind == Kind::Kill ? host_.kill() : host_.cut_power(act.number);
         case Kind::Repair: return repair(act);
         case Kind::Recover: return recover(act);
         case Kind::Import: return import(act);
@@ -141,43 +94,56 @@ void Run::perform(const Act& act) {
     }
 }
 
-void Run::say(const std::string& command, const Act& act) {
-    transcript_.push_back(command);
-    if (act.killed_at > 0) {
-        result("killed before call " + std::to_string(act.killed_at) + " that changes a file");
+/// Nothing: the fault killed the daemon or failed the request, so the outcome is unknown.
+std::optional<Run::json> Run::ask(const Act& act, const json& request) {
+    auto answer = host_.ask(request, act.fault);
+    if (!answer) {
+        damage_.unclean = true;
+        return {};
     }
+    host_.comment(is_ok(*answer) ? "ok" : error_of(*answer));
+    needs_healing_ = needs_healing_ || host_.faulted();
+    if (host_.faulted() && !is_ok(*answer)) return {};
+    return answer;
 }
 
-void Run::resulted(const json& answer) { result(is_ok(answer) ? "ok" : error_of(answer)); }
-
-/// Nothing: it was killed, as the act has it.
-std::optional<Run::json> Run::ask(const Act& act, json request) {
-    if (act.killed_at > 0) request["killed_at"] = act.killed_at;
-    auto answer = daemon_.ask(request);
-    if (answer) {
-        resulted(*answer);
-        return answer;
+void Run::heal(const Act& act) {
+    host_.say(command_of(act));
+    needs_healing_ = false;
+    const auto answer = ask(act, {{"command", "heal"}});
+    if (!answer) return;
+    if (!is_ok(*answer)) throw Broken("the store recovers after an I/O error", error_of(*answer));
+    if (doubt_) {
+        unflushed_.push_back(*doubt_);
+        settle("a failed operation loses nothing", look());
     }
-    const Ending ending = daemon_.reap();
-    damage_.unclean = true;
-    result(ending.text());
-    if (act.killed_at > 0 && ending.killed()) return {};
-    throw Broken("the daemon lives", ending.text() + " at " + request.dump());
+    check_tree("after recovery");
+}
+
+/// Accepts any state that the interrupted acts allow.
+void Run::settle(const std::string& rule, const Found& found) {
+    const auto allows = [&](const Doubt& doubt) { return explains(doubt, found.tree); };
+    const bool unchanged = difference(tree_, found.tree).empty();
+    if (!unchanged && !(doubt_ && allows(*doubt_)) && std::ranges::none_of(unflushed_, allows)) {
+        throw Broken(rule, difference(tree_, found.tree));
+    }
+    tree_ = found.tree;
+    doubt_.reset();
 }
 
 // --- The mount ---
 
 void Run::change(const Act& act) {
-    say(command_of(act), act);
+    host_.say(command_of(act));
     Doubt doubt{{tree_}, false};
-    const bool good = sequences::perform(tree_, texts_, act, clock_->now);
+    const bool good = sequences::perform(tree_, texts_, act, host_.now());
     if (act.kind == Kind::Write && good && !doubt.trees[0].contains(act.path)) {
         Tree empty = tree_;
         empty[act.path] = texts_.add("", {});
-        empty[act.path].mtime = clock_->now;
+        empty[act.path].mtime = host_.now();
         doubt.trees.push_back(std::move(empty));
     }
-    if (good) last_change_ = doubt;
+    if (good) previous_change_ = std::exchange(last_change_, doubt);
     doubt.trees.push_back(tree_);
     const auto answer = ask(act, request_of(act));
     if (!answer) {
@@ -185,20 +151,22 @@ void Run::change(const Act& act) {
         return;
     }
     if (is_ok(*answer) != good) {
-        throw Broken(good ? "what is allowed is done" : "what is not allowed is refused",
-                     transcript_.back());
+        throw Broken(good ? "a valid operation succeeds" : "an invalid operation fails",
+                     last_line());
     }
+    const std::uint64_t before = version_;
     check_tree("after a change");
+    if (version_ != before) unflushed_.clear();
 }
 
 // --- The past ---
 
 void Run::mark(const Act& act) {
     const std::string name = "V" + std::to_string(act.number);
-    transcript_.push_back(name + "=$(cfsgate status --json | jq .tree.version); T" +
-                          std::to_string(act.number) + "=@" + std::to_string(clock_->now));
-    result(name + "=" + std::to_string(version_));
-    marks_[act.number] = {version_, clock_->now};
+    host_.say(name + "=$(cfsgate status --json | jq .tree.version); T" +
+              std::to_string(act.number) + "=@" + std::to_string(host_.now()));
+    host_.comment(name + "=" + std::to_string(version_));
+    marks_[act.number] = {version_, host_.now()};
 }
 
 void Run::restore(const Act& act) {
@@ -206,7 +174,7 @@ void Run::restore(const Act& act) {
     if (mark == marks_.end()) return;
     const auto point = points_.find(mark->second.version);
     if (point == points_.end()) return;
-    say(command_of(act), act);
+    host_.say(command_of(act));
     json request = {{"command", "restore"}, {"dry_run", act.dry_run}};
     if (act.kind == Kind::Restore) {
         request["path"] = act.path;
@@ -219,20 +187,20 @@ void Run::restore(const Act& act) {
         request["at"] = std::to_string(mark->second.version);
     }
     const Point then = point->second;
-    if (!act.dry_run) last_change_ = Doubt{{then.tree, tree_}, true};
-    const auto answer = ask(act, std::move(request));
+    if (!act.dry_run) previous_change_ = std::exchange(last_change_, {{then.tree, tree_}, true});
+    const auto answer = ask(act, request);
     if (!answer) {
         doubt_ = act.dry_run ? Doubt{{tree_}, false} : last_change_;
         return;
     }
     if (!is_ok(*answer)) {
         if (then.sure) check_refusal(act, *answer, then.tree);
-        return check_tree("after a restore that was refused");
+        return check_tree("after a refused restore");
     }
     if (act.dry_run) return check_tree("after a dry run");
     check_restored(act, *answer, then.tree);
     if (answer->contains("snapshot")) {
-        snapshots_[answer->value("snapshot", "")] = {tree_, clock_->now, true};
+        snapshots_[answer->value("snapshot", "")] = {tree_, host_.now(), true};
     }
     const Found found = look();
     tree_ = found.tree;
@@ -249,7 +217,7 @@ void Run::check_refusal(const Act& act, const json& answer, const Tree& then) {
         const auto found = tree_.find(above);
         if (found != tree_.end() && !found->second.directory) return;
     }
-    throw Broken("what was there can be restored", error_of(answer));
+    throw Broken("an earlier version can be restored", error_of(answer));
 }
 
 void Run::check_restored(const Act& act, const json& answer, const Tree& then) {
@@ -281,11 +249,11 @@ void Run::check_restored(const Act& act, const json& answer, const Tree& then) {
     pick(now, found, true);
     pick(now, found, false);
     const std::string wrong = difference(wanted, found);
-    if (!wrong.empty()) throw Broken("a restore brings back what was", wrong);
+    if (!wrong.empty()) throw Broken("a restore yields the earlier state", wrong);
 }
 
 void Run::purge(const Act& act) {
-    say(command_of(act), act);
+    host_.say(command_of(act));
     const auto answer = ask(act, {{"command", "history-purge"}, {"path", act.path}});
     std::set<std::uint64_t> purged;
     for (auto& [inode, life] : lives_) {
@@ -303,6 +271,7 @@ void Run::purge(const Act& act) {
     if (!is_ok(*answer)) throw Broken("a purge succeeds", error_of(*answer));
     check_tree("after a purge");
     if (damage_.past) return;  // what is damaged cannot be purged
+    if (needs_healing_ && !answer->value("unreadable", json::array()).empty()) return;
     for (const json& name : answer->value("unreadable", json::array())) {
         // What a repair has put aside is named, and stays.
         if (name.get<std::string>().starts_with("damaged.")) continue;
@@ -327,23 +296,23 @@ void Run::check_purged(std::set<std::uint64_t> texts) {
         const std::string name = entry.path().filename();
         const bool other = name.starts_with("config.db") || name.starts_with("damaged.");
         if (!entry.is_regular_file() || other) continue;
-        const std::string bytes = read_file(entry.path());
+        const std::string bytes = read_whole_file(entry.path());
         for (const std::uint64_t text : texts) {
             if (bytes.find(mark_of_text(text)) == std::string::npos) continue;
-            throw Broken("what is purged is gone",
+            throw Broken("purged content is removed",
                          "text " + std::to_string(text) + " is still in " + name);
         }
     }
 }
 
 void Run::snapshot(const Act& act) {
-    say(command_of(act), act);
+    host_.say(command_of(act));
     const auto there = snapshots_.find(act.target);
     const auto answer = ask(act, request_of(act));
     if (!answer) {
         doubt_ = Doubt{{tree_}, false};
         if (act.kind == Kind::CreateSnapshot && there == snapshots_.end()) {
-            snapshots_[act.target] = {tree_, clock_->now, false};
+            snapshots_[act.target] = {tree_, host_.now(), false};
         } else if (act.kind == Kind::DeleteSnapshot && there != snapshots_.end()) {
             there->second.sure = false;
         }
@@ -353,10 +322,10 @@ void Run::snapshot(const Act& act) {
     const bool good = act.kind == Kind::Snapshot ||
                       (there != snapshots_.end()) == (act.kind == Kind::DeleteSnapshot);
     if (known && is_ok(*answer) != good) {
-        throw Broken("snapshots come and go", transcript_.back());
+        throw Broken("snapshots can be created and deleted", last_line());
     }
     if (!is_ok(*answer)) return;
-    if (act.kind == Kind::CreateSnapshot) snapshots_[act.target] = {tree_, clock_->now, true};
+    if (act.kind == Kind::CreateSnapshot) snapshots_[act.target] = {tree_, host_.now(), true};
     if (act.kind == Kind::DeleteSnapshot) snapshots_.erase(act.target);
 }
 
@@ -365,8 +334,8 @@ void Run::back_up(const Act& act) {
     const bool database = act.kind == Kind::Export;
     auto& known = database ? exports_ : backups_;
     bool done = false;
-    if (daemon_.running()) {
-        say(command_of(act), act);
+    if (host_.running()) {
+        host_.say(command_of(act));
         const auto answer = ask(
             act, {{"command", database ? "export" : "backup"}, {"file", file}, {"force", true}});
         if (!answer) {
@@ -376,15 +345,12 @@ void Run::back_up(const Act& act) {
         }
         done = is_ok(*answer);
     } else {
-        if (damage_.any() || doubt_ || !has_store_) return;
-        say(command_of(act), act);
-        const Ending ending = run_alone(places_, act.killed_at, [&] {
-            if (database) return run_command(clients::kExportCommand, places_, {file});
-            return run_command(clients::kBackupCommand, places_,
-                               {"--force", "--node-name=n1", file});
-        });
-        result(ending.text());
-        if (ending.killed() && act.killed_at > 0) {
+        if (damage_.any() || doubt_ || !unflushed_.empty() || !has_store_) return;
+        host_.say(command_of(act));
+        const Ending ending = database ? host_.run(clients::kExportCommand, {file}, act.fault)
+                                       : host_.run(clients::kBackupCommand,
+                                                   {"--force", "--node-name=n1", file}, act.fault);
+        if (interrupted(ending)) {
             known.erase(act.target);
             return;
         }
@@ -393,7 +359,7 @@ void Run::back_up(const Act& act) {
     // An export never replaces a file.
     const bool good = !database || !known.contains(act.target);
     if (done != good && (!database || !fs::exists(file))) {
-        throw Broken("a backup is made", transcript_.back());
+        throw Broken("a backup succeeds", last_line());
     }
     if (done) known[act.target] = tree_;
 }
@@ -401,31 +367,40 @@ void Run::back_up(const Act& act) {
 // --- The daemon ---
 
 void Run::start(const Act& act) {
-    say(command_of(act), act);
+    host_.say(command_of(act));
     const auto before = files_of_state();
-    const auto started = daemon_.start(act.killed_at, damage_.unclean && !damage_.tree);
+    const std::size_t logged = host_.log().size();
+    const auto started = host_.start(
+        {.tree_is_kept = damage_.unclean && !damage_.tree, .writes_tree_at_once = act.number == 1},
+        act.fault);
+    if (host_.faulted() && !act.fault.kills()) history_may_be_set_aside_ = true;
     if (started.ready) {
-        result("ready");
+        needs_healing_ = host_.faulted();
+        host_.comment("ready");
+        // After a kill, only the journal has the changes since the last checkpoint.
+        if (damage_.unclean && damage_.past &&
+            host_.log().find("may be lost", logged) != std::string::npos) {
+            all_may_be_lost_ = true;
+        }
         return this->started();
     }
-    if (started.ending->killed() && act.killed_at > 0) {
+    if (host_.faulted()) {
         damage_.unclean = true;
-        result("killed");
         return;
     }
-    if (started.refusal.empty()) throw Broken("a start ends in order", started.ending->text());
-    result("refused: " + started.refusal);
+    if (started.refusal.empty())
+        throw Broken("a failed start gives a reason", started.ending->text());
     if (!damage_.past && !damage_.other) {
-        throw Broken("a store that is well starts", started.refusal);
+        throw Broken("an intact store starts", started.refusal);
     }
     const auto after = files_of_state();
     for (const auto& [name, sum] : before) {
         const auto found = after.find(name);
         if (found == after.end()) {
-            throw Broken("a refused start leaves all as it was", name + " is gone");
+            throw Broken("a refused start changes no file", name + " was removed");
         }
         if (found->second != sum) {
-            throw Broken("a refused start leaves all as it was", name + " is another one");
+            throw Broken("a refused start changes no file", name + " was modified");
         }
     }
 }
@@ -433,34 +408,44 @@ void Run::start(const Act& act) {
 void Run::started() {
     const Found found = look();
     // Nothing tells a last record that is damaged from one that was never finished.
+    // If the last change was interrupted, the record before it may be the last one.
     const bool lacks_last_change =
-        damage_.tree && damage_.last_record && explains(last_change_, found.tree);
+        (damage_.tree || damage_.unclean) && damage_.last_record &&
+        (explains(last_change_, found.tree) || (doubt_ && explains(previous_change_, found.tree)));
     if (all_may_be_lost_) {
         // What the repair could keep. It has said that something is lost.
         for (const auto& [path, node] : found.tree) {
-            if (node.directory || texts_.knows(node.crc)) continue;
-            throw Broken("a repair invents nothing", path + " never had this content");
+            if (node.directory || texts_.knows(node.crc) || tree_was_corrupted_) continue;
+            throw Broken("a repair yields only written content", path + " never had this content");
         }
         // Named snapshots come along, as far as they can be read.
         auto snapshots = std::exchange(snapshots_, {});
         for (auto& [name, snapshot] : snapshots) snapshot.sure = false;
+        // Their purged content cannot be told from wrong content without the old history.
+        if (std::ranges::any_of(lives_, [](const auto& life) { return life.second.purged; })) {
+            snapshots.clear();
+        }
         begin_new_past();
         snapshots_ = std::move(snapshots);
         tree_ = found.tree;
-    } else if (doubt_) {
-        if (!lacks_last_change && !explains(*doubt_, found.tree)) {
-            throw Broken("a kill loses nothing", difference(doubt_->trees.back(), found.tree));
-        }
-        tree_ = found.tree;
+        // Corrupt content is unknown to the model, so the sequence cannot continue.
+        abandoned_ = std::ranges::any_of(
+            tree_, [&](const auto& entry) { return !texts_.knows(entry.second.crc); });
+        if (abandoned_) return;
+    } else if (!lacks_last_change && (doubt_ || !unflushed_.empty())) {
+        settle("a crash loses no acknowledged change", found);
     }
+    unflushed_.clear();
     if (lacks_last_change) tree_ = found.tree;
+    std::erase_if(points_, [&](const auto& point) { return point.first > found.version; });
     const std::string wrong = difference(tree_, found.tree);
     if (!wrong.empty()) {
-        throw Broken(damage_.any() ? "damage is told, or makes no difference"
-                                   : "a start gives what was there",
-                     wrong);
+        throw Broken(
+            damage_.any() ? "corruption is reported or harmless" : "a restart preserves the state",
+            wrong);
     }
     all_may_be_lost_ = false;
+    tree_was_corrupted_ = false;
     has_store_ = true;
     doubt_.reset();
     damage_ = {.past = damage_.past, .named = damage_.named};
@@ -469,7 +454,7 @@ void Run::started() {
 }
 
 void Run::forget_what_is_damaged() {
-    if (!damage_.past) return;
+    if (!damage_.past && !history_may_be_set_aside_) return;
     for (auto& [version, point] : points_) point.sure = false;
 }
 
@@ -490,73 +475,53 @@ bool Run::explains(const Doubt& doubt, const Tree& found) const {
 }
 
 void Run::stop(const Act& act) {
-    say(command_of(act), act);
+    host_.say(command_of(act));
     check_some_past();
-    const Ending ending = daemon_.stop(act.killed_at);
-    result(ending.text());
-    damage_.unclean = ending.killed();
-    if (ending.killed() && act.killed_at > 0) return;
-    if (ending.code != 0) throw Broken("a stop is clean", ending.text());
-}
-
-/// The journal was flushed. tree.mdb never is: any of its pages may be lost.
-void Run::cut_power(const Act& act) {
-    say(command_of(act), act);
-    daemon_.kill();
-    auto state = store::read_state_file(places_.state);
-    if (!state) throw Broken("the state file can be read", state.error().detail);
-    state->boot_id = "an earlier boot";
-    if (const Status written = store::write_state_file(places_.state, *state); !written) {
-        throw std::runtime_error(written.error().detail);
-    }
-    const std::string file = places_.state + "/tree.mdb";
-    std::string bytes = read_file(file);
-    test::Prng prng(act.number);
-    for (std::size_t at = 0; at < bytes.size(); at += kPageBytes) {
-        if (!prng.one_in(3)) continue;
-        const std::size_t count = std::min(kPageBytes, bytes.size() - at);
-        bytes.replace(at, count, std::string(count, prng.one_in(2) ? '\0' : '\xa5'));
-    }
-    write_file(file, bytes);
-    damage_.tree = true;
+    const Ending ending = host_.stop(act.fault);
+    damage_.unclean = ending.code != 0;
+    if (ending.code != 0 && !host_.faulted()) throw Broken("shutdown is clean", ending.text());
 }
 
 // --- Without a daemon ---
 
 void Run::repair(const Act& act) {
     if (!has_store_) return;
-    say(command_of(act), act);
+    host_.say(command_of(act));
     const auto before = files_of_state();
     std::vector<std::string> words;
     if (act.dry_run) words.emplace_back("--dry-run");
-    const Ending ending = run_alone(places_, act.killed_at, [&] {
-        return run_command(clients::kRepairCommand, places_, words);
-    });
-    result(ending.text());
-    if (ending.killed() && act.killed_at > 0) {
+    const Ending ending = host_.run(clients::kRepairCommand, words, act.fault);
+    if (host_.faulted()) {
+        // It may have taken the unreadable file for a corrupt one.
+        if (!act.dry_run && !act.fault.kills()) {
+            damage_.past = true;
+            forget_what_is_damaged();
+            for (auto& [name, snapshot] : snapshots_) snapshot.sure = false;
+            if (ending.code == clients::kLost) all_may_be_lost_ = true;
+        }
         damage_.other = true;  // no daemon starts until another repair has gone on with it
         // Or the next start does, if only the exchange of files was left. Losses were told before that.
         if (!act.dry_run && damage_.leaves_doubt(tree_.empty())) all_may_be_lost_ = true;
         return;
     }
-    if (ending.signal != 0) throw Broken("a repair ends in order", ending.text());
     if (ending.code == clients::kLost && !damage_.leaves_doubt(tree_.empty())) {
-        throw Broken("a repair keeps what is there", transcript_.back());
+        throw Broken("a repair loses no recoverable data", last_line());
     }
     if (act.dry_run) {
-        if (!damage_.any() && ending.code != 0) {
-            throw Broken("nothing is wrong with a good store", transcript_.back());
+        if (!damage_.any() && !damage_.named && ending.code != 0) {
+            throw Broken("an intact store needs no repair", last_line());
         }
-        if (files_of_state() != before) throw Broken("a dry run changes nothing", "a repair did");
+        if (files_of_state() != before)
+            throw Broken("a dry run changes nothing", "repair modified a file");
         return;
     }
-    if (ending.code == clients::kFailed && !damage_.is_fatal()) {
-        throw Broken("a repair succeeds", transcript_.back());
+    if (ending.code == clients::kFailed && !damage_.is_fatal(tree_.empty())) {
+        throw Broken("a repair succeeds", last_line());
     }
     if (ending.code == clients::kFailed) return;
     // What a power cut has left of tree.mdb is no damage, and stays.
     if (ending.code == 0 && files_of_state() == before) return;
-    all_may_be_lost_ = ending.code == clients::kLost;
+    all_may_be_lost_ = all_may_be_lost_ || ending.code == clients::kLost || damage_.hides_loss();
     if (damage_.any()) damage_.past = true;  // what was of use may lie aside
     forget_what_is_damaged();
     for (auto& [name, snapshot] : snapshots_) snapshot.sure = snapshot.sure && !damage_.any();
@@ -566,18 +531,15 @@ void Run::repair(const Act& act) {
 void Run::recover(const Act& act) {
     const auto backup = backups_.find(act.target);
     if (backup == backups_.end()) return;
-    say(command_of(act), act);
+    host_.say(command_of(act));
     const std::string file = places_.out + "/" + act.target;
-    const Ending ending = run_alone(places_, act.killed_at, [&] {
-        return run_command(clients::kRecoverCommand, places_, {"--replace", file});
-    });
-    result(ending.text());
-    if (ending.killed() && act.killed_at > 0) {
-        doubt_ = Doubt{{tree_, backup->second}, false};
+    const Ending ending = host_.run(clients::kRecoverCommand, {"--replace", file}, act.fault);
+    if (interrupted(ending)) {
+        unflushed_.push_back({{backup->second}, false});
         damage_.other = true;  // it may have to be done again
         return;
     }
-    if (ending.code != 0) throw Broken("a backup can be recovered", transcript_.back());
+    if (ending.code != 0) throw Broken("a backup can be recovered", last_line());
     begin_new_past();
     damage_ = {};
     has_store_ = true;
@@ -588,7 +550,7 @@ void Run::import(const Act& act) {
     const auto database = exports_.find(act.target);
     if (database == exports_.end()) return;
     const std::string file = places_.out + "/" + act.target;
-    say(command_of(act), act);
+    host_.say(command_of(act));
     if (act.number > 0) {
         const std::string old = places_.root + "/state.old";
         fs::remove_all(old);
@@ -597,10 +559,10 @@ void Run::import(const Act& act) {
         has_store_ = false;
     }
     if (act.number == 2) {
-        fs::copy(file, places_.state + "/config.db");
-    } else if (!import_offline(act, file)) {
-        return;
+        write_whole_file(places_.state + "/config.db", read_whole_file(file));
     }
+    if (act.number > 0) host_.disk().sync();
+    if (act.number != 2 && !import_offline(act, file)) return;
     begin_new_past();
     damage_ = {};
     has_store_ = act.number != 2;  // the next start makes it
@@ -610,21 +572,15 @@ void Run::import(const Act& act) {
 /// False: there was a store already, and it is as it was.
 bool Run::import_offline(const Act& act, const std::string& file) {
     const auto before = files_of_state();
-    const auto import = [&](std::uint32_t killed_at) {
-        return run_alone(places_, killed_at,
-                         [&] { return run_command(clients::kImportCommand, places_, {file}); });
-    };
-    Ending ending = import(act.killed_at);
-    result(ending.text());
-    const bool killed = ending.killed() && act.killed_at > 0;
-    if (killed && !has_store_) {
-        ending = import(0);
-        result("and again: " + ending.text());
+    Ending ending = host_.run(clients::kImportCommand, {file}, act.fault);
+    if (interrupted(ending) && !has_store_) {
+        ending = host_.run(clients::kImportCommand, {file});
         // Where only the process's end was missing, the next start shows whether all is there.
         if (ending.code == clients::kFailed) ending.code = 0;
     }
     if (has_store_) {
-        if (ending.code == 0 || files_of_state() != before) {
+        const bool power_cut = host_.faulted() && act.fault.kind == Fault::Kind::PowerCut;
+        if (ending.code == 0 || (!power_cut && files_of_state() != before)) {
             throw Broken("an import replaces no store", ending.text());
         }
         return false;
@@ -639,28 +595,30 @@ void Run::harm(const Act& act) {
     const fs::path& file = files[act.number % files.size()];
     const std::string name = "$S/" + file.filename().string();
     if (act.kind == Kind::Lose) {
-        say("rm " + name, act);
+        host_.say("rm " + name);
         fs::remove(file);
     } else {
-        std::string bytes = read_file(file);
+        std::string bytes = read_whole_file(file);
         const std::size_t used = bytes.find_last_not_of('\0') + 1;
         const std::size_t at = (act.kind == Kind::Cut ? bytes.size() : used) * act.offset / 1000;
         if (act.kind == Kind::Cut) {
-            say("truncate -s " + std::to_string(at) + " " + name, act);
+            host_.say("truncate -s " + std::to_string(at) + " " + name);
             bytes.resize(at);
         } else {
-            say("printf spoiled | dd of=" + name + " bs=1 conv=notrunc seek=" + std::to_string(at),
-                act);
+            host_.say("printf spoiled | dd of=" + name +
+                      " bs=1 conv=notrunc seek=" + std::to_string(at));
             const std::string spoiled = "spoiled";
             bytes.replace(at, std::min(spoiled.size(), bytes.size() - at), spoiled, 0,
                           std::min(spoiled.size(), bytes.size() - at));
         }
-        write_file(file, bytes);
+        write_whole_file(file, bytes);
     }
+    host_.disk().sync();
     if (act.path == "journal" && act.kind == Kind::Spoil) damage_.last_record = true;
     damage_.state = damage_.state || act.path == "state";
     if (act.path == "tree.mdb") {
         damage_.tree = true;
+        tree_was_corrupted_ = tree_was_corrupted_ || act.kind != Kind::Lose;
     } else if (act.path == "journal" || act.path == "snapshot") {
         damage_.past = true;
     } else {
@@ -683,6 +641,7 @@ void Run::harm(const Act& act) {
 
 void Run::begin_new_past() {
     doubt_.reset();
+    unflushed_.clear();
     points_.clear();
     marks_.clear();
     snapshots_.clear();
@@ -707,8 +666,7 @@ Run::Found Run::to_found(const json& answer) {
 }
 
 Run::Found Run::look() {
-    const auto answer = daemon_.ask({{"command", "whole-tree"}});
-    if (!answer) throw Broken("the daemon lives", daemon_.reap().text() + " when it was read");
+    const auto answer = host_.ask({{"command", "whole-tree"}});
     if (!is_ok(*answer)) throw Broken("the tree can be read", error_of(*answer));
     return to_found(*answer);
 }
@@ -716,7 +674,7 @@ Run::Found Run::look() {
 void Run::check_tree(const std::string& when) {
     const Found found = look();
     const std::string wrong = difference(tree_, found.tree);
-    if (!wrong.empty()) throw Broken("the tree is right " + when, wrong);
+    if (!wrong.empty()) throw Broken("the state matches the model " + when, wrong);
     remember(found);
 }
 
@@ -730,15 +688,14 @@ void Run::remember(const Found& found) {
         const auto& numbers = texts_.numbers(node.crc);
         life.texts.insert(numbers.begin(), numbers.end());
     }
-    points_[version_] = {tree_, clock_->now, !damage_.past};
+    points_[version_] = {tree_, host_.now(), !damage_.past};
 }
 
 void Run::check_past(const std::string& position, const Point& point) {
-    const auto answer = daemon_.ask({{"command", "past-tree"}, {"at", position}});
-    if (!answer) throw Broken("the daemon lives", daemon_.reap().text() + " at " + position);
+    const auto answer = host_.ask({{"command", "past-tree"}, {"at", position}});
     if (!is_ok(*answer)) {
         if (!point.sure) return;
-        throw Broken("the past can be read", position + ": " + error_of(*answer));
+        throw Broken("history can be read", position + ": " + error_of(*answer));
     }
     Found found = to_found(*answer);
     for (const std::string& path : found.purged) {
@@ -747,7 +704,7 @@ void Run::check_past(const std::string& position, const Point& point) {
         found.tree[path].crc = was->second.crc;
     }
     const std::string wrong = difference(point.tree, found.tree);
-    if (!wrong.empty()) throw Broken("the past is what was", "at " + position + " " + wrong);
+    if (!wrong.empty()) throw Broken("history matches the model", "at " + position + " " + wrong);
 }
 
 void Run::check_some_past() {
@@ -764,13 +721,12 @@ void Run::check_some_past() {
 std::map<std::string, std::string> Run::files_of_state() const {
     std::map<std::string, std::string> files;
     for (const auto& entry : fs::recursive_directory_iterator(places_.state)) {
-        const std::string name = fs::relative(entry.path(), places_.state);
+        const std::string name = entry.path().string().substr(places_.state.size() + 1);
         const bool passing = name == ".pmxcfs.lockfile" || name.starts_with("tree.mdb-lock") ||
                              name.starts_with("past.") || name.starts_with("new.") ||
                              name.starts_with("spare.");
         if (!entry.is_regular_file() || passing) continue;
-        const std::string bytes = read_file(entry.path());
-        files[name] = std::to_string(bytes.size()) + " " + std::to_string(Crc32c::of(bytes));
+        files[name] = fingerprint_of(entry.path());
     }
     return files;
 }
@@ -778,25 +734,26 @@ std::map<std::string, std::string> Run::files_of_state() const {
 void Run::finish() {
     const Act start{.kind = Kind::Start};
     const Act repair{.kind = Kind::Repair};
-    if (!daemon_.running()) perform(start);
-    if (!daemon_.running()) perform(repair);
-    if (!daemon_.running()) perform(start);
-    if (!daemon_.running()) {
-        if (damage_.is_fatal()) return;  // nothing was left to make a tree of
-        throw Broken("a repaired store starts", transcript_.back());
+    if (!host_.running()) perform(start);
+    if (!host_.running()) perform(repair);
+    if (!host_.running()) perform(start);
+    if (abandoned_) return;
+    if (!host_.running()) {
+        if (damage_.is_fatal(tree_.empty())) return;  // nothing was left to make a tree of
+        throw Broken("a repaired store starts", last_line());
     }
-    const auto checked = daemon_.ask({{"command", "check"}});
-    if (!checked || !checked->value("findings", json::array({1})).empty()) {
-        throw Broken("the checker finds nothing", checked ? checked->dump() : "it has ended");
+    if (needs_healing_) heal({.kind = Kind::Heal});
+    const auto checked = host_.ask({{"command", "check"}});
+    if (!checked->value("findings", json::array({1})).empty()) {
+        throw Broken("cfsgate check passes", checked->dump());
     }
     perform(Act{.kind = Kind::Stop});
-    const Ending ending =
-        run_alone(places_, 0, [&] { return run_command(clients::kCheckCommand, places_); });
+    const Ending ending = host_.run(clients::kCheckCommand, {});
     if (ending.code != 0 && !damage_.past && !damage_.named) {
-        throw Broken("the checker finds nothing", "cfsgate check " + ending.text());
+        throw Broken("cfsgate check passes", "cfsgate check " + ending.text());
     }
     perform(start);
-    daemon_.kill();
+    host_.kill();
 }
 
 }  // namespace cfsgate::sequences

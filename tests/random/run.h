@@ -2,11 +2,8 @@
 // Performs a sequence of acts on real parts in directories of its own, and compares with what should be.
 #pragma once
 
-#include <sys/mman.h>
-
 #include <cstdint>
 #include <map>
-#include <memory>
 #include <optional>
 #include <set>
 #include <string>
@@ -15,23 +12,17 @@
 #include "store/base/json.h"
 #include "tests/random/act.h"
 #include "tests/random/broken.h"
-#include "tests/random/processes.h"
+#include "tests/random/host.h"
 #include "tests/random/tree.h"
-#include "tests/support/temp_directory.h"
 
 namespace cfsgate::sequences {
 
 class Run {
 public:
-    Run();
+    explicit Run(Host& host) : host_(host), places_(host.places()) { points_[1] = {}; }
 
     /// Throws Broken.
     void perform(const std::vector<Act>& acts);
-
-    /// What was done so far, as commands; behind each, after a #, what came of it.
-    const std::vector<std::string>& transcript() const { return transcript_; }
-    /// What the daemon and the commands have said.
-    std::string log() const;
 
 private:
     using json = nlohmann::json;
@@ -62,20 +53,30 @@ private:
 
         bool any() const { return tree || past || other; }
         /// Then not everything can be had any more.
-        bool is_fatal() const { return tree && past; }
+        bool is_fatal(bool tree_is_empty) const {
+            return tree && (past || (state && tree_is_empty));
+        }
+        /// Then the files may equal those of an earlier state that has lost only its state file.
+        bool hides_loss() const { return unclean && state && past; }
         /// Then nobody can say whether something is lost. Without the state file an empty tree may have
         /// had entries, and only tree.mdb shows that the journal has not lost its last records.
         bool leaves_doubt(bool tree_is_empty) const {
-            return ((tree || unclean || state) && past) || (state && (tree || tree_is_empty));
+            return ((tree || unclean || state) && past) ||
+                   (state && (tree || unclean || tree_is_empty));
         }
     };
 
-    void perform(const Act& act);
-    void say(const std::string& command, const Act& act);
-    void result(const std::string& text) { transcript_.back() += "   # " + text; }
-    void resulted(const json& answer);
+    struct Found;
 
-    std::optional<json> ask(const Act& act, json request);
+    void perform(const Act& act);
+    void dispatch(const Act& act);
+    void heal(const Act& act);
+    void settle(const std::string& rule, const Found& found);
+    /// Whether the last act's fault ended it early.
+    bool interrupted(const Ending& ending) const { return host_.faulted() && ending.code != 0; }
+    const std::string& last_line() const { return host_.transcript().back(); }
+
+    std::optional<json> ask(const Act& act, const json& request);
     void change(const Act& act);
     void mark(const Act& act);
     void restore(const Act& act);
@@ -88,7 +89,6 @@ private:
     void start(const Act& act);
     void started();
     void stop(const Act& act);
-    void cut_power(const Act& act);
     void repair(const Act& act);
     void recover(const Act& act);
     void import(const Act& act);
@@ -113,20 +113,22 @@ private:
     void finish();
     std::map<std::string, std::string> files_of_state() const;
 
-    test::TempDirectory folder_;
-    Places places_;
-    struct Unmap {
-        void operator()(Clock* clock) const { ::munmap(clock, sizeof(Clock)); }
-    };
-    std::unique_ptr<Clock, Unmap> clock_;
-    DaemonProcess daemon_;
+    Host& host_;
+    const Places& places_;
 
     Texts texts_;
     Tree tree_;
     std::uint64_t version_ = 0;
     std::optional<Doubt> doubt_;
-    Doubt last_change_;  ///< the tree before it, and in the middle of it
+    /// What a failed act may have left in the journal, until the next change is acknowledged.
+    std::vector<Doubt> unflushed_;
+    bool needs_healing_ = false;             ///< the running daemon has had an I/O error
+    bool history_may_be_set_aside_ = false;  ///< a start or repair could not read a file
+    Doubt last_change_;                      ///< the tree before it, and in the middle of it
+    Doubt previous_change_;
     Damage damage_;
+    bool tree_was_corrupted_ = false;  ///< a repair that reports loss may keep wrong content
+    bool abandoned_ = false;
     bool has_store_ = false;
     bool all_may_be_lost_ = false;  ///< a repair has said so
 
@@ -147,7 +149,6 @@ private:
     };
     std::map<std::uint64_t, Life> lives_;
     std::size_t acts_done_ = 0;
-    std::vector<std::string> transcript_;
 };
 
 }  // namespace cfsgate::sequences

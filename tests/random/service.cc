@@ -24,7 +24,6 @@
 #include "store/files/directory_lock.h"
 #include "store/history/history.h"
 #include "store/rescue/backup.h"
-#include "tests/random/kill_point.h"
 #include "tests/random/tree.h"
 
 namespace cfsgate::sequences {
@@ -54,18 +53,16 @@ json to_json(const store::ReadView& view, const store::Purged* purged, Sequence 
 
 class Service {
 public:
-    Service(Places places, const Clock& clock, bool tree_is_kept, Logger log)
-        : places_(std::move(places)),
-          clock_(clock),
-          tree_is_kept_(tree_is_kept),
-          log_(std::move(log)) {}
+    Service(Places places, const Clock& clock, ServiceOptions options, Logger log)
+        : places_(std::move(places)), clock_(clock), options_(options), log_(std::move(log)) {}
 
     Status start() {
         lock_.emplace(
             CFSGATE_TRY(store::DirectoryLock::acquire(places_.state, std::chrono::seconds(0))));
         CFSGATE_TRY(part::install_crash_guard(places_.state));
         store::StoreOptions options = store_options(places_, clock_);
-        if (tree_is_kept_) {
+        if (options_.writes_tree_at_once) options.checkpoint_after = {};
+        if (options_.tree_is_kept) {
             options.keeper.take = [this] {
                 const std::string file = places_.state + "/tree.mdb";
                 return UniqueFd(::open(file.c_str(), O_RDONLY | O_CLOEXEC));
@@ -75,7 +72,6 @@ public:
         database.store = options;
         store_ = CFSGATE_TRY(part::open_database(database, log_)).store;
         purges_ = std::make_unique<part::PurgeWorker>(*store_, log_);
-        store_->recover_by_itself();
         sequencer_ = replication::make_local_sequencer(*store_, options.clock);
         gateway::FileSystemOptions files;
         files.node_name = "n1";
@@ -94,7 +90,6 @@ public:
         control_ = CFSGATE_TRY(part::ControlServer::start(
             places_.control,
             [this](const json& request, const std::stop_token& stop) {
-                const KillPoint point(request.value("killed_at", 0U));
                 return answer(request, stop);
             },
             {}, counters_, log_));
@@ -125,11 +120,19 @@ private:
         if (command == "whole-tree") {
             return to_json(*CFSGATE_TRY(store_->read()), nullptr, Sequence());
         }
+        if (command == "heal") return heal();
         if (command == "past-tree") return past_tree(request);
         if (command == "backup" || command == "export") {
             return write_tree(request.value("file", ""), command == "export");
         }
         return commands_->run(request, stop);
+    }
+
+    /// What Store::recover_by_itself() does after a pause.
+    Result<json> heal() {
+        CFSGATE_TRY(store_->try_recover());
+        CFSGATE_TRY(store_->sync(store_->journal_status().appended));
+        return json::object();
     }
 
     /// What `cfsgate backup` and `cfsgate export` do with the tree that the daemon hands over.
@@ -206,7 +209,7 @@ private:
 
     Places places_;
     const Clock& clock_;
-    const bool tree_is_kept_;
+    const ServiceOptions options_;
     Logger log_;
     std::optional<store::DirectoryLock> lock_;
     std::unique_ptr<store::Store> store_;
@@ -225,18 +228,6 @@ void say(int fd, const std::string& text) {
     if (::write(fd, text.data(), text.size()) < 0) return;
 }
 
-/// The call at which a stop is to be killed; nothing where the sequence has gone.
-std::optional<std::uint32_t> wait_for_stop(int orders) {
-    std::string text;
-    char byte = 0;
-    while (::read(orders, &byte, 1) == 1) {
-        if (byte == '\n')
-            return static_cast<std::uint32_t>(std::strtoul(text.c_str(), nullptr, 10));
-        text += byte;
-    }
-    return {};
-}
-
 }  // namespace
 
 store::StoreOptions store_options(const Places& places, const Clock& clock) {
@@ -250,23 +241,18 @@ store::StoreOptions store_options(const Places& places, const Clock& clock) {
     return options;
 }
 
-int serve(const Places& places, const Clock& clock, bool tree_is_kept, std::uint32_t killed_at,
-          int report, int orders) {
+int serve(const Places& places, const Clock& clock, const ServiceOptions& options, int report,
+          int orders) {
     const Logger log = std::make_shared<Log>(spdlog::default_logger());
-    Service service(places, clock, tree_is_kept, log);
-    {
-        const KillPoint point(killed_at);
-        if (const Status started = service.start(); !started) {
-            say(report, started.error().detail + "\n");
-            if (const Status closed = service.end(); !closed)
-                log->error("{}", closed.error().detail);
-            return EXIT_FAILURE;
-        }
+    Service service(places, clock, options, log);
+    if (const Status started = service.start(); !started) {
+        say(report, started.error().detail + "\n");
+        if (const Status closed = service.end(); !closed) log->error("{}", closed.error().detail);
+        return EXIT_FAILURE;
     }
     say(report, "ready\n");
-    const auto stopped_at = wait_for_stop(orders);
-    if (!stopped_at) return EXIT_FAILURE;
-    const KillPoint point(*stopped_at);
+    char ignored = 0;
+    if (::read(orders, &ignored, 1) != 0) return EXIT_FAILURE;
     if (const Status closed = service.end(); !closed) {
         log->error("{}", closed.error().detail);
         return EXIT_FAILURE;

@@ -27,11 +27,14 @@ struct Clock {
 
 store::StoreOptions store_options(const Places& places, const Clock& clock);
 
-/// `tree_is_kept`: as if systemd had held tree.mdb open since the daemon before, which was killed.
-/// Starts, answers until `orders` says that it is to stop, and stops. It tells `report` "ready", or why
-/// it could not start. The byte that says stop is followed by the number of the call at which it is
-/// to be killed, as a text and a line feed. Returns the exit code.
-int serve(const Places& places, const Clock& clock, bool tree_is_kept, std::uint32_t killed_at,
-          int report, int orders);
+struct ServiceOptions {
+    bool tree_is_kept = false;  ///< as if systemd had held tree.mdb open since the previous daemon
+    bool writes_tree_at_once = false;  ///< no checkpoints
+};
+
+/// Starts, writes "ready" or the reason for a refusal to `report`, serves until `orders` is closed,
+/// and stops. Returns the exit code.
+int serve(const Places& places, const Clock& clock, const ServiceOptions& options, int report,
+          int orders);
 
 }  // namespace cfsgate::sequences

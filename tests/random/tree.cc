@@ -134,9 +134,9 @@ private:
 };
 
 std::string describe(const Node& node) {
-    if (node.directory) return "a directory of time " + std::to_string(node.mtime);
+    if (node.directory) return "a directory with mtime " + std::to_string(node.mtime);
     return std::to_string(node.size) + " bytes with checksum " + std::to_string(node.crc) +
-           " of time " + std::to_string(node.mtime);
+           " and mtime " + std::to_string(node.mtime);
 }
 
 }  // namespace
@@ -190,11 +190,11 @@ std::string difference(const Tree& wanted, const Tree& found) {
         const auto is = found.find(path);
         if (is == found.end()) return path + " is missing: " + describe(node);
         if (is->second != node) {
-            return path + " is " + describe(is->second) + " and should be " + describe(node);
+            return path + " is " + describe(is->second) + ", expected " + describe(node);
         }
     }
     for (const auto& [path, node] : found) {
-        if (!wanted.contains(path)) return path + " should not be there: " + describe(node);
+        if (!wanted.contains(path)) return path + " is unexpected: " + describe(node);
     }
     return "";
 }
