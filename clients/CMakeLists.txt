@@ -1,3 +1,26 @@
+# Proxmox VE's file formats, guests and storages. No I/O.
+add_library(cfsgate_pve STATIC
+  pve/ceph_config.cc
+  pve/datacenter.cc
+  pve/file_table.cc
+  pve/firewall.cc
+  pve/guest_config.cc
+  pve/guest_import.cc
+  pve/guest_recovery.cc
+  pve/guest_resources.cc
+  pve/ha_config.cc
+  pve/hosts_file.cc
+  pve/json_references.cc
+  pve/node_removal.cc
+  pve/property_string.cc
+  pve/references.cc
+  pve/section_config.cc
+  pve/storage_config.cc
+  pve/text.cc
+  pve/user_config.cc
+  pve/vzdump_cron.cc)
+target_link_libraries(cfsgate_pve PUBLIC cfsgate_base PRIVATE nlohmann_json::nlohmann_json)
+
 # The command `cfsgate`: the control socket, the store where no daemon uses it, and NFS.
 add_library(cfsgate_clients STATIC
   arguments.cc
@@ -148,7 +171,7 @@ add_library(cfsgate_clients STATIC
   tree_path.cc
   who.cc)
 target_link_libraries(cfsgate_clients
-  PUBLIC cfsgate_store cfsgate_config_db cfsgate_responses nlohmann_json::nlohmann_json
+  PUBLIC cfsgate_store cfsgate_config_db cfsgate_pve cfsgate_responses nlohmann_json::nlohmann_json
   PRIVATE Boost::program_options PkgConfig::CRYPTO PkgConfig::LIBNFS)
 
 add_executable(cfsgate main.cc)

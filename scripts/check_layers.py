@@ -67,6 +67,7 @@ OURS = {
     "gateway/daemon/": ["store/", "replication/", "gateway/"],
     "clients/": ["store/", "gateway/control/requests.h", "gateway/control/responses.h"],
     "clients/cluster/join_server/invite_main.cc": ["store/", "clients/", "gateway/http/"],
+    "clients/pve/": ["store/base/", "store/model/"],
     "clients/console/": ["store/", "clients/", "gateway/http/"],
     "tests/": ["store/", "replication/", "gateway/", "clients/", "tests/"],
 }

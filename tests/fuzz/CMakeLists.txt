@@ -50,3 +50,18 @@ cfsgate_fuzz(reply_note
 cfsgate_fuzz(snapshot
   SOURCES snapshot.cc
   LIBRARIES cfsgate_store)
+
+# Proxmox VE's file formats. The seeded tests in pve_test check the same invariants.
+add_library(cfsgate_pve_invariants STATIC pve_invariants.cc)
+target_link_libraries(cfsgate_pve_invariants PUBLIC cfsgate_pve)
+foreach(format ceph_config datacenter firewall guest_config hosts json list node_lines
+    property_string section_config user_config vzdump_cron)
+  cfsgate_fuzz(pve_${format}
+    SOURCES pve_format.cc
+    LIBRARIES cfsgate_pve_invariants)
+  foreach(program fuzz_pve_${format} replay_pve_${format})
+    if(TARGET ${program})
+      target_compile_definitions(${program} PRIVATE CFSGATE_PVE_FORMAT="${format}")
+    endif()
+  endforeach()
+endforeach()

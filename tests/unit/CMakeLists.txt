@@ -218,6 +218,16 @@ cfsgate_test(ipc_test
     gateway/ipc/server_test.cc
   LIBRARIES cfsgate_ipc cfsgate_test_support PkgConfig::QB)
 
+cfsgate_test(pve_test
+  SOURCES
+    clients/pve/formats_test.cc
+    clients/pve/guest_import_test.cc
+    clients/pve/guest_recovery_test.cc
+    clients/pve/properties_test.cc
+    clients/pve/references_test.cc
+  LIBRARIES cfsgate_pve_invariants cfsgate_test_support)
+target_compile_definitions(pve_test PRIVATE CFSGATE_CORPUS="${PROJECT_SOURCE_DIR}/tests/fuzz/corpus")
+
 cfsgate_test(clients_test
   SOURCES
     clients/arguments_test.cc

@@ -1,0 +1,24 @@
+// SPDX-License-Identifier: Apache-2.0
+// HA resources and where the HA manager has placed them.
+#pragma once
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "store/base/result.h"
+
+namespace cfsgate::pve {
+
+inline constexpr const char* kHaResourcesFile = "ha/resources.cfg";
+inline constexpr const char* kHaManagerFile = "ha/manager_status";
+
+/// The HA resource ID of a guest, such as "vm:100". Empty if it has none or its state is `ignored`.
+std::string ha_resource_of(std::string_view vmid, std::string_view resources);
+
+/// The resource IDs that ha/manager_status places on the node or is migrating to it.
+/// Errors: Invalid, if the text is neither empty nor a JSON object.
+Result<std::vector<std::string>> ha_services_on(std::string_view node,
+                                                std::string_view manager_status);
+
+}  // namespace cfsgate::pve
