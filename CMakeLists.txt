@@ -27,6 +27,7 @@ find_package(Threads REQUIRED)
 find_package(Boost REQUIRED CONFIG COMPONENTS program_options)
 pkg_check_modules(COROSYNC REQUIRED IMPORTED_TARGET
   libcpg libquorum libvotequorum libcmap libcorosync_common)
+pkg_check_modules(CURL REQUIRED libcurl)
 pkg_check_modules(FUSE3 REQUIRED IMPORTED_TARGET fuse3)
 pkg_check_modules(ISAL REQUIRED IMPORTED_TARGET libisal)
 if(CFSGATE_TESTS)

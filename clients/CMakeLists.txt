@@ -59,6 +59,7 @@ add_library(cfsgate_clients STATIC
   cluster/commands/votes.cc
   cluster/executor/run.cc
   cluster/formats/certificates.cc
+  cluster/formats/cluster_facts.cc
   cluster/formats/configuration.cc
   cluster/formats/datacenter.cc
   cluster/formats/guests.cc
@@ -68,13 +69,21 @@ add_library(cfsgate_clients STATIC
   cluster/formats/node_names.cc
   cluster/formats/reload_rules.cc
   cluster/formats/section_text.cc
+  cluster/join_server/join_routes.cc
+  cluster/join_server/legacy_requests.cc
+  cluster/join_server/local_member.cc
   cluster/model/high_availability.cc
   cluster/model/plan.cc
   cluster/model/preflight.cc
   cluster/model/qdevice_rules.cc
   cluster/model/tree_keys.cc
+  cluster/node/api_join_endpoint.cc
+  cluster/node/command_join_endpoint.cc
   cluster/node/invitation_files.cc
   cluster/node/inviting_cluster.cc
+  cluster/node/join_endpoint.cc
+  cluster/node/join_protocol.cc
+  cluster/node/link_probe.cc
   cluster/node/lock.cc
   cluster/node/machine.cc
   cluster/node/member_ssh.cc
@@ -82,7 +91,9 @@ add_library(cfsgate_clients STATIC
   cluster/node/reload_check.cc
   cluster/node/remote_hosts.cc
   cluster/node/ssh.cc
+  cluster/node/ssh_join_endpoint.cc
   cluster/node/store_swap.cc
+  cluster/node/token_join_endpoint.cc
   cluster/node/tree_actions.cc
   cluster/node/tree_files.cc
   cluster/node/web_member.cc
@@ -143,6 +154,7 @@ add_library(cfsgate_clients STATIC
   encryption.cc
   help.cc
   host_names.cc
+  https.cc
   known_path.cc
   mount_place.cc
   nfs/commands.cc
@@ -173,6 +185,8 @@ add_library(cfsgate_clients STATIC
 target_link_libraries(cfsgate_clients
   PUBLIC cfsgate_store cfsgate_config_db cfsgate_pve cfsgate_responses nlohmann_json::nlohmann_json
   PRIVATE Boost::program_options PkgConfig::CRYPTO PkgConfig::LIBNFS)
+# https.cc loads libcurl at run time, so only its headers are needed.
+target_include_directories(cfsgate_clients SYSTEM PRIVATE ${CURL_INCLUDE_DIRS})
 
 add_executable(cfsgate main.cc)
 target_link_libraries(cfsgate PRIVATE cfsgate_clients)

@@ -168,7 +168,7 @@ set(CPACK_DEBIAN_CFSGATE_PACKAGE_SECTION admin)
 set(CPACK_DEBIAN_CFSGATE_PACKAGE_SHLIBDEPS ON)
 # The daemon is root and mounts by itself; so no fusermount.
 set(CPACK_DEBIAN_CFSGATE_PACKAGE_DEPENDS "mount, passwd")
-set(CPACK_DEBIAN_CFSGATE_PACKAGE_RECOMMENDS "corosync, curl, systemd")
+set(CPACK_DEBIAN_CFSGATE_PACKAGE_RECOMMENDS "corosync, libcurl4, systemd")
 set(CPACK_DEBIAN_CFSGATE_PACKAGE_SUGGESTS "cfsgate-pmxcfs, netbase, nfs-common, rpcbind")
 set(CPACK_COMPONENT_CFSGATE_DESCRIPTION
 "replicated configuration file system

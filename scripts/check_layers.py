@@ -97,6 +97,7 @@ LIBRARIES = {
     "fmt/": ["store/base/log.h"],
     "nlohmann/": ["store/base/json.h"],
     "boost/program_options": ["gateway/daemon/options.cc", "clients/arguments.cc"],
+    "curl/": ["clients/https.cc"],
     "microhttpd.h": ["gateway/http/server.cc"],
     "isa-l/": ["store/base/crc32c.cc"],
     "zstd.h": ["replication/core/packing.cc"],

@@ -3,7 +3,7 @@
 # 13 both have: none with a version in it.
 
 packages_to_build="cmake g++ libboost-dev libboost-program-options-dev libcmap-dev libcpg-dev
-    libexpected-dev libfuse3-dev libisal-dev liblmdb-dev libmicrohttpd-dev libnfs-dev libquorum-dev
+    libcurl4-openssl-dev libexpected-dev libfuse3-dev libisal-dev liblmdb-dev libmicrohttpd-dev libnfs-dev libquorum-dev
     libspdlog-dev libsqlite3-dev libssl-dev libsystemd-dev libtirpc-dev libvotequorum-dev libzstd-dev ninja-build
     nlohmann-json3-dev pkg-config rpcsvc-proto"
 packages_to_run="fuse3 mount"

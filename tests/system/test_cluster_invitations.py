@@ -65,20 +65,20 @@ def test_an_invitation_is_good_for_one_host_and_one_join():
         for secret in ("", "wrong"):
             done = second.exec("curl", "-sk", "-H", f"Authorization: Bearer {secret}", "-d", '["true"]',
                                f"https://{first.address}:{PORT}/run")
-            assert "does not hold" in done.stdout
+            assert "join token rejected" in done.stdout
         refusals = {changed(line, node="n3"): "is for n3",
-                    changed(line, secret="wrong"): "does not hold",
+                    changed(line, secret="wrong"): "join token rejected",
                     changed(line, until=1): "time of the invitation is over",
                     changed(line, pin="sha256//wrong"): "no member of lab",
-                    changed(line, version=1): "another version",
-                    line[:200]: "not whole"}
+                    changed(line, version=1): "incompatible version",
+                    line[:200]: "incomplete"}
         for bad, why in refusals.items():
             assert why in join(second, bad, check=False).stdout
 
         # Taken back, it holds nowhere; where no other one holds, nobody listens.
         invite(first, "n3")
         first.cfsgate("cluster", "invite", "n2", "--revoke")
-        assert "does not hold" in join(second, line, check=False).stdout
+        assert "join token rejected" in join(second, line, check=False).stdout
         assert invited(first) == ["n3"]
         old = json.loads(first.cfsgate("cat", "priv/invitations/n3").stdout)
         first.cfsgate("put", "priv/invitations/n3", input=json.dumps({**old, "until": 1}))

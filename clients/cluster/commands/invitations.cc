@@ -28,7 +28,7 @@ int run_cluster_invitations(const Arguments& arguments) {
         print_json({{"ok", true}, {"invitations", std::move(list)}});
         return kOk;
     }
-    std::vector<TableRow> rows{{"NODE", "UNTIL", "MADE ON"}};
+    std::vector<TableRow> rows{{"NODE", "EXPIRES", "CREATED ON"}};
     for (const InvitationRecord& record : *records) {
         rows.push_back({record.node, time_text(record.until), record.made_on});
     }

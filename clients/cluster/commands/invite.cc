@@ -12,11 +12,12 @@
 #include "clients/cluster/executor/run.h"
 #include "clients/cluster/model/tree_keys.h"
 #include "clients/cluster/node/invitation_files.h"
-#include "clients/cluster/node/inviting_cluster.h"
 #include "clients/cluster/node/machine.h"
+#include "clients/cluster/node/token_join_endpoint.h"
 #include "clients/cluster/plans/plans.h"
 #include "clients/commands.h"
 #include "clients/control_client.h"
+#include "clients/https.h"
 #include "clients/status_client.h"
 #include "clients/text/output.h"
 #include "store/base/base64.h"
@@ -34,7 +35,6 @@ constexpr Option kRevoke{.name = "revoke", .help = "revoke the token for NODE"};
 /// Terminals take 4095 characters in a line.
 constexpr std::size_t kMembersInLineMax = 16;
 constexpr std::chrono::seconds kUntilAnswered{20};
-constexpr std::chrono::seconds kForAnswer{20};
 constexpr std::chrono::milliseconds kBetweenQuestions{200};
 
 Result<std::string> make_secret() {
@@ -48,14 +48,13 @@ Result<std::string> make_secret() {
 /// The places where those members answer that are there; this one comes first.
 std::vector<std::string> places_in(const responses::Status& status) {
     if (!status.invite_port) return {};
-    const std::string port = std::to_string(*status.invite_port);
     std::vector<std::string> places;
     for (const responses::Node& node : status.nodes()) {
-        std::string address = node.ip.value_or("");
+        const std::string address = node.ip.value_or("");
         if (!node.online || address.empty()) continue;
-        if (address.find(':') != std::string::npos) address = "[" + address + "]";
         const bool is_own = node.name == status.node;
-        places.insert(is_own ? places.begin() : places.end(), address + ":" + port);
+        places.insert(is_own ? places.begin() : places.end(),
+                      server_address(address, *status.invite_port));
     }
     places.resize(std::min(places.size(), kMembersInLineMax));
     return places;
@@ -67,8 +66,7 @@ Result<Invitation> make_invitation(const Arguments& arguments, const Host& host,
     if (!answer.status) return fail(Errno::InputOutput, answer.error.text);
     const std::string authority = CFSGATE_TRY(tree.read(tree_keys::kAuthority));
     if (authority.empty()) {
-        return fail(Errno::NotFound,
-                    "the cluster has no certificates yet; run: cfsgate cluster updatecerts");
+        return fail(Errno::NotFound, "the cluster has no CA; run 'cfsgate cluster updatecerts'");
     }
     Invitation invitation;
     invitation.node = arguments.operands[0];
@@ -84,12 +82,14 @@ Result<Invitation> make_invitation(const Arguments& arguments, const Host& host,
 Status await_answer(const Invitation& invitation) {
     Invitation to_here = invitation;
     to_here.members.resize(1);
-    InvitingCluster here(std::move(to_here));
+    const auto here = make_token_join_endpoint(std::move(to_here));
     const auto end = std::chrono::steady_clock::now() + kUntilAnswered;
     for (;;) {
-        const auto answered = here.run({"true"}, kForAnswer);
+        const auto answered = here->info();
         if (answered) return {};
-        if (std::chrono::steady_clock::now() > end) return tl::unexpected(answered.error());
+        const bool is_final = answered.error().code == Errno::NotSupported;
+        if (is_final || std::chrono::steady_clock::now() > end)
+            return tl::unexpected(answered.error());
         std::this_thread::sleep_for(kBetweenQuestions);
     }
 }
@@ -101,7 +101,7 @@ int revoke(const Arguments& arguments, const InvitationFiles& files) {
     if (arguments.json) {
         print_json({{"ok", true}});
     } else {
-        print_line("No invitation for " + node + " holds any more.");
+        print_line("Revoked any join token for " + node + ".");
     }
     return kOk;
 }
@@ -116,8 +116,8 @@ int print_invitation(const Arguments& arguments, const Invitation& invitation) {
         return kOk;
     }
     std::fprintf(stderr,
-                 "On %s run 'cfsgate cluster join -' and give it the line below. It is a secret, "
-                 "and holds for %u minutes.\n",
+                 "Run 'cfsgate cluster join -' on %s and paste the join token below. Keep it "
+                 "secret. It expires in %u minutes.\n",
                  invitation.node.c_str(), arguments.number(kMinutes));
     print_line(line);
     return kOk;
@@ -127,7 +127,7 @@ int run_cluster_invite(const Arguments& arguments) {
     const Machine machine(arguments);
     const InvitationFiles files(machine.tree());
     if (!is_name(arguments.operands[0]))
-        return refuse(arguments, arguments.operands[0] + ": no name of a node");
+        return refuse(arguments, "invalid node name '" + arguments.operands[0] + "'");
     if (arguments.has(kRevoke)) return revoke(arguments, files);
     const Host host = machine.look();
     const auto problems = problems_of_change(host);
@@ -145,8 +145,8 @@ int run_cluster_invite(const Arguments& arguments) {
     if (answered) return print_invitation(arguments, *invitation);
     [[maybe_unused]] const Status removed = files.remove(invitation->node);
     return refuse(arguments,
-                  "the new host would get no answer here: " + answered.error().detail +
-                      "; the log of the daemon says more",
+                  "cannot verify the new join token on this node: " + answered.error().detail +
+                      "; see the daemon's log",
                   kFailed);
 }
 

@@ -2,12 +2,16 @@
 #include "clients/cluster/executor/run.h"
 #include "clients/cluster/formats/certificates.h"
 #include "clients/cluster/formats/join_text.h"
+#include "clients/cluster/node/join_protocol.h"
 #include "clients/cluster/node/machine.h"
 #include "clients/commands.h"
 #include "clients/text/output.h"
 
 namespace cfsgate::clients {
 namespace {
+
+constexpr Option kJoinProtocol{.name = "protocol",
+                               .help = "print only the version of the join protocol"};
 
 /// A certificate that the administrator has put there comes before the cluster's own.
 Result<std::string> fingerprint_of(const TreeFiles& tree, const std::string& node) {
@@ -17,12 +21,16 @@ Result<std::string> fingerprint_of(const TreeFiles& tree, const std::string& nod
     }
     if (certificate.empty()) {
         return fail(Errno::NotFound,
-                    node + " has no certificate yet: run there 'cfsgate cluster updatecerts'");
+                    node + " has no certificate; run 'cfsgate cluster updatecerts' there");
     }
     return certificate_fingerprint(certificate);
 }
 
 int run_cluster_join_info(const Arguments& arguments) {
+    if (arguments.has(kJoinProtocol)) {
+        print_line(std::to_string(join_protocol::kProtocolVersion));
+        return kOk;
+    }
     const Machine machine(arguments);
     const Host host = machine.look();
     const auto problems = problems_of_change(host);
@@ -48,6 +56,7 @@ const Command kClusterJoinInfoCommand{
     .description =
         "Pass the output to \"cfsgate cluster join\" on a new node. It contains no secret; the new "
         "node still needs SSH access or the root password.",
+    .options = {kJoinProtocol},
     .run = run_cluster_join_info,
 };
 

@@ -48,7 +48,4 @@ Result<InvitationRecord> read_invitation_record(const std::string& node, const s
 bool admits(const InvitationRecord& record, std::string_view secret, Moment now,
             std::string_view configuration);
 
-/// Whether whoever is invited may run this on a member: what `cluster join` runs, for this node alone.
-bool may_run(const std::vector<std::string>& words, const std::string& node);
-
 }  // namespace cfsgate::clients

@@ -32,7 +32,7 @@ Result<std::string> make_join_text(std::string_view configuration, const std::st
     const ConfSection root = CFSGATE_TRY(parse_corosync_conf(configuration));
     const auto members = members_of(root);
     const ListedNode* const member = find_member(members, node);
-    if (member == nullptr) return fail(Errno::NotFound, node + " is no member of the cluster");
+    if (member == nullptr) return fail(Errno::NotFound, node + " is not a member of the cluster");
     json links = json::object();
     json addresses = json::array();
     for (const auto& [number, link] : member->addresses) {
@@ -51,15 +51,16 @@ Result<JoinInformation> read_join_text(std::string_view text) {
     const auto bytes = decode_base64(std::string(text));
     const json information = json::parse(bytes.value_or(""), nullptr, false);
     if (!information.is_object()) {
-        return fail(Errno::Invalid, "this is no join information: copy the whole text");
+        return fail(Errno::Invalid, "invalid join information; copy the entire text");
     }
     JoinInformation found;
     found.address = text_field(information, {"ipAddress"});
     found.fingerprint = text_field(information, {"fingerprint"});
     found.cluster = text_field(information, {"totem", "cluster_name"});
     if (found.address.empty() || found.cluster.empty()) {
-        return fail(Errno::Invalid,
-                    "the join information names no address and cluster: copy the whole text");
+        return fail(
+            Errno::Invalid,
+            "the join information lacks the address or the cluster name; copy the entire text");
     }
     return found;
 }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-// The program `cfsgate-invite NODE ADDRESS:PORT` answers hosts that are invited to the cluster. The daemon of each
-// member runs it while an invitation holds, and holds its input open for as long. It is a program of its own so that
-// the daemon never runs commands for others, and `cfsgate` does not have to load the library for HTTPS.
+// `cfsgate-invite NODE ADDRESS:PORT` serves hosts that have a join token. The daemon of each member
+// runs it while a token is valid, and closes its standard input to stop it. It is a separate program
+// so that the daemon starts no processes on behalf of other hosts.
 #include <unistd.h>
 
 #include <atomic>
@@ -17,13 +17,14 @@
 #include <vector>
 
 #include "clients/cluster/join_server/invitation_look.h"
+#include "clients/cluster/join_server/join_routes.h"
+#include "clients/cluster/join_server/local_member.h"
 #include "clients/cluster/model/tree_keys.h"
 #include "clients/cluster/node/invitation_files.h"
-#include "clients/command_process.h"
+#include "clients/cluster/node/join_protocol.h"
 #include "clients/control_client.h"
 #include "clients/status_client.h"
 #include "gateway/http/server.h"
-#include "store/base/base64.h"
 #include "store/base/default_paths.h"
 
 namespace {
@@ -35,34 +36,44 @@ using nlohmann::json;
 
 constexpr std::size_t kRequestBytesMax = 10'000;
 constexpr std::chrono::seconds kForAnswer{120};  // so long the new host waits
-constexpr std::chrono::seconds kForProgram{110};
 constexpr std::chrono::seconds kForQuorum{3};
 constexpr std::chrono::milliseconds kBetweenLooks{100};
-static_assert(2 * kForQuorum + kForProgram < kForAnswer, "a look that is under way, and the next");
+static_assert(2 * kForQuorum + LocalMember::kChangeTimeout < kForAnswer,
+              "a request may wait for a quorum check in progress and for the next one");
 constexpr int kProgramsMax = 16;  // each asks the daemon, which takes 64 connections
 constexpr std::string_view kScheme = "Bearer ";
 
 /// Answers the requests of all hosts. Threads: any.
 class AnsweringMember {
 public:
-    AnsweringMember(TreeFiles tree, std::string certificates)
-        : tree_(std::move(tree)), certificates_(std::move(certificates)) {}
+    AnsweringMember(std::string node, TreeFiles tree, std::string certificates)
+        : node_(std::move(node)), tree_(std::move(tree)), certificates_(std::move(certificates)) {}
 
     http::Answer answer(const http::Request& request) {
-        if (request.path == "/certificates") return {.type = kJson, .body = certificates_};
-        const auto seen = look_.get();
-        if (!seen) return {.status = 500, .body = seen.error().detail + "\n"};
-        // Its tree may be an old one, in which an invitation still holds that was taken back.
-        if (!seen->has_quorum) return {.status = 503, .body = "it has no quorum\n"};
-        const std::string node = invited_node(*seen, request.header("authorization"));
-        if (node.empty()) {
-            ++refused_;
-            return {.status = 403,
-                    .body =
-                        "this invitation does not hold: it was used or taken back, or its time "
-                        "is over\n"};
+        if (request.path == join_protocol::kCertificatesRoute) {
+            return {.type = kJson, .body = certificates_};
         }
-        return run(node, request.body);
+        const auto seen = look_.get();
+        if (!seen) return refusal(join_protocol::kHttpUnavailable, seen.error().detail);
+        // Without quorum, this node may not know that the token was revoked.
+        if (!seen->has_quorum) return refusal(join_protocol::kHttpUnavailable, "it has no quorum");
+        const std::string invited = invited_node(*seen, request.header("authorization"));
+        if (invited.empty()) {
+            ++refused_;
+            return refusal(join_protocol::kHttpForbidden,
+                           "join token rejected: it has expired, been revoked or already been "
+                           "used. Create a new one with 'cfsgate cluster invite NODE'.");
+        }
+        const Running running(programs_);
+        if (running.number > kProgramsMax) {
+            return refusal(join_protocol::kHttpUnavailable, "too many hosts are joining");
+        }
+        LocalMember member(node_, default_paths::kControl);
+        JoinReply reply =
+            serve_join_request({invited, request.path, request.body, seen->configuration}, member);
+        http::Answer answer{.status = reply.status, .body = std::move(reply.body)};
+        if (reply.status == join_protocol::kHttpOk) answer.type = kJson;
+        return answer;
     }
 
     int refused() const { return refused_; }
@@ -117,28 +128,11 @@ private:
         return {};
     }
 
-    http::Answer run(const std::string& node, const std::string& body) {
-        const json asked = json::parse(body, nullptr, false);
-        std::vector<std::string> words;
-        for (const json& word : asked.is_array() ? asked : json::array()) {
-            words.push_back(word.is_string() ? word.get<std::string>() : "");
-        }
-        if (!may_run(words, node)) {
-            return {.status = 403, .body = "an invitation does not allow that\n"};
-        }
-        const Running running(programs_);
-        if (running.number > kProgramsMax) {
-            return {.status = 503, .body = "too many hosts join at this moment\n"};
-        }
-        const auto done = read_program(words, kForProgram);
-        if (!done) return {.status = 500, .body = done.error().detail + "\n"};
-        // The ring's key is any bytes, which JSON does not take.
-        const json answer{{"code", done->code},
-                          {"output", encode_base64(done->output)},
-                          {"errors", done->errors}};
-        return {.type = kJson, .body = answer.dump(-1, ' ', false, json::error_handler_t::replace)};
+    static http::Answer refusal(unsigned status, const std::string& reason) {
+        return {.status = status, .body = reason + "\n"};
     }
 
+    const std::string node_;
     const TreeFiles tree_;
     const std::string certificates_;
     SharedLook<Result<Seen>> look_{[this] { return look(); }, kBetweenLooks};
@@ -162,9 +156,12 @@ Status serve(const std::string& node, const std::string& place) {
     const std::string key = CFSGATE_TRY(tree.read(tree_keys::node_key(node)));
     if (certificate.empty() || key.empty()) {
         return fail(Errno::NotFound,
-                    "this node has no certificate yet; run: cfsgate cluster updatecerts");
+                    "this node has no certificate; run 'cfsgate cluster updatecerts'");
     }
-    AnsweringMember member(tree, json{{"authority", authority}, {"member", certificate}}.dump());
+    const json certificates{{"authority", authority},
+                            {"member", certificate},
+                            {join_protocol::kVersionField, join_protocol::kProtocolVersion}};
+    AnsweringMember member(node, tree, certificates.dump());
     const auto server = CFSGATE_TRY(
         http::Server::start({.place = place,
                              .certificate = certificate,
@@ -175,7 +172,7 @@ Status serve(const std::string& node, const std::string& place) {
                             [&](const auto& request) { return member.answer(request); }));
     wait_for_end();
     if (member.refused() > 0) {
-        std::fprintf(stderr, "%d requests came without an invitation that holds\n",
+        std::fprintf(stderr, "rejected requests without a valid join token: %d\n",
                      member.refused());
     }
     [[maybe_unused]] const Status removed = InvitationFiles(tree).remove_old(std::time(nullptr));
@@ -187,7 +184,9 @@ Status serve(const std::string& node, const std::string& place) {
 
 int main(int argc, char** argv) {
     if (argc != 3) {
-        std::fputs("Usage: cfsgate-invite NODE ADDRESS:PORT, run by cfsgated alone\n", stderr);
+        std::fputs(
+            "Usage: cfsgate-invite NODE ADDRESS:PORT\nThis program is started by cfsgated.\n",
+            stderr);
         return 2;
     }
     const Status served = serve(argv[1], argv[2]);

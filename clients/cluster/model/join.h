@@ -20,17 +20,23 @@ struct JoinInfo {
     /// The cluster's corosync.conf; none on a standalone host. The Proxmox VE API reports only the
     /// totem section, the node list and the QDevice, so install JoinGrant::configuration instead.
     std::optional<std::string> configuration;
+    /// The nodes whose corosync it reaches, itself included; empty if that is unknown.
+    std::set<std::string> connected;
+    bool qdevice_votes = false;  ///< known only for cfsgate
+    /// Its own commands remove and restore the QDevice when the node list changes.
+    bool suspends_qdevice = false;
     std::int64_t clock_ahead = 0;  ///< seconds by which its clock is ahead of this host's
     std::string shell_output;      ///< what root's shell adds to the output of each SSH command
     std::set<std::uint64_t> vmids;
-    std::string storages;    ///< storage.cfg; empty if it is missing
-    std::string datacenter;  ///< datacenter.cfg; the Proxmox VE API reports only `next-id`
+    std::string storages;       ///< storage.cfg; empty if it is missing
+    std::string datacenter;     ///< datacenter.cfg; the Proxmox VE API reports only `next-id`
+    bool has_firewall = false;  ///< the Proxmox VE firewall is known to be enabled in the cluster
 };
 
-/// The two ends of one corosync link, as numeric addresses.
+/// The two ends of one corosync link.
 struct LinkProbe {
-    std::string member_address;
-    std::string joining_address;
+    std::string member_address;   ///< empty: the member does not answer probe packets
+    std::string joining_address;  ///< empty: the member sends none
 };
 
 /// The result of sending probe packets in one direction.

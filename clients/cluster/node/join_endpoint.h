@@ -4,10 +4,16 @@
 
 #include <cstdint>
 #include <string>
+#include <utility>
+#include <vector>
 
 #include "clients/cluster/formats/configuration.h"
 #include "clients/cluster/model/join.h"
 #include "store/base/result.h"
+
+namespace cfsgate::responses {
+struct Status;
+}
 
 namespace cfsgate::clients {
 
@@ -47,5 +53,17 @@ public:
     /// Succeeds without a change if the node list has no node with this name and address.
     virtual Status remove_member(const MemberIdentity& member) = 0;
 };
+
+// For the implementations.
+
+/// The fields that the status of a cfsgate daemon provides.
+JoinInfo join_info_of(const responses::Status& status);
+
+/// Errors: BadMessage, if corosync could not start on `member` with these files.
+Status check_grant(const JoinGrant& grant, const NewMember& member, const std::string& endpoint);
+
+/// The options of `pvecm addnode`, which are also the parameters of its API call.
+std::vector<std::pair<std::string, std::string>> pvecm_addnode_options(const NewMember& member,
+                                                                       Admission admission);
 
 }  // namespace cfsgate::clients

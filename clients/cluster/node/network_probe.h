@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "clients/cluster/model/join.h"
 #include "clients/cluster/model/plan.h"
 #include "store/base/result.h"
 
@@ -16,15 +17,7 @@ namespace cfsgate::clients {
 /// The last port of corosync's links, which is free unless there are eight.
 inline constexpr std::uint16_t kProbePort = 5412;
 
-struct NetworkTrial {
-    unsigned sent = 0;
-    unsigned answered = 0;
-    double median_ms = 0;     ///< until the answer
-    double worst_ms = 0;      ///< of 99 in 100
-    bool large_pass = false;  ///< packets as large as corosync's
-
-    double loss() const { return sent == 0 ? 1 : 1 - static_cast<double>(answered) / sent; }
-};
+using NetworkTrial = LinkReport;
 
 /// Sends for so long, and some seconds more until the first answer: the other side may only be starting.
 /// Errors: Invalid for the address; what the system says.

@@ -97,7 +97,7 @@ Result<std::string> bytes_of_web(std::string_view text) {
         // U+0080 to U+00FF, in UTF-8.
         const bool is_byte = (letter == 0xC2 || letter == 0xC3) && i + 1 < text.size();
         if (!is_byte)
-            return fail(Errno::BadMessage, "a file that the web API sent does not decode");
+            return fail(Errno::BadMessage, "cannot decode a file from the Proxmox VE API");
         const auto rest = static_cast<unsigned char>(text[++i]);
         bytes += static_cast<char>(((letter & 0x03U) << 6U) | (rest & 0x3FU));
     }

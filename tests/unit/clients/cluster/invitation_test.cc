@@ -7,10 +7,9 @@
 
 #include <gtest/gtest.h>
 
+#include "clients/cluster/formats/configuration.h"
 #include "clients/cluster/join_server/invitation_look.h"
-#include "clients/cluster/plans/plans.h"
 #include "store/base/base64.h"
-#include "tests/unit/clients/cluster/hosts.h"
 #include "tests/unit/clients/recorded.h"
 
 namespace cfsgate::clients {
@@ -54,9 +53,9 @@ TEST(InvitationLine, FitsIntoATerminalWithManyMembers) {
 TEST(InvitationLine, SaysWhatIsWrong) {
     const std::string line = invitation_text(kInvitation);
     for (std::size_t length = 19; length < line.size(); ++length) {
-        EXPECT_NE(why_not(line.substr(0, length)).find("not whole"), std::string::npos) << length;
+        EXPECT_NE(why_not(line.substr(0, length)).find("incomplete"), std::string::npos) << length;
     }
-    EXPECT_NE(why_not(line_of_json("no JSON")).find("not whole"), std::string::npos);
+    EXPECT_NE(why_not(line_of_json("no JSON")).find("incomplete"), std::string::npos);
     EXPECT_NE(why_not(line_of_json(R"({"node":"node2","place":"10.0.0.1:8010"})")).find("version"),
               std::string::npos);
     EXPECT_NE(why_not(line_of_json(R"({"version":2,"node":"node2"})")).find("missing"),
@@ -122,36 +121,6 @@ TEST(SharedLookTest, OneLooksForAllAndNothingIsOlderThanTheQuestion) {
         });
     }
     for (std::thread& host : hosts) host.join();
-}
-
-TEST(InvitationRights, AreThoseThatAJoinOfItsNodeNeeds) {
-    const Host host = host_alone("node2", "10.0.0.2");
-    int asked = 0;
-    for (const Step& step :
-         plan_join(host, peer(recorded("create-default.conf")), second()).steps) {
-        if (const auto* run = std::get_if<RunOn>(&step.action)) {
-            EXPECT_TRUE(may_run(run->words, "node2")) << describe(step.action);
-            EXPECT_FALSE(may_run(run->words, "node3")) << describe(step.action);
-            for (const Action& undo : step.undo)
-                EXPECT_TRUE(may_run(std::get<RunOn>(undo).words, "node2")) << describe(undo);
-            ++asked;
-        }
-        if (const auto* fetch = std::get_if<Fetch>(&step.action)) {
-            EXPECT_TRUE(may_run({"cat", fetch->from}, "node2")) << fetch->from;
-            ++asked;
-        }
-    }
-    EXPECT_EQ(asked, 4);
-    for (const Texts& words :
-         {Texts{}, Texts{"cat", "/etc/shadow"}, Texts{"sh", "-c", "id"},
-          Texts{"cfsgate", "cluster", "delnode", "node1", "--address=10.0.0.1"},
-          Texts{"cfsgate", "cluster", "delnode", "node2"},
-          Texts{"cfsgate", "cluster", "delnode", "node2", "--address="},
-          Texts{"cfsgate", "cluster", "addnode", "node2", "--allow", "x"},
-          Texts{"cfsgate", "cluster", "remove", "node2"},
-          Texts{"cfsgate", "cluster", "votes", "node2", "$(id)"}}) {
-        EXPECT_FALSE(may_run(words, "node2"));
-    }
 }
 
 }  // namespace

@@ -1,0 +1,72 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "clients/cluster/formats/cluster_facts.h"
+
+#include <algorithm>
+#include <cctype>
+#include <sstream>
+#include <string>
+
+#include "clients/cluster/formats/configuration.h"
+#include "clients/text/json_fields.h"
+#include "store/base/numbers.h"
+
+namespace cfsgate::clients {
+
+bool enables_firewall(std::string_view cluster_fw) {
+    constexpr std::string_view kEnable = "enable:";
+    std::istringstream lines{std::string(cluster_fw)};
+    bool in_options = false;
+    bool enabled = false;
+    for (std::string line; std::getline(lines, line);) {
+        std::string compact;
+        for (const char letter : line.substr(0, line.find('#'))) {
+            const auto byte = static_cast<unsigned char>(letter);
+            if (std::isspace(byte) == 0) compact += static_cast<char>(std::tolower(byte));
+        }
+        if (compact.starts_with('[')) in_options = compact == "[options]";
+        if (in_options && compact.starts_with(kEnable)) {
+            enabled = parse_number(compact.substr(kEnable.size())).value_or(0) != 0;
+        }
+    }
+    return enabled;
+}
+
+std::string firewall_advice(const std::string& protocol, const std::string& port) {
+    return "open port " + port + "/" + protocol +
+           " between the hosts; on Proxmox VE, add 'IN ACCEPT -p " + protocol + " -dport " + port +
+           "' to the [RULES] section of /etc/pve/" + kClusterFirewallFile;
+}
+
+std::set<std::uint64_t> vmids_in_vmlist(std::string_view vmlist) {
+    std::set<std::uint64_t> vmids;
+    const nlohmann::json list = nlohmann::json::parse(vmlist, nullptr, false);
+    const nlohmann::json& guests = field(list, {"ids"});
+    if (!guests.is_object()) return vmids;
+    for (const auto& guest : guests.items()) {
+        if (const auto vmid = parse_number(guest.key())) vmids.insert(*vmid);
+    }
+    return vmids;
+}
+
+std::set<std::string> online_in_members(std::string_view members) {
+    std::set<std::string> online;
+    const nlohmann::json file = nlohmann::json::parse(members, nullptr, false);
+    const nlohmann::json& nodes = field(file, {"nodelist"});
+    if (!nodes.is_object()) return online;
+    for (const auto& node : nodes.items()) {
+        if (number_field(node.value(), {"online"}) == 1U) online.insert(node.key());
+    }
+    return online;
+}
+
+bool lists_member(std::string_view configuration, std::string_view name, std::string_view address) {
+    const auto parsed = parse_corosync_conf(configuration);
+    if (!parsed) return false;
+    const auto members = members_of(*parsed);
+    const ListedNode* const member = find_member(members, name);
+    return member != nullptr &&
+           std::any_of(member->addresses.begin(), member->addresses.end(),
+                       [&](const auto& link) { return link.second == address; });
+}
+
+}  // namespace cfsgate::clients
