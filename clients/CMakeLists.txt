@@ -61,6 +61,9 @@ add_library(cfsgate_clients STATIC
   cluster/formats/certificates.cc
   cluster/formats/cluster_facts.cc
   cluster/formats/configuration.cc
+  cluster/formats/corosync_lint.cc
+  cluster/formats/corosync_output.cc
+  cluster/formats/corosync_schema.cc
   cluster/formats/datacenter.cc
   cluster/formats/guests.cc
   cluster/formats/invitation.cc

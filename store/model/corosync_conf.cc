@@ -177,6 +177,10 @@ Result<ConfSection> parse_words(std::string_view text) {
         if (word == "}") {
             CFSGATE_TRY(builder.close(line));
         } else if (!is_brace(word) && is_at(i + 1, "{")) {
+            // Also bounds the depth of recursion.
+            if (builder.path_bytes() + word.size() + 1 > kPathBytesMax) {
+                return wrong(line, "the name is too long");
+            }
             builder.open(word, line);
             ++i;
         } else if (word.size() > 1 && word.ends_with(':') && i + 1 < words.size() &&
@@ -228,10 +232,11 @@ void append_section(std::string& out, const ConfSection& section, const std::str
     out += indentation + "}\n";
 }
 
-/// Whether corosync would read it back.
+/// Whether both corosync and Proxmox VE would read it back.
 bool can_stand(std::string_view text) {
-    return !text.empty() && text == trimmed(text) && text.front() != '#' &&
-           text.find_first_of(std::string_view("\r\n{}\0", 5)) == std::string_view::npos;
+    return !text.empty() && text == trimmed(text) &&
+           text.find_first_of(kWhiteSpace) == std::string_view::npos &&
+           text.find_first_of(std::string_view("#{}\0", 4)) == std::string_view::npos;
 }
 
 Status check_value(std::string_view key, std::string_view value) {
@@ -307,7 +312,8 @@ std::string ConfSection::value(std::string_view key, std::string_view fallback) 
 }
 
 std::uint64_t ConfSection::number(std::string_view key, std::uint64_t fallback) const {
-    return parse_number(value(key)).value_or(fallback);
+    const std::string text = value(key);  // corosync uses strtoll(), which accepts a plus sign
+    return parse_number(text.substr(text.starts_with('+') ? 1 : 0)).value_or(fallback);
 }
 
 Result<ConfSection> parse_as_corosync(std::string_view text) {
@@ -334,7 +340,11 @@ std::string to_text(const ConfSection& root) {
 Result<ConfText> ConfText::read(std::string_view text) {
     ConfText read;
     if (read.take(lines_of(text))) return read;
-    CFSGATE_TRY(read.take(lines_of(to_text(CFSGATE_TRY(parse_corosync_conf(text))))));
+    const std::string normal = to_text(CFSGATE_TRY(parse_corosync_conf(text)));
+    CFSGATE_TRY(read.take(lines_of(normal)));
+    if (to_text(read.root()) != normal) {
+        return fail(Errno::Invalid, "corosync and Proxmox VE would read different settings");
+    }
     return read;
 }
 

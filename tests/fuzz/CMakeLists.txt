@@ -8,6 +8,9 @@ cfsgate_fuzz(config_db
 cfsgate_fuzz(control
   SOURCES control.cc
   LIBRARIES cfsgate_daemon cfsgate_test_support)
+cfsgate_fuzz(corosync_conf
+  SOURCES corosync_conf.cc
+  LIBRARIES cfsgate_clients)
 cfsgate_fuzz(daemon_options
   SOURCES daemon_options.cc
   LIBRARIES cfsgate_daemon cfsgate_clients)

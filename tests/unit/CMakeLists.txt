@@ -234,6 +234,7 @@ cfsgate_test(clients_test
     clients/cluster/certificates_test.cc
     clients/cluster/changes_test.cc
     clients/cluster/configuration_test.cc
+    clients/cluster/corosync_lint_test.cc
     clients/cluster/datacenter_test.cc
     clients/cluster/invitation_test.cc
     clients/cluster/high_availability_test.cc

@@ -7,6 +7,7 @@
 #include <string_view>
 #include <thread>
 
+#include "clients/cluster/formats/corosync_output.h"
 #include "clients/cluster/node/ssh.h"
 #include "clients/command_process.h"
 
@@ -33,20 +34,12 @@ bool changes_links(const Plan& plan) {
     });
 }
 
-/// "Dec 23 12:35:46.177 error   [MAIN  ] Could not open ...", of the first such line.
-std::string refusal_in(std::string_view errors) {
-    const std::size_t error = errors.find(" error ");
-    const std::size_t at = errors.find("] ", error == std::string_view::npos ? 0 : error);
-    if (at == std::string_view::npos) return "it does not say why";
-    return std::string(errors.substr(at + 2, errors.find('\n', at) - at - 2));
-}
-
 /// Nothing: it cannot be asked.
 std::optional<ReloadTrial> read_trial(const std::string& node, const Result<ProgramOutput>& done) {
     if (!done || (done->code != 0 && done->code != kBadConfiguration)) return {};
     ReloadTrial trial{node, "", done->output.substr(0, done->output.find(' '))};
     if (trial.key.size() != kDigestLetters) trial.key.clear();
-    if (done->code == kBadConfiguration) trial.refusal = refusal_in(done->errors);
+    if (done->code == kBadConfiguration) trial.refusal = corosync_error_in(done->errors);
     return trial;
 }
 
