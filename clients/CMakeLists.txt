@@ -48,6 +48,8 @@ add_library(cfsgate_clients STATIC
   cluster/commands/options.cc
   cluster/commands/probe.cc
   cluster/commands/pvecm.cc
+  cluster/commands/pvecm_arguments.cc
+  cluster/commands/pvecm_commands.cc
   cluster/commands/qdevice.cc
   cluster/commands/qdevice_status.cc
   cluster/commands/rekey.cc

@@ -88,17 +88,6 @@ int dispatch(std::vector<std::string> words) {
 
 int main(int argc, char** argv) {
     std::vector<std::string> words(argv + std::min(argc, 1), argv + argc);
-    if (argc > 0 && std::string_view(argv[0]).ends_with("pvecm")) {
-        if (words == std::vector<std::string>{"apiver"}) {
-            std::puts("1");  // of the join between its own releases
-            return kOk;
-        }
-        auto meant = from_pvecm(std::move(words));
-        if (!meant) {
-            std::fprintf(stderr, "pvecm: %s\n", meant.error().detail.c_str());
-            return kUsage;
-        }
-        words = std::move(*meant);
-    }
+    if (argc > 0 && std::string_view(argv[0]).ends_with("pvecm")) return run_pvecm(words);
     return dispatch(std::move(words));
 }

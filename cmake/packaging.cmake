@@ -73,12 +73,12 @@ endif()
 
 set(man_tool ${PROJECT_SOURCE_DIR}/scripts/man_pages.py)
 set(man_folder ${PROJECT_BINARY_DIR}/docs/man)
-set(man_pages cfsgate.1 cfsgate.conf.5 cfsgated.8)
+set(man_pages cfsgate.1 cfsgate.conf.5 cfsgated.8 pvecm.1)
 list(TRANSFORM man_pages PREPEND ${PROJECT_SOURCE_DIR}/docs/man/ OUTPUT_VARIABLE man_sources)
 list(TRANSFORM man_sources APPEND .in)
 set(man_files cfsgate.1.gz cfsgate.conf.5.gz cfsgated.8.gz)
 list(TRANSFORM man_files PREPEND ${man_folder}/)
-add_custom_command(OUTPUT ${man_files}
+add_custom_command(OUTPUT ${man_files} ${man_folder}/pvecm.1.gz
   COMMAND ${Python3_EXECUTABLE} -B ${man_tool} build --output ${man_folder}
     --cfsgate $<TARGET_FILE:cfsgate> --cfsgated $<TARGET_FILE:cfsgated> --version ${PROJECT_VERSION}
   DEPENDS cfsgate cfsgated ${man_tool} ${PROJECT_SOURCE_DIR}/scripts/lib/cli_reference.py
@@ -109,6 +109,10 @@ install(FILES ${generated}/pve-cluster.service ${generated}/pve-cluster/srv-pve.
 # By this name the program has the defaults of pmxcfs: for the question whether it could take its place.
 file(CREATE_LINK ../../bin/cfsgated ${generated}/pmxcfs/check/pmxcfs SYMBOLIC)
 install(FILES ${generated}/pmxcfs/check/pmxcfs DESTINATION lib/cfsgate COMPONENT cfsgate)
+
+# pve-cluster owns pvecm.1.gz. With a section suffix, `man pvecm` finds this page only in its absence.
+install(FILES ${man_folder}/pvecm.1.gz DESTINATION ${CMAKE_INSTALL_MANDIR}/man1
+  RENAME pvecm.1cfsgate.gz COMPONENT pvecm)
 
 # --- Documentation of a package, as Debian wants it ---
 

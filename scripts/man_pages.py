@@ -26,7 +26,7 @@ import cli_reference  # noqa: E402
 from cli_reference import Interface, Option  # noqa: E402
 
 REPOSITORY = pathlib.Path(__file__).resolve().parent.parent
-PAGES = ("cfsgate.1", "cfsgate.conf.5", "cfsgated.8")
+PAGES = ("cfsgate.1", "cfsgate.conf.5", "cfsgated.8", "pvecm.1")
 REFERENCE = "docs/reference/cli.md"
 COMPLETION = "etc/bash-completion/cfsgate"
 DEFAULT_CONFIG = "etc/cfsgate.conf"
@@ -76,7 +76,8 @@ def check_default_config(text: str, interface: Interface) -> Iterator[str]:
 def check_page(name: str, page: str, interface: Interface) -> Iterator[str]:
     plain = re.sub(r"\\f[A-Z]", "", page).replace("\\-", "-")
     mentioned = set(re.findall(r"(?<![\w-])--([a-z\d][\w.-]*\w)", plain))
-    for option in sorted(mentioned - interface.option_names()):
+    # pvecm has its own option table; tests/system/test_pvecm_output.py compares the page with it.
+    for option in [] if name == "pvecm.1" else sorted(mentioned - interface.option_names()):
         yield f"{name}: unknown option --{option}"
     if shutil.which("groff"):
         done = subprocess.run(["groff", "-man", "-ww", "-z", "-Tutf8", "-K", "utf8"], input=page,

@@ -12,9 +12,8 @@ import pytest
 import cfs
 import cluster
 import machines
-from harness import prerequisites
+from harness import prerequisites, proxmox_tools
 
-ROOT = os.environ.get("CFSGATE_PEER_ROOT")
 STACK = os.path.join(os.path.dirname(cfs.HERE), "support", "stack.pl")
 
 pytestmark = [
@@ -23,29 +22,6 @@ pytestmark = [
     pytest.mark.needs(prerequisites.proxmox_tools),
     pytest.mark.seconds(400),  # for keys of 4096 bits
 ]
-
-# Lower layers alone, as in machines.py. The tools know root's home by its name.
-INSTALL = r"""
-set -e
-systemctl stop cfsgated
-mkdir /run/pmxcfs
-ln -s "$2" /run/pmxcfs/pmxcfs
-if [ "$1" = / ]; then
-    mount -t overlay overlay -o lowerdir=/run/pmxcfs:/usr/bin /usr/bin
-else
-    mount -t overlay overlay -o "lowerdir=/run/pmxcfs:$1/usr/bin:/usr/bin" /usr/bin
-    for part in /usr/share/perl5 "$(perl -MConfig -e 'print $Config{vendorarch}')"; do
-        mount -t overlay overlay -o "lowerdir=$1$part:$part" "$part"
-    done
-fi
-mount --bind /etc/home /root
-cp /etc/home/.ssh/id /etc/home/.ssh/id_rsa
-cp /etc/home/.ssh/id.pub /etc/home/.ssh/id_rsa.pub
-[ -e /etc/ssh/ssh_host_rsa_key.pub ] || ssh-keygen -q -t rsa -N '' -f /etc/ssh/ssh_host_rsa_key
-echo 'PermitRootLogin yes' >/etc/ssh/sshd_config
-mkdir -p /var/log/pve/tasks
-systemctl start pve-cluster
-"""
 
 
 def tool(node, *words, code=0, timeout=200, **options):
@@ -64,7 +40,7 @@ def stack(node, *words):
 def _hosts():
     with machines.Machines(2) as hosts:
         for node in hosts.nodes:
-            tool(node, "sh", "-c", INSTALL, "sh", ROOT, cfs.program("cfsgated"))
+            proxmox_tools.install(node)
         tool(hosts[1], "pvecm", "updatecerts")
         yield hosts
 

@@ -241,6 +241,7 @@ cfsgate_test(clients_test
     clients/cluster/guest_safety_test.cc
     clients/cluster/options_test.cc
     clients/cluster/plans_test.cc
+    clients/cluster/pvecm_arguments_test.cc
     clients/cluster/qdevice_rules_test.cc
     clients/cluster/section_text_test.cc
     clients/cluster/ssh_test.cc

@@ -1,114 +1,118 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "clients/cluster/commands/pvecm.h"
 
-#include <algorithm>
-#include <array>
-#include <map>
-#include <string_view>
+#include <chrono>
+#include <cstdint>
+#include <cstdio>
+#include <thread>
+#include <variant>
+
+#include "clients/cluster/commands/pvecm_arguments.h"
+#include "clients/cluster/commands/status.h"
+#include "clients/command_table.h"
+#include "clients/status_client.h"
+#include "store/base/numbers.h"
+#include "store/base/quoting.h"
 
 namespace cfsgate::clients {
 namespace {
 
-using Words = std::vector<std::string>;
+/// Perl's die() exits with errno if that is set, and otherwise with 255.
+constexpr int kPvecmFailed = 255;
+constexpr int kPvecmNoCluster = 2;
+/// Less than the 90 s for which systemd lets pveproxy's ExecStartPre run.
+constexpr std::chrono::seconds kPvecmQuorumTimeout{80};
 
-const std::map<std::string, Words, std::less<>> kCommandsOfPvecm{
-    {"add", {"cluster", "join"}},
-    {"addnode", {"cluster", "addnode"}},
-    {"ca rotate", {"cluster", "rotate-ca"}},
-    {"create", {"cluster", "create"}},
-    {"delnode", {"cluster", "delnode"}},
-    {"expected", {"cluster", "expected"}},
-    {"help", {"cluster", "--help", "--"}},
-    {"keygen", {"cluster", "keygen"}},
-    {"mtunnel", {"cluster", "mtunnel"}},
-    {"nodes", {"cluster", "nodes"}},
-    {"qdevice remove", {"cluster", "qdevice-remove"}},
-    {"qdevice setup", {"cluster", "qdevice-setup"}},
-    {"status", {"cluster", "status"}},
-    {"updatecerts", {"cluster", "updatecerts"}},
-};
-
-/// Options without a value. One may be followed by 0 or 1 all the same.
-constexpr std::array<std::string_view, 6> kSwitches{"force",  "get_migration_ip",    "run-command",
-                                                    "silent", "unmerge-known-hosts", "use_ssh"};
-/// The checks that `--force` turned off.
-constexpr std::array<const char*, 4> kForced{"leftovers", "member", "guests", "address"};
-
-bool has(const auto& list, std::string_view word) {
-    return std::find(list.begin(), list.end(), word) != list.end();
+int pvecm_error(const std::string& text, int code = kPvecmFailed) {
+    std::fputs(text.c_str(), stderr);
+    return code;
 }
 
-Result<std::string> name_of(const std::string& option) {
-    for (const unsigned number : {0U, 1U}) {
-        if (option == "ring" + std::to_string(number) + "_addr")
-            return "link" + std::to_string(number);
-    }
-    if (option == "new_node_ip") return std::string("link0");
-    if (option.starts_with("bindnet") || option == "rrp_mode") {
-        return fail(Errno::Invalid, "--" + option +
-                                        ": corosync has no use for it any more; give each link "
-                                        "an address: --link0 ADDRESS --link1 ADDRESS");
-    }
-    return option;
+int pvecm_print(const std::string& text) {
+    std::fputs(text.c_str(), stdout);
+    return kOk;
 }
 
-/// Those that are not named need no word: every command prints what it does, and the join keeps host keys apart.
-void add_switch(const std::string& command, const std::string& option, Words& result) {
-    if (command == "mtunnel" || (command == "updatecerts" && option == "force")) {
-        result.push_back("--" + option);
-    } else if (option == "force") {
-        for (const char* const problem : kForced)
-            result.push_back(std::string("--allow=") + problem);
+/// `status`, `nodes` and `expected` have the output and exit code of corosync-quorumtool.
+int run_pvecm_quorumtool(const PvecmCall& call, const Arguments& arguments) {
+    const std::string& name = call.command->name;
+    if (name == "expected" && parse_number<std::uint32_t>(call.operands[0]).value_or(0) == 0) {
+        return pvecm_error(
+            "400 Parameter verification failed.\nexpected: must be an integer of at least 1\n" +
+            pvecm_synopsis(*call.command) + "\n");
     }
+    const auto configuration = read_cluster_configuration(arguments);
+    if (!configuration) {
+        return pvecm_error("Error: Corosync config '" + arguments.mount +
+                               "/corosync.conf' does not exist - is this node part of a cluster?\n",
+                           kPvecmNoCluster);
+    }
+    const Error failure = name == "status"  ? exec_cluster_status(*configuration)
+                          : name == "nodes" ? exec_quorumtool({"-l"})
+                                            : exec_quorumtool({"-e", call.operands[0]});
+    return pvecm_error(failure.detail + "\n");
+}
+
+bool pvecm_await_quorum(const Arguments& arguments, bool silent) {
+    const auto deadline = std::chrono::steady_clock::now() + kPvecmQuorumTimeout;
+    for (bool announced = silent;; announced = true) {
+        const auto status = ask_status(arguments.control).status;
+        if (status && status->quorate && (!status->cluster || status->cluster->is_in_sync())) {
+            return true;
+        }
+        if (std::chrono::steady_clock::now() > deadline) return false;
+        if (!announced) {
+            std::puts("waiting for the cluster file system to start and gain quorum...");
+            std::fflush(stdout);
+        }
+        std::this_thread::sleep_for(std::chrono::milliseconds(200));
+    }
+}
+
+int run_pvecm_target(const PvecmCall& call, const Command& target, const Arguments& arguments) {
+    const std::string& name = call.command->name;
+    const bool is_dry_run = arguments.has(kDryRun);
+    if (name == "status" || (name == "nodes" && !call.has_cfsgate_switch("--ask")) ||
+        (name == "expected" && !is_dry_run)) {
+        return run_pvecm_quorumtool(call, arguments);
+    }
+    if (name == "updatecerts" && !is_dry_run) {
+        const bool silent = call.is_set("silent");
+        if (!pvecm_await_quorum(arguments, silent)) {
+            return pvecm_error(
+                "cannot update the certificates: timed out waiting for quorum; see 'cfsgate "
+                "status'\n",
+                silent ? kOk : kPvecmFailed);
+        }
+        if (silent && std::freopen("/dev/null", "w", stdout) == nullptr) {
+            return pvecm_error("cannot open /dev/null\n");
+        }
+    }
+    return target.run(arguments) == kOk ? kOk : kPvecmFailed;
 }
 
 }  // namespace
 
-Result<Words> from_pvecm(Words words) {
-    if (words.empty()) return Words{"cluster", "--help"};
-    std::string command = words[0];
-    std::size_t next = 1;
-    if ((command == "ca" || command == "qdevice") && words.size() > 1)
-        command += " " + words[next++];
-    const auto known = kCommandsOfPvecm.find(command);
-    if (known == kCommandsOfPvecm.end()) {
-        return fail(Errno::Invalid,
-                    "'" + command + "': cfsgate has no such command; see cfsgate --help");
+int run_pvecm(const std::vector<std::string>& words) {
+    const auto call = parse_pvecm(words);
+    if (!call) return pvecm_error(call.error().detail);
+    const PvecmCommand& command = *call->command;
+    if (call->has_cfsgate_switch("--help")) return pvecm_print(pvecm_description(command));
+    if (command.name == "apiver") return pvecm_print("1\n");
+    if (command.name == "help") {
+        const auto text = pvecm_help(*call);
+        return text ? pvecm_print(*text) : pvecm_error(text.error().detail);
     }
-    Words result = known->second;
-    bool asks_by_ssh = false;
-    for (; next < words.size(); ++next) {
-        const std::string& word = words[next];
-        if (word == "--") {
-            result.insert(result.end(), words.begin() + static_cast<std::ptrdiff_t>(next),
-                          words.end());
-            break;
-        }
-        const std::size_t dashes = std::min(word.find_first_not_of('-'), word.size());
-        if (dashes == 0 || dashes > 2 || dashes == word.size()) {
-            result.push_back(word);
-            continue;
-        }
-        const std::size_t equals = word.find('=');
-        const std::string option = CFSGATE_TRY(name_of(word.substr(dashes, equals - dashes)));
-        const bool has_value = equals != std::string::npos;
-        if (has(kSwitches, option)) {
-            const bool next_is_flag = !has_value && next + 1 < words.size() &&
-                                      (words[next + 1] == "0" || words[next + 1] == "1");
-            if (next_is_flag) ++next;
-            if (next_is_flag ? words[next] == "0" : word.ends_with("=0")) continue;
-            asks_by_ssh |= option == "use_ssh";
-            add_switch(command, option, result);
-        } else if (option == "apiversion") {  // both sides of the join are of one kind here
-            if (!has_value) ++next;
-        } else {
-            result.push_back("--" + option + (has_value ? word.substr(equals) : ""));
-        }
+    const Command& target = *find_command(command.target);
+    const std::vector<std::string> translated = to_cfsgate_words(*call);
+    const auto parsed = parse_arguments(target, {translated.begin() + 2, translated.end()});
+    if (const auto* exit = std::get_if<EarlyExit>(&parsed)) {
+        return pvecm_error("400 Parameter verification failed.\n" + printable(exit->error) + "\n" +
+                           pvecm_synopsis(command) + "\n");
     }
-    if (command == "add" && !asks_by_ssh) result.emplace_back("--web");
-    // The original's tool, on the new node, gives it no vote when it is there.
-    if (command == "addnode") result.emplace_back("--vote-later");
-    return result;
+    const auto& arguments = std::get<Arguments>(parsed);
+    // Proxmox VE has no --json, so a caller that passes it expects cfsgate's exit codes.
+    return arguments.json ? target.run(arguments) : run_pvecm_target(*call, target, arguments);
 }
 
 }  // namespace cfsgate::clients

@@ -1,16 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
-// Calls of the original's tool `pvecm`, for scripts that go on using them. No I/O.
+// The program's behavior under the name `pvecm`. See docs/man/pvecm.1.in.
 #pragma once
 
 #include <string>
 #include <vector>
 
-#include "store/base/result.h"
-
 namespace cfsgate::clients {
 
-/// The words of `cfsgate` that do the same. Options may have one dash, as in releases before 6. Errors: Invalid,
-/// where there is nothing of the kind any more; the text says what there is instead.
-Result<std::vector<std::string>> from_pvecm(std::vector<std::string> words);
+/// `words` follow the program name. Returns the exit code.
+int run_pvecm(const std::vector<std::string>& words);
 
 }  // namespace cfsgate::clients

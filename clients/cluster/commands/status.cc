@@ -1,14 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 // The cluster as corosync has it, in the lines that `pvecm status` prints.
+#include "clients/cluster/commands/status.h"
+
 #include <unistd.h>
 
+#include <cerrno>
 #include <cstdio>
+#include <utility>
 
 #include "clients/cluster/executor/run.h"
 #include "clients/commands.h"
 #include "clients/status_client.h"
 #include "clients/text/json_fields.h"
 #include "clients/text/output.h"
+#include "store/base/base64.h"
 #include "store/base/files.h"
 #include "store/model/corosync_conf.h"
 #include "store/model/limits.h"
@@ -37,22 +42,50 @@ int run_cluster_status(const Arguments& arguments) {
             {{"ok", true}, {"cluster", field(answer.document, {responses::Status::kCluster})}});
         return kOk;
     }
-    const std::string corosync_conf = arguments.text(kCorosyncConf);
-    const auto text = read_small_file(corosync_conf, limits::kFileBytesMax);
-    if (!text) {
-        return refuse(arguments, text.error().detail + "; is this node in a cluster?", kFailed);
-    }
-    const auto parsed = parse_corosync_conf(*text);
-    if (!parsed) {
-        return refuse(arguments, corosync_conf + " " + parsed.error().detail, kFailed);
-    }
-    print_totem(parsed->section("totem"));
-    std::fflush(stdout);
-    ::execlp("corosync-quorumtool", "corosync-quorumtool", "-siH", nullptr);
-    return refuse(arguments, "corosync-quorumtool cannot be run", kFailed);
+    const auto configuration = read_cluster_configuration(arguments);
+    if (!configuration) return refuse(arguments, "this node is not part of a cluster", kFailed);
+    return refuse(arguments, exec_cluster_status(*configuration).detail, kFailed);
 }
 
 }  // namespace
+
+std::optional<std::string> read_cluster_configuration(const Arguments& arguments) {
+    const std::string path =
+        arguments.has(kCorosyncConf) ? arguments.text(kCorosyncConf) : default_paths::kCorosyncConf;
+    if (path == default_paths::kCorosyncConf) {
+        const Answer answer = ask(arguments.control, requests::Get{std::string(kCorosyncConfFile)});
+        if (answer.error.name == "NotFound") return {};
+        if (answer.response) {
+            if (auto text = decode_base64(text_field(*answer.response, {"data"}))) return *text;
+        }
+    }
+    auto text = read_small_file(path, limits::kFileBytesMax);
+    if (!text || is_example(*text)) return {};
+    return std::move(*text);
+}
+
+Error exec_quorumtool(std::vector<std::string> options) {
+    std::string program = "corosync-quorumtool";
+    std::vector<char*> words{program.data()};
+    for (std::string& option : options) words.push_back(option.data());
+    words.push_back(nullptr);
+    std::fflush(stdout);
+    ::execvp(program.c_str(), words.data());
+    // The PATH of cron jobs and monitoring agents often lacks /usr/sbin.
+    if (errno == ENOENT) ::execv(("/usr/sbin/" + program).c_str(), words.data());
+    return fail_posix(errno, "cannot run " + program).value();
+}
+
+Error exec_cluster_status(const std::string& configuration) {
+    // corosync may still run with an earlier version, and its quorum is what the caller asked for.
+    if (const auto parsed = parse_corosync_conf(configuration)) {
+        print_totem(parsed->section("totem"));
+    } else {
+        std::fprintf(stderr, "cannot parse corosync.conf: %s\n",
+                     printable(parsed.error().detail).c_str());
+    }
+    return exec_quorumtool({"-siH"});
+}
 
 const Command kClusterStatusCommand{
     .name = "cluster status",

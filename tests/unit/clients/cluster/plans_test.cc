@@ -5,7 +5,6 @@
 
 #include <gtest/gtest.h>
 
-#include "clients/cluster/commands/pvecm.h"
 #include "clients/cluster/formats/join_text.h"
 #include "clients/cluster/node/network_probe.h"
 #include "clients/cluster/plans/separate_tree.h"
@@ -565,34 +564,6 @@ TEST(JoinText, IsThatOfTheWebPage) {
     for (const std::string& bad : {std::string(), std::string("n1"), text.substr(0, 100)}) {
         EXPECT_FALSE(read_join_text(bad)) << bad;
     }
-}
-
-TEST(Pvecm, OldCallsGoOn) {
-    const auto meant = [](const Texts& words) { return from_pvecm(words).value(); };
-    EXPECT_EQ(meant({"status"}), (Texts{"cluster", "status"}));
-    EXPECT_EQ(meant({"create", "lab", "-votes", "2", "--link0=10.0.0.1"}),
-              (Texts{"cluster", "create", "lab", "--votes", "2", "--link0=10.0.0.1"}));
-    EXPECT_EQ(meant({"add", "node1", "-ring0_addr", "10.0.0.2", "--use_ssh"}),
-              (Texts{"cluster", "join", "node1", "--link0", "10.0.0.2"}));
-    EXPECT_EQ(meant({"add", "node1", "--use_ssh", "0", "--fingerprint", "AA:BB"}),
-              (Texts{"cluster", "join", "node1", "--fingerprint", "AA:BB", "--web"}));
-    EXPECT_EQ(meant({"addnode", "node2", "--force", "1", "--new_node_ip", "10.0.0.2",
-                     "--apiversion", "1"}),
-              (Texts{"cluster", "addnode", "node2", "--allow=leftovers", "--allow=member",
-                     "--allow=guests", "--allow=address", "--link0", "10.0.0.2", "--vote-later"}));
-    EXPECT_EQ(meant({"updatecerts", "--force", "--silent", "1"}),
-              (Texts{"cluster", "updatecerts", "--force"}));
-    EXPECT_EQ(meant({"ca", "rotate"}), (Texts{"cluster", "rotate-ca"}));
-    EXPECT_NE(from_pvecm({"create", "x", "-rrp_mode", "passive"}).error().detail.find("--link0"),
-              std::string::npos);
-    EXPECT_EQ(meant({"qdevice", "setup", "10.0.0.9"}),
-              (Texts{"cluster", "qdevice-setup", "10.0.0.9"}));
-    EXPECT_EQ(
-        meant({"mtunnel", "-migration_network", "10.0.0.0/24", "-get_migration_ip"}),
-        (Texts{"cluster", "mtunnel", "--migration_network", "10.0.0.0/24", "--get_migration_ip"}));
-    EXPECT_EQ(meant({"mtunnel", "--run-command", "1", "--", "cat", "--silent"}),
-              (Texts{"cluster", "mtunnel", "--run-command", "--", "cat", "--silent"}));
-    EXPECT_FALSE(from_pvecm({"rename"}));
 }
 
 Texts actions(const KeptGuests& kept) {
