@@ -110,6 +110,7 @@ add_library(cfsgate_clients STATIC
   command_process.cc
   command_table.cc
   commands/abort.cc
+  commands/acknowledge.cc
   commands/backup.cc
   commands/backup_job.cc
   commands/cat.cc

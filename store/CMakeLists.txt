@@ -58,6 +58,7 @@ add_library(cfsgate_store STATIC
   files/journal_tail.cc
   files/layout.cc
   files/new_store.cc
+  files/notices.cc
   files/orphaned_lock.cc
   files/segment.cc
   files/snapshot.cc

@@ -50,6 +50,26 @@ void add_store_trouble(const responses::Status& status, std::vector<Trouble>& fo
     }
 }
 
+void add_startup_trouble(const responses::Status& status, std::vector<Trouble>& found) {
+    for (const responses::Notice& notice : status.notices) {
+        std::string what = notice.message + " (" + time_text(notice.time) + ")";
+        if (!notice.location.empty()) {
+            what += notice.location.starts_with('@')
+                        ? ". That data is in the snapshot " + notice.location.substr(1)
+                        : ". That data is in " + notice.location;
+            what += ", which contains secrets";
+        }
+        found.push_back({what, "When you have reviewed this: cfsgate acknowledge " + notice.id});
+    }
+    if (status.config_db && status.config_db->edited) {
+        found.push_back({"config.db was edited", "Restart the service to apply the edits"});
+    }
+    if (status.config_db && status.config_db->unmerged) {
+        found.push_back({"Edits of config.db are not applied yet: " + *status.config_db->unmerged,
+                         "They are applied as soon as this node can write"});
+    }
+}
+
 void add_internal_trouble(const responses::Status& status, std::vector<Trouble>& found) {
     const std::uint64_t errors = status.internal_errors;
     if (errors == 0) return;
@@ -225,6 +245,7 @@ std::string successor_fact(const responses::Status& status) {
 std::vector<Trouble> find_trouble(const responses::Status& status) {
     std::vector<Trouble> found;
     add_store_trouble(status, found);
+    add_startup_trouble(status, found);
     add_internal_trouble(status, found);
     add_malformed_fields(status, found);
     if (status.cluster) add_cluster_trouble(*status.cluster, found);

@@ -134,6 +134,14 @@ groups:
           summary: "The last successful backup of {{ $labels.instance }} is {{ $value | humanizeDuration }} old"
           action: "Run journalctl -u cfsgate-backup for the cause"
 
+      - alert: CfsgateDataSetAside
+        expr: cfsgate_notices > 0
+        for: 30s
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} replaced or set aside data"
+          action: "Run cfsgate status for the details, then cfsgate acknowledge"
+
       - alert: CfsgateClockWrong
         expr: abs(cfsgate_time_seconds - timestamp(cfsgate_time_seconds)) > 5
         for: 1m

@@ -51,6 +51,7 @@ struct Status {
     Tree tree;
     Store store;
     std::optional<ConfigDb> config_db;
+    std::vector<Notice> notices;
     std::optional<Backup> backup;
     std::optional<MassRemoval> mass_removal;
     std::optional<Restore> restore;
@@ -95,6 +96,7 @@ struct Status {
         field("tree", self.tree);
         field("store", self.store);
         field("config_db", self.config_db);
+        field("notices", self.notices);
         field("backup", self.backup);
         field("guard", self.mass_removal);
         field(kRestore, self.restore);

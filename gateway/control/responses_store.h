@@ -101,10 +101,32 @@ struct Store {
 struct ConfigDb {
     std::optional<std::int64_t> written;
     std::optional<std::string> failure;  ///< set while config.db is out of date
+    bool edited = false;                 ///< it has edits that the next start merges
+    /// Why the edits that this start found are not applied yet, for display.
+    std::optional<std::string> unmerged;
 
     static void fields(auto& self, auto&& field) {
         field("written", self.written);
         field("failure", self.failure);
+        field("edited", self.edited);
+        field("unmerged", self.unmerged);
+    }
+};
+
+/// Data was replaced or set aside, and the administrator has not acknowledged it yet.
+struct Notice {
+    std::string id;
+    std::string kind;
+    std::int64_t time = 0;
+    std::string location;  ///< a path, or "@" and a snapshot name; empty if there is no data
+    std::string message;   ///< for display
+
+    static void fields(auto& self, auto&& field) {
+        field("id", self.id);
+        field("kind", self.kind);
+        field("time", self.time);
+        field("location", self.location);
+        field("message", self.message);
     }
 };
 

@@ -33,6 +33,7 @@ WELL = {
     "cfsgate_time_seconds": "0+15x60",
     "cfsgate_internal_errors_total": 0,
     "cfsgate_backup_time_seconds": 0,
+    "cfsgate_notices": 0,
     "cfsgate_start_time_seconds": -86400,
 }
 
@@ -67,6 +68,7 @@ CASES = [
     ({'cfsgate_certificate_end_seconds{path="pve-root-ca.pem"}': 6 * 86400}, ["CfsgateCertificateEnds"]),
     ({"cfsgate_time_seconds": "10+15x60"}, ["CfsgateClockWrong"]),
     ({"cfsgate_internal_errors_total": "0+0x20 1+0x40"}, ["CfsgateInternalError"]),
+    ({"cfsgate_notices": 1}, ["CfsgateDataSetAside"]),
     ({"cfsgate_backup_time_seconds": -3 * 86400}, ["CfsgateBackupOld"]),
     ({"cfsgate_backup_time_seconds": -3 * 86400, "cfsgate_start_time_seconds": 0}, []),
 ]

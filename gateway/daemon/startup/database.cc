@@ -10,6 +10,7 @@
 #include "gateway/daemon/startup/database_choice.h"
 #include "store/base/files.h"
 #include "store/config_db/known_config_db.h"
+#include "store/files/notices.h"
 #include "store/model/corosync_conf.h"
 #include "store/model/limits.h"
 
@@ -106,6 +107,18 @@ std::function<Status()> Database::renew_copy() {
 }
 
 void Database::report(responses::Status& status) const {
+    auto notices = store::list_notices(directory_);
+    if (!notices) {
+        notices = std::vector{
+            store::Notice{.id = {},
+                          .kind = "unreadable",
+                          .location = {},
+                          .message = "Notices cannot be read: " + notices.error().detail}};
+    }
+    for (const store::Notice& notice : *notices) {
+        status.notices.push_back(
+            {notice.id, notice.kind, notice.time, notice.location, notice.message});
+    }
     if (!keeper_) return;
     responses::ConfigDb part;
     struct stat info {};

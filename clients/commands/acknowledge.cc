@@ -1,0 +1,57 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <string>
+#include <vector>
+
+#include "clients/commands.h"
+#include "clients/control_client.h"
+#include "clients/text/output.h"
+#include "gateway/control/responses.h"
+#include "store/files/notices.h"
+
+namespace cfsgate::clients {
+namespace {
+
+/// The directory whose notices `cfsgate status` shows with the same options.
+std::string notice_directory(const Arguments& arguments) {
+    if (arguments.state_given) return arguments.state;
+    const Answer answer = ask(arguments.control, requests::Status{});
+    if (!answer.response) return arguments.state;
+    return responses::decode_status(*answer.response).store.directory;
+}
+
+Result<std::vector<std::string>> acknowledge_notices(const Arguments& arguments) {
+    const std::string directory = notice_directory(arguments);
+    std::vector<std::string> ids = arguments.operands;
+    const auto notices = CFSGATE_TRY(store::list_notices(directory));
+    if (ids.empty()) {
+        for (const store::Notice& notice : notices) ids.push_back(notice.id);
+    }
+    for (const std::string& id : ids) CFSGATE_TRY(store::acknowledge_notice(directory, id));
+    return ids;
+}
+
+int run_acknowledge(const Arguments& arguments) {
+    const auto ids = acknowledge_notices(arguments);
+    if (!ids) return report({kFailed, ids.error().detail});
+    if (arguments.json) {
+        print_json({{"ok", true}, {"acknowledged", *ids}});
+    } else {
+        print_line(ids->empty() ? "no notices to acknowledge" : "acknowledged " + joined(*ids));
+    }
+    return kOk;
+}
+
+}  // namespace
+
+const Command kAcknowledgeCommand{
+    .name = "acknowledge",
+    .operands = "[ID]",
+    .summary = "Clear notices about replaced or set-aside data",
+    .description =
+        "Clears the notice ID, or all notices of this node, from 'cfsgate status'. The data is not "
+        "deleted. Works whether or not the daemon is running.",
+    .examples = {"cfsgate acknowledge"},
+    .run = run_acknowledge,
+};
+
+}  // namespace cfsgate::clients
