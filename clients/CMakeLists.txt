@@ -74,6 +74,7 @@ add_library(cfsgate_clients STATIC
   cluster/formats/node_names.cc
   cluster/formats/reload_rules.cc
   cluster/formats/section_text.cc
+  cluster/formats/ssh_keys.cc
   cluster/join_server/join_routes.cc
   cluster/join_server/legacy_requests.cc
   cluster/join_server/local_member.cc
@@ -96,6 +97,7 @@ add_library(cfsgate_clients STATIC
   cluster/node/reload_check.cc
   cluster/node/remote_hosts.cc
   cluster/node/ssh.cc
+  cluster/node/ssh_access.cc
   cluster/node/ssh_join_endpoint.cc
   cluster/node/store_swap.cc
   cluster/node/token_join_endpoint.cc

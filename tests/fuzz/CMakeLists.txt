@@ -29,6 +29,12 @@ cfsgate_fuzz(ipc_connection
 cfsgate_fuzz(ipc_request
   SOURCES ipc_request.cc
   LIBRARIES cfsgate_ipc cfsgate_nfs cfsgate_test_support)
+cfsgate_fuzz(join_request
+  SOURCES join_request.cc
+  LIBRARIES cfsgate_clients)
+cfsgate_fuzz(join_token
+  SOURCES join_token.cc
+  LIBRARIES cfsgate_clients)
 cfsgate_fuzz(journal_record
   SOURCES journal_record.cc
   LIBRARIES cfsgate_store)

@@ -70,10 +70,14 @@ class Machines(cluster.Cluster):
         for node in self.nodes:
             self.start(node)
 
+    def program(self, node, name):
+        """The path of the program that is installed on this node."""
+        return cfs.program(name)
+
     def start(self, node):
         """What a host does when it is switched on. Those with a cluster come back to it."""
-        node.exec("sh", "-c", INSTALL, "sh", self.directory, cfs.program("cfsgated"),
-                  cfs.program("cfsgate"), SYSTEMCTL, self.pvecm, check=True)
+        node.exec("sh", "-c", INSTALL, "sh", self.directory, self.program(node, "cfsgated"),
+                  self.program(node, "cfsgate"), SYSTEMCTL, self.pvecm, check=True)
         if self.catch_up:
             node.exec("touch", "/run/units/catch-up", check=True)
         node.spawn("dropbear", "-F", "-E", "-R", log="ssh")

@@ -248,6 +248,9 @@ cfsgate_test(clients_test
     clients/cluster/preflight_test.cc
     clients/cluster/without_quorum_test.cc
     clients/cluster/web_texts_test.cc
+    clients/cluster/join_routes_test.cc
+    clients/cluster/ssh_keys_test.cc
+    clients/cluster/token_join_endpoint_test.cc
     clients/cluster/rename_node_test.cc
     clients/cluster/witness_test.cc
     clients/corosync_settings_test.cc
@@ -263,7 +266,7 @@ cfsgate_test(clients_test
     clients/text/moment_test.cc
     clients/text/output_test.cc
     clients/text/status_test.cc
-  LIBRARIES cfsgate_clients cfsgate_test_support PkgConfig::CRYPTO)
+  LIBRARIES cfsgate_clients cfsgate_http cfsgate_test_support PkgConfig::CRYPTO)
 
 # The headers of libnfs and of the system's RPC library cannot be read together.
 set_source_files_properties(gateway/nfs/libnfs_codec.cc gateway/nfs/nfs_client.cc

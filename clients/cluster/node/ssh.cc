@@ -1,7 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "clients/cluster/node/ssh.h"
 
+#include <algorithm>
+#include <cctype>
 #include <filesystem>
+#include <future>
 #include <mutex>
 #include <optional>
 #include <system_error>
@@ -23,6 +26,25 @@ bool lacks_host_key(const Result<ProgramOutput>& done) {
 bool may_list_host(const std::string& known_hosts, const std::string& name) {
     return known_hosts.find(name) != std::string::npos ||
            known_hosts.find("|1|") != std::string::npos;
+}
+
+std::string last_line_of(const std::string& text) {
+    const std::string lines = text.substr(0, text.find_last_not_of("\r\n") + 1);
+    return lines.substr(lines.rfind('\n') + 1);
+}
+
+/// `output` is that of `uname -n`, possibly after a greeting from the shell.
+bool reports_host_name(const std::string& output, const std::string& name) {
+    const std::string full_name = last_line_of(output);
+    const std::string reported = full_name.substr(0, full_name.find('.'));
+    return std::equal(reported.begin(), reported.end(), name.begin(), name.end(),
+                      [](unsigned char left, unsigned char right) {
+                          return std::tolower(left) == std::tolower(right);
+                      });
+}
+
+std::string first_address_of(const ListedNode& member) {
+    return member.addresses.empty() ? member.name : member.addresses.begin()->second;
 }
 
 /// ssh closes the descriptors that it inherits, so it has to open those of this process.
@@ -65,6 +87,13 @@ struct SshClient::Route {
     }
 };
 
+struct SshClient::Attempt {
+    Route route;
+    Result<ProgramOutput> result;
+
+    bool has_connected() const { return ssh_failure(result).empty(); }
+};
+
 struct SshClient::VerifiedRoutes {
     std::optional<Route> find(const std::string& host) {
         const std::lock_guard lock(mutex);
@@ -74,6 +103,11 @@ struct SshClient::VerifiedRoutes {
     void add(const std::string& host, const Route& route) {
         const std::lock_guard lock(mutex);
         by_host.insert_or_assign(host, route);
+    }
+
+    void forget(const std::string& host) {
+        const std::lock_guard lock(mutex);
+        by_host.erase(host);
     }
 
     std::mutex mutex;
@@ -88,8 +122,8 @@ SshClient::SshClient(const std::string& local_configuration, const ReadFile& rea
         if (!configuration) continue;
         for (const ListedNode& member : members_of(*configuration)) {
             host_keys_.try_emplace(member.name);
-            members_[member.name] = member.name;
-            for (const auto& [link, address] : member.addresses) members_[address] = member.name;
+            members_[member.name] = member;
+            for (const auto& [link, address] : member.addresses) members_[address] = member;
         }
     }
     if (host_keys_.empty()) return;
@@ -100,7 +134,9 @@ SshClient::SshClient(const std::string& local_configuration, const ReadFile& rea
         keys = read("nodes/" + name + "/ssh_known_hosts");
         if (keys.empty() && may_list_host(shared_keys, name)) keys = shared_keys;
         const std::string address = text_field(membership, {"nodelist", name.c_str(), "ip"});
-        if (!address.empty()) members_.try_emplace(address, name);
+        if (address.empty()) continue;
+        node_ips_[name] = address;
+        members_.try_emplace(address, members_.at(name));
     }
 }
 
@@ -118,47 +154,112 @@ std::vector<SshClient::Route> SshClient::routes_to(const std::string& member,
     return routes;
 }
 
-Result<ProgramOutput> SshClient::probe(std::vector<Route>& routes, std::chrono::seconds limit) {
-    auto first = routes.front().run({"true"}, limit, {});
-    if (!lacks_host_key(first)) return first;
-    for (std::size_t i = 1; i < routes.size(); ++i) {
-        auto done = routes[i].run({"true"}, limit, {});
-        if (lacks_host_key(done)) continue;
-        std::swap(routes.front(), routes[i]);
-        return done;
+std::vector<std::string> SshClient::addresses_of(const ListedNode& member,
+                                                 const std::string& first) const {
+    std::vector<std::string> addresses{first};
+    const auto add = [&](const std::string& address) {
+        if (!contains(addresses, address)) addresses.push_back(address);
+    };
+    if (const auto ip = node_ips_.find(member.name); ip != node_ips_.end()) add(ip->second);
+    add(member.name);
+    for (const auto& [link, address] : member.addresses) add(address);
+    return addresses;
+}
+
+SshClient::Attempt SshClient::try_address(const std::string& member, const std::string& address,
+                                          const std::vector<std::string>& words,
+                                          std::chrono::seconds limit) const {
+    const std::vector<Route> routes = routes_to(member, address);
+    Attempt first{routes.front(), routes.front().run(words, limit, {})};
+    for (std::size_t i = 1; i < routes.size() && lacks_host_key(first.result); ++i) {
+        Attempt next{routes[i], routes[i].run(words, limit, {})};
+        if (!lacks_host_key(next.result)) return next;
     }
     return first;
 }
 
+SshClient::Attempt SshClient::find_route(const ListedNode& member, const std::string& first,
+                                         std::chrono::seconds limit) const {
+    // The other addresses are tried concurrently, so an offline node costs only one timeout.
+    constexpr std::chrono::seconds kHeadStart{2};
+    const auto start = [&](const std::string& address, const std::vector<std::string>& words) {
+        return std::async(std::launch::async, &SshClient::try_address, this, member.name, address,
+                          words, limit);
+    };
+    const std::shared_future<Attempt> preferred = start(first, {"true"});
+    if (preferred.wait_for(kHeadStart) == std::future_status::ready &&
+        preferred.get().has_connected()) {
+        return preferred.get();
+    }
+    std::vector<std::future<Attempt>> others;
+    for (const std::string& address : addresses_of(member, first)) {
+        if (address != first) others.push_back(start(address, {"uname", "-n"}));
+    }
+    if (preferred.get().has_connected()) return preferred.get();
+    for (std::future<Attempt>& other : others) {
+        Attempt attempt = other.get();
+        if (!attempt.has_connected()) continue;
+        const bool is_link =
+            std::any_of(member.addresses.begin(), member.addresses.end(),
+                        [&](const auto& link) { return link.second == attempt.route.address; });
+        if (is_link || reports_host_name(attempt.result->output, member.name)) return attempt;
+    }
+    return preferred.get();
+}
+
+Result<ProgramOutput> SshClient::run_at(const ListedNode& member, const std::string& first,
+                                        const std::vector<std::string>& words,
+                                        std::chrono::seconds limit, std::string_view input) const {
+    const std::string key = member.name + " " + first;
+    std::optional<Route> route = verified_->find(key);
+    if (!route) {
+        Attempt found = find_route(member, first, limit);
+        if (!found.has_connected()) return std::move(found.result);
+        route = std::move(found.route);
+        verified_->add(key, *route);
+    }
+    auto done = route->run(words, limit, input);
+    // The next command may get through on another link.
+    if (!ssh_failure(done).empty()) verified_->forget(key);
+    return done;
+}
+
 Result<ProgramOutput> SshClient::run(const std::string& host, const std::vector<std::string>& words,
                                      std::chrono::seconds limit, std::string_view input) const {
-    if (const auto route = verified_->find(host)) return route->run(words, limit, input);
-    const auto member = members_.find(host);
-    auto routes = routes_to(member == members_.end() ? "" : member->second, host);
-    if (routes.size() > 1) {
-        auto probed = probe(routes, limit);
-        if (!ssh_failure(probed).empty()) return probed;
-        verified_->add(host, routes.front());
-    }
-    return routes.front().run(words, limit, input);
+    const std::string address = without_root_user(host);
+    const auto member = members_.find(address);
+    if (member == members_.end()) return Route{.address = address}.run(words, limit, input);
+    return run_at(member->second, address, words, limit, input);
 }
 
 Result<ProgramOutput> SshClient::run(const ListedNode& member,
                                      const std::vector<std::string>& words,
                                      std::chrono::seconds limit, std::string_view input) const {
-    Result<ProgramOutput> first = fail(Errno::NotFound, member.name + " has no address");
-    for (const auto& [link, address] : member.addresses) {
-        auto routes = routes_to(member.name, address);
-        auto probed = probe(routes, limit);
-        if (ssh_failure(probed).empty()) return routes.front().run(words, limit, input);
-        if (link == member.addresses.begin()->first) first = std::move(probed);
-    }
-    return first;
+    return run_at(member, first_address_of(member), words, limit, input);
+}
+
+Result<ProgramOutput> SshClient::probe(const ListedNode& member, std::chrono::seconds limit) const {
+    return find_route(member, first_address_of(member), limit).result;
+}
+
+Result<ProgramOutput> SshClient::probe_like_proxmox(const ListedNode& member,
+                                                    std::chrono::seconds limit) const {
+    const auto ip = node_ips_.find(member.name);
+    const auto keys = host_keys_.find(member.name);
+    const Route route{.address = ip == node_ips_.end() ? member.name : ip->second,
+                      .alias = member.name,
+                      .host_keys = keys == host_keys_.end() ? "" : keys->second};
+    return route.run({"true"}, limit, {});
+}
+
+std::string without_root_user(const std::string& host) {
+    constexpr std::string_view kRootUser = "root@";
+    return host.starts_with(kRootUser) ? host.substr(kRootUser.size()) : host;
 }
 
 std::string reason_of_ssh(const ProgramOutput& said) {
-    const std::string lines = said.errors.substr(0, said.errors.find_last_not_of("\r\n") + 1);
-    return lines.empty() ? "no answer" : lines.substr(lines.rfind('\n') + 1);
+    const std::string line = last_line_of(said.errors);
+    return line.empty() ? "no response" : line;
 }
 
 std::string ssh_failure(const Result<ProgramOutput>& done) {

@@ -102,6 +102,50 @@ TEST_F(MemberSsh, AppliesNoMembersKeyToAnotherHost) {
               "Host key verification failed.");
 }
 
+TEST_F(MemberSsh, FindsAMemberAtItsOtherAddressesAndUnderItsName) {
+    install("uname", "echo NODE2.example.org\n");
+    const ListedNode node{"node2", 2, 1, {{0, "10.0.0.2"}, {1, "10.1.0.2"}}};
+    for (const std::string target : {"root@10.5.0.2", "root@node2", "root@10.1.0.2"}) {
+        accept_if("[ $target = " + target + " ]");
+        EXPECT_EQ(proxmox_client().run(node, {"echo $target"}, kLimit).value().output,
+                  target + "\n");
+    }
+    accept_if("[ $target = root@node2 ]");
+    EXPECT_EQ(echo(client(), "$target"), "root@node2\n");
+}
+
+TEST_F(MemberSsh, RunsNothingOnAnotherHostThatHasTheMembersName) {
+    install("uname", "echo node1\n");
+    accept_if("[ $target = root@node2 ]");
+    EXPECT_EQ(ssh_failure(client().run("10.0.0.2", {"touch", file("ran")}, kLimit)),
+              "Host key verification failed.");
+    EXPECT_FALSE(exists(file("ran")));
+}
+
+TEST_F(MemberSsh, LooksForAnotherRouteAfterTheKnownOneFails) {
+    install("uname", "echo node2\n");
+    const SshClient ssh = proxmox_client();
+    accept_if("true");
+    EXPECT_EQ(echo(ssh, "$target"), "root@10.0.0.2\n");
+    accept_if("[ $target = root@10.5.0.2 ]");
+    EXPECT_EQ(echo(ssh, "$target"), "");
+    EXPECT_EQ(echo(ssh, "$target"), "root@10.5.0.2\n");
+}
+
+TEST_F(MemberSsh, AcceptsAHostWithTheUserName) {
+    accept_if("true");
+    EXPECT_EQ(echo(SshClient(), "$target", "root@n1"), "root@n1\n");
+}
+
+TEST_F(MemberSsh, TellsProxmoxVesRouteFromTheOthers) {
+    const ListedNode node{"node2", 2, 1, {{0, "10.0.0.2"}}};
+    accept_if(kKnownByAddress);
+    EXPECT_EQ(ssh_failure(proxmox_client().probe(node, kLimit)), "");
+    EXPECT_NE(ssh_failure(proxmox_client().probe_like_proxmox(node, kLimit)), "");
+    accept_if(std::string("[ $target = root@10.5.0.2 ] && ") + kClusterKey);
+    EXPECT_EQ(ssh_failure(proxmox_client().probe_like_proxmox(node, kLimit)), "");
+}
+
 TEST_F(MemberSsh, NeverRepeatsACommandThatFailsLikeSsh) {
     accept_if("true");
     const Texts command{"cat >>" + file("runs") +

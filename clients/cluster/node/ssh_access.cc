@@ -1,0 +1,97 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "clients/cluster/node/ssh_access.h"
+
+#include <pwd.h>
+
+#include <array>
+#include <chrono>
+#include <filesystem>
+#include <future>
+#include <system_error>
+
+#include "clients/command_process.h"
+#include "store/base/default_paths.h"
+#include "store/base/files.h"
+
+namespace cfsgate::clients {
+namespace {
+
+constexpr std::chrono::seconds kLoginTestTimeout{12};
+
+Status ensure_root_key() {
+    const std::string directory = root_ssh_directory();
+    for (const char* const name : {"id_rsa", "id_ecdsa", "id_ed25519"}) {
+        if (exists(directory + "/" + name)) return {};
+    }
+    // Proxmox VE distributes only id_rsa. Without -f, ssh-keygen would prompt for the path.
+    std::error_code error;
+    if (std::filesystem::create_directory(directory, error)) {
+        std::filesystem::permissions(directory, std::filesystem::perms::owner_all, error);
+    }
+    if (error) return fail_posix(error.value(), "cannot create " + directory);
+    constexpr std::chrono::seconds kKeygenTimeout{120};
+    const ProgramOutput made = CFSGATE_TRY(read_program(
+        {"ssh-keygen", "-q", "-t", "rsa", "-b", "4096", "-N", "", "-f", directory + "/id_rsa"},
+        kKeygenTimeout));
+    if (made.code == 0) return {};
+    return fail(Errno::InputOutput, "cannot generate root's SSH key: " + reason_of_ssh(made));
+}
+
+}  // namespace
+
+std::string root_ssh_directory() {
+    constexpr std::size_t kEntryBytes = 4096;
+    std::array<char, kEntryBytes> strings{};
+    passwd entry{};
+    passwd* found = nullptr;
+    const bool known =
+        ::getpwuid_r(0, &entry, strings.data(), strings.size(), &found) == 0 && found != nullptr;
+    return std::string(known ? entry.pw_dir : "/root") + "/.ssh";
+}
+
+bool shares_authorized_keys() {
+    std::error_code not_a_link;
+    return std::filesystem::read_symlink(root_ssh_directory() + "/authorized_keys", not_a_link) ==
+           std::string(default_paths::kMountPoint) + "/priv/authorized_keys";
+}
+
+Status copy_ssh_key(const SshClient& ssh, const std::string& host) {
+    const auto login_failure = [&] {
+        return ssh_failure(ssh.run(host, {"true"}, kLoginTestTimeout));
+    };
+    if (login_failure().empty()) return {};
+    CFSGATE_TRY(ensure_root_key());
+    const std::string target = "root@" + without_root_user(host);
+    // ssh prompts on the terminal, not on its standard input.
+    const int code = CFSGATE_TRY(feed_program({"ssh-copy-id", target}, ""));
+    const std::string failure = login_failure();
+    if (code == 0 && failure.empty()) return {};
+    return fail(Errno::NoAccess, "cannot copy root's SSH key to " + host + ": " +
+                                     (failure.empty() ? "ssh-copy-id failed" : failure) +
+                                     "; check that 'ssh " + target + "' works");
+}
+
+std::vector<MemberSshCheck> check_member_ssh(const SshClient& ssh,
+                                             const std::vector<ListedNode>& members) {
+    const bool is_proxmox = shares_authorized_keys();
+    const auto check = [&](const ListedNode& member) {
+        MemberSshCheck result{.node = member.name, .error = "", .next_step = ""};
+        result.error = ssh_failure(is_proxmox ? ssh.probe_like_proxmox(member, kLoginTestTimeout)
+                                              : ssh.probe(member, kLoginTestTimeout));
+        if (result.error.empty()) return result;
+        result.next_step = is_proxmox ? "run 'pvecm updatecerts' here and on " + member.name
+                                      : "run 'ssh-copy-id root@" + member.name + "' here";
+        return result;
+    };
+    std::vector<std::future<MemberSshCheck>> running;
+    running.reserve(members.size());
+    for (const ListedNode& member : members) {
+        running.push_back(std::async(std::launch::async, check, member));
+    }
+    std::vector<MemberSshCheck> results;
+    results.reserve(running.size());
+    for (auto& one : running) results.push_back(one.get());
+    return results;
+}
+
+}  // namespace cfsgate::clients
