@@ -62,8 +62,16 @@ OURS = {
     "gateway/p9/": ["store/base/", "store/model/limits.h", "gateway/net/", *FACADE],
     "gateway/http/": ["store/base/", "gateway/net/"],
     "gateway/rrd/": ["store/base/", "replication/values/metric_file.h"],
+    "gateway/lifecycle/": ["store/base/", "gateway/control/responses.h"],
+    "gateway/membership/": ["store/", "replication/", "gateway/file_system/", "gateway/net/",
+                            "gateway/lifecycle/", "gateway/control/responses.h"],
     "gateway/control/": ["store/", "replication/", "gateway/file_system/",
+                         "gateway/membership/forced_quorum.h",
                          "gateway/nfs/service.h", "gateway/net/"],
+    "gateway/daemon/handover/machine.": [],
+    "gateway/daemon/handover/": ["store/base/", "gateway/fuse/mount.h", "gateway/daemon/probe.h",
+                                 "gateway/daemon/exit_codes.h", "gateway/daemon/stop_signals.h",
+                                 "gateway/daemon/handover/machine.h"],
     "gateway/daemon/": ["store/", "replication/", "gateway/"],
     "clients/": ["store/", "gateway/control/requests.h", "gateway/control/responses.h"],
     "clients/cluster/join_server/invite_main.cc": ["store/", "clients/", "gateway/http/"],
@@ -73,11 +81,11 @@ OURS = {
 }
 # The commands read the old database through its own interface, and LMDB not at all.
 NEVER = {"clients/": ["store/lmdb/"], "gateway/control/": ["store/lmdb/"],
-         "gateway/daemon/": ["store/lmdb/"]}
+         "gateway/daemon/": ["store/lmdb/"], "gateway/membership/": ["store/lmdb/"]}
 
 # Headers of ours that cost much to compile: who may include them.
 COSTLY = {"store/base/json.h": ["store/base/json.cc", "store/base/json_bytes.",
-                                "gateway/control/", "gateway/daemon/",
+                                "gateway/control/", "gateway/daemon/", "gateway/membership/",
                                 "gateway/nfs/service.h", "clients/", "tests/"]}
 
 # Library (start of the name in <...>): who may include it. Every other header in <...> belongs to
@@ -250,6 +258,9 @@ def self_test():
         ("gateway/net/caller.cc", '"gateway/fuse/mount.h"'),
         ("gateway/daemon/daemon.cc", "<fuse3/fuse_lowlevel.h>"),
         ("gateway/daemon/daemon.cc", "<rpc/rpc.h>"),
+        ("gateway/daemon/handover/handover.cc", '"gateway/daemon/options.h"'),
+        ("gateway/daemon/handover/machine.cc", '"store/base/files.h"'),
+        ("gateway/membership/membership.cc", '"gateway/daemon/options.h"'),
         ("clients/main.cc", '"gateway/file_system/file_system.h"'),
         ("clients/main.cc", '"store/lmdb/environment.h"'),
         ("clients/main.cc", "<sqlite3.h>"),

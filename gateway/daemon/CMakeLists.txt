@@ -30,7 +30,6 @@ add_library(cfsgate_daemon STATIC
   control/commands/values.cc
   control/commands/verify.cc
   control/commands/watch.cc
-  control/forced_quorum.cc
   control/metrics_text.cc
   control/past.cc
   control/purge_worker.cc
@@ -39,25 +38,28 @@ add_library(cfsgate_daemon STATIC
   control/server.cc
   control/target_file.cc
   daemon/certificate_times.cc
-  daemon/cluster_id_maker.cc
-  daemon/corosync_conf.cc
+  daemon/control_component.cc
   daemon/crash_guard.cc
   daemon/daemon.cc
-  daemon/descriptor_store.cc
   daemon/directories.cc
   daemon/exclusive_resources.cc
+  daemon/file_system_component.cc
+  daemon/front_end_components.cc
+  daemon/handover/descriptor_store.cc
+  daemon/handover/failed_starts.cc
+  daemon/handover/handover.cc
+  daemon/handover/kept_mount.cc
+  daemon/handover/machine.cc
+  daemon/handover/mount_point.cc
+  daemon/handover/previous_program.cc
+  daemon/handover/succession.cc
   daemon/host_check.cc
   daemon/instance.cc
-  daemon/invite_listener.cc
-  daemon/kept_mount.cc
-  daemon/link_watch.cc
   daemon/lock_keeper.cc
   daemon/logging.cc
-  daemon/mount_point.cc
   daemon/node.cc
   daemon/options.cc
   daemon/patient_log.cc
-  daemon/previous_program.cc
   daemon/probe.cc
   daemon/start_report.cc
   daemon/start_time.cc
@@ -66,11 +68,18 @@ add_library(cfsgate_daemon STATIC
   daemon/startup/database_choice.cc
   daemon/startup/space_check.cc
   daemon/startup/start_check.cc
-  daemon/status_report.cc
   daemon/stop_signals.cc
-  daemon/succession.cc
+  daemon/store_component.cc
   daemon/watchdog.cc
   file_system/by_path.cc
+  lifecycle/component_list.cc
+  membership/cluster_id_maker.cc
+  membership/cluster_report.cc
+  membership/corosync_conf.cc
+  membership/forced_quorum.cc
+  membership/invite_listener.cc
+  membership/link_watch.cc
+  membership/membership.cc
   nfs/service.cc
   p9/service.cc)
 target_link_libraries(cfsgate_daemon

@@ -4,8 +4,6 @@
 
 #include <sys/types.h>
 
-#include <chrono>
-#include <cstdint>
 #include <string>
 
 #include "store/base/result.h"
@@ -22,11 +20,5 @@ Status write_pid_file(const std::string& path);
 /// empty, 0440.
 Status raise_restart_flag(const std::string& run_directory, gid_t group);
 void clear_restart_flag(const std::string& run_directory);
-
-/// How long a start has to wait: half the time for which starts have been in vain, and half a minute at most.
-/// Notes this start in `<run>/starting-since`; one that is more than two minutes after the last one begins anew. `now`: of the boot clock.
-std::chrono::seconds pause_before_start(const std::string& run_directory, std::uint64_t now);
-/// The daemon serves, or somebody has ended it: the next start waits for nothing.
-void forget_vain_starts(const std::string& run_directory);
 
 }  // namespace cfsgate::gateway::daemon

@@ -6,7 +6,7 @@
 
 #include <cerrno>
 
-#include "gateway/daemon/mount_point.h"
+#include "gateway/daemon/handover/mount_point.h"
 #include "gateway/ipc/listener.h"
 #include "store/base/unique_fd.h"
 

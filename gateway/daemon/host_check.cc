@@ -4,11 +4,11 @@
 #include <chrono>
 #include <filesystem>
 
+#include "gateway/daemon/handover/succession.h"
 #include "gateway/daemon/node.h"
 #include "gateway/daemon/probe.h"
 #include "gateway/daemon/startup/database_choice.h"
 #include "gateway/daemon/startup/start_check.h"
-#include "gateway/daemon/succession.h"
 #include "store/base/directories.h"
 #include "store/base/mount_table.h"
 #include "store/model/corosync_conf.h"

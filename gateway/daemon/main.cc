@@ -11,11 +11,11 @@
 #include <vector>
 
 #include "gateway/daemon/daemon.h"
+#include "gateway/daemon/handover/handover.h"
+#include "gateway/daemon/handover/mount_point.h"
 #include "gateway/daemon/host_check.h"
 #include "gateway/daemon/logging.h"
-#include "gateway/daemon/mount_point.h"
 #include "gateway/daemon/options.h"
-#include "gateway/daemon/previous_program.h"
 #include "gateway/daemon/probe.h"
 #include "gateway/daemon/start_report.h"
 #include "store/files/directory_lock.h"
@@ -39,19 +39,11 @@ int leave(const std::string& program, const cfsgate::EarlyExit& exit) {
     return exit.code;
 }
 
-/// Files and program that the process before has left to this one.
-struct Legacy {
-    explicit Legacy(const std::vector<std::string>& arguments) : program(descriptors, arguments) {}
-
-    daemon_ns::DescriptorStore descriptors;
-    daemon_ns::PreviousProgram program;
-};
-
-/// Returns if no other program served before, or if it cannot be executed.
-void go_back(const Legacy& legacy, const std::vector<std::string>& arguments) {
-    if (!legacy.program.is_there()) return;
+/// Does not return if the previous binary takes over.
+void consider_fallback(daemon_ns::Handover& handover, const daemon_ns::handover::Event& event) {
+    if (!handover.has_fallback()) return;
     daemon_ns::Logging logging("cfsgated", true, false);
-    legacy.program.execute(legacy.descriptors.left(), arguments, logging.part("main"));
+    handover.consider_fallback(event, logging.part("main"));
 }
 
 /// Runs after a stop that had to kill the daemon.
@@ -89,7 +81,7 @@ void log_configuration_warnings(const daemon_ns::Options& options) {
     for (const std::string& warning : options.warnings) log->warn("configuration: {}", warning);
 }
 
-int run(const daemon_ns::Options& options, Legacy legacy) {
+int run(const daemon_ns::Options& options, daemon_ns::Handover& handover) {
     log_configuration_warnings(options);
     if (options.check_start) return say_whether_it_starts(options);
     if (options.unmount_dead) return unmount_dead(options);
@@ -103,9 +95,7 @@ int run(const daemon_ns::Options& options, Legacy legacy) {
         if (background->parent_exit) return *background->parent_exit;
         report = std::move(background->report);
     }
-    return daemon_ns::Daemon(options, std::move(report), std::move(legacy.descriptors),
-                             std::move(legacy.program))
-        .run();
+    return daemon_ns::Daemon(options, std::move(report), handover).run();
 }
 
 }  // namespace
@@ -116,13 +106,13 @@ int main(int argc, char** argv) {
     if (const auto code = daemon_ns::run_as_probe(arguments)) return *code;
     // One that was executed by the number of an open file would have that as its name.
     if (argc > 0) ::prctl(PR_SET_NAME, ::basename(argv[0]));
-    Legacy legacy(arguments);
-    if (legacy.program.has_turn()) go_back(legacy, arguments);
+    daemon_ns::Handover handover(arguments);
+    consider_fallback(handover, daemon_ns::handover::Launched{});
     const auto parsed = daemon_ns::parse_options(arguments);
     if (const auto* exit = std::get_if<cfsgate::EarlyExit>(&parsed)) {
         const int code = leave(arguments.empty() ? "cfsgated" : arguments.front(), *exit);
-        if (code != 0) go_back(legacy, arguments);
+        if (code != 0) consider_fallback(handover, daemon_ns::handover::OptionsRejected{});
         return code;
     }
-    return run(std::get<daemon_ns::Options>(parsed), std::move(legacy));
+    return run(std::get<daemon_ns::Options>(parsed), handover);
 }

@@ -4,6 +4,7 @@
 
 #include <sys/types.h>
 
+#include <cstdint>
 #include <string>
 
 #include "store/base/result.h"
@@ -22,5 +23,13 @@ Result<std::string> find_node_address(const std::string& node);
 
 /// Errors: NotFound where there is no such group.
 Result<gid_t> find_group(const std::string& name);
+
+struct NodeIdentity {
+    std::string name;
+    /// Only a cluster member needs one. The error says so.
+    Result<std::string> address = fail(Errno::NotFound);
+    gid_t www_data = 0;
+    std::uint32_t start_time = 0;  ///< of the daemon, in seconds since 1970
+};
 
 }  // namespace cfsgate::gateway::daemon

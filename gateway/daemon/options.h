@@ -8,6 +8,7 @@
 #include <variant>
 #include <vector>
 
+#include "gateway/daemon/exit_codes.h"
 #include "gateway/daemon/startup/startup_options.h"
 #include "gateway/file_system/file_system.h"
 #include "gateway/nfs/service.h"
@@ -19,10 +20,6 @@
 #include "store/store.h"
 
 namespace cfsgate::gateway::daemon {
-
-/// Exit codes, those of the original.
-inline constexpr int kExitUsage = 1;          ///< an option or a configuration key is wrong
-inline constexpr int kExitStartFailed = 255;  ///< left-over arguments, or the start failed
 
 struct Options {
     std::string identity = "cfsgated";  ///< in the system log; "pmxcfs" when started by that name

@@ -41,22 +41,26 @@ cfsgate_test(console_test
 
 cfsgate_test(gateway_daemon_test
   SOURCES
-    gateway/control/forced_quorum_test.cc
     gateway/control/metrics_text_test.cc
     gateway/control/purge_worker_test.cc
     gateway/control/responses_test.cc
     gateway/control/server_test.cc
-    gateway/daemon/cluster_id_maker_test.cc
     gateway/daemon/config_db_keeper_test.cc
-    gateway/daemon/corosync_conf_test.cc
     gateway/daemon/database_choice_test.cc
     gateway/daemon/directories_test.cc
-    gateway/daemon/invite_listener_test.cc
+    gateway/daemon/handover/failed_starts_test.cc
+    gateway/daemon/handover/machine_orders_test.cc
+    gateway/daemon/handover/machine_test.cc
     gateway/daemon/options_test.cc
     gateway/daemon/patient_log_test.cc
     gateway/daemon/start_report_test.cc
     gateway/daemon/stop_signals_test.cc
     gateway/http/server_test.cc
+    gateway/lifecycle/component_list_test.cc
+    gateway/membership/cluster_id_maker_test.cc
+    gateway/membership/corosync_conf_test.cc
+    gateway/membership/forced_quorum_test.cc
+    gateway/membership/invite_listener_test.cc
     gateway/rrd/metric_files_test.cc
   LIBRARIES cfsgate_daemon cfsgate_test_support)
 

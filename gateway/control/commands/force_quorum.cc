@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "gateway/control/forced_quorum.h"
 #include "gateway/control/past.h"
+#include "gateway/membership/forced_quorum.h"
 #include "store/store.h"
 
 namespace cfsgate::gateway::daemon {

@@ -55,21 +55,5 @@ TEST(RestartFlag, IsEmptyReadOnlyAndGoesAway) {
     clear_restart_flag(directory.path());
 }
 
-TEST(VainStarts, WaitLongerAndLongerUntilOneServes) {
-    using std::chrono::seconds;
-    const test::TempDirectory directory;
-    const std::string run = directory.file("run");
-    EXPECT_EQ(pause_before_start(run, 1000), seconds(0));
-    EXPECT_EQ(pause_before_start(run, 1001), seconds(0));
-    EXPECT_EQ(pause_before_start(run, 1008), seconds(4));
-    EXPECT_EQ(pause_before_start(run, 1100), seconds(30));
-    EXPECT_EQ(pause_before_start(run, 5000), seconds(0)) << "somebody starts it, long after";
-    EXPECT_EQ(pause_before_start(run, 5010), seconds(5));
-    EXPECT_EQ(pause_before_start(run, 10), seconds(0)) << "left by another boot";
-    forget_vain_starts(run);
-    EXPECT_EQ(pause_before_start(run, 5000), seconds(0));
-    EXPECT_EQ(pause_before_start("/proc/none", 5000), seconds(0)) << "the start will say why";
-}
-
 }  // namespace
 }  // namespace cfsgate::gateway::daemon

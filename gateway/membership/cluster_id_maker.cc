@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "gateway/daemon/cluster_id_maker.h"
+#include "gateway/membership/cluster_id_maker.h"
 
 #include <poll.h>
 #include <sys/random.h>

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "gateway/daemon/corosync_conf.h"
+#include "gateway/membership/corosync_conf.h"
 
 #include <fcntl.h>
 #include <spawn.h>

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "gateway/daemon/invite_listener.h"
+#include "gateway/membership/invite_listener.h"
 
 #include <fcntl.h>
 #include <poll.h>

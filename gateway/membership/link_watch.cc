@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "gateway/daemon/link_watch.h"
+#include "gateway/membership/link_watch.h"
 
 #include <utility>
 

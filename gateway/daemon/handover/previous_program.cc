@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "gateway/daemon/previous_program.h"
+#include "gateway/daemon/handover/previous_program.h"
 
 #include <fcntl.h>
 #include <poll.h>
@@ -13,7 +13,7 @@
 #include <csignal>
 #include <system_error>
 
-#include "gateway/daemon/options.h"
+#include "gateway/daemon/exit_codes.h"
 #include "gateway/daemon/stop_signals.h"
 
 extern char** environ;

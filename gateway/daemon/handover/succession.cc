@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "gateway/daemon/succession.h"
+#include "gateway/daemon/handover/succession.h"
 
 #include <fcntl.h>
 #include <poll.h>
@@ -12,7 +12,7 @@
 #include <cstdlib>
 #include <filesystem>
 
-#include "gateway/daemon/previous_program.h"
+#include "gateway/daemon/handover/previous_program.h"
 #include "store/base/files.h"
 
 namespace cfsgate::gateway::daemon {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "gateway/control/forced_quorum.h"
+#include "gateway/membership/forced_quorum.h"
 
 #include <thread>
 #include <utility>

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "gateway/daemon/mount_point.h"
+#include "gateway/daemon/handover/mount_point.h"
 
 #include <sys/mount.h>
 

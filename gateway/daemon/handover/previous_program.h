@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-#include "gateway/daemon/descriptor_store.h"
+#include "gateway/daemon/handover/descriptor_store.h"
 #include "store/base/log.h"
 #include "store/base/unique_fd.h"
 

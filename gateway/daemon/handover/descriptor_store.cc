@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "gateway/daemon/descriptor_store.h"
+#include "gateway/daemon/handover/descriptor_store.h"
 
 #include <fcntl.h>
 #include <systemd/sd-daemon.h>

@@ -1,0 +1,102 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "gateway/daemon/control_component.h"
+
+#include <unistd.h>
+
+#include <chrono>
+#include <filesystem>
+#include <string>
+#include <system_error>
+#include <utility>
+
+#include "gateway/control/metrics_text.h"
+#include "store/base/contain.h"
+#include "store/model/digest.h"
+
+namespace cfsgate::gateway::daemon {
+namespace {
+
+double now_in_seconds() {
+    const auto now = std::chrono::system_clock::now().time_since_epoch();
+    return std::chrono::duration<double>(now).count();
+}
+
+/// False once an upgrade has replaced the binary.
+bool is_own_program_installed() {
+    std::error_code error;
+    const std::string file = std::filesystem::read_symlink("/proc/self/exe", error);
+    return !file.ends_with(" (deleted)");
+}
+
+}  // namespace
+
+ControlComponent::ControlComponent(const ComponentList& components, FileSystemComponent& core,
+                                   const Options& options, const NodeIdentity& node)
+    : components_(components), core_(core), options_(options), node_(node) {}
+
+Status ControlComponent::start(const NfsService& nfs, ForcedQuorum* forced_quorum,
+                               Logging& logging) {
+    // The file system layer's deadline expires first; this one applies only if that is missed.
+    commands_ = std::make_unique<ControlCommands>(
+        core_.store(), core_.files(), options_.state_directory,
+        options_.deadline + std::chrono::seconds(1),
+        [this](bool with_checksum) { return collect_status(with_checksum); }, nfs, core_.purges(),
+        core_.values(), core_.cluster(), forced_quorum);
+    auto handler = [this](const nlohmann::json& request, const std::stop_token& stop) {
+        return commands_->run(request, stop);
+    };
+    server_ = CFSGATE_TRY(ControlServer::start(options_.control, std::move(handler), {}, counters_,
+                                               logging.part("control")));
+    if (!options_.metrics_listen.empty()) start_metrics_listener(logging.part("main"));
+    return {};
+}
+
+/// A port that is in use must not make the host's configuration unavailable, so this cannot fail.
+void ControlComponent::start_metrics_listener(const Logger& log) {
+    auto started = http::Server::start(
+        {.place = options_.metrics_listen}, [this](const http::Request& request) {
+            if (request.path != "/metrics") {
+                return http::Answer{.status = 404, .body = "see /metrics\n"};
+            }
+            const auto now = collect_status(false);
+            if (!now) return http::Answer{.status = 503, .body = now.error().detail + "\n"};
+            return http::Answer{.type = kMetricsType, .body = metrics_text(*now)};
+        });
+    if (!started) {
+        log->warn("metrics listener disabled: metrics-listen: {}", started.error().detail);
+        return;
+    }
+    prometheus_ = std::move(*started);
+    log->info("serving Prometheus metrics at {}", prometheus_->place());
+}
+
+Result<nlohmann::json> ControlComponent::collect_status(bool with_checksum) const {
+    responses::Status status;
+    CFSGATE_TRY(components_.report(status));
+    if (with_checksum) status.tree.checksum = to_hex(CFSGATE_TRY(core_.store().tree_checksum()));
+    return responses::encode(status);
+}
+
+void ControlComponent::stop() {
+    prometheus_.reset();
+    server_.reset();
+    commands_.reset();
+}
+
+Status ControlComponent::report(responses::Status& status) const {
+    status.version = CFSGATE_VERSION;
+    status.node = node_.name;
+    status.pid = ::getpid();
+    status.is_installed = is_own_program_installed();
+    status.started = node_.start_time;
+    status.time = now_in_seconds();
+    status.internal_errors = contained_exceptions();
+    status.invite_port = options_.invite_port;
+    status.control = {.connections = counters_.connections,
+                      .refused = counters_.refused,
+                      .requests = counters_.requests,
+                      .bad_requests = counters_.bad_requests};
+    return {};
+}
+
+}  // namespace cfsgate::gateway::daemon

@@ -1,0 +1,164 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "gateway/daemon/file_system_component.h"
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "gateway/daemon/histogram_report.h"
+#include "gateway/daemon/start_time.h"
+#include "gateway/file_system/lock_table.h"
+#include "gateway/membership/cluster_id_maker.h"
+#include "store/base/bytes.h"
+#include "store/base/clock.h"
+#include "store/model/corosync_conf.h"
+#include "store/model/digest.h"
+
+namespace cfsgate::gateway::daemon {
+namespace {
+
+Result<bool> has_corosync_conf(const store::Store& store) {
+    const auto view = CFSGATE_TRY(store.read());
+    const auto found = view->resolve(kCorosyncConfFile);
+    if (!found && found.error().code != Errno::NotFound) return tl::unexpected(found.error());
+    return found.has_value();
+}
+
+/// Derives the ID from the cluster name, so that an NFS file handle is valid on every node.
+Status name_file_system(store::Store& store, const Logger& log) {
+    const auto view = CFSGATE_TRY(store.read());
+    const Inode conf = CFSGATE_TRY(view->inode(CFSGATE_TRY(view->resolve(kCorosyncConfFile))));
+    const auto name = cluster_name_of(CFSGATE_TRY(view->content(conf)));
+    if (!name) {
+        log->warn(
+            "corosync.conf has no cluster name; NFS file handles are valid only on this node");
+        return {};
+    }
+    const Digest digest = Sha256::of(*name);
+    const std::string bytes(digest.begin(), digest.end());
+    return store.set_file_system_id(ByteReader(bytes).take<std::uint64_t>());
+}
+
+responses::Sequencer sequencer_part(const replication::Sequencer& sequencer) {
+    const replication::SequencerStatus status = sequencer.status();
+    return {.submitted = status.submitted,
+            .completed = status.completed,
+            .batches = status.batches,
+            .flushes = status.flushes,
+            .oldest_waiting_ms = status.oldest_waiting_ms};
+}
+
+responses::Files files_part(const FileSystemCounters& counters) {
+    return {.open = counters.open_files,
+            .pinned = counters.pinned_files,
+            .pinned_bytes = counters.pinned_bytes,
+            .timed_out = counters.timed_out,
+            .ignored_chmods = counters.ignored_chmods};
+}
+
+std::vector<responses::OperationCounts> operations_part(const FileSystemCounters& counters) {
+    std::vector<responses::OperationCounts> operations;
+    for (const OperationCount& count : counters.operations) {
+        operations.push_back({.name = std::string(count.name),
+                              .done = histogram_part(count.done),
+                              .failed = count.failed});
+    }
+    return operations;
+}
+
+responses::Locks locks_part(const FileSystem& files) {
+    const LockTable::Totals totals = files.locks().totals();
+    return {.held = totals.locks, .waiting = totals.waiting};
+}
+
+}  // namespace
+
+FileSystemComponent::FileSystemComponent(Database& database, const Options& options,
+                                         const NodeIdentity& node, Logging& logging)
+    : database_(database),
+      options_(options),
+      node_(node),
+      logging_(logging),
+      log_(logging.part("main")) {}
+
+Status FileSystemComponent::start() {
+    purges_ =
+        std::make_unique<PurgeWorker>(store(), logging_.part("history"), database_.renew_copy());
+    values_ = std::make_unique<replication::Values>(node_.name, node_.address.value_or(""),
+                                                    system_wall_clock());
+    CFSGATE_TRY(create_sequencer());
+    FileSystemOptions options;
+    options.node_name = node_.name;
+    options.values = values_.get();
+    options.www_data = node_.www_data;
+    options.chmod_policy = options_.chmod_policy;
+    options.tree_bytes_max = options_.tree_bytes_max;
+    options.entries_max = options_.entries_max;
+    options.deadline = options_.deadline;
+    options.start_time =
+        next_start_time(node_.start_time, {options_.run_directory, options_.state_directory}, log_);
+    options.debug_enabled = [this] { return logging_.debug(); };
+    options.set_debug = [this](bool on) { logging_.set_debug(on); };
+    options.cluster = [this]() -> std::optional<replication::ClusterStatus> {
+        if (cluster_ == nullptr) return {};
+        return cluster_->cluster_status();
+    };
+    files_ = std::make_unique<FileSystem>(store(), *sequencer_, std::move(options),
+                                          logging_.part("files"));
+    return {};
+}
+
+Status FileSystemComponent::create_sequencer() {
+    const bool is_configured = CFSGATE_TRY(has_corosync_conf(store()));
+    if (!is_configured || options_.local) {
+        if (!is_configured) {
+            const Status provided = provide_cluster_id(store(), node_.start_time);
+            if (!provided) log_->warn("cluster-id: {}", provided.error().detail);
+        }
+        store().recover_by_itself();
+        sequencer_ = replication::make_local_sequencer(store(), system_wall_clock());
+        return {};
+    }
+    if (!options_.cluster_mode_error.empty()) {
+        return fail(Errno::Invalid, options_.cluster_mode_error);
+    }
+    if (!node_.address) return tl::unexpected(node_.address.error());
+    CFSGATE_TRY(name_file_system(store(), log_));
+    replication::ClusterOptions options;
+    options.values = values_.get();
+    options.deadline = options_.deadline;
+    options.ack = options_.ack;
+    auto cluster =
+        replication::make_cluster_sequencer(store(), std::move(options), logging_.part("cluster"));
+    cluster->observe_purges(
+        [this](std::string_view path, NodeId from) { purges_->order(path, from); });
+    cluster_ = cluster.get();
+    sequencer_ = std::move(cluster);
+    return {};
+}
+
+void FileSystemComponent::stop() {
+    if (sequencer_) sequencer_->stop();
+    database_.stop();
+    files_.reset();
+    cluster_ = nullptr;
+    sequencer_.reset();
+    values_.reset();
+    purges_.reset();
+}
+
+Status FileSystemComponent::report(responses::Status& status) const {
+    status.mode =
+        cluster_ == nullptr ? responses::DaemonMode::Local : responses::DaemonMode::Cluster;
+    status.quorate = sequencer_->quorate();
+    status.sequencer = sequencer_part(*sequencer_);
+    const FileSystemCounters counters = files_->counters();
+    status.files = files_part(counters);
+    status.operations = operations_part(counters);
+    status.locks = locks_part(*files_);
+    return {};
+}
+
+}  // namespace cfsgate::gateway::daemon

@@ -1,0 +1,165 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "gateway/daemon/front_end_components.h"
+
+#include <fcntl.h>
+#include <sys/resource.h>
+
+#include <chrono>
+#include <utility>
+
+#include "gateway/daemon/handover/descriptor_store.h"
+
+namespace cfsgate::gateway::daemon {
+namespace {
+
+/// Each NFS client needs a descriptor.
+void raise_descriptor_limit() {
+    rlimit limit{};
+    if (::getrlimit(RLIMIT_NOFILE, &limit) != 0 || limit.rlim_cur == limit.rlim_max) return;
+    limit.rlim_cur = limit.rlim_max;
+    ::setrlimit(RLIMIT_NOFILE, &limit);
+}
+
+/// Fills the members that the NFS and 9P servers have in common.
+template <class Server>
+void describe_running(const Server& server, responses::NetworkServer& part) {
+    part.on = true;
+    for (const SocketAddress& address : server.addresses()) {
+        part.addresses.push_back(address.to_string());
+    }
+    const auto& counters = server.counters();
+    part.connections = counters.connections;
+    part.accepted = counters.accepted;
+    part.refused = counters.refused;
+    part.dropped = counters.dropped;
+    part.requests = counters.requests;
+    part.malformed = counters.malformed;
+    part.beyond_proof = counters.beyond_proof;
+}
+
+}  // namespace
+
+// --- IPC ---
+
+Status IpcComponent::start(const Options& options, gid_t www_data, Logging& logging) {
+    metric_files_ = std::make_unique<rrd::MetricFiles>(
+        rrd::MetricFilesOptions{.directory = options.metrics_directory}, logging.part("metrics"));
+    core_.values().observe_metrics(
+        [this](std::string_view key, std::string_view value) { metric_files_->add(key, value); });
+    UniqueFd inherited(
+        ::fcntl(handover_.descriptors().look_at(kIpcDescriptor), F_DUPFD_CLOEXEC, 0));
+    service_ =
+        CFSGATE_TRY(ipc::Service::start(options.ipc, www_data, core_.files(), core_.store(),
+                                        core_.values(), logging.part("ipc"), std::move(inherited)));
+    return {};
+}
+
+void IpcComponent::store_socket() {
+    if (!service_) return;
+    service_->when_listening(
+        [this](int socket) { handover_.descriptors().keep(kIpcDescriptor, socket); });
+}
+
+void IpcComponent::stop() {
+    service_.reset();
+    handover_.ipc_closed();
+    core_.values().observe_metrics({});
+    metric_files_.reset();
+}
+
+Status IpcComponent::report(responses::Status& status) const {
+    if (!service_) return {};
+    const ipc::Server& server = service_->server();
+    const ipc::ServerCounters& counters = server.counters();
+    status.ipc = responses::IpcServer{.service = service_->name(),
+                                      .open = server.open_connections(),
+                                      .connections = counters.connections,
+                                      .refused = counters.refused,
+                                      .requests = counters.requests,
+                                      .broken = counters.broken,
+                                      .unread = counters.unread};
+    status.metric_files = responses::MetricFiles{.written = metric_files_->written(),
+                                                 .failed = metric_files_->failed()};
+    return {};
+}
+
+// --- Watchdog ---
+
+void WatchdogComponent::start(const std::string& mount_point, Logging& logging) {
+    if (const auto interval = expected_watchdog_interval()) {
+        watchdog_ = std::make_unique<Watchdog>(mount_point, *interval, logging.part("watchdog"));
+    }
+}
+
+void WatchdogComponent::stop() { watchdog_.reset(); }
+
+Status WatchdogComponent::report(responses::Status& status) const {
+    const auto last = watchdog_ ? watchdog_->last() : std::nullopt;
+    if (!last) return {};
+    const auto age = std::chrono::steady_clock::now() - last->at;
+    status.probe = responses::Probe{
+        .ok = last->ok,
+        .seconds_ago = std::chrono::duration_cast<std::chrono::seconds>(age).count()};
+    return {};
+}
+
+// --- Mount ---
+
+void MountComponent::stop() { handover_.close_mount(); }
+
+Status MountComponent::report(responses::Status& status) const {
+    const fuse::MountCounters counters = handover_.session().counters();
+    status.mount = {.point = handover_.mount_point(),
+                    .fuse_connection = handover_.session().connection(),
+                    .requests = counters.requests,
+                    .interrupted = counters.interrupted,
+                    .notifications = counters.notifications,
+                    .held_truncations = counters.held_truncations};
+    return {};
+}
+
+// --- NFS ---
+
+NfsComponent::NfsComponent(FileSystem& files, const Options& options, Logger log)
+    : enabled_(options.nfs.on) {
+    raise_descriptor_limit();
+    service_ = std::make_unique<NfsService>(files, options.nfs, options.deadline, std::move(log));
+}
+
+void NfsComponent::stop() { service_.reset(); }
+
+Status NfsComponent::report(responses::Status& status) const {
+    responses::NfsServer& part = status.nfs;
+    part.enabled = enabled_;
+    const nfs::Server* const server = service_->server();
+    if (server == nullptr) {
+        part.error = service_->why_off();
+        return {};
+    }
+    describe_running(*server, part);
+    const nfs::ServerCounters& counters = server->counters();
+    part.bad_arguments = counters.bad_arguments;
+    part.repeats_replayed = counters.repeats_replayed;
+    part.repeats_dropped = counters.repeats_dropped;
+    part.late = counters.late;
+    return {};
+}
+
+// --- 9P ---
+
+P9Component::P9Component(FileSystem& files, const P9Options& options, const Logger& log)
+    : options_(options), service_(std::make_unique<P9Service>(files, options, log)) {}
+
+void P9Component::stop() { service_.reset(); }
+
+Status P9Component::report(responses::Status& status) const {
+    status.p9.enabled = options_.on;
+    status.p9.error = service_->start_error();
+    if (const p9::Server* const server = service_->server()) {
+        describe_running(*server, status.p9);
+        status.p9.socket = options_.socket;
+    }
+    return {};
+}
+
+}  // namespace cfsgate::gateway::daemon

@@ -1,0 +1,108 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "gateway/daemon/store_component.h"
+
+#include <sys/stat.h>
+
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "gateway/daemon/certificate_times.h"
+#include "gateway/daemon/histogram_report.h"
+#include "store/base/last_backup.h"
+
+namespace cfsgate::gateway::daemon {
+namespace {
+
+Result<responses::Tree> tree_part(const store::Store& store, const Options& options) {
+    const auto view = CFSGATE_TRY(store.read());
+    const store::Usage usage = view->usage();
+    return responses::Tree{.version = view->head().version.value(),
+                           .entries = usage.entries,
+                           .entries_max = options.entries_max,
+                           .bytes = usage.content_bytes,
+                           .bytes_max = options.tree_bytes_max,
+                           .checksum = {}};
+}
+
+std::optional<responses::OldestReader> reader_part(const store::Store& store) {
+    const auto reader = store.oldest_reader();
+    if (!reader) return {};
+    return responses::OldestReader{.age_ms = reader->age.count(), .purpose = reader->purpose};
+}
+
+responses::Store store_part(const store::Store& store, const Options& options) {
+    const store::JournalStatus journal = store.journal_status();
+    const bool durable = options.durability == store::Durability::Durable;
+    return {.directory = options.state_directory,
+            .durability = durable ? responses::Durability::Durable : responses::Durability::Relaxed,
+            .start = std::string(to_string(store.start_kind())),
+            .failure = store.failure(),
+            .trouble = store.trouble(),
+            .oldest_reader = reader_part(store),
+            .journal = {.appended = journal.appended.value(),
+                        .synced = journal.synced.value(),
+                        .in_tree = journal.in_tree.value(),
+                        .segments = journal.segments,
+                        .bytes = journal.bytes,
+                        .flushes = histogram_part(journal.flushes)}};
+}
+
+/// Empty if no scheduled backup has been made.
+std::optional<responses::Backup> backup_part(const std::string& state_directory) {
+    struct stat info {};
+    if (::stat((state_directory + "/" + kLastBackupFile).c_str(), &info) != 0) return {};
+    return responses::Backup{.time = info.st_mtime};
+}
+
+std::optional<responses::MassRemoval> mass_removal_part(store::Store& store) {
+    const auto burst = store.past().last_removal_burst();
+    if (!burst) return {};
+    responses::MassRemoval part{
+        .time = burst->time, .removed = burst->removed, .path = burst->path, .snapshot = {}};
+    if (!burst->snapshot.empty()) part.snapshot = burst->snapshot;
+    return part;
+}
+
+std::optional<std::vector<responses::Certificate>> certificates_part(const store::Store& store,
+                                                                     const std::string& node_name) {
+    const auto view = store.read();
+    if (!view) return {};
+    std::vector<responses::Certificate> certificates;
+    for (const CertificateTime& one : read_certificate_times(**view, node_name)) {
+        certificates.push_back({.path = one.path, .end = one.end});
+    }
+    return certificates;
+}
+
+}  // namespace
+
+StoreComponent::StoreComponent(std::unique_ptr<Database> database, const Options& options,
+                               std::string node_name, std::atomic<const char*>& phase, Logger log)
+    : database_(std::move(database)),
+      options_(options),
+      node_name_(std::move(node_name)),
+      phase_(phase),
+      log_(std::move(log)) {}
+
+void StoreComponent::stop() {
+    const Status closed = database_->close([this](const char* phase) { phase_ = phase; });
+    if (!closed) {
+        log_->error("cannot close the store in {}: {}", options_.state_directory,
+                    closed.error().detail);
+    }
+    database_.reset();
+}
+
+Status StoreComponent::report(responses::Status& status) const {
+    store::Store& store = database_->store();
+    status.tree = CFSGATE_TRY(tree_part(store, options_));
+    status.store = store_part(store, options_);
+    database_->report(status);
+    status.backup = backup_part(options_.state_directory);
+    status.mass_removal = mass_removal_part(store);
+    status.certificates = certificates_part(store, node_name_);
+    return {};
+}
+
+}  // namespace cfsgate::gateway::daemon

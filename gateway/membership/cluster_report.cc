@@ -1,0 +1,123 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "gateway/membership/cluster_report.h"
+
+#include <unistd.h>
+
+#include <cstdint>
+#include <optional>
+#include <vector>
+
+namespace cfsgate::gateway::daemon {
+namespace {
+
+std::optional<std::string> unless_empty(const std::string& text) {
+    if (text.empty()) return {};
+    return text;
+}
+
+std::vector<std::uint32_t> node_ids(const std::vector<NodeId>& nodes) {
+    std::vector<std::uint32_t> ids;
+    ids.reserve(nodes.size());
+    for (const NodeId node : nodes) ids.push_back(node.value());
+    return ids;
+}
+
+responses::Node node_part(const replication::NodeStatus& node) {
+    return {.id = node.id.value(),
+            .name = node.name,
+            .votes = node.votes,
+            .addresses = node.addresses,
+            .online = node.online,
+            .offline_since = node.offline_since,
+            .ip = unless_empty(node.ip)};
+}
+
+responses::Group group_part(const replication::GroupStatus& group) {
+    return {.state = group.state,
+            .members = node_ids(group.members),
+            .leaves = group.leaves,
+            .last_leave = unless_empty(group.last_leave),
+            .newer_protocol = group.newer_protocol,
+            .unsent = group.unsent,
+            .queued = group.queued,
+            .waits_for = unless_empty(group.waits_for),
+            .plain_members = node_ids(group.plain_members)};
+}
+
+responses::Votes votes_part(const replication::Votes& votes, std::uint32_t configured) {
+    responses::Votes part{.expected = votes.expected,
+                          .configured = configured,
+                          .total = votes.total,
+                          .needed = votes.needed,
+                          .device = unless_empty(votes.device),
+                          .device_flags = {},
+                          .last_man_standing = votes.shrinks};
+    if (votes.device_flags) part.device_flags = responses::DeviceFlags{*votes.device_flags};
+    return part;
+}
+
+std::optional<std::vector<responses::Link>> links_part(const LinkWatch& watch) {
+    const auto links = watch.links();
+    if (!links) return {};
+    std::vector<responses::Link> part;
+    for (const replication::LinkState& link : *links) {
+        part.push_back({.node = link.node.value(), .link = link.link, .connected = link.connected});
+    }
+    return part;
+}
+
+/// Reported until the administrator deletes the snapshot.
+std::optional<responses::LostTree> lost_tree_part(const std::string& state_directory,
+                                                  const replication::LostTree& lost) {
+    if (::access((state_directory + "/" + lost.snapshot).c_str(), F_OK) != 0) return {};
+    return responses::LostTree{.at = lost.at,
+                               .winner = lost.winner.value(),
+                               .entries = lost.entries,
+                               .snapshot = lost.snapshot};
+}
+
+std::optional<responses::ForcedQuorum> forced_quorum_part(const ForcedQuorum& forced_quorum) {
+    const auto period = forced_quorum.last();
+    if (!period) return {};
+    responses::ForcedQuorum part{
+        .since = period->since, .until = period->until, .ended = {}, .snapshot = period->snapshot};
+    if (period->ended != 0) part.ended = period->ended;
+    return part;
+}
+
+}  // namespace
+
+responses::Cluster describe_cluster(const replication::ClusterStatus& cluster,
+                                    const LinkWatch& links, const ForcedQuorum& forced_quorum,
+                                    const std::string& state_directory) {
+    responses::Cluster part;
+    part.name = cluster.name;
+    part.config_version = cluster.config_version;
+    part.node_id = cluster.self.value();
+    for (const auto& node : cluster.nodes) part.nodes.push_back(node_part(node));
+    part.quorate = cluster.quorate;
+    part.quorate_since = cluster.quorate_since;
+    part.why_not_quorate = unless_empty(cluster.why_not_quorate);
+    if (cluster.votes) {
+        part.votes = votes_part(*cluster.votes, replication::configured_votes(cluster).all);
+    }
+    part.nodes_that_may_fail = replication::nodes_that_may_fail(cluster);
+    part.links = links_part(links);
+    part.configuration = group_part(cluster.configuration);
+    part.values = group_part(cluster.values);
+    part.awaiting_rotation = cluster.awaiting_rotation;
+    part.rotations = cluster.rotations;
+    if (cluster.last_leader) part.last_leader = cluster.last_leader->value();
+    if (const auto& last = cluster.last_verification) {
+        part.last_verification = {.number = last->number, .equal = last->equal, .at = last->at};
+    }
+    part.in_flight = cluster.in_flight;
+    part.held = cluster.held;
+    part.apply_waiting = cluster.apply_waiting;
+    part.apply_lag_ms = cluster.apply_lag_ms;
+    if (cluster.lost_tree) part.lost_tree = lost_tree_part(state_directory, *cluster.lost_tree);
+    part.forced_quorum = forced_quorum_part(forced_quorum);
+    return part;
+}
+
+}  // namespace cfsgate::gateway::daemon

@@ -1,0 +1,91 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "gateway/membership/membership.h"
+
+#include <utility>
+
+#include "gateway/file_system/await.h"
+#include "gateway/membership/cluster_report.h"
+#include "gateway/membership/corosync_conf.h"
+#include "store/base/clock.h"
+
+namespace cfsgate::gateway::daemon {
+namespace {
+
+constexpr std::chrono::seconds kSyncTimeout{10};
+constexpr std::chrono::milliseconds kSyncPollInterval{5};
+
+}  // namespace
+
+Membership::Membership(const store::Store& store, replication::ClusterSequencer& cluster,
+                       MembershipOptions options, Logger log)
+    : store_(store), cluster_(cluster), options_(std::move(options)), log_(std::move(log)) {
+    // Shared with the sequencer, which still applies changes after this component has stopped.
+    const auto conf = std::make_shared<CorosyncConf>(
+        store_, options_.corosync_conf, options_.state_directory + "/corosync.conf.written", log_);
+    conf->update(true);
+    cluster_.observe_corosync_conf([conf](bool reload) { conf->changed(reload); });
+    cluster_.start();
+    links_ = std::make_unique<LinkWatch>();
+    forced_quorum_ = std::make_unique<ForcedQuorum>(
+        options_.state_directory + "/" + kForcedQuorumFile,
+        ForcedQuorum::Ring{
+            .votes = ask_corosync_for_votes,
+            .expect = tell_corosync_to_expect,
+            .weigh = tell_corosync_own_votes,
+            .reload = [conf] { conf->reload(); },
+            .configured = [this] { return configured_votes(cluster_.cluster_status()); }},
+        system_wall_clock(), log_);
+    cluster_id_ = std::make_unique<ClusterIdMaker>(
+        store_, cluster_,
+        ClusterIdMaker::Sources{.status = [this] { return cluster_.cluster_status(); },
+                                .ring = ask_corosync_for_ring},
+        log_);
+}
+
+void Membership::start_join_listener(Logger log) {
+    const bool is_ipv6 = options_.address.find(':') != std::string::npos;
+    const std::string host = is_ipv6 ? "[" + options_.address + "]" : options_.address;
+    join_listener_ = std::make_unique<InviteListener>(
+        store_,
+        InviteListener::Options{.program = find_invite_program(),
+                                .node = options_.node_name,
+                                .place = host + ":" + std::to_string(options_.invite_port)},
+        std::move(log));
+}
+
+void Membership::stop_join_listener() { join_listener_.reset(); }
+
+void Membership::await_sync(FileSystem& files,
+                            const std::function<bool(std::chrono::milliseconds)>& sleep) const {
+    const auto deadline = std::chrono::steady_clock::now() + kSyncTimeout;
+    for (auto now = std::chrono::steady_clock::now(); now < deadline;
+         now = std::chrono::steady_clock::now()) {
+        const auto status = cluster_.cluster_status();
+        const auto& votes = status.votes;
+        if (votes && !status.quorate && votes->total < votes->needed) return;
+        if (status.quorate && status.configuration.state == replication::GroupState::InSync) {
+            const auto caught_up = await<void>(
+                [&files](FileSystem::Done<void> done) { files.catch_up(std::move(done)); },
+                std::chrono::ceil<std::chrono::milliseconds>(deadline - now), {});
+            if (caught_up) return;
+        }
+        if (!sleep(kSyncPollInterval)) return;
+    }
+    log_->warn("cluster not ready after {} s; serving this node's local state",
+               kSyncTimeout.count());
+}
+
+void Membership::stop() {
+    stop_join_listener();
+    cluster_id_.reset();
+    forced_quorum_.reset();
+    links_.reset();
+}
+
+Status Membership::report(responses::Status& status) const {
+    status.cluster = describe_cluster(cluster_.cluster_status(), *links_, *forced_quorum_,
+                                      options_.state_directory);
+    return {};
+}
+
+}  // namespace cfsgate::gateway::daemon
