@@ -39,6 +39,7 @@ def test_join(released, transport, tmp_path):
             assert (code == 0) == (node.name != released)
         first.cfsgate("cluster", "create", "lab")
         for node, name in ((first, "in the cluster"), (second, "on the new node")):
+            node.exec("mkdir", "-p", f"/etc/pve/nodes/{node.name}/qemu-server", check=True)
             node.cfsgate("put", f"nodes/{node.name}/qemu-server/100.conf", input=f"#{name}\n")
         member = "n1"
         if transport == "token":
