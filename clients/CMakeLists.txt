@@ -176,9 +176,11 @@ add_library(cfsgate_clients STATIC
   pasted_token.cc
   question.cc
   read_input.cc
+  ssh_record.cc
   status_client.cc
   text/change.cc
   text/cluster.cc
+  text/cluster_problems.cc
   text/diff.cc
   text/json_fields.cc
   text/listing.cc

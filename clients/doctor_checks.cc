@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "clients/cluster/formats/corosync_lint.h"
 #include "clients/host_names.h"
 #include "clients/text/cluster.h"
 #include "clients/text/output.h"
@@ -226,6 +227,27 @@ Diagnosis check_clock(const ClockState& clock) {
         return {Level::Warning, "clock", "not synchronized; run an NTP service on every node"};
     }
     return {Level::Ok, "clock", "synchronized; no modification times in the future"};
+}
+
+std::vector<Diagnosis> to_diagnoses(const std::string& check,
+                                    const std::vector<Trouble>& troubles) {
+    std::vector<Diagnosis> found;
+    found.reserve(troubles.size());
+    for (const Trouble& trouble : troubles) {
+        found.push_back({trouble.is_warning ? Level::Warning : Level::Problem, check,
+                         trouble.what + ". " + trouble.advice});
+    }
+    return found;
+}
+
+std::vector<Diagnosis> check_conf_text(std::string_view text) {
+    std::vector<Diagnosis> found;
+    for (const Misreading& misreading : find_misreadings(text)) {
+        found.push_back({Level::Warning, "settings",
+                         "corosync.conf " + located_text(misreading) +
+                             "; with 'cfsgate cluster edit', " + misreading.remedy});
+    }
+    return found;
 }
 
 Diagnosis check_quorum(const responses::Cluster& cluster) {

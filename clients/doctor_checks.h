@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "clients/corosync_settings.h"
+#include "clients/text/cluster_problems.h"
 #include "gateway/control/responses.h"
 #include "store/base/result.h"
 
@@ -76,6 +77,12 @@ struct ClockState {
     std::string newest_in;      ///< where
 };
 Diagnosis check_clock(const ClockState& clock);
+
+/// A finding for each of the troubles that `status` would report under this check.
+std::vector<Diagnosis> to_diagnoses(const std::string& check, const std::vector<Trouble>& troubles);
+
+/// A warning for each setting that corosync or Proxmox VE misreads.
+std::vector<Diagnosis> check_conf_text(std::string_view text);
 
 /// Checks of a daemon in a cluster.
 Diagnosis check_quorum(const responses::Cluster& cluster);

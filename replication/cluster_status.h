@@ -65,6 +65,7 @@ struct ClusterStatus {
     std::uint64_t info_version = 0;  ///< one more for each change of what `.members` shows
     std::string name;                ///< empty: the node list is not known yet
     std::uint64_t config_version = 0;
+    bool reload_rejected = false;
     std::uint32_t expected_votes = 0;  ///< that corosync.conf sets; 0: those of all nodes
     std::vector<NodeStatus> nodes;
     NodeId self;

@@ -13,11 +13,14 @@
 #include "clients/cluster/commands/mend.h"
 #include "clients/cluster/commands/options.h"
 #include "clients/cluster/formats/configuration.h"
+#include "clients/cluster/node/member_ssh.h"
+#include "clients/cluster/node/ssh_access.h"
 #include "clients/commands.h"
 #include "clients/control_client.h"
 #include "clients/doctor_checks.h"
 #include "clients/host_names.h"
 #include "clients/nfs/port_conflict.h"
+#include "clients/ssh_record.h"
 #include "clients/status_client.h"
 #include "clients/text/json_fields.h"
 #include "clients/text/output.h"
@@ -67,15 +70,20 @@ public:
             found_.push_back(check_node_name(name_, resolve(name_)));
             look_at_corosync();
             found_.push_back(check_clock(clock()));
-            if (cluster() != nullptr) look_at_cluster(*cluster());
+            if (status_ && cluster() != nullptr) look_at_cluster(*status_, *cluster());
         } else {
             found_.push_back(
                 {Level::Ok, "cluster", "standalone node; cluster checks do not apply"});
         }
+        if (status_) add(to_diagnoses("guests", guest_troubles(*status_)));
         return std::move(found_);
     }
 
 private:
+    void add(const std::vector<Diagnosis>& findings) {
+        found_.insert(found_.end(), findings.begin(), findings.end());
+    }
+
     /// Null in local mode, or if no daemon answers.
     const responses::Cluster* cluster() const {
         return status_ && status_->cluster ? &*status_->cluster : nullptr;
@@ -147,6 +155,7 @@ private:
             return;
         }
         look_at_settings(corosync_settings(*parsed));
+        add(check_conf_text(*text));
         const auto members = members_of(*parsed);
         if (const ListedNode* const self = find_member(members, name_)) {
             std::vector<OwnLink> links;
@@ -170,12 +179,44 @@ private:
         found_.push_back(check_timeouts(settings));
     }
 
-    void look_at_cluster(const responses::Cluster& status) {
-        found_.push_back(check_quorum(status));
-        found_.push_back(check_members(status));
-        found_.push_back(check_groups(status));
-        found_.push_back(check_protocol(status));
-        found_.push_back(check_verification(status));
+    void look_at_cluster(const responses::Status& status, const responses::Cluster& members) {
+        if (const auto removed = membership_troubles(status); !removed.empty()) {
+            return add(to_diagnoses("membership", removed));
+        }
+        add({check_quorum(members), check_members(members), check_groups(members),
+             check_protocol(members), check_verification(members)});
+        add(to_diagnoses("reload", reload_troubles(status)));
+        add(to_diagnoses("QDevice", qdevice_troubles(status)));
+        add(to_diagnoses("link state", link_troubles(status)));
+        look_at_ssh(status, members);
+    }
+
+    void look_at_ssh(const responses::Status& status, const responses::Cluster& members) {
+        const auto conf = parse_corosync_conf(conf_in_tree_.value_or(""));
+        auto others = conf ? members_of(*conf) : std::vector<ListedNode>();
+        std::erase_if(others, [&](const ListedNode& other) {
+            const responses::Node* const node = members.find_node(other.id);
+            return other.id == members.node_id || node == nullptr || !node->online;
+        });
+        // Proxmox VE needs SSH for migration. Elsewhere only some cluster commands do.
+        const bool is_optional = !shares_authorized_keys();
+        std::vector<SshFailure> failures;
+        for (const MemberSshCheck& check : check_member_ssh(load_member_ssh(arguments_), others)) {
+            if (check.error.empty()) continue;
+            failures.push_back({check.node,
+                                {"SSH to " + check.node + " fails: " + check.error,
+                                 "To fix it, " + check.next_step, is_optional}});
+            add(to_diagnoses("SSH", {failures.back().trouble}));
+        }
+        if (failures.empty() && !others.empty()) {
+            found_.push_back({Level::Ok, "SSH", "root can log in to all online members"});
+        }
+        if (const Status saved = record_ssh_failures(arguments_.control, status, failures);
+            !saved) {
+            found_.push_back(
+                {Level::Warning, "SSH",
+                 "cannot save the result for 'cfsgate status': " + saved.error().detail});
+        }
     }
 
     /// A change carries the time of the node that made it: the only trace of others' clocks here.
@@ -258,7 +299,8 @@ const Command kDoctorCommand{
     .summary = "Diagnose problems with the daemon and corosync",
     .description =
         "Checks the daemon, free disk space and, on a cluster member, name resolution, "
-        "corosync.conf, the authkey, the clock and quorum. Exits with 1 if it finds a problem. "
+        "corosync.conf, the authkey, the clock, quorum, links, the QDevice and SSH to the other "
+        "members. Exits with 1 if it finds a problem. "
         "With --fix, it selects the newest corosync.conf with which corosync can start, starts "
         "corosync and distributes that file to all members.",
     .examples = {"cfsgate doctor", "cfsgate doctor --fix --dry-run"},

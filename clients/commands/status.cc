@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "clients/commands.h"
+#include "clients/ssh_record.h"
 #include "clients/status_client.h"
 #include "clients/text/cluster.h"
 #include "clients/text/output.h"
@@ -59,9 +60,10 @@ void print_all(const responses::Status& status, nlohmann::json document) {
     print_lines(cluster_lines(status));
 }
 
-nlohmann::json to_json(const std::vector<Trouble>& troubles) {
+nlohmann::json to_json(const std::vector<Trouble>& troubles, bool warnings) {
     nlohmann::json list = nlohmann::json::array();
     for (const Trouble& trouble : troubles) {
+        if (trouble.is_warning != warnings) continue;
         list.push_back({{"text", trouble.what}, {"cure", trouble.advice}});
     }
     return list;
@@ -73,18 +75,22 @@ int run_status(const Arguments& arguments) {
     StatusAnswer answer = ask_status(arguments.control, {.checksum = arguments.has(kChecksum)});
     if (!answer.status) return report(answer.error);
     const responses::Status& status = *answer.status;
-    const std::vector<Trouble> troubles = find_trouble(status);
+    std::vector<Trouble> troubles = find_trouble(status);
+    for (Trouble& trouble : recorded_ssh_troubles(arguments.control, status)) {
+        troubles.push_back(std::move(trouble));
+    }
     if (arguments.json) {
-        answer.document["problems"] = to_json(troubles);
+        answer.document["problems"] = to_json(troubles, false);
+        answer.document["warnings"] = to_json(troubles, true);
         print_json(answer.document);
         return kOk;
     }
     if (arguments.has(kAll) || arguments.has(kChecksum)) {
         print_all(status, std::move(answer.document));
     } else {
-        print_lines(status_lines(status));
+        print_lines(status_lines(status, troubles));
     }
-    return troubles.empty() ? kOk : kFailed;
+    return std::ranges::all_of(troubles, &Trouble::is_warning) ? kOk : kFailed;
 }
 
 }  // namespace
@@ -94,7 +100,8 @@ const Command kStatusCommand{
     .summary = "Show the health of this node and its cluster",
     .description =
         "Reports each problem with a remedy. Exits with 1 if there is a problem, except with "
-        "--json, which lists them under \"problems\".",
+        "--json, which lists them under \"problems\". Warnings do not affect the exit code. SSH "
+        "failures are those found by the last \"cfsgate doctor\".",
     .examples = {"cfsgate status", "cfsgate status --all"},
     .options = {kAll, kChecksum},
     .run = run_status,

@@ -109,8 +109,9 @@ std::vector<std::string> missing_votes(const responses::Cluster& cluster) {
                           (node.votes == 1 ? " vote" : " votes") + ", since " +
                           (node.offline_since ? time_text(*node.offline_since) : "-") + ")");
     }
-    if (const auto device = cluster.qdevice(); device && !device->is_voting()) {
-        missing.push_back("the QDevice (" + qdevice_text(*device) + ")");
+    if (cluster.votes && cluster.has_qdevice() && !cluster.has_qdevice_vote()) {
+        const auto device = cluster.qdevice();
+        missing.push_back("the QDevice (" + (device ? qdevice_text(*device) : "not running") + ")");
     }
     return missing;
 }
@@ -118,6 +119,14 @@ std::vector<std::string> missing_votes(const responses::Cluster& cluster) {
 void add_missing_quorum(const responses::Cluster& cluster, std::vector<Trouble>& found) {
     if (cluster.quorate) return;
     const std::string what = "This node has no quorum: " + cluster.why_not_quorate.value_or("");
+    // Removing a node stops its corosync before it can learn the new node list.
+    if (cluster.configuration.state == responses::GroupState::Disconnected) {
+        found.push_back(
+            {what,
+             "/etc/pve is read-only on this node. Run cfsgate doctor to find the cause; "
+             "if this node was removed from the cluster: cfsgate cluster clean"});
+        return;
+    }
     const std::vector<std::string> missing = missing_votes(cluster);
     if (missing.empty()) {
         found.push_back(
@@ -248,20 +257,30 @@ std::vector<Trouble> find_trouble(const responses::Status& status) {
     add_startup_trouble(status, found);
     add_internal_trouble(status, found);
     add_malformed_fields(status, found);
-    if (status.cluster) add_cluster_trouble(*status.cluster, found);
+    // A removed node has no quorum and misses the others, but must not be told to force quorum.
+    const std::vector<Trouble> removed = membership_troubles(status);
+    if (status.cluster && removed.empty()) add_cluster_trouble(*status.cluster, found);
+    for (const auto& more :
+         {removed, reload_troubles(status), qdevice_troubles(status), link_troubles(status)}) {
+        found.insert(found.end(), more.begin(), more.end());
+    }
     add_door_trouble(status, found);
+    for (Trouble& trouble : guest_troubles(status)) found.push_back(std::move(trouble));
     return found;
 }
 
-std::vector<std::string> status_lines(const responses::Status& status) {
-    const std::vector<Trouble> found = find_trouble(status);
+std::vector<std::string> status_lines(const responses::Status& status,
+                                      const std::vector<Trouble>& troubles) {
+    const auto problems = std::ranges::count(troubles, false, &Trouble::is_warning);
     std::vector<std::string> lines{status.node + ": healthy"};
-    if (!found.empty()) {
-        lines[0] = status.node + ": " + std::to_string(found.size()) +
-                   (found.size() == 1 ? " problem" : " problems");
+    if (problems > 0) {
+        lines[0] = status.node + ": " + std::to_string(problems) +
+                   (problems == 1 ? " problem" : " problems");
     }
-    for (const Trouble& trouble : found)
-        lines.push_back("  " + trouble.what + ". " + trouble.advice + ".");
+    for (const Trouble& trouble : troubles) {
+        lines.push_back((trouble.is_warning ? "  Warning: " : "  ") + trouble.what + ". " +
+                        trouble.advice + ".");
+    }
     lines.emplace_back();
     std::vector<TableRow> rows;
     if (status.cluster) rows = cluster_rows(*status.cluster);

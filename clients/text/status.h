@@ -5,19 +5,16 @@
 #include <string>
 #include <vector>
 
+#include "clients/text/cluster_problems.h"
 #include "gateway/control/responses.h"
 
 namespace cfsgate::clients {
 
-struct Trouble {
-    std::string what;    ///< a sentence without its full stop
-    std::string advice;  ///< what to do, or what happens by itself
-};
-
-/// Problems that an administrator should know now, the worst first.
+/// The problems and warnings that the daemon's status reveals, the worst first.
 std::vector<Trouble> find_trouble(const responses::Status& status);
 
-/// The whole text: a few lines each on cluster, tree, store and doors.
-std::vector<std::string> status_lines(const responses::Status& status);
+/// The whole text: `troubles`, then a summary of the cluster, the files, the store and the exports.
+std::vector<std::string> status_lines(const responses::Status& status,
+                                      const std::vector<Trouble>& troubles);
 
 }  // namespace cfsgate::clients

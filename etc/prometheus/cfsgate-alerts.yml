@@ -53,6 +53,14 @@ groups:
           summary: "Link {{ $labels.link }} from {{ $labels.instance }} to {{ $labels.node }} is down"
           action: "The cluster is using its remaining links; check this link's cable, switch and MTU"
 
+      - alert: CfsgateReloadFailed
+        expr: cfsgate_corosync_conf_applied == 0 and on (instance) cfsgate_quorate == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "corosync on {{ $labels.instance }} has not loaded the current corosync.conf"
+          action: "Do not restart corosync; run cfsgate status for the next step"
+
       - alert: CfsgateNotSynced
         expr: cfsgate_group_synced == 0 and on (instance) cfsgate_quorate == 1
         for: 1m

@@ -198,9 +198,15 @@ void add_replication(const responses::Cluster& cluster, MetricsWriter& out) {
                   "Worst-case number of further node failures tolerated without losing quorum.",
                   *cluster.nodes_that_may_fail);
     }
-    if (cluster.qdevice()) {
+    if (cluster.has_qdevice()) {
         out.gauge("cfsgate_quorum_device_alive", "Whether the QDevice votes for this node.",
                   cluster.has_qdevice_vote());
+    }
+    if (cluster.corosync_conf) {
+        out.gauge("cfsgate_corosync_conf_applied",
+                  "Whether corosync has loaded the current corosync.conf.",
+                  !cluster.reload_rejected &&
+                      cluster.config_version >= cluster.corosync_conf->config_version);
     }
     out.gauge("cfsgate_group_synced", "Whether this node is in sync with the cluster.",
               cluster.is_in_sync());

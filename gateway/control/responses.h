@@ -34,6 +34,17 @@ constexpr std::string_view identifier(DaemonMode mode) {
     return {};
 }
 
+/// Guests stored under a name that is neither this host's nor a member's.
+struct UnownedGuests {
+    std::string node;
+    std::uint64_t count = 0;
+
+    static void fields(auto& self, auto&& field) {
+        field("node", self.node);
+        field("count", self.count);
+    }
+};
+
 struct Status {
     // For code that adds to a response, or prints a part of it unchanged.
     static constexpr const char* kCluster = "cluster";
@@ -49,6 +60,8 @@ struct Status {
     bool quorate = false;  ///< always true in local mode
     std::uint64_t internal_errors = 0;
     Tree tree;
+    std::uint64_t own_guests = 0;
+    std::vector<UnownedGuests> unowned_guests;
     Store store;
     std::optional<ConfigDb> config_db;
     std::vector<Notice> notices;
@@ -94,6 +107,8 @@ struct Status {
         field("quorate", self.quorate);
         field("internal_errors", self.internal_errors);
         field("tree", self.tree);
+        field("own_guests", self.own_guests);
+        field("unowned_guests", self.unowned_guests);
         field("store", self.store);
         field("config_db", self.config_db);
         field("notices", self.notices);

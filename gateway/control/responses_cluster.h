@@ -38,11 +38,13 @@ struct Link {
     std::uint32_t node = 0;
     std::uint32_t link = 0;
     bool connected = false;
+    bool failed = false;  ///< has stayed down while another link to the node was up
 
     static void fields(auto& self, auto&& field) {
         field("node", self.node);
         field("link", self.link);
         field("connected", self.connected);
+        field("failed", self.failed);
     }
 };
 
@@ -145,6 +147,21 @@ struct ForcedQuorum {
     }
 };
 
+/// The copy in the cluster file system, which corosync may not have loaded.
+struct CorosyncConf {
+    std::uint64_t config_version = 0;
+    std::int64_t modified = 0;
+    bool lists_this_node = true;
+    std::optional<std::string> qdevice_host;  ///< empty if no QDevice is configured
+
+    static void fields(auto& self, auto&& field) {
+        field("config_version", self.config_version);
+        field("modified", self.modified);
+        field("lists_this_node", self.lists_this_node);
+        field("qdevice_host", self.qdevice_host);
+    }
+};
+
 struct Cluster {
     // For commands that print a part of a response unchanged.
     static constexpr const char* kNodes = "nodes";
@@ -152,6 +169,8 @@ struct Cluster {
 
     std::string name;  ///< empty until the node list is known
     std::uint64_t config_version = 0;
+    bool reload_rejected = false;
+    std::optional<CorosyncConf> corosync_conf;
     std::uint32_t node_id = 0;
     std::vector<Node> nodes;
     bool quorate = false;
@@ -179,6 +198,8 @@ struct Cluster {
         if (!votes || !votes->device_flags) return {};
         return *votes->device_flags;
     }
+    /// Also true if corosync-qdevice is not running.
+    bool has_qdevice() const { return qdevice() || (corosync_conf && corosync_conf->qdevice_host); }
     bool has_qdevice_vote() const { return qdevice().value_or(QDeviceFlags{}).is_voting(); }
     /// Whether corosync expects fewer votes than are configured because some node forced quorum.
     bool has_lowered_expected_votes() const {
@@ -196,6 +217,8 @@ struct Cluster {
     static void fields(auto& self, auto&& field) {
         field("name", self.name);
         field("config_version", self.config_version);
+        field("reload_rejected", self.reload_rejected);
+        field("corosync_conf", self.corosync_conf);
         field("node_id", self.node_id);
         field(kNodes, self.nodes);
         field("quorate", self.quorate);

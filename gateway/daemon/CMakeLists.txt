@@ -70,6 +70,7 @@ add_library(cfsgate_daemon STATIC
   daemon/startup/start_check.cc
   daemon/stop_signals.cc
   daemon/store_component.cc
+  daemon/tree_report.cc
   daemon/watchdog.cc
   file_system/by_path.cc
   lifecycle/component_list.cc

@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "gateway/control/metrics_text.h"
+#include "gateway/daemon/tree_report.h"
 #include "store/base/contain.h"
 #include "store/model/digest.h"
 
@@ -73,6 +74,7 @@ void ControlComponent::start_metrics_listener(const Logger& log) {
 Result<nlohmann::json> ControlComponent::collect_status(bool with_checksum) const {
     responses::Status status;
     CFSGATE_TRY(components_.report(status));
+    CFSGATE_TRY(report_tree_facts(core_.store(), status));
     if (with_checksum) status.tree.checksum = to_hex(CFSGATE_TRY(core_.store().tree_checksum()));
     return responses::encode(status);
 }

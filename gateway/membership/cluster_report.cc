@@ -61,7 +61,10 @@ std::optional<std::vector<responses::Link>> links_part(const LinkWatch& watch) {
     if (!links) return {};
     std::vector<responses::Link> part;
     for (const replication::LinkState& link : *links) {
-        part.push_back({.node = link.node.value(), .link = link.link, .connected = link.connected});
+        part.push_back({.node = link.node.value(),
+                        .link = link.link,
+                        .connected = link.connected,
+                        .failed = link.failed});
     }
     return part;
 }
@@ -93,6 +96,7 @@ responses::Cluster describe_cluster(const replication::ClusterStatus& cluster,
     responses::Cluster part;
     part.name = cluster.name;
     part.config_version = cluster.config_version;
+    part.reload_rejected = cluster.reload_rejected;
     part.node_id = cluster.self.value();
     for (const auto& node : cluster.nodes) part.nodes.push_back(node_part(node));
     part.quorate = cluster.quorate;

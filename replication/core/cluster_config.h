@@ -23,8 +23,9 @@ struct ClusterConfig {
     std::uint64_t config_version = 0;  ///< 0: corosync.conf has none
     std::uint32_t expected_votes = 0;  ///< that it sets; 0: those of all nodes
     std::vector<ConfiguredNode>
-        nodes;    ///< in the file's order; without those that lack a name or id
-    NodeId self;  ///< 0: corosync does not say
+        nodes;                     ///< in the file's order; without those that lack a name or id
+    NodeId self;                   ///< 0: corosync does not say
+    bool reload_rejected = false;  ///< the last reload on this node failed
 };
 
 }  // namespace cfsgate::replication

@@ -1,16 +1,42 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "replication/corosync/link_states.h"
 
+#include <algorithm>
 #include <array>
 #include <cstdint>
 #include <cstdio>
 #include <memory>
+#include <utility>
 
 #include <corosync/cmap.h>
 
 #include "replication/corosync/corosync_error.h"
 
 namespace cfsgate::replication {
+namespace {
+
+/// 0 if the configuration has none.
+Result<std::uint64_t> read_running_config_version() {
+    cmap_handle_t map = 0;
+    CFSGATE_TRY(check_corosync(cmap_initialize_map(&map, CMAP_MAP_ICMAP), "cmap_initialize_map"));
+    std::uint64_t version = 0;
+    const cs_error_t answer = cmap_get_uint64(map, "totem.config_version", &version);
+    cmap_finalize(map);
+    if (answer != CS_ERR_NOT_EXIST) CFSGATE_TRY(check_corosync(answer, "totem.config_version"));
+    return version;
+}
+
+bool is_down_while_node_is_up(const std::vector<LinkState>& links, const LinkState& wanted) {
+    const auto has = [&](bool is_wanted_link, bool connected) {
+        return std::ranges::any_of(links, [&](const LinkState& one) {
+            return one.node == wanted.node && (one.link == wanted.link) == is_wanted_link &&
+                   one.connected == connected;
+        });
+    };
+    return has(true, false) && has(false, true);
+}
+
+}  // namespace
 
 Result<std::vector<LinkStates::Key>> LinkStates::list_keys(std::uint64_t map) {
     cmap_iter_handle_t names = 0;
@@ -34,6 +60,12 @@ Result<std::vector<LinkStates::Key>> LinkStates::list_keys(std::uint64_t map) {
 }
 
 Result<std::vector<LinkState>> LinkStates::read() {
+    std::vector<LinkState> previous = std::exchange(previous_, {});
+    const std::uint64_t version = CFSGATE_TRY(read_running_config_version());
+    if (std::exchange(config_version_, version) != version) {
+        readings_left_ = 0;
+        previous.clear();
+    }
     cmap_handle_t map = 0;
     CFSGATE_TRY(check_corosync(cmap_initialize_map(&map, CMAP_MAP_STATS), "cmap_initialize_map"));
     const auto finalize = [](const cmap_handle_t* open) { cmap_finalize(*open); };
@@ -52,6 +84,11 @@ Result<std::vector<LinkState>> LinkStates::read() {
             readings_left_ = 0;  // the node or its link was taken away
         }
     }
+    for (LinkState& link : links) {
+        link.failed =
+            is_down_while_node_is_up(links, link) && is_down_while_node_is_up(previous, link);
+    }
+    previous_ = links;
     return links;
 }
 

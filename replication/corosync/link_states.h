@@ -15,6 +15,9 @@ struct LinkState {
     NodeId node;
     unsigned link = 0;
     bool connected = false;
+    /// Down in this reading and the previous one, while another link to the node was up. The links
+    /// of a node that starts do not all connect at the same moment.
+    bool failed = false;
 
     friend bool operator==(const LinkState&, const LinkState&) = default;
 };
@@ -22,7 +25,7 @@ struct LinkState {
 /// Threads: one at a time.
 class LinkStates {
 public:
-    /// Links that are new show after so many readings at the latest.
+    /// New links show after this many readings, or as soon as config_version changes.
     static constexpr int kReadingsOfOneList = 12;
 
     /// Asks corosync. Only the transport knet tells; with another one there are none. Errors: as NodeList.
@@ -41,6 +44,8 @@ private:
     /// some forty for each link.
     std::vector<Key> keys_;
     int readings_left_ = 0;
+    std::uint64_t config_version_ = 0;
+    std::vector<LinkState> previous_;
 };
 
 }  // namespace cfsgate::replication

@@ -51,6 +51,17 @@ Result<std::string> read_string(cmap_handle_t handle, const std::string& key) {
     return std::string(raw);
 }
 
+constexpr const char* kReloadInProgressKey = "config.totemconfig_reload_in_progress";
+
+/// corosync answers no request during a reload, so the flag is set only if a parser error has
+/// aborted one. Other errors are in the status. Neither key exists before the first reload.
+bool was_reload_rejected(cmap_handle_t handle) {
+    std::uint8_t aborted = 0;
+    std::int32_t status = CS_OK;
+    return (cmap_get_uint8(handle, kReloadInProgressKey, &aborted) == CS_OK && aborted != 0) ||
+           (cmap_get_int32(handle, "config.reload_status", &status) == CS_OK && status != CS_OK);
+}
+
 /// For a key that corosync need not have: 0 then.
 template <class T>
 Result<T> zero_if_missing(Result<T> value) {
@@ -145,9 +156,10 @@ Result<std::unique_ptr<NodeList>> NodeList::connect(std::function<void()> on_cha
         check_corosync(cmap_track_add(map, kNodePrefix.data(), kAnyChange | CMAP_TRACK_PREFIX,
                                       notify, made.get(), &track),
                        "cmap_track_add"));
-    CFSGATE_TRY(check_corosync(
-        cmap_track_add(map, "totem.config_version", kAnyChange, notify, made.get(), &track),
-        "cmap_track_add"));
+    for (const char* const key : {"totem.config_version", kReloadInProgressKey}) {
+        CFSGATE_TRY(check_corosync(cmap_track_add(map, key, kAnyChange, notify, made.get(), &track),
+                                   "cmap_track_add"));
+    }
     return made;
 }
 
@@ -178,6 +190,7 @@ Result<ClusterConfig> NodeList::read() const {
     const auto number = [map](const char* key) { return zero_if_missing(read_u32(map, key)); };
     config.self = NodeId(CFSGATE_TRY(number("runtime.votequorum.this_node_id")));
     config.expected_votes = CFSGATE_TRY(number("quorum.expected_votes"));
+    config.reload_rejected = was_reload_rejected(map);
     return config;
 }
 

@@ -134,6 +134,8 @@ void ClusterNode::on_config(ClusterConfig config) {
     std::vector<Values::NodeName> names;
     for (const auto& node : corosync_config_.nodes) names.push_back({node.id, node.name});
     options_.values->set_nodes(std::move(names));
+    // Together with the previous votes, the new node list would look like forced quorum.
+    if (auto votes = ports_.votes()) quorum_.set_votes(std::move(votes));
     next_votes_ = {};
     if (options_.ack == Ack::Rotation) consider_quorum();
 }
@@ -174,9 +176,12 @@ void ClusterNode::tick() {
     absences_.update(corosync_config_.nodes, values_.link().members(), options_.clock());
     if (now >= next_verify_) verify();
     if (quorum_.corosync_is_there() && now >= next_votes_) {
-        next_votes_ = now + kVotesEvery;
         // A question without an answer changes nothing.
         if (auto votes = ports_.votes()) quorum_.set_votes(std::move(votes));
+        // corosync sends no notification when a QDevice's vote or the expected votes change.
+        const auto& known = quorum_.votes();
+        const bool may_change = known && (known->device_flags || known->total != known->expected);
+        next_votes_ = may_change ? now : now + kVotesEvery;
         if (quorum_.may_write(configuration_.members()) != quorate()) consider_quorum();
     }
 }
@@ -364,6 +369,7 @@ ClusterStatus ClusterNode::describe() const {
     ClusterStatus status;
     status.name = corosync_config_.cluster_name;
     status.config_version = corosync_config_.config_version;
+    status.reload_rejected = corosync_config_.reload_rejected;
     status.expected_votes = corosync_config_.expected_votes;
     status.quorate = quorate();
     status.quorate_since = quorum_changed_at_;

@@ -396,6 +396,13 @@ cs_error_t cmap_get_uint8(cmap_handle_t, const char* key, std::uint8_t* value) {
     return answer;
 }
 
+cs_error_t cmap_get_int32(cmap_handle_t, const char* key, std::int32_t* value) {
+    std::uint32_t found = 0;
+    const cs_error_t answer = cfsgate::test::get_key(key, found);
+    *value = static_cast<std::int32_t>(found);
+    return answer;
+}
+
 cs_error_t cmap_get_uint32(cmap_handle_t, const char* key, std::uint32_t* value) {
     return cfsgate::test::get_key(key, *value);
 }

@@ -16,6 +16,7 @@ WELL = {
     'cfsgate_link_up{node="n3",link="0"}': 1,
     'cfsgate_link_up{node="n3",link="1"}': 1,
     'cfsgate_node_online{node="n3"}': 1,
+    "cfsgate_corosync_conf_applied": 1,
     "cfsgate_group_synced": 1,
     "cfsgate_verification_equal": 1,
     "cfsgate_store_failed": 0,
@@ -53,6 +54,7 @@ CASES = [
     # The node is off.
     ({'cfsgate_link_up{node="n3",link="0"}': 0, 'cfsgate_link_up{node="n3",link="1"}': 0,
       'cfsgate_node_online{node="n3"}': 0}, []),
+    ({"cfsgate_corosync_conf_applied": 0}, ["CfsgateReloadFailed"]),
     ({"cfsgate_group_synced": 0}, ["CfsgateNotSynced"]),
     ({"cfsgate_verification_equal": 0}, ["CfsgateNodesDiffer"]),
     ({"cfsgate_store_failed": 1}, ["CfsgateStoreFailed"]),

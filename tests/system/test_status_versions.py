@@ -10,6 +10,7 @@ import pytest
 import cfs
 
 RESPONSES = pathlib.Path(__file__).resolve().parents[1] / "data" / "status"
+NO_FINDINGS = {"problems": [], "warnings": []}
 
 
 def released(name):
@@ -40,7 +41,7 @@ def run_status(directory, response, *options):
 def test_a_healthy_released_daemon_has_no_problems(tmp_path, name):
     response = released(name)
     assert run_status(tmp_path, response)[0] == 0
-    assert json.loads(run_status(tmp_path, response, "--json")[1]) == {**response, "problems": []}
+    assert json.loads(run_status(tmp_path, response, "--json")[1]) == {**response, **NO_FINDINGS}
 
 
 def test_a_disconnected_released_daemon_has_problems(tmp_path):
@@ -62,7 +63,7 @@ def test_the_keys_of_a_newer_daemon_are_printed(tmp_path):
     response["new"] = {"count": 1}
     response["cluster"]["votes"]["new"] = 2
     response["cluster"]["nodes"][1]["new"] = 3
-    assert json.loads(run_status(tmp_path, response, "--json")[1]) == {**response, "problems": []}
+    assert json.loads(run_status(tmp_path, response, "--json")[1]) == {**response, **NO_FINDINGS}
     lines = run_status(tmp_path, response, "--all")[1].splitlines()
     assert "new.count: 1" in lines
     assert [line for line in lines if line.startswith("cluster.")] == [

@@ -265,6 +265,7 @@ cfsgate_test(clients_test
     clients/nfs/port_conflict_test.cc
     clients/pasted_token_test.cc
     clients/tree_path_test.cc
+    clients/text/cluster_problems_test.cc
     clients/text/cluster_test.cc
     clients/text/diff_test.cc
     clients/text/moment_test.cc

@@ -9,6 +9,9 @@
 
 #include "clients/cluster/commands/pvecm_arguments.h"
 #include "clients/cluster/commands/status.h"
+#include "clients/cluster/formats/invitation.h"
+#include "clients/cluster/node/member_ssh.h"
+#include "clients/cluster/node/ssh_access.h"
 #include "clients/command_table.h"
 #include "clients/status_client.h"
 #include "store/base/numbers.h"
@@ -69,6 +72,12 @@ bool pvecm_await_quorum(const Arguments& arguments, bool silent) {
     }
 }
 
+/// False for tokens and join information, and for "-", which reads them from standard input.
+bool is_pvecm_host(const std::string& operand) {
+    constexpr std::size_t kHostBytesMax = 253;
+    return operand != "-" && operand.size() <= kHostBytesMax && !is_invitation(operand);
+}
+
 int run_pvecm_target(const PvecmCall& call, const Command& target, const Arguments& arguments) {
     const std::string& name = call.command->name;
     const bool is_dry_run = arguments.has(kDryRun);
@@ -87,6 +96,11 @@ int run_pvecm_target(const PvecmCall& call, const Command& target, const Argumen
         if (silent && std::freopen("/dev/null", "w", stdout) == nullptr) {
             return pvecm_error("cannot open /dev/null\n");
         }
+    }
+    const bool uses_ssh = (name == "add" && call.is_set("use_ssh")) || name == "qdevice setup";
+    if (uses_ssh && !is_dry_run && is_pvecm_host(call.operands[0])) {
+        const Status copied = copy_ssh_key(load_member_ssh(arguments), call.operands[0]);
+        if (!copied) return pvecm_error(printable(copied.error().detail) + "\n");
     }
     return target.run(arguments) == kOk ? kOk : kPvecmFailed;
 }

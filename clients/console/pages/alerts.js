@@ -90,6 +90,12 @@ const rules = [
     },
   },
   {
+    name: "CfsgateReloadFailed",
+    severity: "warning",
+    hold: MINUTE,
+    find: (now) => when(now.value("cfsgate_corosync_conf_applied") === 0 && quorate(now)),
+  },
+  {
     name: "CfsgateNotSynced",
     severity: "critical",
     hold: MINUTE,

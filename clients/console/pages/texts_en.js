@@ -190,6 +190,8 @@ export default {
     "On the QNetd server: systemctl status corosync-qnetd; on the node: corosync-qdevice-tool -s",
   "alert.CfsgateLinkDown": "Link {link} from {node} to {peer} is down",
   "alert.CfsgateLinkDown.do": "The cluster is using its remaining links; check this link's cable, switch and MTU",
+  "alert.CfsgateReloadFailed": "corosync on {node} has not loaded the current corosync.conf",
+  "alert.CfsgateReloadFailed.do": "Do not restart corosync; run cfsgate status for the next step",
   "alert.CfsgateNotSynced": "{node} is out of sync with the cluster",
   "alert.CfsgateNotSynced.do": "Run cfsgate doctor to diagnose the cause",
   "alert.CfsgateNodesDiffer": "{node} detected a checksum mismatch between nodes",

@@ -192,6 +192,8 @@ export default {
     "QNetd 서버에서: systemctl status corosync-qnetd, 노드에서: corosync-qdevice-tool -s",
   "alert.CfsgateLinkDown": "{node}에서 {peer}(으)로 가는 링크 {link}의 연결이 끊어졌습니다",
   "alert.CfsgateLinkDown.do": "클러스터는 나머지 링크로 동작 중입니다. 이 링크의 케이블, 스위치, MTU를 확인하십시오",
+  "alert.CfsgateReloadFailed": "{node}의 corosync가 현재 corosync.conf를 불러오지 못했습니다",
+  "alert.CfsgateReloadFailed.do": "corosync를 재시작하지 말고 cfsgate status로 다음 조치를 확인하십시오",
   "alert.CfsgateNotSynced": "{node}이(가) 클러스터와 동기화되지 않았습니다",
   "alert.CfsgateNotSynced.do": "cfsgate doctor를 실행하여 원인을 진단하십시오",
   "alert.CfsgateNodesDiffer": "{node}에서 노드 간 체크섬 불일치를 감지했습니다",

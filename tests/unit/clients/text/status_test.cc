@@ -35,7 +35,7 @@ std::vector<Trouble> trouble_in(const json& status) {
 }
 
 std::vector<std::string> lines_of(const json& status) {
-    return status_lines(responses::decode_status(status));
+    return status_lines(responses::decode_status(status), trouble_in(status));
 }
 
 std::string text_of(const json& status) {

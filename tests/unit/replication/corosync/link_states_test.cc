@@ -32,5 +32,24 @@ TEST(LinkStatesTest, TheNamesOfLinksAreAskedForNowAndThen) {
     EXPECT_EQ(take(states.read()).size(), 2U);
 }
 
+TEST(LinkStatesTest, ALinkFailsWhenItStaysDownWhileItsNodeIsReachable) {
+    test::FakeCorosync corosync(1);
+    LinkStates states;
+    const auto second_failed = [&](unsigned first, unsigned second, std::uint64_t version) {
+        corosync.set_keys({{"stats.knet.node2.link0.connected", first},
+                           {"stats.knet.node2.link1.connected", second},
+                           {"totem.config_version", version}});
+        return take(states.read()).at(1).failed;
+    };
+    corosync.set_keys({{"stats.knet.node2.link0.connected", 1U}});
+    EXPECT_EQ(take(states.read()).size(), 1U);
+    EXPECT_FALSE(second_failed(0, 0, 1));
+    EXPECT_FALSE(second_failed(0, 0, 1)) << "the node is off";
+    EXPECT_FALSE(second_failed(1, 0, 1)) << "the node is starting";
+    EXPECT_TRUE(second_failed(1, 0, 1));
+    EXPECT_FALSE(second_failed(1, 0, 2)) << "the link may have a new address";
+    EXPECT_FALSE(second_failed(1, 1, 2));
+}
+
 }  // namespace
 }  // namespace cfsgate::replication

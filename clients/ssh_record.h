@@ -1,0 +1,29 @@
+// SPDX-License-Identifier: Apache-2.0
+// The result of the last SSH check. `doctor` writes it next to the control socket, so that `status`
+// can report a failure without waiting for SSH.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "clients/text/cluster_problems.h"
+#include "gateway/control/responses.h"
+#include "store/base/result.h"
+
+namespace cfsgate::clients {
+
+struct SshFailure {
+    std::string node;
+    Trouble trouble;
+};
+
+/// Replaces the record. `control` is the path of the control socket.
+Status record_ssh_failures(const std::string& control, const responses::Status& status,
+                           const std::vector<SshFailure>& failures);
+
+/// The recorded failures for members that are online. Empty if there is no readable record, if it
+/// is more than a day old, or if corosync.conf has changed since.
+std::vector<Trouble> recorded_ssh_troubles(const std::string& control,
+                                           const responses::Status& status);
+
+}  // namespace cfsgate::clients

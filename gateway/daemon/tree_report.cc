@@ -1,0 +1,60 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "gateway/daemon/tree_report.h"
+
+#include <cstdint>
+#include <map>
+#include <set>
+#include <string>
+
+#include "store/model/corosync_conf.h"
+
+namespace cfsgate::gateway::daemon {
+namespace {
+
+/// Adds the names in the node list to `owners`.
+responses::CorosyncConf describe_corosync_conf(std::string_view text,
+                                               const responses::Status& status,
+                                               std::set<std::string>& owners) {
+    responses::CorosyncConf conf;
+    conf.config_version = config_version_of(text).value_or(0);
+    const auto root = parse_corosync_conf(text);
+    if (!root) return conf;
+    const ConfSection& device = root->section("quorum").section("device");
+    if (!device.name.empty()) conf.qdevice_host = device.section("net").value("host");
+    const auto& nodes = root->section("nodelist").sections;
+    const std::uint32_t own_id = status.cluster ? status.cluster->node_id : 0;
+    conf.lists_this_node = nodes.empty();
+    for (const ConfSection& node : nodes) {
+        const std::string name = node.value("name");
+        owners.insert(node.value("name", node.value("ring0_addr")));
+        const bool may_be_own = own_id == 0 ? name.empty() : node.number("nodeid", 0) == own_id;
+        if (name == status.node || may_be_own) conf.lists_this_node = true;
+    }
+    return conf;
+}
+
+}  // namespace
+
+Status report_tree_facts(const store::Store& store, responses::Status& status) {
+    std::set<std::string> owners{status.node};
+    for (const responses::Node& node : status.nodes()) owners.insert(node.name);
+    const auto view = CFSGATE_TRY(store.read());
+    const auto number = view->resolve(kCorosyncConfFile);
+    if (!number && number.error().code != Errno::NotFound) return tl::unexpected(number.error());
+    if (number) {
+        const Inode inode = CFSGATE_TRY(view->inode(*number));
+        const auto text = inode.is_directory() ? "" : CFSGATE_TRY(view->content(inode));
+        responses::CorosyncConf conf = describe_corosync_conf(text, status, owners);
+        conf.modified = inode.mtime;
+        if (status.cluster) status.cluster->corosync_conf = conf;
+    }
+    std::map<std::string, std::uint64_t> counts;
+    for (const auto& [vmid, guest] : store.guests().list().guests) ++counts[guest.node];
+    status.own_guests = counts[status.node];
+    for (const auto& [node, count] : counts) {
+        if (!owners.contains(node)) status.unowned_guests.push_back({node, count});
+    }
+    return {};
+}
+
+}  // namespace cfsgate::gateway::daemon

@@ -1,0 +1,122 @@
+# SPDX-License-Identifier: Apache-2.0
+"""`status` and `doctor` report faults that leave a node working, and nothing else."""
+import json
+import pathlib
+import re
+import signal
+
+import pytest
+
+import cfs
+import cluster
+import machines
+
+pytestmark = [pytest.mark.needs(machines.why_not), pytest.mark.lane("cluster"),
+              pytest.mark.seconds(400)]
+
+
+def create_cluster(first, second):
+    first.cfsgate("cluster", "create", "lab")
+    second.cfsgate("cluster", "join", "n1", "--allow", "latency", "--allow", "loss")
+
+
+def status(node):
+    done = node.cfsgate("status", check=False)
+    return done.returncode, done.stdout
+
+
+def await_problem(node, text):
+    """Both commands must fail with `text`. Returns all that they print."""
+    cluster.wait_for(lambda: text in status(node)[1], 60, f"status reports '{text}'", every=0.5)
+    code, output = status(node)
+    doctor = node.cfsgate("doctor", check=False)
+    assert (code, doctor.returncode) == (1, 1)
+    assert re.search(f"^problem .*{text}", doctor.stdout, re.M), doctor.stdout
+    return output + doctor.stdout
+
+
+def await_health(node):
+    cluster.wait_for(lambda: status(node)[0] == 0, 60, "the node is healthy", every=0.5)
+
+
+def metric(node, name):
+    return re.search(rf"^{name} (\d+)$", node.cfsgate("metrics").stdout, re.M)[1]
+
+
+def test_a_rejected_reload_and_a_removed_node():
+    with machines.Machines(2) as hosts:
+        first, second = hosts.nodes
+        create_cluster(first, second)
+        for votes in "231":
+            second.exec("sh", "-c", f"cfsgate cluster votes n2 {votes} && cfsgate status",
+                        check=True, timeout=200)
+
+        local = pathlib.Path(second.root + "/etc/corosync/corosync.conf")
+        good = local.read_text()
+        # corosync records a syntax error differently than a change that it cannot apply.
+        for old, new in (("nodelist {", "nodelist"), ("10.77.0.1", "10.77.0.9")):
+            local.write_text(good.replace(old, new))
+            first.exec("corosync-cfgtool", "-R", check=True)
+            await_problem(second, "corosync rejected the last reload")
+            assert metric(second, "cfsgate_corosync_conf_applied") == "0"
+            assert status(first)[0] == 0
+            local.write_text(good)
+            first.exec("corosync-cfgtool", "-R", check=True)
+            await_health(second)
+            assert metric(second, "cfsgate_corosync_conf_applied") == "1"
+
+        first.cfsgate("cluster", "delnode", "n2")
+        cluster.wait_for(lambda: "cluster clean" in status(second)[1], 60, "n2 advises cleaning")
+        assert "force-quorum" not in status(second)[1]
+        assert status(first)[0] == 0
+
+
+@pytest.mark.long
+def test_a_disconnected_link():
+    with machines.Machines(2) as hosts:
+        first, second = hosts.nodes
+        create_cluster(first, second)
+        for node in hosts.nodes:
+            node.exec("ip", "addr", "add", f"10.88.0.{node.number}/24", "dev", "eth0", check=True)
+        first.cfsgate("cluster", "link-add", "1", "n1=10.88.0.1", "n2=10.88.0.2")
+        assert status(first)[0] == status(second)[0] == 0
+        second.exec("ip", "route", "add", "blackhole", "10.88.0.1", check=True)
+        await_problem(first, "Link 1 to n2 is disconnected")
+        second.exec("ip", "route", "del", "blackhole", "10.88.0.1", check=True)
+        await_health(first)
+
+
+@pytest.mark.long
+def test_a_dead_qdevice():
+    with machines.Machines(3) as hosts:
+        first, second, server = hosts.nodes
+        server.exec("sh", "-ec", "mkdir -p /etc/corosync/qnetd; corosync-qnetd-certutil -i",
+                    check=True)
+        qnetd = server.spawn("corosync-qnetd", "-f", log="qnetd")
+        create_cluster(first, second)
+        first.cfsgate("cluster", "qdevice-setup", server.address)
+        assert status(first)[0] == status(second)[0] == 0
+
+        second.exec("systemctl", "stop", "corosync-qdevice", check=True)
+        await_problem(second, "corosync-qdevice is not running")
+        assert metric(second, "cfsgate_quorum_device_alive") == "0"
+        second.exec("systemctl", "start", "corosync-qdevice", check=True)
+        await_health(second)
+        qnetd.end(signal.SIGKILL)
+        await_problem(first, f"corosync-qnetd runs on {server.address}")
+
+
+def test_guests_under_a_former_host_name(daemon):
+    def add_guest(node, vmid):
+        pathlib.Path(daemon.path(f"nodes/{node}/qemu-server")).mkdir(parents=True, exist_ok=True)
+        cfs.write(daemon.path(f"nodes/{node}/qemu-server/{vmid}.conf"), b"memory: 512\n")
+
+    name = daemon.status()["node"]
+    add_guest("former", 100)
+    for command in ("status", "doctor"):
+        done = daemon.client(command, check=False)
+        assert done.returncode == 1 and f"cluster rename-node former {name}" in done.stdout
+    add_guest(name, 101)
+    assert daemon.client("status").returncode == 0
+    warning, = json.loads(daemon.client("status", "--json").stdout)["warnings"]
+    assert "1 guest is stored under nodes/former" in warning["text"]
