@@ -39,7 +39,9 @@ TEST(LinkStatesTest, ALinkFailsWhenItStaysDownWhileItsNodeIsReachable) {
         corosync.set_keys({{"stats.knet.node2.link0.connected", first},
                            {"stats.knet.node2.link1.connected", second},
                            {"totem.config_version", version}});
-        return take(states.read()).at(1).failed;
+        const std::vector<LinkState> links = take(states.read());
+        EXPECT_EQ(links.size(), 2U);
+        return links.at(links.at(0).link == 1 ? 0 : 1).failed;
     };
     corosync.set_keys({{"stats.knet.node2.link0.connected", 1U}});
     EXPECT_EQ(take(states.read()).size(), 1U);
