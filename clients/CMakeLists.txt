@@ -52,14 +52,20 @@ add_library(cfsgate_clients STATIC
   cluster/commands/pvecm_commands.cc
   cluster/commands/qdevice.cc
   cluster/commands/qdevice_status.cc
+  cluster/commands/qdevice_token.cc
   cluster/commands/rekey.cc
   cluster/commands/remove.cc
   cluster/commands/rename_node.cc
   cluster/commands/rotate_ca.cc
+  cluster/commands/run.cc
   cluster/commands/status.cc
   cluster/commands/updatecerts.cc
   cluster/commands/votes.cc
-  cluster/executor/run.cc
+  cluster/executor/executor.cc
+  cluster/executor/inspection.cc
+  cluster/executor/procedures.cc
+  cluster/executor/reconfiguration.cc
+  cluster/executor/system_environment.cc
   cluster/formats/certificates.cc
   cluster/formats/cluster_facts.cc
   cluster/formats/configuration.cc
@@ -67,6 +73,7 @@ add_library(cfsgate_clients STATIC
   cluster/formats/corosync_output.cc
   cluster/formats/corosync_schema.cc
   cluster/formats/datacenter.cc
+  cluster/formats/device_state.cc
   cluster/formats/guests.cc
   cluster/formats/invitation.cc
   cluster/formats/join_text.cc
@@ -75,40 +82,61 @@ add_library(cfsgate_clients STATIC
   cluster/formats/reload_rules.cc
   cluster/formats/section_text.cc
   cluster/formats/ssh_keys.cc
+  cluster/formats/witness.cc
   cluster/join_server/join_routes.cc
   cluster/join_server/legacy_requests.cc
   cluster/join_server/local_member.cc
+  cluster/model/action.cc
+  cluster/model/cluster_state.cc
+  cluster/model/effects.cc
   cluster/model/high_availability.cc
   cluster/model/plan.cc
   cluster/model/preflight.cc
   cluster/model/qdevice_rules.cc
-  cluster/model/tree_keys.cc
+  cluster/model/quorum.cc
+  cluster/model/validator.cc
   cluster/node/api_join_endpoint.cc
   cluster/node/command_join_endpoint.cc
+  cluster/node/guest_files.cc
+  cluster/node/host_operations.cc
   cluster/node/invitation_files.cc
-  cluster/node/inviting_cluster.cc
   cluster/node/join_endpoint.cc
   cluster/node/join_protocol.cc
   cluster/node/link_probe.cc
   cluster/node/lock.cc
-  cluster/node/machine.cc
   cluster/node/member_ssh.cc
   cluster/node/network_probe.cc
-  cluster/node/reload_check.cc
-  cluster/node/remote_hosts.cc
   cluster/node/ssh.cc
   cluster/node/ssh_access.cc
   cluster/node/ssh_join_endpoint.cc
+  cluster/node/ssh_node.cc
   cluster/node/store_swap.cc
+  cluster/node/system_node.cc
   cluster/node/token_join_endpoint.cc
   cluster/node/tree_actions.cc
   cluster/node/tree_files.cc
-  cluster/node/web_member.cc
+  cluster/node/tree_key_files.cc
   cluster/node/web_texts.cc
+  cluster/plans/catch_up.cc
+  cluster/plans/checks.cc
+  cluster/plans/create.cc
+  cluster/plans/edit.cc
+  cluster/plans/forced_quorum.cc
+  cluster/plans/guests_take.cc
+  cluster/plans/join.cc
   cluster/plans/keep_guests.cc
-  cluster/plans/problems.cc
+  cluster/plans/leave.cc
+  cluster/plans/link_changes.cc
+  cluster/plans/membership.cc
+  cluster/plans/mend.cc
+  cluster/plans/qdevice.cc
+  cluster/plans/rekey.cc
+  cluster/plans/remove.cc
+  cluster/plans/rename_node.cc
+  cluster/plans/rotate_ca.cc
   cluster/plans/separate_tree.cc
-  cluster/plans/witness.cc
+  cluster/plans/steps.cc
+  cluster/plans/updatecerts.cc
   command_process.cc
   command_table.cc
   commands/abort.cc
@@ -157,7 +185,6 @@ add_library(cfsgate_clients STATIC
   commands/web.cc
   control_client.cc
   corosync_settings.cc
-  curl.cc
   doctor_checks.cc
   encryption.cc
   help.cc

@@ -19,6 +19,9 @@ CODE = ("store", "replication", "gateway", "clients", "tests")
 FACADE = ["gateway/file_system/file_system.h", "gateway/file_system/continuation.h", "gateway/file_system/file_id.h",
           "gateway/file_system/lock_table.h"]
 
+# The cluster manager's directories. Each may include only those before it.
+CLUSTER_LAYERS = ["formats", "model", "plans", "node", "executor", "join_server", "commands"]
+
 # Layer (longest match of the path wins): what of ours it may include, besides its own folder.
 # A name that ends in "/" is a folder and all below it; else one header.
 OURS = {
@@ -73,7 +76,10 @@ OURS = {
                                  "gateway/daemon/exit_codes.h", "gateway/daemon/stop_signals.h",
                                  "gateway/daemon/handover/machine.h"],
     "gateway/daemon/": ["store/", "replication/", "gateway/"],
-    "clients/": ["store/", "gateway/control/requests.h", "gateway/control/responses.h"],
+    "clients/": ["store/", "clients/cluster/", "gateway/control/requests.h",
+                 "gateway/control/responses.h"],
+    **{f"clients/cluster/{layer}/": ["store/", "clients/", "gateway/control/requests.h",
+                                     "gateway/control/responses.h"] for layer in CLUSTER_LAYERS},
     "clients/cluster/join_server/invite_main.cc": ["store/", "clients/", "gateway/http/"],
     "clients/pve/": ["store/base/", "store/model/"],
     "clients/console/": ["store/", "clients/", "gateway/http/"],
@@ -82,6 +88,14 @@ OURS = {
 # The commands read the old database through its own interface, and LMDB not at all.
 NEVER = {"clients/": ["store/lmdb/"], "gateway/control/": ["store/lmdb/"],
          "gateway/daemon/": ["store/lmdb/"], "gateway/membership/": ["store/lmdb/"]}
+for position, directory in enumerate(CLUSTER_LAYERS):
+    NEVER[f"clients/cluster/{directory}/"] = [
+        "store/lmdb/", *(f"clients/cluster/{later}/" for later in CLUSTER_LAYERS[position + 1:])]
+# These perform no I/O.
+for directory in ("formats", "model", "plans"):
+    NEVER[f"clients/cluster/{directory}/"] += [
+        "clients/arguments.h", "clients/command_process.h", "clients/control_client.h",
+        "clients/status_client.h", "store/base/files.h"]
 
 # Headers of ours that cost much to compile: who may include them.
 COSTLY = {"store/base/json.h": ["store/base/json.cc", "store/base/json_bytes.",

@@ -15,8 +15,10 @@
 #include "clients/cluster/formats/configuration.h"
 #include "clients/cluster/node/member_ssh.h"
 #include "clients/cluster/node/ssh_access.h"
+#include "clients/cluster/plans/mend.h"
 #include "clients/commands.h"
 #include "clients/control_client.h"
+#include "clients/corosync_settings.h"
 #include "clients/doctor_checks.h"
 #include "clients/host_names.h"
 #include "clients/nfs/port_conflict.h"
@@ -167,10 +169,7 @@ private:
     }
 
     std::vector<std::string> faults_of(const std::string& text) const {
-        Host host;
-        host.name = name_;
-        host.interfaces = interface_addresses();
-        return faults_at_start(host, text, resolve);
+        return faults_at_start(name_, interface_addresses(), text, resolve);
     }
 
     void look_at_settings(const CorosyncSettings& settings) {

@@ -105,7 +105,8 @@ def test_a_command_that_was_killed_is_run_again():
         for name, content in texts.items():
             with open(f"{first.tree}/{name}", "w", encoding="ascii") as file:
                 file.write(content)
-        edit = ("cluster", "edit", "--file")
+        # The stand-ins for the HA services are not units, so --stop-ha cannot stop them.
+        edit = ("cluster", "edit", "--allow", "ha", "--file")
         killed_at_each_step(first, (*edit, "/etc/pve/edited"), (*edit, "/etc/pve/before"))
         whole(hosts, 0)
         assert not any(writer.errors for writer in hosts.writers)
@@ -115,7 +116,7 @@ def test_a_command_that_was_killed_is_run_again():
         machines.run_until(first, signal.SIGKILL, "sign the certificate of the cluster", *authority)
         hosts[2].cfsgate("cluster", "updatecerts")
         check_certificates([hosts[2]])
-        killed(first, "run on", authority)
+        killed(first, "on n2", authority)
         check_certificates(hosts.nodes)
 
         # In some of these the ring parts for seconds, as the page says.
@@ -143,11 +144,11 @@ def test_a_node_that_was_away_gets_the_change():
         third.kill()
         cluster.wait_for(lambda: not machines.nodes(first)["n3"][1], 60, "n3 is gone")
         refused = first.cfsgate(*add, check=False).stdout
-        assert "n3 cannot be asked" in refused and "Nothing was changed" in refused
-        join = "do this on it: cfsgate cluster join n1"
+        assert "cannot verify that n3 has the address" in refused and "Nothing was changed" in refused
+        join = "run 'cfsgate cluster join n1' on it"
         assert join in first.cfsgate(*add, "--allow", "address").stdout
         refused = first.cfsgate("cluster", "rekey", check=False).stdout
-        assert "on it: cfsgate cluster join n1" in refused
+        assert "'cfsgate cluster join n1' on it" in refused
         first.cfsgate("cluster", "rekey", "--allow", "absent")
         hosts.restart(third)
         give_addresses([third], "10.88.0", "eth0")
@@ -158,8 +159,8 @@ def test_a_node_that_was_away_gets_the_change():
         def cut(_):
             hosts.partition([1, 2], [3])
         remove = ("cluster", "link-remove", "1")
-        failed = machines.run_with(first, cut, "give version", *remove)
-        assert "n3 is not there" in failed, failed
+        failed = machines.run_with(first, cut, "apply corosync.conf", *remove)
+        assert "n3 is offline" in failed, failed
         hosts.heal()
         whole(hosts, 0, 1)
         first.cfsgate(*remove)
@@ -184,9 +185,9 @@ def test_a_change_that_does_not_work_goes_back_by_itself():
         priority = ("cluster", "link-priority", "1", "10")
         third.exec("sh", "-c", f"echo short >{KEY}", check=True)
         refused = first.cfsgate(*priority, check=False).stdout
-        assert "corosync on n3 would refuse the new corosync.conf: Could only read" in refused, refused
+        assert "corosync on n3 would reject the new corosync.conf: Could only read" in refused, refused
         failed = first.cfsgate(*priority, "--allow", "refused", check=False).stdout
-        assert "n3 still runs with version" in failed and "things are as they were before" in failed, failed
+        assert "n3 still runs config version" in failed and "All changes were rolled back" in failed, failed
         with open(third.root + KEY, "wb") as file:
             file.write(key)
         first.cfsgate(*priority)
@@ -198,8 +199,8 @@ def test_a_change_that_does_not_work_goes_back_by_itself():
         for node in (third, first):
             def fail(_, node=node):
                 node.exec("ip", "addr", "del", f"10.88.0.{node.number}/24", "dev", "eth0", check=True)
-            failed = machines.run_with(first, fail, "give version", "cluster", "link-remove", "0")
-            assert "things are as they were before" in failed, failed
+            failed = machines.run_with(first, fail, "apply corosync.conf", "cluster", "link-remove", "0")
+            assert "All changes were rolled back" in failed, failed
             node.exec("ip", "addr", "add", f"10.88.0.{node.number}/24", "dev", "eth0", check=True)
             assert is_back()
         # Also not the node that was without quorum meanwhile: it is back within a watchdog's minute.
@@ -217,7 +218,7 @@ def test_the_first_of_two_links_is_cut():
         cluster.wait_for(lambda: sorted(links_of(first)[0]) == [False, True], 60, "n3 is not reached by link 0")
         # The one that carries the ring stays, and the dead one goes and comes back.
         kept = first.cfsgate("cluster", "link-remove", "1", check=False)
-        assert kept.returncode == 1 and "things are as they were before" in kept.stdout, kept.stdout
+        assert kept.returncode == 1 and "All changes were rolled back" in kept.stdout, kept.stdout
         first.cfsgate("cluster", "link-remove", "0")
         whole(hosts, 1)
         third.exec("ip", "addr", "add", f"{third.address}/24", "dev", "eth0", check=True)

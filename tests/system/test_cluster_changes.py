@@ -84,7 +84,7 @@ def test_links_and_addresses_change_under_load():
         # A link that does not carry anything goes again by itself, and the version only rises.
         before = machines.status(first)["config_version"]
         failed = first.cfsgate("cluster", "link-add", "0", *addresses(hosts.nodes, "10.90.0"), check=False)
-        assert failed.returncode == 1 and "things are as they were before" in failed.stdout
+        assert failed.returncode == 1 and "All changes were rolled back" in failed.stdout
         assert machines.status(first)["config_version"] == before + 2
         assert "10.90.0" not in conf_of(hosts[2])
         expect(1)
@@ -128,7 +128,7 @@ def test_an_edited_configuration_is_looked_at_first():
         second.exec("mkdir", "-p", lock, check=True)
         waiting = first.spawn("cfsgate", "cluster", "votes", "n1", "2", log="waiting")
         cluster.wait_for(lambda: first.log("waiting"), 60, "it says that it waits")
-        assert "waiting for a command on n2; if that was killed, its lock ends at 20" in first.log("waiting")
+        assert "waiting for a command on n2; if it was killed, its lock expires at 20" in first.log("waiting")
         second.exec("rmdir", lock, check=True)
         assert waiting.wait(120) == 0
 
@@ -195,7 +195,7 @@ def test_a_node_that_was_off_while_another_one_joined():
         second.exec("tee", CONF, input=old, check=True)
         second.exec("mv", "/etc/home/.ssh/id", "/etc/home/.ssh/away", check=True)
         second.exec("systemctl", "start", "corosync")
-        assert "no member answers by ssh" in second.log("corosync", 1 << 20)
+        assert "no member is reachable over SSH" in second.log("corosync", 1 << 20)
         met = rings_of(first)
         cluster.wait_for(lambda: rings_of(first) > met + 2 or not second.exec("pidof", "corosync").stdout, 60,
                          "they meet again and again, or that corosync has noticed and ended")

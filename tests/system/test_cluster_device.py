@@ -136,4 +136,4 @@ def test_one_witness_serves_clusters_that_change():
         fifth.cfsgate("cluster", "clean", "--allow", "gone")
         fifth.cfsgate("cluster", "create", "lab")
         refused = fifth.cfsgate(*setup, "--allow", "odd", check=False).stdout
-        assert "serves a cluster of the name lab already" in refused, refused
+        assert "already serves another cluster named lab" in refused, refused

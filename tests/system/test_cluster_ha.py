@@ -61,13 +61,13 @@ def test_agents_rest_while_the_ring_could_part():
         assert [processes(node) for node in hosts.nodes] == before
 
         # A change that is taken back wakes them too.
-        printed = machines.run_until(first, signal.SIGINT, "give version", *change, "--rest-ha")
-        assert "things are as they were before" in printed
+        printed = machines.run_until(first, signal.SIGINT, "apply corosync.conf", *change, "--rest-ha")
+        assert "All changes were rolled back" in printed
         woken = [processes(node) for node in hosts.nodes]
         assert all(len(one) == 2 and not one & other for one, other in zip(woken, before))
 
         # After a kill they rest until the same command runs again.
-        machines.run_until(first, signal.SIGKILL, "give version", *change, "--rest-ha")
+        machines.run_until(first, signal.SIGKILL, "apply corosync.conf", *change, "--rest-ha")
         assert not any(processes(node) for node in hosts.nodes)
         first.cfsgate(*change, "--stop-ha")
         assert all(len(processes(node)) == 2 for node in hosts.nodes)

@@ -69,7 +69,7 @@ def test_an_invitation_is_good_for_one_host_and_one_join():
         refusals = {changed(line, node="n3"): "is for n3",
                     changed(line, secret="wrong"): "join token rejected",
                     changed(line, until=1): "time of the invitation is over",
-                    changed(line, pin="sha256//wrong"): "no member of lab",
+                    changed(line, pin="sha256//wrong"): "not a member of lab",
                     changed(line, version=1): "incompatible version",
                     line[:200]: "incomplete"}
         for bad, why in refusals.items():
@@ -83,14 +83,14 @@ def test_an_invitation_is_good_for_one_host_and_one_join():
         old = json.loads(first.cfsgate("cat", "priv/invitations/n3").stdout)
         first.cfsgate("put", "priv/invitations/n3", input=json.dumps({**old, "until": 1}))
         wait_listening([first], False)
-        assert "no member answers" in join(second, line, check=False).stdout
+        assert "no member of lab is available" in join(second, line, check=False).stdout
         assert machines.nodes(first) == {"n1": (1, True)}
 
         # A join that fails leaves it as it is, and one that succeeds uses it up.
         line = invite(first, "n2", "--minutes", "9")
         record = first.cfsgate("cat", "priv/invitations/n2").stdout
         process = machines.run_until(second, signal.SIGINT, HALF_WAY, "cluster", "join", line)
-        assert "things are as they were before" in process
+        assert "All changes were rolled back" in process
         assert invited(first) == ["n2"]
         assert first.cfsgate("cat", "priv/invitations/n2").stdout == record, "whoever begins a join gets no more time"
         join(second, line)

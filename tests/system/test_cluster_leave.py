@@ -87,19 +87,19 @@ def test_leaving_that_is_interrupted_is_taken_back_or_goes_on(hosts):
     second.kill()
     cluster.wait_for(lambda: not machines.nodes(first)["n2"][1], 60, "n2 is gone")
     refused = third.cfsgate("cluster", "leave", "n1", check=False)
-    assert refused.returncode == 1 and "without n3 the others have no quorum" in refused.stdout
+    assert refused.returncode == 1 and "would lose quorum, with 1 of 2 votes" in refused.stdout
     hosts.restart(second)
     votes = {"n1": 1, "n2": 1, "n3": 1}
     machines.agree(hosts.nodes, votes)
 
     printed = machines.run_until(third, signal.SIGINT, "stop cfsgated", "cluster", "leave", "n1")
-    assert "things are as they were before" in printed
+    assert "All changes were rolled back" in printed
     machines.agree(hosts.nodes, votes)
     machines.run_until(third, signal.SIGKILL, "stop cfsgated", "cluster", "leave", "n1")
     third.exec("systemctl", "stop", "cfsgated", check=True)  # the call may have come so far, or not
     assert "systemctl start cfsgated" in third.cfsgate("cluster", "leave", check=False).stdout
     third.exec("systemctl", "start", "cfsgated", check=True)
-    machines.run_until(third, signal.SIGKILL, "updatecerts", "cluster", "leave")
+    machines.run_until(third, signal.SIGKILL, "update the node's keys", "cluster", "leave")
     third.cfsgate("cluster", "leave", "n1")
     machines.agree([first, second], {"n1": 1, "n2": 1})
     assert not os.path.exists(first.tree + "/nodes/n3") and not os.path.exists(third.root + KEY)
@@ -125,7 +125,7 @@ def test_removed_nodes_that_are_switched_on_again_are_no_cluster_of_their_own():
         # They have the old key, and two of the three votes on their list.
         for node in removed:
             hosts.restart(node)
-            assert f"{node.name} is no member any more" in node.log("corosync", 1 << 20)
+            assert f"{node.name} has been removed from the cluster" in node.log("corosync", 1 << 20)
             assert not node.exec("pidof", "corosync").stdout
         assert first.ring() == (True, 1)
         removed[0].cfsgate("cluster", "join", "n1")

@@ -132,7 +132,7 @@ def test_a_host_joins_a_member_without_cfsgate():
         first.cfsgate("cluster", "create", "lab")
         first.exec("cp", cfs.program("cfsgate"), "/run/its-own", check=True)
         first.exec("mount", "--bind", "/bin/false", "/usr/bin/cfsgate", check=True)
-        assert "pvecm addnode n2" in second.cfsgate("cluster", "join", "n1").stdout
+        assert "give n2 1 vote\n" in second.cfsgate("cluster", "join", "n1").stdout
         first.exec("umount", "/usr/bin/cfsgate", check=True)
         machines.agree(hosts.nodes, {"n1": 1, "n2": 1})
 
@@ -148,7 +148,7 @@ def test_a_join_that_ends_half_way_costs_nobody_anything():
         writer = machines.Writer(first)
 
         join = ("cluster", "join", "n1")
-        assert "things are as they were before" in machines.run_until(second, signal.SIGINT, "[9/", *join)
+        assert "All changes were rolled back" in machines.run_until(second, signal.SIGINT, "[9/", *join)
         assert machines.file_of(second, "/etc/pve/own") == b"of the second"
         assert machines.status(second) is None
         assert machines.nodes(first) == {"n1": (1, True)}
@@ -164,7 +164,7 @@ def test_a_join_that_ends_half_way_costs_nobody_anything():
 
 
 # The step of a join with the most behind it and the most to come.
-RISKY = "run systemctl restart corosync"
+RISKY = "restart corosync"
 WAITS = "wait until this node has quorum"
 
 
@@ -196,7 +196,7 @@ def test_a_join_that_loses_its_network_costs_nobody_anything():
                              WAITS in third.log(log).rpartition("[")[2], 200, f"end of: {step}")
             hosts.heal()
             code = process.wait(300)
-            assert code != 0 or not step.startswith("run on n1"), f"{step}: {third.log(log)}"
+            assert code != 0 or not step.endswith("via n1"), f"{step}: {third.log(log)}"
             third.cfsgate(*join)
             machines.agree(hosts.nodes, {"n1": 1, "n2": 1, "n3": 1})
             first.cfsgate("cluster", "delnode", "n3")
@@ -218,7 +218,7 @@ def test_guests_outlive_a_join_that_is_killed():
             file.write("lvmthin: fast\n\tvgname pve\n")
         join = ("cluster", "join", "n1", "--keep-guests")
         machines.run_until(second, signal.SIGKILL, "restart corosync", *join)
-        machines.run_until(second, signal.SIGKILL, "cluster votes", *join)
+        machines.run_until(second, signal.SIGKILL, "give n2 1 vote", *join)
         assert not os.path.exists(first.tree + guest)
         second.cfsgate(*join)
         machines.agree(hosts.nodes, {"n1": 1, "n2": 1})

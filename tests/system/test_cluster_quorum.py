@@ -105,7 +105,7 @@ def test_a_forced_quorum_is_not_lost_to_a_change_of_the_ring():
         version = machines.status(first)["config_version"]
         for node, words in ((fourth, ("join", "n1")), (first, ("link-priority", "0", "10"))):
             refused = node.cfsgate("cluster", *words, check=False)
-            assert refused.returncode == 1 and "1 of 3 votes are there" in refused.stdout, refused.stdout
+            assert refused.returncode == 1 and "with 1 of 3 votes" in refused.stdout, refused.stdout
             assert "cfsgate cluster remove" in refused.stdout, refused.stdout
         assert quorate(first) and machines.status(first)["config_version"] == version
 
@@ -170,7 +170,7 @@ def test_a_corosync_that_does_not_start_is_mended():
             stop_ring(node)
         assert first.exec("systemctl", "start", "corosync").returncode != 0
         done = first.cfsgate("doctor", "--mend").stdout
-        assert "not taken: /etc/corosync/corosync.conf" in done, done
+        assert "skipped /etc/corosync/corosync.conf" in done, done
         machines.agree(hosts.nodes, {"n1": 1, "n2": 1})
         assert "Nothing to do" in first.cfsgate("doctor", "--mend").stdout
 

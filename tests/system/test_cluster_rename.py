@@ -40,7 +40,7 @@ def test_a_node_gets_another_name_while_files_are_written():
         assert "another member" in third.cfsgate("cluster", "rename-node", "n3", "n1", check=False).stdout
 
         printed = machines.run_until(third, signal.SIGINT, "restart cfsgated", *rename, "--rest-ha")
-        assert "things are as they were before" in printed, printed
+        assert "All changes were rolled back" in printed, printed
         assert third.exec("hostname").stdout == "n3\n"
         machines.agree(hosts.nodes, {"n1": 1, "n2": 1, "n3": 1})
         assert machines.file_of(first, "/etc/pve/nodes/n3/qemu-server/103.conf") == b"memory: 3\n"

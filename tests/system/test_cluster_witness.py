@@ -48,7 +48,7 @@ def test_a_witness_that_nobody_logs_in_to():
                                    for name in ("n1", "n2")]}
         # Two clusters of one name cannot use it: whether this is another one, the witness cannot know.
         refused = witness.cfsgate("cluster", "witness", "lab", check=False)
-        assert refused.returncode == 1 and "votes here already" in refused.stdout
+        assert refused.returncode == 1 and "already uses this QNetd server" in refused.stdout
 
         second.exec("systemctl", "stop", "corosync-qdevice", check=True)
         shown = first.cfsgate("cluster", "qdevice-status", check=False)

@@ -445,7 +445,7 @@ def test_a_ring_that_is_cut_and_healed_while_the_page_is_open(page):
             while "corosync on n3 answers" in page.text():  # its links tell of its end some seconds later
                 page.press("Check again")
                 page.sees("Preflight checks failed")
-            page.sees("nobody can see whether n3 is switched off")
+            page.sees("cannot verify that n3 is powered off")
             keep_picture(page, "guests")
             check_accessibility(page)
             page.press("Override this check")

@@ -51,9 +51,9 @@ def test_a_host_joins_by_the_web_api():
 
         other = fingerprint[:-2] + ("00" if fingerprint[-2:] != "00" else "11")
         for refused, text in (
-                (join("n1", "--fingerprint", other), "has not the certificate with the given fingerprint"),
+                (join("n1", "--fingerprint", other), "does not match the expected one"),
                 (join("n1", "--web"), f"if that is right: --fingerprint {fingerprint}"),
-                (join(information, password="wrong"), "root's password on 10.77.0.1 is another one"),
+                (join(information, password="wrong"), "authentication failed for root@pam on 10.77.0.1"),
                 (join(information, password=PASSWORD + "!"), "second factor"),
                 (join(information, "--link1", "10.77.0.2"), "each needs an address of the new node")):
             assert refused[0] == 1 and text in refused[1], refused[1]
@@ -63,7 +63,7 @@ def test_a_host_joins_by_the_web_api():
         # A failure behind the call that puts the node on the list takes it off again.
         second.exec("mount", "--bind", "/bin/false", "/usr/sbin/corosync", check=True)
         code, said = join("n1", "--fingerprint", fingerprint.lower())
-        assert code == 1 and "things are as they were before" in said, said
+        assert code == 1 and "All changes were rolled back" in said, said
         second.exec("umount", "/usr/sbin/corosync", check=True)
         assert machines.nodes(first) == {"n1": (1, True)}
         assert not os.path.exists(second.root + "/etc/corosync/authkey")

@@ -1,26 +1,22 @@
 // SPDX-License-Identifier: Apache-2.0
-// How many votes corosync expects: for a cluster that has lost nodes for good.
+#include "clients/cluster/commands/cluster_commands.h"
 #include "clients/cluster/commands/options.h"
-#include "clients/cluster/executor/run.h"
-#include "clients/cluster/node/machine.h"
+#include "clients/cluster/commands/run.h"
+#include "clients/cluster/plans/forced_quorum.h"
 #include "clients/commands.h"
 #include "store/base/numbers.h"
 
 namespace cfsgate::clients {
-namespace {
 
-int run_cluster_expected(const Arguments& arguments) {
+int run_cluster_expected(const Arguments& arguments, Environment& environment) {
     const std::string& votes = arguments.operands[0];
     const unsigned number = parse_number<unsigned>(votes).value_or(0);
-    if (number == 0) return refuse(arguments, votes + ": no number of votes");
-    Plan plan;
-    plan.done = "corosync expects " + votes + (number == 1 ? " vote" : " votes");
-    plan.steps.push_back({Run{{"corosync-quorumtool", "-e", votes}}});
-    Machine machine(arguments);
-    return run_plan(arguments, plan, machine);
+    if (number == 0)
+        return refuse(arguments,
+                      "invalid number of votes '" + votes + "': expected a positive integer");
+    // Must also work while the daemon hangs, so nothing is inspected.
+    return run_plan(arguments, environment, ClusterState(), plan_expected_votes(number));
 }
-
-}  // namespace
 
 const Command kClusterExpectedCommand{
     .name = "cluster expected",
@@ -32,7 +28,7 @@ const Command kClusterExpectedCommand{
         "force-quorum\".",
     .examples = {"cfsgate cluster expected 1"},
     .options = change_options(),
-    .run = run_cluster_expected,
+    .run = on_this_host<run_cluster_expected>,
 };
 
 }  // namespace cfsgate::clients

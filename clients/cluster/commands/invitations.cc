@@ -2,7 +2,7 @@
 // The invitations that hold. Those whose time is over are removed by the way.
 #include <ctime>
 
-#include "clients/cluster/executor/run.h"
+#include "clients/cluster/commands/run.h"
 #include "clients/cluster/node/invitation_files.h"
 #include "clients/commands.h"
 #include "clients/text/listing.h"

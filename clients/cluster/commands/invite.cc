@@ -9,12 +9,13 @@
 #include <ctime>
 #include <thread>
 
-#include "clients/cluster/executor/run.h"
+#include "clients/cluster/commands/run.h"
+#include "clients/cluster/executor/inspection.h"
+#include "clients/cluster/executor/system_environment.h"
 #include "clients/cluster/model/tree_keys.h"
 #include "clients/cluster/node/invitation_files.h"
-#include "clients/cluster/node/machine.h"
 #include "clients/cluster/node/token_join_endpoint.h"
-#include "clients/cluster/plans/plans.h"
+#include "clients/cluster/plans/checks.h"
 #include "clients/commands.h"
 #include "clients/control_client.h"
 #include "clients/https.h"
@@ -60,7 +61,7 @@ std::vector<std::string> places_in(const responses::Status& status) {
     return places;
 }
 
-Result<Invitation> make_invitation(const Arguments& arguments, const Host& host,
+Result<Invitation> make_invitation(const Arguments& arguments, const ClusterState& state,
                                    const TreeFiles& tree) {
     const StatusAnswer answer = ask_status(arguments.control);
     if (!answer.status) return fail(Errno::InputOutput, answer.error.text);
@@ -70,7 +71,7 @@ Result<Invitation> make_invitation(const Arguments& arguments, const Host& host,
     }
     Invitation invitation;
     invitation.node = arguments.operands[0];
-    invitation.cluster = cluster_name_of(*host.tree).value_or("the cluster");
+    invitation.cluster = cluster_name_of(*state.configuration).value_or("the cluster");
     invitation.members = places_in(*answer.status);
     invitation.pin = CFSGATE_TRY(certificate_pin(authority));
     invitation.secret = CFSGATE_TRY(make_secret());
@@ -124,21 +125,21 @@ int print_invitation(const Arguments& arguments, const Invitation& invitation) {
 }
 
 int run_cluster_invite(const Arguments& arguments) {
-    const Machine machine(arguments);
-    const InvitationFiles files(machine.tree());
+    const auto environment = make_system_environment(arguments);
+    const InvitationFiles files(environment->local().tree());
     if (!is_name(arguments.operands[0]))
         return refuse(arguments, "invalid node name '" + arguments.operands[0] + "'");
     if (arguments.has(kRevoke)) return revoke(arguments, files);
-    const Host host = machine.look();
-    const auto problems = problems_of_change(host);
+    const ClusterState state = inspect_cluster(*environment);
+    const auto problems = problems_of_change(state);
     if (!problems.empty()) return refuse(arguments, problems.front().text, kFailed);
-    const auto invitation = make_invitation(arguments, host, machine.tree());
+    const auto invitation = make_invitation(arguments, state, environment->local().tree());
     if (!invitation) return refuse(arguments, invitation.error().detail, kFailed);
-    const bool is_member = find_member(members_of(host), invitation->node) != nullptr;
+    const bool is_member = find_member(state.members(), invitation->node) != nullptr;
     const Status written = files.write({.node = invitation->node,
                                         .secret_digest = digest_of_secret(invitation->secret),
                                         .until = invitation->until,
-                                        .made_on = host.name,
+                                        .made_on = state.local.name,
                                         .is_member = is_member});
     if (!written) return refuse(arguments, written.error().detail, kFailed);
     const Status answered = await_answer(*invitation);

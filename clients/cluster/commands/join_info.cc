@@ -1,9 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "clients/cluster/executor/run.h"
+#include "clients/cluster/commands/run.h"
+#include "clients/cluster/executor/inspection.h"
+#include "clients/cluster/executor/system_environment.h"
 #include "clients/cluster/formats/certificates.h"
 #include "clients/cluster/formats/join_text.h"
+#include "clients/cluster/model/tree_keys.h"
 #include "clients/cluster/node/join_protocol.h"
-#include "clients/cluster/node/machine.h"
+#include "clients/cluster/plans/checks.h"
 #include "clients/commands.h"
 #include "clients/text/output.h"
 
@@ -31,14 +34,15 @@ int run_cluster_join_info(const Arguments& arguments) {
         print_line(std::to_string(join_protocol::kProtocolVersion));
         return kOk;
     }
-    const Machine machine(arguments);
-    const Host host = machine.look();
-    const auto problems = problems_of_change(host);
+    const auto environment = make_system_environment(arguments);
+    const ClusterState state = inspect_cluster(*environment);
+    const auto problems = problems_of_change(state);
     if (!problems.empty()) return refuse(arguments, problems.front().text, kFailed);
-    const auto fingerprint = fingerprint_of(machine.tree(), host.name);
+    const auto fingerprint = fingerprint_of(environment->local().tree(), state.local.name);
     if (!fingerprint) return refuse(arguments, fingerprint.error().detail, kFailed);
-    const auto text = make_join_text(*host.tree, host.name,
-                                     host.addresses.empty() ? "" : host.addresses[0], *fingerprint);
+    const auto text =
+        make_join_text(*state.configuration, state.local.name,
+                       state.local.addresses.empty() ? "" : state.local.addresses[0], *fingerprint);
     if (!text) return refuse(arguments, text.error().detail, kFailed);
     if (arguments.json) {
         print_json({{"ok", true}, {"information", *text}, {"fingerprint", *fingerprint}});

@@ -1,28 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
-// A new key for a ring.
-#include <unistd.h>
-
+#include "clients/cluster/commands/cluster_commands.h"
 #include "clients/cluster/commands/options.h"
-#include "clients/cluster/executor/run.h"
-#include "clients/cluster/node/machine.h"
+#include "clients/cluster/commands/run.h"
+#include "clients/cluster/plans/rekey.h"
 #include "clients/commands.h"
 
 namespace cfsgate::clients {
-namespace {
 
-int run_cluster_keygen(const Arguments& arguments) {
+int run_cluster_keygen(const Arguments& arguments, Environment& environment) {
     const std::string& path = arguments.operands[0];
-    Plan plan;
-    plan.done = path + " is a new key";
-    if (::access(path.c_str(), F_OK) == 0) {
-        plan.problems.push_back({"", path + " exists already", "name another file"});
-    }
-    plan.steps.push_back({MakeKey{path}});
-    Machine machine(arguments);
-    return run_plan(arguments, plan, machine);
+    const auto content = environment.local().read_file(path);
+    const bool is_taken = content || content.error().code != Errno::NotFound;
+    return run_plan(arguments, environment, ClusterState(), plan_keygen(path, is_taken));
 }
-
-}  // namespace
 
 const Command kClusterKeygenCommand{
     .name = "cluster keygen",
@@ -33,7 +23,7 @@ const Command kClusterKeygenCommand{
         "rekey\".",
     .examples = {"cfsgate cluster keygen /root/authkey.new"},
     .options = change_options(),
-    .run = run_cluster_keygen,
+    .run = on_this_host<run_cluster_keygen>,
 };
 
 }  // namespace cfsgate::clients

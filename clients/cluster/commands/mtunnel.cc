@@ -10,7 +10,7 @@
 #include <iostream>
 #include <memory>
 
-#include "clients/cluster/executor/run.h"
+#include "clients/cluster/commands/run.h"
 #include "clients/cluster/formats/datacenter.h"
 #include "clients/cluster/node/tree_files.h"
 #include "clients/commands.h"

@@ -4,7 +4,7 @@
 #include <set>
 #include <string_view>
 
-#include "clients/cluster/executor/run.h"
+#include "clients/cluster/commands/run.h"
 #include "clients/cluster/formats/datacenter.h"
 #include "clients/cluster/formats/guests.h"
 #include "clients/cluster/node/tree_files.h"

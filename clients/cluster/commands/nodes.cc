@@ -4,7 +4,7 @@
 #include <future>
 #include <map>
 
-#include "clients/cluster/executor/run.h"
+#include "clients/cluster/commands/run.h"
 #include "clients/cluster/node/member_ssh.h"
 #include "clients/cluster/node/ssh.h"
 #include "clients/command_process.h"

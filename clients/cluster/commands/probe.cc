@@ -2,7 +2,7 @@
 // The network between two hosts: `join` tries it by itself, and administrators for as long as they want.
 #include <cstdio>
 
-#include "clients/cluster/executor/run.h"
+#include "clients/cluster/commands/run.h"
 #include "clients/cluster/node/network_probe.h"
 #include "clients/commands.h"
 #include "clients/text/output.h"

@@ -1,42 +1,22 @@
 // SPDX-License-Identifier: Apache-2.0
-// What the quorum device does for each member. corosync-qdevice has to run on all of them: to the others, one without
-// it counts as a side without the device's vote.
-#include <chrono>
 #include <optional>
 #include <set>
-#include <utility>
+#include <string>
 #include <vector>
 
-#include "clients/cluster/executor/run.h"
+#include "clients/cluster/commands/cluster_commands.h"
+#include "clients/cluster/commands/options.h"
+#include "clients/cluster/commands/run.h"
+#include "clients/cluster/executor/inspection.h"
 #include "clients/cluster/formats/device_state.h"
-#include "clients/cluster/node/machine.h"
-#include "clients/cluster/node/ssh.h"
-#include "clients/command_process.h"
 #include "clients/commands.h"
-#include "clients/status_client.h"
 #include "clients/text/output.h"
 #include "clients/text/table.h"
 
 namespace cfsgate::clients {
-
-std::string flags_of(const DeviceState& state) {
-    if (!state) return "NR";
-    return std::string(state->alive ? "A" : "NA") + (state->casts_vote ? ",V" : ",NV") +
-           (state->master_wins ? ",MW" : ",NMW");
-}
-
-std::string describe_device(const DeviceState& state) {
-    if (!state) return "not registered: corosync-qdevice does not run, or begins just now";
-    std::string text = state->alive ? "alive" : "not alive: the witness is not reached";
-    text += state->casts_vote ? ", votes for this node" : ", does not vote for this node";
-    return text + (state->master_wins ? ", and its side wins with any number of nodes" : "");
-}
-
 namespace {
 
 using nlohmann::json;
-
-constexpr std::chrono::seconds kForDeviceAnswer{30};
 
 struct DeviceReport {
     std::string node;
@@ -48,37 +28,25 @@ struct DeviceReport {
     bool is_good() const { return error.empty() && runs && state && state->is_voting(); }
 };
 
-Result<ProgramOutput> run_on_member(const Host& host, const ListedNode& member,
-                                    const std::vector<std::string>& words) {
-    if (member.name == host.name) return read_program(words, kForDeviceAnswer);
-    return host.ssh.run(address_of(member), words, kForDeviceAnswer);
-}
-
-/// Asked on the member itself; nothing if it cannot be asked.
-std::optional<int> exit_code_on(const Host& host, const ListedNode& member,
-                                const std::vector<std::string>& words) {
-    const auto done = run_on_member(host, member, words);
-    return done ? std::optional(done->code) : std::nullopt;
-}
-
-DeviceReport report_of(const Arguments& arguments, const Host& host, const ListedNode& member) {
+DeviceReport report_of(Environment& environment, const ClusterState& state,
+                       const ListedNode& member) {
     DeviceReport report;
     report.node = member.name;
-    if (!is_online(host, member.name)) {
-        report.error = "it is not there";
+    const NodeState& node = state.node(member.name);
+    if (!node.facts) {
+        report.error = state.is_online(member.name) ? node.ssh_error : "it is offline";
         return report;
     }
-    std::vector<std::string> status{"cfsgate", "status", "--json"};
-    if (member.name == host.name) status.insert(status.end(), {"--control", arguments.control});
-    const auto said = run_on_member(host, member, status);
-    if (!said || said->code != 0) {
-        report.error = said ? printable(said->errors) : said.error().detail;
+    const auto seen = member.name == state.local.name
+                          ? environment.local().qdevice_state()
+                          : environment.remote(Target::member(member))->qdevice_state();
+    if (!seen) {
+        report.error = seen.error().detail;
         return report;
     }
-    report.runs =
-        exit_code_on(host, member, {"systemctl", "--quiet", "is-active", "corosync-qdevice"}) == 0;
-    report.lacks_keys = exit_code_on(host, member, {"test", "-e", kDeviceKeys}) == 1;
-    if (const auto parsed = parse_status(said->output)) report.state = parsed->qdevice();
+    report.runs = node.facts->runs_qdevice;
+    report.lacks_keys = !node.facts->has_qdevice_certificate;
+    report.state = *seen;
     return report;
 }
 
@@ -119,21 +87,24 @@ void print_reports(const ConfSection& device, const std::vector<DeviceReport>& r
     for (const std::string& line : advice) print_line(line);
 }
 
-int run_qdevice_status(const Arguments& arguments) {
-    const Machine machine(arguments);
-    const Host host = machine.look();
-    if (!host.daemon) return refuse(arguments, "the daemon does not answer", kNotReachable);
-    const auto configuration = parse_corosync_conf(host.tree.value_or(""));
+}  // namespace
+
+int run_qdevice_status(const Arguments& arguments, Environment& environment) {
+    ClusterState state = inspect_cluster(environment);
+    if (!state.has_daemon()) return refuse(arguments, "the daemon does not respond", kNotReachable);
+    const auto configuration = parse_corosync_conf(state.configuration.value_or(""));
     const ConfSection device =
         configuration ? configuration->section("quorum").section("device") : ConfSection();
     if (device.name.empty()) {
-        return refuse(arguments, "there is no quorum device; cfsgate cluster qdevice-setup",
+        return refuse(arguments,
+                      "the cluster has no QDevice; add one with 'cfsgate cluster qdevice-setup'",
                       kFailed);
     }
+    inspect_hosts(environment, state.others_online(), state);
     std::vector<DeviceReport> reports;
     bool all_good = true;
-    for (const ListedNode& member : members_of(host)) {
-        reports.push_back(report_of(arguments, host, member));
+    for (const ListedNode& member : state.members()) {
+        reports.push_back(report_of(environment, state, member));
         all_good = all_good && reports.back().is_good();
     }
     if (arguments.json) {
@@ -148,15 +119,13 @@ int run_qdevice_status(const Arguments& arguments) {
     return all_good ? kOk : kFailed;
 }
 
-}  // namespace
-
 const Command kClusterQdeviceStatusCommand{
     .name = "cluster qdevice-status",
     .summary = "Show each member's view of the QDevice",
     .description =
         "The flags are A (server reachable), V (voting) and MW (master wins), prefixed with N if "
         "false. NR means that corosync-qdevice is not running.",
-    .run = run_qdevice_status,
+    .run = on_this_host<run_qdevice_status>,
 };
 
 }  // namespace cfsgate::clients

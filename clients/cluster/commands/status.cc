@@ -8,7 +8,7 @@
 #include <cstdio>
 #include <utility>
 
-#include "clients/cluster/executor/run.h"
+#include "clients/cluster/commands/run.h"
 #include "clients/commands.h"
 #include "clients/status_client.h"
 #include "clients/text/json_fields.h"

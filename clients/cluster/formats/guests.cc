@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "clients/cluster/formats/guests.h"
 
-#include <unistd.h>
-
 #include <algorithm>
 #include <array>
 #include <set>
@@ -74,26 +72,6 @@ std::set<std::string> own_storages(const std::string& text) {
 
 std::string firewall_file_of(const std::string& id) { return "firewall/" + id + ".fw"; }
 
-Result<std::vector<Guest>> look_at_guests(const TreeFiles& tree, const std::string& node) {
-    std::vector<Guest> guests;
-    for (const char* const folder : kFolders) {
-        const std::string directory = "nodes/" + node + "/" + folder;
-        const auto items = tree.list(directory);
-        if (!items && items.error().code == Errno::NotFound) continue;
-        CFSGATE_TRY(items);
-        for (const TreeFiles::Item& item : *items) {
-            if (item.is_directory || !item.name.ends_with(kEnd)) continue;
-            Guest guest;
-            guest.id = item.name.substr(0, item.name.size() - kEnd.size());
-            guest.folder = folder;
-            guest.configuration = CFSGATE_TRY(tree.read(directory + "/" + item.name));
-            guest.firewall = CFSGATE_TRY(tree.read(firewall_file_of(guest.id)));
-            guests.push_back(std::move(guest));
-        }
-    }
-    return guests;
-}
-
 std::string text_in(const store::SavedTree& tree, const std::string& path) {
     const auto number = store::resolve(tree, path);
     const Entry* const entry = number ? store::find_entry(tree, *number) : nullptr;
@@ -113,12 +91,6 @@ std::vector<Guest> guests_in(const store::SavedTree& tree, const std::string& no
         }
     }
     return guests;
-}
-
-bool runs_here(const Guest& guest) {
-    const std::string mark = guest.folder == "lxc" ? "/sys/fs/cgroup/lxc/" + guest.id
-                                                   : "/run/qemu-server/" + guest.id + ".pid";
-    return ::access(mark.c_str(), F_OK) == 0;
 }
 
 std::vector<std::string> storages_of(const Guest& guest) {

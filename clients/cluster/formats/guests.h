@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// Guests by their configurations: nodes/NODE/{qemu-server,lxc}/VMID.conf. No I/O but in look_at_guests() and runs_here().
+// Guests by their configurations: nodes/NODE/{qemu-server,lxc}/VMID.conf. No I/O.
 #pragma once
 
 #include <cstdint>
@@ -9,7 +9,6 @@
 #include <string_view>
 #include <vector>
 
-#include "clients/cluster/node/tree_files.h"
 #include "store/base/result.h"
 
 namespace cfsgate::store {
@@ -30,14 +29,10 @@ struct Guest {
 };
 /// Its path in the tree.
 std::string firewall_file_of(const std::string& id);
-Result<std::vector<Guest>> look_at_guests(const TreeFiles& tree, const std::string& node);
-/// The same in a tree that no daemon serves.
+/// The guests of a node in a tree that no daemon serves.
 std::vector<Guest> guests_in(const store::SavedTree& tree, const std::string& node);
 /// A file of such a tree; empty if it is missing.
 std::string text_in(const store::SavedTree& tree, const std::string& path);
-
-/// On this host, as the management stack's programs leave their marks.
-bool runs_here(const Guest& guest);
 
 /// Volumes that are tied to the guest's VMID, including unused and pending ones, those of snapshots,
 /// saved VM state and cloud-init drives.

@@ -2,6 +2,7 @@
 #include "clients/cluster/model/preflight.h"
 
 #include "clients/cluster/formats/datacenter.h"
+#include "clients/corosync_settings.h"
 #include "clients/doctor_checks.h"
 #include "clients/host_names.h"
 
@@ -11,19 +12,21 @@ namespace {
 constexpr std::uint64_t kFreeForTree = 256ULL << 20;
 
 std::string shared_link(unsigned number, const std::string& traffic) {
-    return "link " + std::to_string(number) + " is in the network of " + traffic +
-           ": when that is full, the ring parts. 'cfsgate cluster link-add' gives it a second one";
+    return "link " + std::to_string(number) + " shares its network with " + traffic +
+           ", and congestion there can partition the cluster; add a second link with 'cfsgate "
+           "cluster link-add'";
 }
 
 }  // namespace
 
-std::vector<Problem> problems_after_join(const Host& host, const std::string& cluster) {
+std::vector<Problem> problems_after_join(const ClusterState& state, const std::string& cluster) {
     std::vector<Problem> problems;
-    if (host.free_bytes && *host.free_bytes < kFreeForTree) {
-        problems.push_back({"space",
-                            "only " + std::to_string(*host.free_bytes >> 20) +
-                                " MiB are free for the cluster's tree and this node's old one",
-                            "make room on the disk of the state directory"});
+    if (state.local.free_bytes && *state.local.free_bytes < kFreeForTree) {
+        problems.push_back(
+            {"space",
+             "only " + std::to_string(*state.local.free_bytes >> 20) +
+                 " MiB are free for the cluster's store and the backup of this node's",
+             "free some space in the file system of the state directory"});
     }
     const auto parsed = parse_corosync_conf(cluster);
     if (!parsed) return problems;
@@ -34,9 +37,9 @@ std::vector<Problem> problems_after_join(const Host& host, const std::string& cl
     return problems;
 }
 
-std::vector<std::string> notes_on_shared_links(const Peer& peer, const Links& links) {
+std::vector<std::string> notes_on_shared_links(const JoinContact& peer, const Links& links) {
     std::vector<std::string> notes;
-    const std::string migration = datacenter_value(peer.world.datacenter, "migration", "network");
+    const std::string migration = datacenter_value(peer.info.datacenter, "migration", "network");
     for (const auto& [number, link] : links) {
         if (!migration.empty() && address_in(migration, {link.address})) {
             notes.push_back(shared_link(number, "migrations"));

@@ -5,14 +5,14 @@
 #include <string>
 #include <vector>
 
-#include "clients/cluster/plans/plans.h"
+#include "clients/cluster/model/join_contact.h"
 
 namespace cfsgate::clients {
 
 /// `cluster`: the corosync.conf that the cluster has with the new member.
-std::vector<Problem> problems_after_join(const Host& host, const std::string& cluster);
+std::vector<Problem> problems_after_join(const ClusterState& state, const std::string& cluster);
 
 /// Links that carry other traffic too: migrations, or a storage that this host reaches by the link's address.
-std::vector<std::string> notes_on_shared_links(const Peer& peer, const Links& links);
+std::vector<std::string> notes_on_shared_links(const JoinContact& peer, const Links& links);
 
 }  // namespace cfsgate::clients

@@ -26,6 +26,11 @@ std::string qdevice_procedure(const ConfSection& device, ClusterTool tool,
 
 }  // namespace
 
+bool has_qdevice(const std::string& configuration) {
+    const auto parsed = parse_corosync_conf(configuration);
+    return parsed && !qdevice_section(*parsed).name.empty();
+}
+
 std::vector<Problem> problems_of_qdevice_membership(const std::string& configuration,
                                                     const std::string& operation,
                                                     ClusterTool tool) {

@@ -10,6 +10,8 @@
 
 namespace cfsgate::clients {
 
+bool has_qdevice(const std::string& configuration);
+
 /// The tool that the advice names.
 enum class ClusterTool : std::uint8_t { Cfsgate, Pvecm };
 

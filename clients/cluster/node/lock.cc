@@ -52,7 +52,7 @@ std::string holder_of(const std::string& control, const std::string& name) {
     const auto renewed = records.empty() ? std::nullopt : number_field(records[0], {"time"});
     if (!renewed) return "another command that changes the cluster";
     return "a command on " + text_field(records[0], {"node_name"}) +
-           "; if that was killed, its lock ends at " +
+           "; if it was killed, its lock expires at " +
            time_text(static_cast<std::time_t>(*renewed + limits::kLockSeconds));
 }
 
@@ -69,7 +69,8 @@ Status wait_for(const std::function<int()>& attempt, int busy, const std::string
         if (error != busy) return fail_posix(error, what);
         const auto waited = Clock::now() - begin;
         if (waited > patience) {
-            return fail(Errno::TimedOut, what + ": another command still holds it");
+            return fail(Errno::TimedOut,
+                        "timed out waiting for the lock " + what + ": another command holds it");
         }
         if (!said && waited > kUntilSaid) {
             std::fprintf(stderr, "cfsgate: waiting for %s\n", printable(holder()).c_str());
@@ -106,7 +107,9 @@ Result<UniqueFd> open_lock(const char* path) {
         if (file.valid() && ::fchmod(file.get(), 0600) == 0) return file;
         if (errno != EEXIST && errno != ENOENT) return fail_posix(errno, path);
     }
-    return fail(Errno::Exists, std::string(path) + " belongs to somebody else, and comes back");
+    return fail(
+        Errno::Exists,
+        std::string(path) + " is not owned by root, and is recreated whenever it is moved away");
 }
 
 /// A lock of this host alone. It ends with its holder.
@@ -164,9 +167,14 @@ std::string lock_of_file(std::string path) {
     return "file-" + path;
 }
 
-Result<UniqueFd> lock_membership() {
+Result<std::unique_ptr<HeldLock>> lock_membership() {
+    struct FileLock final : HeldLock {
+        UniqueFd file;
+    };
     CFSGATE_TRY(make_directory(kRunDirectory, 0750));
-    return lock_file(kMembershipLock, kForMembership);
+    auto lock = std::make_unique<FileLock>();
+    lock->file = CFSGATE_TRY(lock_file(kMembershipLock, kForMembership));
+    return std::unique_ptr<HeldLock>(std::move(lock));
 }
 
 Result<ClusterLock> ClusterLock::take(const std::string& control, const std::string& mount,
@@ -196,6 +204,13 @@ Result<ClusterLock> ClusterLock::take(const std::string& control, const std::str
     });
     lock.renewal_->wake();
     return lock;
+}
+
+Result<std::unique_ptr<HeldLock>> ClusterLock::hold(const std::string& control,
+                                                    const std::string& mount,
+                                                    const std::string& name) {
+    return std::unique_ptr<HeldLock>(
+        std::make_unique<ClusterLock>(CFSGATE_TRY(take(control, mount, name))));
 }
 
 ClusterLock::ClusterLock(ClusterLock&& other) noexcept

@@ -11,6 +11,12 @@
 
 namespace cfsgate::clients {
 
+/// Releases the lock when it is destroyed.
+class HeldLock {
+public:
+    virtual ~HeldLock() = default;
+};
+
 /// Held by all that change corosync.conf, also by the original's tools.
 inline constexpr const char* kConfigurationLock = "file-corosync_conf";
 /// The same for any other file of the tree.
@@ -19,18 +25,21 @@ std::string lock_of_file(std::string path);
 /// Held by commands that make this host a member of a cluster, or take it out, from their first look to their end.
 /// Another lock than kConfigurationLock, which such a command leaves to those that it starts. Waits for others, and says
 /// so on stderr when it takes long. Errors: TimedOut, and what the system says.
-Result<UniqueFd> lock_membership();
+Result<std::unique_ptr<HeldLock>> lock_membership();
 
 /// It is renewed for as long as it lives: others may take one that nobody has touched for two minutes.
-class ClusterLock {
+class ClusterLock final : public HeldLock {
 public:
     /// Waits for others; says on stderr for whom when it takes long. That of a command that was killed is taken
     /// at once on the same host, and after two minutes on another one. `control`: the socket of the daemon, which
     /// knows the holder. Errors: TimedOut, and what the system says.
     static Result<ClusterLock> take(const std::string& control, const std::string& mount,
                                     const std::string& name);
+    static Result<std::unique_ptr<HeldLock>> hold(const std::string& control,
+                                                  const std::string& mount,
+                                                  const std::string& name);
 
-    ~ClusterLock();
+    ~ClusterLock() override;
     ClusterLock(ClusterLock&& other) noexcept;
     ClusterLock& operator=(ClusterLock&&) = delete;
 

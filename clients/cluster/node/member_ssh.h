@@ -1,13 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-// Loads the members' SSH host keys, and checks that a plan can reach the members that it needs.
+// Loads the members' SSH host keys.
 #pragma once
 
 #include <string>
-#include <vector>
 
 #include "clients/arguments.h"
 #include "clients/cluster/node/ssh.h"
-#include "clients/cluster/plans/plans.h"
 
 namespace cfsgate::clients {
 
@@ -18,8 +16,5 @@ SshClient load_member_ssh(const Arguments& arguments, const std::string& configu
 /// The same for use before corosync starts, when the daemon may be stopped, hung or pmxcfs. Reads
 /// the mount, or else the control socket or the offline store, each with a timeout.
 SshClient load_member_ssh_at_boot(const Arguments& arguments);
-
-/// Connects to each online member on which `plan` has a step. Returns a problem for each failure.
-std::vector<Problem> problems_of_ssh(const Host& host, const Plan& plan);
 
 }  // namespace cfsgate::clients

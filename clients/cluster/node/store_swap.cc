@@ -9,6 +9,7 @@
 #include <system_error>
 #include <vector>
 
+#include "clients/cluster/model/operations.h"
 #include "clients/cluster/plans/separate_tree.h"
 #include "clients/offline_store.h"
 #include "store/config_db/known_config_db.h"
@@ -21,13 +22,12 @@
 namespace cfsgate::clients {
 namespace {
 
-const std::string kLeftStore = "store-of-cluster-";
-
 std::vector<std::string> left_stores(const Arguments& arguments) {
     std::vector<std::string> found;
     std::error_code error;
     for (const auto& entry : std::filesystem::directory_iterator(arguments.state, error)) {
-        if (entry.path().filename().string().starts_with(kLeftStore)) found.push_back(entry.path());
+        if (entry.path().filename().string().starts_with(kClusterStorePrefix))
+            found.push_back(entry.path());
     }
     return found;
 }
@@ -58,7 +58,7 @@ Status link_files(const std::string& from, const std::string& to) {
 
 }  // namespace
 
-Result<std::string> empty_store(const Arguments& arguments) {
+Result<std::string> empty_store(const Arguments& arguments, const std::string& backup) {
     if (is_empty(arguments)) return std::string();
     const auto held = CFSGATE_TRY(lock(arguments));
     store::StoreOptions options;
@@ -66,8 +66,7 @@ Result<std::string> empty_store(const Arguments& arguments) {
     store::StoreContent content;
     // Or the next start would take a config.db for newer than the empty store.
     content.files.push_back(CFSGATE_TRY(store::mark_of_config_db(arguments.state)));
-    return store::create_store(options, content,
-                               "store-before-join-" + store::folder_time(std::time(nullptr)));
+    return store::create_store(options, content, backup);
 }
 
 Result<store::SavedTree> read_own_tree(const Arguments& arguments) {
@@ -78,14 +77,15 @@ Result<store::SavedTree> read_own_tree(const Arguments& arguments) {
     const auto database = CFSGATE_TRY(store::look_at_config_db(arguments.state));
     if (database == store::ConfigDbState::Unknown) {
         return fail(Errno::Invalid, store::config_db_path(arguments.state) +
-                                        " has a tree that cfsgated has not read yet");
+                                        " has data that the daemon has not imported yet");
     }
     if (offline.store) return std::move(offline.store->tree);
     if (!store::Store::exists(arguments.state)) return store::SavedTree();
     return fail(Errno::InputOutput, offline.error.text);
 }
 
-Result<std::string> separate_store(const Arguments& arguments, const std::string& node) {
+Result<std::string> separate_store(const Arguments& arguments, const std::string& node,
+                                   const std::string& aside) {
     OfflineTree offline = read_state(arguments);
     if (!offline.store) return fail(Errno::Busy, offline.error.text);
     store::Backup backup;
@@ -99,7 +99,7 @@ Result<std::string> separate_store(const Arguments& arguments, const std::string
     const auto held = CFSGATE_TRY(lock(arguments));
     store::RecoverOptions options;
     options.directory = arguments.state;
-    options.aside = kLeftStore + store::folder_time(now);
+    options.aside = aside;
     options.time = static_cast<std::uint32_t>(now);
     options.files.push_back(CFSGATE_TRY(store::mark_of_config_db(arguments.state)));
     return CFSGATE_TRY(store::recover(options, std::move(backup))).aside;
@@ -117,8 +117,9 @@ Status forget_stores(const Arguments& arguments) {
 bool has_left_store(const Arguments& arguments) { return !left_stores(arguments).empty(); }
 
 Status restore_store(const Arguments& arguments, const std::string& folder) {
+    const std::string aside = "store-after-join-" + store::folder_time(std::time(nullptr));
     if (folder.empty()) {
-        CFSGATE_TRY(empty_store(arguments));
+        CFSGATE_TRY(empty_store(arguments, aside));
         return {};
     }
     const auto held = CFSGATE_TRY(lock(arguments));
@@ -127,7 +128,7 @@ Status restore_store(const Arguments& arguments, const std::string& folder) {
     CFSGATE_TRY(link_files(old, CFSGATE_TRY(store::begin_new_store(directory))));
     store::Exchange exchange;
     exchange.out = CFSGATE_TRY(store::store_files(directory));
-    exchange.aside = "store-after-join-" + store::folder_time(std::time(nullptr));
+    exchange.aside = aside;
     CFSGATE_TRY(store::exchange_files(directory, exchange));
     std::error_code error;
     std::filesystem::remove_all(old, error);

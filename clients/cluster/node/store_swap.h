@@ -11,9 +11,9 @@
 
 namespace cfsgate::clients {
 
-/// The daemon must not run. Returns the name of the folder in the state directory that has the old
-/// store; empty where there was none, or an empty one. Errors: Busy, and what the system says.
-Result<std::string> empty_store(const Arguments& arguments);
+/// The daemon must not run. Returns the name of the directory that has the old store, normally
+/// `backup`; empty where there was none, or an empty one. Errors: Busy, and what the system says.
+Result<std::string> empty_store(const Arguments& arguments, const std::string& backup);
 
 /// The tree of a daemon that does not run; an empty one if it has no store yet. Errors: Busy, if a process has the
 /// store; Invalid for a config.db that the daemon has not read yet; what the system says.
@@ -21,7 +21,8 @@ Result<store::SavedTree> read_own_tree(const Arguments& arguments);
 
 /// The daemon must not run. Makes a store of this node's part of the tree (separate_tree.h), and keeps the old
 /// one; its folder's name is returned. Errors: Busy, and what the system says.
-Result<std::string> separate_store(const Arguments& arguments, const std::string& node);
+Result<std::string> separate_store(const Arguments& arguments, const std::string& node,
+                                   const std::string& aside);
 /// Deletes the stores that separate_store() has kept.
 Status forget_stores(const Arguments& arguments);
 /// Whether there is one, so that leaving is not done yet.

@@ -1,19 +1,39 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "clients/cluster/node/tree_actions.h"
 
-#include <ctime>
 #include <utility>
 
 #include "clients/cluster/formats/node_names.h"
 #include "clients/cluster/node/lock.h"
 #include "clients/cluster/plans/keep_guests.h"
-#include "clients/cluster/plans/plans.h"
-#include "store/files/layout.h"
+#include "clients/cluster/plans/remove.h"
 
 namespace cfsgate::clients {
 
-TreeActions::TreeActions(std::string control, std::string mount)
-    : tree_(control), keys_(tree_), control_(std::move(control)), mount_(std::move(mount)) {}
+TreeActions::TreeActions(TreeFiles tree, TakeLock take_lock)
+    : tree_(std::move(tree)), keys_(tree_), take_lock_(std::move(take_lock)) {}
+
+Status TreeActions::operator()(const StoreConfiguration& store) const {
+    CFSGATE_TRY(tree_.write("corosync.conf.new", store.text));
+    return tree_.move("corosync.conf.new", "corosync.conf");
+}
+
+Status TreeActions::operator()(const DropConfiguration&) const {
+    return tree_.remove_file("corosync.conf");
+}
+
+Status TreeActions::operator()(const RemoveTreeFile& remove) const {
+    return tree_.remove_file(remove.path);
+}
+
+Status TreeActions::operator()(const RotateTicketKey&) const {
+    constexpr int kTicketKeyBits = 2048;
+    // pvestatd rotates the key daily under this lock, and would save the old public key again.
+    const auto lock = CFSGATE_TRY(take_lock_("authkey"));
+    CFSGATE_TRY(tree_.remove_file(tree_keys::kPreviousLoginPublic));
+    CFSGATE_TRY(keys_.make_key(tree_keys::kLoginKey, kTicketKeyBits));
+    return keys_.publish(tree_keys::kLoginKey, tree_keys::kLoginPublic);
+}
 
 Status TreeActions::operator()(const MakeTreeDirectory& make) const {
     return tree_.make_directory(make.path);
@@ -36,7 +56,7 @@ Status TreeActions::operator()(const RemoveTreeDirectory& remove) const {
 }
 
 Status TreeActions::operator()(const KeepSnapshot& keep) const {
-    return tree_.keep_snapshot(keep.name + "-" + store::folder_time(std::time(nullptr)));
+    return tree_.keep_snapshot(keep.name);
 }
 
 Status TreeActions::operator()(const ForgetNode& forget) const {
@@ -71,7 +91,7 @@ Status TreeActions::operator()(const SignNode& sign) const { return keys_.sign_n
 Status TreeActions::change_file(
     const std::string& path,
     const std::function<Result<std::string>(const std::string&)>& change) const {
-    const auto lock = CFSGATE_TRY(ClusterLock::take(control_, mount_, lock_of_file(path)));
+    const auto lock = CFSGATE_TRY(take_lock_(lock_of_file(path)));
     const std::string before = CFSGATE_TRY(tree_.read(path));
     const std::string after = CFSGATE_TRY(change(before));
     if (after == before) return {};

@@ -3,11 +3,13 @@
 #pragma once
 
 #include <functional>
+#include <memory>
 #include <string>
 
-#include "clients/cluster/model/plan.h"
-#include "clients/cluster/model/tree_keys.h"
+#include "clients/cluster/model/operations.h"
+#include "clients/cluster/node/lock.h"
 #include "clients/cluster/node/tree_files.h"
+#include "clients/cluster/node/tree_key_files.h"
 #include "store/base/result.h"
 
 namespace cfsgate::clients {
@@ -15,9 +17,14 @@ namespace cfsgate::clients {
 /// Errors: those of the daemon.
 class TreeActions {
 public:
-    /// `control`: the daemon's socket. `mount`: of the tree, for locks.
-    TreeActions(std::string control, std::string mount);
+    using TakeLock = std::function<Result<std::unique_ptr<HeldLock>>(const std::string& name)>;
 
+    TreeActions(TreeFiles tree, TakeLock take_lock);
+
+    Status operator()(const StoreConfiguration&) const;
+    Status operator()(const DropConfiguration&) const;
+    Status operator()(const RemoveTreeFile&) const;
+    Status operator()(const RotateTicketKey&) const;
     Status operator()(const MakeTreeDirectory&) const;
     Status operator()(const WriteTreeFile&) const;
     Status operator()(const MoveTreeFile&) const;
@@ -39,8 +46,7 @@ private:
 
     TreeFiles tree_;
     TreeKeyFiles keys_;
-    std::string control_;
-    std::string mount_;
+    TakeLock take_lock_;
 };
 
 }  // namespace cfsgate::clients

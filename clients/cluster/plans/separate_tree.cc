@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "clients/cluster/model/tree_keys.h"
-#include "clients/cluster/plans/plans.h"
+#include "clients/cluster/plans/remove.h"
 
 namespace cfsgate::clients {
 namespace {

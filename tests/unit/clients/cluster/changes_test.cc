@@ -7,11 +7,17 @@
 
 #include <gtest/gtest.h>
 
+#include "clients/cluster/executor/executor.h"
+#include "clients/cluster/executor/system_environment.h"
 #include "clients/cluster/formats/reload_rules.h"
-#include "clients/cluster/node/machine.h"
-#include "clients/cluster/node/reload_check.h"
 #include "clients/cluster/node/ssh.h"
-#include "clients/cluster/plans/plans.h"
+#include "clients/cluster/node/ssh_node.h"
+#include "clients/cluster/node/system_node.h"
+#include "clients/cluster/plans/edit.h"
+#include "clients/cluster/plans/link_changes.h"
+#include "clients/cluster/plans/membership.h"
+#include "clients/cluster/plans/qdevice.h"
+#include "clients/cluster/plans/rekey.h"
 #include "clients/command_process.h"
 #include "store/base/files.h"
 #include "tests/support/temp_directory.h"
@@ -32,8 +38,7 @@ std::string two_links() {
 std::vector<std::string> configurations_of(const Plan& plan) {
     std::vector<std::string> texts;
     for (const Step& step : plan.steps) {
-        if (const auto* next = std::get_if<ChangeConfiguration>(&step.action))
-            texts.push_back(next->text);
+        if (const auto* next = step.action.as<ChangeConfiguration>()) texts.push_back(next->text);
     }
     return texts;
 }
@@ -59,28 +64,28 @@ TEST(LinkChanges, OnlyTheirOwnLinesChange) {
 }
 
 TEST(LinkChanges, TheOnlyLinkGetsNewAddressesBySpareOne) {
-    Host host = member(recorded("after-addnode.conf"));
+    ClusterState host = member(recorded("after-addnode.conf"));
     const auto reload = [](int version) {
-        return "give version " + std::to_string(version) + " of corosync.conf to all members";
+        return "apply corosync.conf version " + std::to_string(version) + " on all members";
     };
-    const std::string wait = "wait until all nodes reach each other by link ";
+    const std::string wait = "wait until all members are connected on link";
     const NodeAddresses change{{"node2", "10.1.0.2"}};
     const Plan whole = plan_link_address(host, 0, change);
-    EXPECT_EQ(steps(whole), (Texts{reload(3), wait + "0, 1", reload(4), wait + "1", reload(5),
-                                   wait + "0, 1", reload(6), wait + "0"}));
+    EXPECT_EQ(steps(whole), (Texts{reload(3), wait + "s 0, 1", reload(4), wait + " 1", reload(5),
+                                   wait + "s 0, 1", reload(6), wait + " 0"}));
     // A call that was killed behind any of its changes is run again, and ends in the same way.
     const std::vector<std::string> texts = configurations_of(whole);
     for (std::size_t done = 0; done < texts.size(); ++done) {
-        host.tree = texts[done];
+        host.configuration = texts[done];
         const std::vector<std::string> rest = configurations_of(plan_link_address(host, 0, change));
-        const std::string end = rest.empty() ? *host.tree : rest.back();
+        const std::string end = rest.empty() ? *host.configuration : rest.back();
         EXPECT_EQ(replaced(end, "config_version: " + std::to_string(*config_version_of(end)), ""),
                   replaced(texts.back(), "config_version: 6", ""))
             << done;
     }
-    host.tree = two_links();
+    host.configuration = two_links();
     EXPECT_EQ(steps(plan_link_address(host, 1, {{"node1", "10.2.0.1"}})),
-              (Texts{wait + "0", reload(4), wait + "0", reload(5), wait + "0, 1"}));
+              (Texts{wait + " 0", reload(4), wait + " 0", reload(5), wait + "s 0, 1"}));
     EXPECT_EQ(problems(plan_link_address(host, 2, change)), Texts{"there is no link 2"});
 }
 
@@ -96,7 +101,7 @@ TEST(LinkChanges, ALinkWithNewAddressesKeepsItsSettings) {
     for (const auto& [number, text] :
          std::map<unsigned, std::string>{{0, one}, {1, with_link(one, 1, kOnSecond, 0).value()}}) {
         const std::string line = "linknumber: " + std::to_string(number);
-        const Host host = member(replaced(text, line, line + lines));
+        const ClusterState host = member(replaced(text, line, line + lines));
         const auto given =
             configurations_of(plan_link_address(host, number, {{"node2", "10.2.0.2"}}));
         ASSERT_FALSE(given.empty());
@@ -107,53 +112,52 @@ TEST(LinkChanges, ALinkWithNewAddressesKeepsItsSettings) {
 }
 
 TEST(LinkChanges, NoLinkGoesBeforeTheOthersCarryTheRing) {
-    Host host = member(two_links());
+    ClusterState host = member(two_links());
     const Texts made = steps(plan_link_remove(host, 0));
-    EXPECT_EQ(made.front(), "wait until all nodes reach each other by link 1");
+    EXPECT_EQ(made.front(), "wait until all members are connected on link 1");
     EXPECT_TRUE(steps(plan_link_remove(host, 5)).empty());
     EXPECT_TRUE(steps(plan_link_add(host, 1, kOnSecond, 0)).empty());
-    host.tree = replaced(*host.tree, "version: 2\n}", "version: 2\n  transport: udpu\n}");
+    host.configuration =
+        replaced(*host.configuration, "version: 2\n}", "version: 2\n  transport: udpu\n}");
     EXPECT_EQ(problems(plan_link_add(host, 2, kOnSecond, 0)).size(), 1U);
 }
 
 TEST(LinkChanges, ACallThatWasKilledIsFinishedFirst) {
-    Host host = member(two_links());
-    host.runs_tree = false;
-    const std::string rest = "give version 3 of corosync.conf to all members";
+    ClusterState host = member(two_links());
+    host.config_applied = false;
+    const std::string rest = "apply corosync.conf version 3 on all members";
     EXPECT_EQ(steps(plan_link_add(host, 1, kOnSecond, 0)), Texts{rest});
     EXPECT_EQ(steps(plan_link_remove(host, 0)).front(), rest);
     EXPECT_EQ(steps(plan_votes(host, "node2", 1)), Texts{rest});
-    EXPECT_EQ(steps(plan_edit(host, *host.tree)), Texts{rest});
-    EXPECT_EQ(steps(plan_edit(host, with_config_version(*host.tree, 2).value())), Texts{rest})
+    EXPECT_EQ(steps(plan_edit(host, *host.configuration)), Texts{rest});
+    EXPECT_EQ(steps(plan_edit(host, with_config_version(*host.configuration, 2).value())),
+              Texts{rest})
         << "the file from which the killed one has made this text";
     EXPECT_EQ(steps(plan_qdevice_remove(host)), Texts{rest});
-    host.has_device_keys = true;
+    facts_of(host).has_qdevice_certificate = true;
     EXPECT_EQ(steps(plan_qdevice_remove(host)).front(), rest);
-    host.tree = with_device(*host.tree, {"10.0.0.9", "ffsplit", 1}).value();
+    host.configuration = with_device(*host.configuration, {"10.0.0.9", "ffsplit", 1}).value();
     EXPECT_EQ(steps(plan_qdevice_setup(host, "10.0.0.9")).front(),
-              "give version 4 of corosync.conf to all members");
+              "apply corosync.conf version 4 on all members");
 }
 
 TEST(Rekey, TakingItBackNeverBringsTheKeyOfAnEarlierCall) {
     const test::TempDirectory directory;
     const std::string key = directory.file("authkey");
-    Host host = member(recorded("after-addnode.conf"));
-    host.tree = replaced(*host.tree, "secauth: on", "secauth: on\n  keyfile: " + key);
-    std::vector<std::string> go_back;
-    for (const Step& step : plan_rekey(host).steps) {
-        const auto* const undo =
-            step.undo.empty() ? nullptr : std::get_if<clients::Run>(&step.undo[0]);
-        if (undo != nullptr) go_back = undo->words;
+    ClusterState host = member(recorded("after-addnode.conf"));
+    host.configuration =
+        replaced(*host.configuration, "secauth: on", "secauth: on\n  keyfile: " + key);
+    host.local.key = "old";
+    const Action undo = plan_rekey(host, kNewKey).steps.at(1).undo.at(0);
+    ASSERT_EQ(undo.target, Target());
+    const Arguments arguments;
+    for (const char* const current : {"new", "old"}) {
+        EXPECT_TRUE(write_file_atomically(key, current, 0600, Flush::No));
+        EXPECT_TRUE(write_file_atomically(key + ".before", "very old", 0600, Flush::No));
+        EXPECT_TRUE(make_system_node(arguments)->perform(std::get<NodeOperation>(undo.what)));
+        EXPECT_EQ(read_small_file(key, 100).value(), "old");
+        EXPECT_FALSE(exists(key + ".before"));
     }
-    const auto key_after = [&](const std::string& now, const std::string& before) {
-        EXPECT_TRUE(write_file_atomically(key, now, 0600, Flush::No));
-        EXPECT_TRUE(write_file_atomically(key + ".before", before, 0600, Flush::No));
-        EXPECT_EQ(run_program(go_back, std::chrono::seconds(60), Messages::Show).value(), 0);
-        return read_small_file(key, 100).value();
-    };
-    EXPECT_EQ(key_after("new", "old"), "old") << "they were exchanged";
-    EXPECT_TRUE(write_file_atomically(key + ".new", "new", 0600, Flush::No));
-    EXPECT_EQ(key_after("old", "very old"), "old") << "nothing was exchanged yet";
 }
 
 TEST(Ssh, AFileThatCannotBeSentIsAnErrorWithItsReason) {
@@ -161,21 +165,20 @@ TEST(Ssh, AFileThatCannotBeSentIsAnErrorWithItsReason) {
     const test::TempDirectory directory;
     std::filesystem::create_symlink("/bin/cat", directory.file("ssh"));
     const FirstInPath first(directory.path());
-    const Arguments arguments;
     const std::string file = directory.file("key");
-    EXPECT_TRUE(write_file_atomically(file, "key", 0600, Flush::No));
-    const Status sent = Machine(arguments).perform(Send{"n1", file, file});
+    const auto sent =
+        make_ssh_node(SshClient(), Target::host("n1"))->perform(WriteHostFile{file, "key"});
     ASSERT_FALSE(sent);
     EXPECT_TRUE(sent.error().detail.starts_with("ssh: ")) << sent.error().detail;
 }
 
 TEST(ReloadTrials, NameTheNodeThatWouldNotFollow) {
-    const std::vector<ReloadTrial> trials{{"node1", "", "a"},
-                                          {"node2", "Could not open the key", ""},
-                                          {"node3", "", "b"},
-                                          {"node4", "", ""}};
-    Plan plan;
-    plan.problems = problems_of_reload(trials, "node1");
+    ClusterState host = member(recorded("after-addnode.conf"));
+    host.nodes["node1"].test = {"", "a"};
+    host.nodes["node2"].test = {"Could not open the key", ""};
+    host.nodes["node3"].test = {"", "b"};
+    host.nodes["node4"].test = {"", ""};
+    const Plan plan = validated(host, plan_link_priority(host, 0, 7));
     EXPECT_EQ(problems(plan), (Texts{"refused", "key"}));
     EXPECT_NE(plan.problems[0].text.find("Could not open the key"), std::string::npos);
 }
@@ -183,27 +186,28 @@ TEST(ReloadTrials, NameTheNodeThatWouldNotFollow) {
 TEST(ReloadTrials, NameTheNodeThatSshDoesNotReachWhereTheRingMayPart) {
     const test::TempDirectory directory;
     const auto answer = [&](const std::string& rest) {
-        const std::string text = "#!/bin/sh\ncase \"$*\" in *root@10.1.0.2*) " + rest +
-                                 ";; esac\nprintf 'WARNING\\nHost key verification failed.\\r\\n' "
-                                 ">&2\nexit 255\n";
+        const std::string text =
+            "#!/bin/sh\ncase \"$*\" in *root@10.1.0.2*) " + rest +
+            ";; esac\nprintf 'WARNING\\nHost key verification failed.\\r\\n' >&2\nexit 255\n";
         return write_file_atomically(directory.file("ssh"), text, 0755, Flush::No).has_value();
     };
     ASSERT_TRUE(answer("exit 255"));
     const FirstInPath first(directory.path());
-    const Host host = member(two_links());
+    const ClusterState host = member(two_links());
     const auto found = [&](const Plan& made) {
-        std::vector<ReloadTrial> trials = try_reload(host, made);
-        std::erase_if(trials, [&](const ReloadTrial& trial) { return trial.node == host.name; });
+        const Arguments arguments;
         Plan checked;
-        checked.problems = problems_of_reload(trials, host.name);
+        checked.problems = preflight(*make_system_environment(arguments), host, made);
+        // corosync on the machine that runs the test has no authkey.
+        std::erase_if(checked.problems, [](const Problem& one) { return one.name == "refused"; });
         return checked;
     };
     const Plan refused = found(plan_link_remove(host, 1));
     ASSERT_EQ(problems(refused), Texts{"ssh"});
     EXPECT_EQ(
-        refused.problems[0].text.find("ssh does not reach node2 (Host key verification failed.)"),
+        refused.problems[0].text.find("cannot reach node2 over SSH: Host key verification failed."),
         0U);
-    EXPECT_NE(refused.problems[0].cure.find("ssh-keygen -R 10.0.0.2"), std::string::npos);
+    EXPECT_NE(refused.problems[0].cure.find("ssh-copy-id root@node2"), std::string::npos);
     EXPECT_EQ(problems(found(plan_votes(host, "node2", 0))), Texts()) << "no link changes";
     ASSERT_TRUE(answer("exit 0"));
     EXPECT_EQ(problems(found(plan_link_remove(host, 0))), Texts()) << "by the other link";
@@ -239,48 +243,45 @@ TEST(ReloadRules, NameWhatCorosyncRefusesOrTakesAndDoesNotDo) {
 }
 
 TEST(PlanEdit, GivesTheTextANewVersion) {
-    const Host host = member(recorded("after-addnode.conf"));
-    EXPECT_TRUE(steps(plan_edit(host, *host.tree)).empty());
+    const ClusterState host = member(recorded("after-addnode.conf"));
+    EXPECT_TRUE(steps(plan_edit(host, *host.configuration)).empty());
     const std::string text =
-        replaced(*host.tree, "token_coefficient: 125", "token_coefficient: 650");
-    const std::string wait = "wait until all nodes reach each other by link 0";
+        replaced(*host.configuration, "token_coefficient: 125", "token_coefficient: 650");
+    const std::string wait = "wait until all members are connected on link 0";
     EXPECT_EQ(steps(plan_edit(host, text)),
-              (Texts{wait, "give version 3 of corosync.conf to all members", wait}));
+              (Texts{wait, "apply corosync.conf version 3 on all members", wait}));
 }
 
 TEST(PlanQdevice, TheListHasItBeforeTheFirstOneStarts) {
-    Host host = member(recorded("after-addnode.conf"));
+    ClusterState host = member(recorded("after-addnode.conf"));
     const Texts made = steps(plan_qdevice_setup(host, "10.0.0.9"));
     const auto change =
-        std::find(made.begin(), made.end(), "give version 3 of corosync.conf to all members");
+        std::find(made.begin(), made.end(), "apply corosync.conf version 3 on all members");
     ASSERT_NE(change, made.end());
-    EXPECT_EQ(
-        Texts(change + 1, made.end()),
-        (Texts{"run on 10.0.0.2: systemctl restart corosync-qdevice && systemctl enable "
-               "corosync-qdevice",
-               "run sh -c systemctl restart corosync-qdevice && systemctl enable corosync-qdevice",
-               "wait until the quorum device votes"}));
+    EXPECT_EQ(Texts(change + 1, made.end()),
+              (Texts{"restart corosync-qdevice on node2", "restart corosync-qdevice",
+                     "wait until the QDevice votes"}));
     EXPECT_TRUE(steps(plan_qdevice_remove(host)).empty());
 
-    host.tree = with_device(*host.tree, {"10.0.0.9", "ffsplit", 1}).value();
+    host.configuration = with_device(*host.configuration, {"10.0.0.9", "ffsplit", 1}).value();
     const Plan again = plan_qdevice_setup(host, "10.0.0.9");
     EXPECT_EQ(steps(again).size(), made.size() - 1) << "a node or the witness may lack its keys";
     for (const Step& step : again.steps) EXPECT_TRUE(step.undo.empty()) << "others may need it";
-    host.device_votes = true;
+    host.qdevice_votes = true;
     EXPECT_TRUE(steps(plan_qdevice_setup(host, "10.0.0.9")).empty());
     EXPECT_EQ(problems(plan_qdevice_setup(host, "10.0.0.8")),
               Texts{"there is a quorum device already"});
     EXPECT_EQ(steps(plan_qdevice_remove(host)).front(),
-              "give version 4 of corosync.conf to all members");
+              "apply corosync.conf version 4 on all members");
 
-    host.tree = recorded("after-addnode.conf");
-    host.has_device_keys = true;
-    EXPECT_EQ(steps(plan_qdevice_remove(host)).size(), 2U) << "its keys go too";
+    host.configuration = recorded("after-addnode.conf");
+    facts_of(host).has_qdevice_certificate = true;
+    EXPECT_EQ(steps(plan_qdevice_remove(host)).size(), 4U) << "its keys go too";
 
-    host.tree =
+    host.configuration =
         with_member(recorded("after-addnode.conf"), {"node3", {}, 1, {{0, {"10.0.0.3"}}}}).value();
     EXPECT_EQ(problems(plan_qdevice_setup(host, "10.0.0.9")),
-              (Texts{"node3 is not there, and each node has to know the device", "odd"}));
+              (Texts{"node3 is offline, and every node needs the QDevice certificate", "odd"}));
 }
 
 TEST(QuorumDevice, FollowsTheVotesOfTheNodes) {

@@ -5,6 +5,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "clients/cluster/plans/guests_take.h"
+#include "clients/cluster/plans/keep_guests.h"
 #include "tests/unit/clients/cluster/hosts.h"
 
 namespace cfsgate::clients {
@@ -72,10 +74,9 @@ TEST(Renumber, RefusesAGuestWithVolumes) {
 
 TEST(Renumber, AcceptsAGuestThatOwnsNoVolume) {
     const KeptGuests kept = renumber_100(
-        "#scsi0: lvm:vm-100-disk-0\nide0: none,media=cdrom\nide1: cdrom,media=cdrom\n"
-        "ide2: local:iso/debian.iso,media=cdrom\nscsihw: virtio-scsi-pci\n"
-        "scsi1: /dev/disk/by-path/pci-0000:00:17.0-ata-1\nmp0: /srv,mp=/srv\nvmstatestorage: "
-        "lvm\n");
+        "#scsi0: lvm:vm-100-disk-0\nide0: none,media=cdrom\nide1: cdrom,media=cdrom\nide2: "
+        "local:iso/debian.iso,media=cdrom\nscsihw: virtio-scsi-pci\nscsi1: "
+        "/dev/disk/by-path/pci-0000:00:17.0-ata-1\nmp0: /srv,mp=/srv\nvmstatestorage: lvm\n");
     EXPECT_TRUE(kept.problems.empty());
     ASSERT_EQ(kept.actions.size(), 1U);
     EXPECT_THAT(describe(kept.actions[0]), HasSubstr("101.conf"));

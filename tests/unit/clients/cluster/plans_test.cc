@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "clients/cluster/plans/plans.h"
 
 #include <thread>
 
@@ -7,7 +6,17 @@
 
 #include "clients/cluster/formats/join_text.h"
 #include "clients/cluster/node/network_probe.h"
+#include "clients/cluster/plans/catch_up.h"
+#include "clients/cluster/plans/create.h"
+#include "clients/cluster/plans/guests_take.h"
+#include "clients/cluster/plans/join.h"
+#include "clients/cluster/plans/leave.h"
+#include "clients/cluster/plans/membership.h"
+#include "clients/cluster/plans/rekey.h"
+#include "clients/cluster/plans/remove.h"
+#include "clients/cluster/plans/rotate_ca.h"
 #include "clients/cluster/plans/separate_tree.h"
+#include "clients/cluster/plans/updatecerts.h"
 #include "store/base/base64.h"
 #include "tests/unit/clients/cluster/hosts.h"
 #include "tests/unit/clients/recorded.h"
@@ -16,106 +25,99 @@ namespace cfsgate::clients {
 namespace {
 
 TEST(PlanCreate, MakesAClusterAndIsDoneThen) {
-    Host host = host_alone();
-    EXPECT_EQ(
-        steps(plan_create(host, cluster())),
-        (Texts{"make the key /etc/corosync/authkey", "write /etc/corosync/corosync.conf",
-               "run systemctl restart corosync", "put version 1 of corosync.conf into the tree",
-               "run systemctl restart cfsgated",
-               "wait until this node has quorum and the cluster's tree",
-               "run cfsgate cluster updatecerts"}));
+    ClusterState host = host_alone();
+    EXPECT_EQ(steps(plan_create(host, cluster())),
+              (Texts{"generate /etc/corosync/authkey", "write /etc/corosync/corosync.conf",
+                     "restart corosync", "save corosync.conf version 1 in /etc/pve",
+                     "restart cfsgated", "wait until this node has quorum and is in sync",
+                     "update the node's keys and certificates"}));
     host = member(recorded("create-default.conf"));
     EXPECT_TRUE(steps(plan_create(host, cluster())).empty());
 }
 
 TEST(PlanCreate, GoesOnWhereItWasInterrupted) {
-    Host host = host_alone();
-    host.has_key = true;
-    host.file = host.tree = recorded("create-default.conf");
+    ClusterState host = host_alone();
+    host.local.has_key = true;
+    host.local.file = host.configuration = recorded("create-default.conf");
     EXPECT_EQ(steps(plan_create(host, cluster())),
-              (Texts{"run systemctl restart corosync", "run systemctl restart cfsgated",
-                     "wait until this node has quorum and the cluster's tree",
-                     "run cfsgate cluster updatecerts"}));
+              (Texts{"restart corosync", "restart cfsgated",
+                     "wait until this node has quorum and is in sync",
+                     "update the node's keys and certificates"}));
 }
 
 TEST(PlanCreate, NamesAllProblemsAtOnce) {
-    Host host = host_alone();
-    host.has_corosync = host.daemon = false;
-    host.unit.clear();
-    host.addresses.clear();
-    host.interfaces.clear();
-    host.file = recorded("after-addnode.conf");
+    ClusterState host = host_alone();
+    host.local.has_corosync = false;
+    set_daemon_down(host);
+    host.local.unit.clear();
+    host.local.addresses.clear();
+    facts_of(host).interfaces.clear();
+    host.local.file = recorded("after-addnode.conf");
     EXPECT_EQ(problems(plan_create(host, cluster())).size(), 6U);
     host = member(recorded("after-addnode.conf"));
     EXPECT_EQ(problems(plan_create(host, cluster())),
-              Texts{"this node is in a cluster already: testcl"});
+              Texts{"this node is already a member of the cluster testcl"});
 }
 
 TEST(PlanCreate, TheOriginalIsNotEndedByTheDaemonThatIsMissing) {
-    Host host = host_alone();
-    host.daemon = false;
+    ClusterState host = host_alone();
+    set_daemon_down(host);
     EXPECT_EQ(plan_create(host, cluster()).problems.at(0).cure, "systemctl start cfsgated");
-    host.unit = "pve-cluster";
+    host.local.unit = "pve-cluster";
     for (const Plan& plan : {plan_create(host, cluster()), plan_delnode(host, {"node2"})}) {
-        EXPECT_EQ(plan.problems.at(0).cure,
-                  "systemctl start pve-cluster; if the original runs there: install "
-                  "cfsgate-pmxcfs");
+        EXPECT_EQ(
+            plan.problems.at(0).cure,
+            "systemctl start pve-cluster; if that unit runs pmxcfs, install cfsgate-pmxcfs first");
     }
 }
 
 TEST(PlanCreate, TheExampleOfAPackageIsNoCluster) {
-    Host host = host_alone();
-    host.file =
+    ClusterState host = host_alone();
+    host.local.file =
         "totem {\n cluster_name: debian\n}\nnodelist {\n node {\n ring0_addr: 127.0.0.1\n }\n}\n";
     EXPECT_TRUE(problems(plan_create(host, cluster())).empty());
 }
 
 TEST(PlanJoin, TheVoteComesLast) {
-    const Host host = host_alone("node2", "10.0.0.2");
+    const ClusterState host = host_alone("node2", "10.0.0.2");
     const Plan plan = plan_join(host, peer(recorded("create-default.conf")), second());
     EXPECT_EQ(
         steps(plan),
-        (Texts{"run on node1: cfsgate cluster addnode node2 --votes=0 --link0=10.0.0.2",
-               "copy node1:/etc/corosync/authkey to /etc/corosync/authkey",
-               "run systemctl stop cfsgated",
-               "copy node1:/etc/pve/corosync.conf to /etc/corosync/corosync.conf",
-               "run corosync -t", "begin with an empty store, and keep the old one beside it",
-               "run systemctl restart corosync", "run systemctl start cfsgated",
-               "wait until this node has quorum and the cluster's tree",
-               "run on node1: cfsgate cluster votes node2 1", "run cfsgate cluster updatecerts"}));
+        (Texts{"add node2 to the node list via node1", "install the cluster's authkey",
+               "stop cfsgated", "install the cluster's corosync.conf",
+               "check the corosync configuration", "move the local store aside", "restart corosync",
+               "start cfsgated", "wait until this node has quorum and is in sync",
+               "give node2 1 vote via node1", "update the node's keys and certificates"}));
+    EXPECT_EQ(plan.steps[0].action.as<AddMember>()->member.votes, 0U);
     EXPECT_TRUE(plan.steps.back().stays);
-    EXPECT_EQ(describe(plan.steps[0].undo[0]),
-              "run on node1: cfsgate cluster delnode node2 --address=10.0.0.2");
+    EXPECT_EQ(describe(plan.steps[0].undo[0]), "delete node2 from the node list via node1");
 }
 
 TEST(PlanJoin, ANodeThatWasOffDisturbsNobodyMeanwhile) {
     const std::string newest = recorded("after-addnode.conf");
-    Host host = member(recorded("create-default.conf"));
-    host.name = "node2";
-    host.interfaces = {"10.0.0.2"};
-    host.in_step = false;
+    ClusterState host = member(recorded("create-default.conf"));
+    host.local.name = "node2";
+    facts_of(host).interfaces = {"10.0.0.2"};
+    host.in_sync = false;
     const auto first = [&] { return steps(plan_join(host, peer(newest), second())).front(); };
-    EXPECT_EQ(first(), "run systemctl stop corosync");
-    host.file = newest;
-    EXPECT_EQ(first(), "run on node1: cfsgate cluster addnode node2 --votes=0 --link0=10.0.0.2");
+    EXPECT_EQ(first(), "stop corosync");
+    host.local.file = newest;
+    EXPECT_EQ(first(), "add node2 to the node list via node1");
 }
 
 TEST(PlanJoin, AMemberOfTheOriginalIsAskedByItsOwnTool) {
-    Peer there = peer(recorded("create-default.conf"));
-    there.manager = Peer::Manager::Original;
+    JoinContact there = peer(recorded("create-default.conf"));
+    there.info.software = MemberSoftware::Pvecm;
     const Plan plan = plan_join(host_alone("node2", "10.0.0.2"), there, second());
     const Texts all = steps(plan);
-    // Forced it would take the place of another host of this name.
-    EXPECT_EQ(all[0], "run on node1: pvecm addnode node2 --votes 00 --link0 10.0.0.2");
-    EXPECT_EQ(describe(plan.steps[0].undo[0]),
-              "run on node1: ! grep -q '_addr: 10.0.0.2$' /etc/pve/corosync.conf || pvecm delnode "
-              "node2");
-    EXPECT_EQ(all[9], "run cfsgate cluster votes node2 1");
+    // A forced add would replace another host of this name.
+    EXPECT_EQ(plan.steps[0].action.as<AddMember>()->admission, Admission::NewNode);
+    EXPECT_EQ(all[9], "give node2 1 vote") << "pvecm cannot change votes";
 
-    // One that is on its list already has to keep its votes.
-    there.tree = recorded("after-addnode.conf");
-    EXPECT_EQ(steps(plan_join(host_alone("node2", "10.0.0.2"), there, second()))[0],
-              "run on node1: pvecm addnode node2 --force 1 --link0 10.0.0.2");
+    there.info.configuration = recorded("after-addnode.conf");
+    const Plan again = plan_join(host_alone("node2", "10.0.0.2"), there, second());
+    EXPECT_EQ(again.steps.at(0).action.as<AddMember>()->admission, Admission::Rejoin);
+    EXPECT_TRUE(again.steps.at(0).undo.empty());
 }
 
 TEST(PlanJoin, AQuorumDeviceWithoutVotesOfItsOwnStopsItBefore) {
@@ -129,40 +131,39 @@ TEST(PlanJoin, AQuorumDeviceWithoutVotesOfItsOwnStopsItBefore) {
 TEST(PlanJoin, ANodeThatWasInstalledAnewHasNoQuorumDevice) {
     const std::string text =
         with_device(recorded("after-addnode.conf"), {"10.0.0.9", "ffsplit", 1}).value();
-    Host host = host_alone("node2", "10.0.0.2");
+    ClusterState host = host_alone("node2", "10.0.0.2");
     EXPECT_EQ(plan_join(host, peer(text), second()).notes.at(0),
-              "the quorum device does not vote for this node yet; on node1: cfsgate cluster "
+              "the QDevice does not vote for this node yet; on node1: cfsgate cluster "
               "qdevice-setup 10.0.0.9");
-    host.has_device_keys = true;
+    facts_of(host).has_qdevice_certificate = true;
     EXPECT_EQ(plan_join(host, peer(text), second()).notes.size(), 1U);
 }
 
 TEST(PlanJoin, AMemberWithoutItsVoteGetsIt) {
     std::string text = recorded("after-addnode.conf");
-    Host host = member(text);
-    host.name = "node2";
+    ClusterState host = member(text);
+    host.local.name = "node2";
     EXPECT_TRUE(steps(plan_join(host, peer(text), second())).empty());
     text.replace(text.rfind("quorum_votes: 1"), 15, "quorum_votes: 0");
-    EXPECT_EQ(steps(plan_join(host, peer(text), second())),
-              Texts{"run on node1: cfsgate cluster votes node2 1"});
+    EXPECT_EQ(steps(plan_join(host, peer(text), second())), Texts{"give node2 1 vote via node1"});
 }
 
 TEST(PlanJoin, NamesAllProblemsAtOnce) {
-    Host host = host_alone("node2", "10.0.0.2");
+    ClusterState host = host_alone("node2", "10.0.0.2");
     host.guests = {"100"};
-    host.has_key = true;
-    host.interfaces = {"10.0.0.3"};
-    Peer there = peer(recorded("create-default.conf"));
-    there.chatter = "welcome";
-    there.clock_ahead = -9;
+    host.local.has_key = true;
+    facts_of(host).interfaces = {"10.0.0.3"};
+    JoinContact there = peer(recorded("create-default.conf"));
+    there.info.shell_output = "welcome";
+    there.info.clock_ahead = -9;
     EXPECT_EQ(problems(plan_join(host, there, second())),
-              (Texts{"on node1 commands by ssh print: welcome", "clock", "address", "leftovers",
-                     "guests"}));
+              (Texts{"root's shell on node1 prints text in SSH sessions: welcome", "clock",
+                     "address", "leftovers", "guests"}));
     there.error = "refused";
-    EXPECT_EQ(problems(plan_join(host, there, second())).front(), "node1 cannot be asked: refused");
+    EXPECT_EQ(problems(plan_join(host, there, second())).front(), "refused");
     host = member(recorded("after-addnode.conf"));
-    host.interfaces = {"10.0.0.2"};
-    host.tree->replace(host.tree->find("testcl"), 6, "other");
+    facts_of(host).interfaces = {"10.0.0.2"};
+    host.configuration->replace(host.configuration->find("testcl"), 6, "other");
     const Plan plan = plan_join(host, peer(recorded("create-default.conf")), second());
     EXPECT_EQ(problems(plan), Texts{"member"});
     EXPECT_NE(plan.problems[0].cure.find("on this node: cfsgate cluster leave"), std::string::npos);
@@ -176,7 +177,8 @@ TEST(PlanCatchUp, TakesTheNewestOfItsOwnCluster) {
     const auto all = [&](const std::vector<RingFiles>& others) {
         return steps(plan_catch_up("node1", own, others));
     };
-    const Texts configuration{"write /etc/corosync/corosync.conf", "run corosync -t"};
+    const Texts configuration{"write /etc/corosync/corosync.conf",
+                              "check the corosync configuration"};
     EXPECT_EQ(all({{"n2", old, "key"}, {"n3", newer, ""}, {"n4", newer, "key"}}), configuration);
     EXPECT_EQ(all({{"n2", newer, "new"}}),
               (Texts{"write /etc/corosync/authkey", configuration[0], configuration[1]}));
@@ -187,7 +189,7 @@ TEST(PlanCatchUp, TakesTheNewestOfItsOwnCluster) {
     EXPECT_EQ(all({{"n2", foreign, "new"}, {"n3", damaged, "new"}}), Texts());
     EXPECT_EQ(steps(plan_catch_up("node1", {"", newer, "key"}, {{"n2", old, "old"}})), Texts());
     EXPECT_EQ(problems(plan_catch_up("node3", own, {{"n2", newer, "key"}})),
-              Texts{"node3 is no member any more, says n2"});
+              Texts{"node3 has been removed from the cluster, according to n2"});
 }
 
 // Until corosync reads it again the ring uses the key from before, which some members have in another file by then.
@@ -200,7 +202,7 @@ TEST(PlanCatchUp, KeepsItsKeyWhileAnExchangeIsUnfinished) {
     const RingFiles off{"", text, "older"};
     EXPECT_EQ(steps(plan_catch_up("node1", own, {exchanged[0], exchanged[1], not_yet})), Texts());
     const auto written = [](const Plan& plan) {
-        return std::get<WriteHostFile>(plan.steps.at(0).action).content;
+        return plan.steps.at(0).action.as<WriteHostFile>()->content;
     };
     EXPECT_EQ(written(plan_catch_up("node1", off, {exchanged[0], exchanged[1], not_yet})), "old");
     // The exchange is done, and only its last step was cut short on a member.
@@ -216,35 +218,36 @@ TEST(PlanCatchUp, KeepsItsKeyWhileAnExchangeIsUnfinished) {
 
 TEST(PlanAddnode, IsDoneOnce) {
     EXPECT_EQ(steps(plan_addnode(member(recorded("create-default.conf")), second())),
-              Texts{"give version 2 of corosync.conf to all members"});
+              Texts{"apply corosync.conf version 2 on all members"});
     EXPECT_TRUE(steps(plan_addnode(member(recorded("after-addnode.conf")), second())).empty());
     NewMember moved = second();
     moved.links[0].address = "10.0.0.7";
     EXPECT_EQ(problems(plan_addnode(member(recorded("after-addnode.conf")), moved)),
               Texts{"node2 is a member already"});
-    EXPECT_EQ(problems(plan_addnode(host_alone(), second())), Texts{"this node is in no cluster"});
+    EXPECT_EQ(problems(plan_addnode(host_alone(), second())),
+              Texts{"this node is not in a cluster"});
 }
 
 TEST(PlanDelnode, WhoRunsLosesItsVoteFirst) {
-    Host host = member(recorded("after-addnode.conf"));
+    ClusterState host = member(recorded("after-addnode.conf"));
     EXPECT_EQ(steps(plan_delnode(host, {"node2"})),
-              (Texts{"give version 3 of corosync.conf to all members", "run corosync-cfgtool -k 2",
-                     "give version 4 of corosync.conf to all members"}));
-    host.tree = with_member(*host.tree, {"node3", {}, 1, {{0, {"10.0.0.3"}}}}).value();
-    EXPECT_EQ(problems(plan_delnode(host, {"node2"})),
-              Texts{"without node2 the others have no quorum: 1 of 2 votes are there"});
-    host.tree = recorded("after-addnode.conf");
-    host.online = {"node1"};
+              (Texts{"apply corosync.conf version 3 on all members", "stop corosync on node2",
+                     "apply corosync.conf version 4 on all members"}));
+    host.configuration =
+        with_member(*host.configuration, {"node3", {}, 1, {{0, {"10.0.0.3"}}}}).value();
+    EXPECT_EQ(quorum_losses(host, plan_delnode(host, {"node2"})), Texts{"1 of 2"});
+    host.configuration = recorded("after-addnode.conf");
+    set_online(host, {"node1"});
     EXPECT_EQ(steps(plan_delnode(host, {"node2"})),
-              Texts{"give version 3 of corosync.conf to all members"});
+              Texts{"apply corosync.conf version 3 on all members"});
     EXPECT_TRUE(steps(plan_delnode(host, {"node3"})).empty());
     EXPECT_EQ(problems(plan_delnode(host, {"node1"})), Texts{"a node cannot remove itself"});
-    host.in_step = false;
+    host.in_sync = false;
     EXPECT_EQ(problems(plan_delnode(host, {"node2"})).size(), 1U);
 }
 
 TEST(PlanDelnode, AnotherHostOfTheSameNameStays) {
-    const Host host = member(recorded("after-addnode.conf"));
+    const ClusterState host = member(recorded("after-addnode.conf"));
     EXPECT_TRUE(steps(plan_delnode(host, {"node2"}, "10.0.0.7")).empty());
     EXPECT_EQ(steps(plan_delnode(host, {"node2"}, "10.0.0.2")),
               steps(plan_delnode(host, {"node2"})));
@@ -253,19 +256,20 @@ TEST(PlanDelnode, AnotherHostOfTheSameNameStays) {
 // --- A node that is gone ---
 
 /// Of three nodes; the third one is not there.
-Host survivor() {
+ClusterState survivor() {
     const NewMember third{"node3", {}, 1, {{0, {"10.0.0.3"}}}};
-    Host host = member(with_member(recorded("after-addnode.conf"), third).value());
-    host.online = {"node1", "node2"};
+    ClusterState host = member(with_member(recorded("after-addnode.conf"), third).value());
+    set_online(host, {"node1", "node2"});
     return host;
 }
 
 TEST(PlanRemove, TheNodeIsSwitchedOffBeforeAndCleanedAfterwards) {
-    const Plan early = plan_remove(survivor(), {"node2"}, {}, KnownKeys::Keep);
-    ASSERT_EQ(problems(early), Texts{"node2 is still there"});
-    EXPECT_EQ(early.problems[0].cure, "switch it off for good");
+    const Plan early = plan_remove(survivor(), {"node2"}, {}, std::nullopt);
+    ASSERT_EQ(problems(early), Texts{"node2 is still online"});
+    EXPECT_EQ(early.problems[0].cure,
+              "power it off permanently, or run 'cfsgate cluster leave' on it");
     // Its daemon would write the files anew from its tree if they were only deleted.
-    for (const Plan& plan : {plan_remove(survivor(), {"node3"}, {}, KnownKeys::Keep),
+    for (const Plan& plan : {plan_remove(survivor(), {"node3"}, {}, std::nullopt),
                              plan_delnode(survivor(), {"node3"})}) {
         EXPECT_NE(plan.notes.at(0).find(": cfsgate cluster clean --allow unreachable-cluster"),
                   std::string::npos);
@@ -276,8 +280,8 @@ const Guest kOnSharedDisk{"100", "qemu-server", "name: a\nscsi0: ceph:vm-100-dis
 const Guest kOnOwnDisk{"101", "lxc",
                        "rootfs: local-lvm:vm-101-disk-0,size=8G\n[before]\nrootfs: ceph:x\n"};
 constexpr const char* kStorages =
-    "dir: local\n\tpath /var/lib/vz\n\nlvmthin: local-lvm\n\tvgname pve\n\nrbd: ceph\n\tpool p\n\n"
-    "dir: nas\n\tpath /mnt/nas\n\tshared 1\n";
+    "dir: local\n\tpath /var/lib/vz\n\nlvmthin: local-lvm\n\tvgname pve\n\nrbd: ceph\n\tpool "
+    "p\n\ndir: nas\n\tpath /mnt/nas\n\tshared 1\n";
 
 TEST(PlanGuestsTake, GuestsWithDisksOnTheDeadNodeStay) {
     Plan plan =
@@ -287,20 +291,20 @@ TEST(PlanGuestsTake, GuestsWithDisksOnTheDeadNodeStay) {
     EXPECT_EQ(steps(plan),
               Texts{"move nodes/node3/qemu-server/100.conf to nodes/node1/qemu-server/100.conf"});
     ASSERT_EQ(plan.notes.size(), 1U);
-    EXPECT_NE(plan.notes[0].find("guest 101 stays: it has disks on node3 (local-lvm)"),
+    EXPECT_NE(plan.notes[0].find("guest 101 is not moved: it has local disks on node3 (local-lvm)"),
               std::string::npos);
 }
 
 TEST(PlanGuestsTake, ANodeThatIsThereKeepsItsGuests) {
     const Plan plan = plan_guests_take(survivor(), "node2", "node1", {kOnSharedDisk}, kStorages);
-    EXPECT_EQ(problems(plan), Texts{"node2 is there, and may run its guests"});
+    EXPECT_EQ(problems(plan), Texts{"node2 is online, and may be running its guests"});
     EXPECT_TRUE(plan.steps.empty());
     EXPECT_TRUE(steps(plan_guests_take(survivor(), "node3", "node1", {}, kStorages)).empty());
-    Host only_daemon_off = survivor();
-    only_daemon_off.reached = {"node2", "node3"};
+    ClusterState only_daemon_off = survivor();
+    only_daemon_off.nodes["node3"].corosync = Health::Up;
     EXPECT_EQ(
         problems(plan_guests_take(only_daemon_off, "node3", "node1", {kOnSharedDisk}, kStorages)),
-        Texts{"corosync on node3 answers: it runs, and so may its guests"});
+        Texts{"corosync on node3 is still connected, so its guests may be running"});
 }
 
 TEST(PlanGuestsTake, AnotherMemberCanGetThemIfItIsThere) {
@@ -310,7 +314,7 @@ TEST(PlanGuestsTake, AnotherMemberCanGetThemIfItIsThere) {
     EXPECT_EQ(steps(plan),
               Texts{"move nodes/node3/qemu-server/100.conf to nodes/node2/qemu-server/100.conf"});
     EXPECT_EQ(problems(plan_guests_take(survivor(), "node3", "node4", {kOnSharedDisk}, kStorages)),
-              Texts{"node4 is no member that is there"});
+              Texts{"node4 is not an online member"});
 }
 
 TEST(Guests, OwnStoragesAreThoseThatNobodyElseReaches) {
@@ -327,125 +331,113 @@ TEST(PlanRemove, TakesTheNodeOutOfTheListAndOfAllFiles) {
     traces.directories = {"node3"};
     traces.files = {{"storage.cfg", "nfs: a\n\tnodes node1,node3\n"}, {"jobs.cfg", "vzdump: b\n"}};
     EXPECT_EQ(
-        steps(plan_remove(survivor(), {"node3"}, traces, KnownKeys::Keep)),
-        (Texts{"keep the tree as it is now: snapshot removal-of-node3-TIME",
-               "give version 4 of corosync.conf to all members", "take node3 out of storage.cfg",
-               "remove nodes/node3 from the tree, with all that is in it"}));
-    Host host = survivor();
-    host.tree = recorded("after-addnode.conf");
-    EXPECT_TRUE(steps(plan_remove(host, {"node3"}, {}, KnownKeys::Replace)).empty())
-        << "it is done";
+        steps(plan_remove(survivor(), {"node3"}, traces, std::nullopt)),
+        (Texts{snapshot_step("removal-of-node3-"), "apply corosync.conf version 4 on all members",
+               "remove node3 from storage.cfg", "delete the directory /etc/pve/nodes/node3"}));
+    ClusterState host = survivor();
+    host.configuration = recorded("after-addnode.conf");
+    EXPECT_TRUE(steps(plan_remove(host, {"node3"}, {}, kNewKey)).empty()) << "it is done";
     // An earlier call that ended before the keys were new.
     Traces directory;
     directory.directories = {"node3"};
-    const Texts rest = steps(plan_remove(host, {"node3"}, directory, KnownKeys::Replace));
-    EXPECT_EQ(rest[1], "make the key /etc/corosync/authkey.new");
-    EXPECT_EQ(rest.back(), "remove nodes/node3 from the tree, with all that is in it");
+    const Texts rest = steps(plan_remove(host, {"node3"}, directory, kNewKey));
+    EXPECT_EQ(rest[1], "install the new authkey on node2");
+    EXPECT_EQ(rest.back(), "delete the directory /etc/pve/nodes/node3");
     traces.guests["node3"] = {kOnSharedDisk, kOnOwnDisk};
-    EXPECT_EQ(problems(plan_remove(survivor(), {"node3"}, traces, KnownKeys::Keep)),
-              Texts{"guests"});
-    EXPECT_EQ(problems(plan_remove(survivor(), {"node2"}, {}, KnownKeys::Keep)),
-              Texts{"node2 is still there"});
+    EXPECT_EQ(problems(plan_remove(survivor(), {"node3"}, traces, std::nullopt)), Texts{"guests"});
+    EXPECT_EQ(problems(plan_remove(survivor(), {"node2"}, {}, std::nullopt)),
+              Texts{"node2 is still online"});
 }
 
 TEST(PlanRekey, EveryNodeHasTheFileBeforeTheFirstUsesIt) {
-    Host host = survivor();
-    const std::string use =
-        "ln -f /etc/corosync/authkey /etc/corosync/authkey.before && "
-        "mv /etc/corosync/authkey.new /etc/corosync/authkey && corosync -t";
+    ClusterState host = survivor();
     const Texts all{
-        "make the key /etc/corosync/authkey.new",
-        "copy /etc/corosync/authkey.new to 10.0.0.2:/etc/corosync/authkey.new",
-        "run on 10.0.0.2: " + use,
-        "run sh -c " + use,
-        "run corosync-cfgtool -R",
-        "run on 10.0.0.2: rm -f /etc/corosync/authkey.before /etc/corosync/authkey.new.*",
-        "run sh -c rm -f /etc/corosync/authkey.before /etc/corosync/authkey.new.*",
-        "wait until all nodes are together with the new key",
-        "make the key priv/authkey.key in the tree",
-        "write authkey.pub, the public part of priv/authkey.key"};
+        "install the new authkey on node2", "install the new authkey",
+        "reload corosync on all members",   "delete the previous authkey on node2",
+        "delete the previous authkey",      "wait until all members use the new authkey",
+        "replace the ticket signing key"};
     Texts made;
-    for (const Step& step : steps_to_new_keys(host, {"node3"}))
+    for (const Step& step : steps_to_new_keys(host, {"node3"}, kNewKey))
         made.push_back(describe(step.action));
     EXPECT_EQ(made, all);
-    EXPECT_EQ(problems(plan_rekey(host)), Texts{"absent"});
-    host.online.push_back("node3");
-    EXPECT_TRUE(problems(plan_rekey(host)).empty());
+    EXPECT_EQ(problems(plan_rekey(host, kNewKey)), Texts{"absent"});
+    set_online(host, {"node1", "node2", "node3"});
+    EXPECT_TRUE(problems(plan_rekey(host, kNewKey)).empty());
 }
 
 TEST(PlanRotateCa, NodesThatAreAwayCatchUpLater) {
     const Plan plan = plan_rotate_ca(survivor(), {"node1", "node1", "10.0.0.1"});
-    const std::string renew = "cfsgate cluster updatecerts --force || pvecm updatecerts --force";
-    EXPECT_EQ(steps(plan),
-              (Texts{"run on 10.0.0.2: true", "make the key priv/pve-root-ca.key in the tree",
-                     "sign the certificate of the cluster's authority",
-                     "sign the certificate of node1", "run on 10.0.0.2: " + renew}));
-    EXPECT_EQ(plan.notes.back(), "on node3, when there again: cfsgate cluster updatecerts");
+
+    EXPECT_EQ(
+        steps(plan),
+        (Texts{"generate /etc/pve/priv/pve-root-ca.key", "sign the certificate of the cluster CA",
+               "sign the certificate of node1", "issue a new node certificate on node2"}));
+    EXPECT_EQ(plan.notes.back(),
+              "run 'cfsgate cluster updatecerts' on these nodes when they are back: node3");
 }
 
 // --- Leaving ---
 
 TEST(PlanLeave, TheOthersAreToldFirstAndTheRingsKeyGoesLast) {
-    const Host host = member(recorded("after-addnode.conf"));
-    Peer other = peer(*host.tree);
+    const ClusterState host = member(recorded("after-addnode.conf"));
+    JoinContact other = peer(*host.configuration);
     other.host = "node2";
     const Plan plan = plan_leave(host, other, "");
     const Texts made = steps(plan);
-    EXPECT_EQ(made,
-              (Texts{"run on node2: cfsgate cluster delnode node1 --allow ha",
-                     "run systemctl stop corosync", "remove /etc/corosync/corosync.conf",
-                     "run systemctl stop cfsgated",
-                     "make a store of this node's part of the tree, without the cluster's keys",
-                     "run systemctl start cfsgated", "remove /etc/corosync/authkey",
-                     "run cfsgate cluster updatecerts",
-                     "run on node2: cfsgate cluster remove node1 --allow guests --allow absent",
-                     "delete the store that has the cluster's tree"}));
+    EXPECT_EQ(
+        made,
+        (Texts{"delete node1 from the node list on node2", "stop corosync",
+               "delete /etc/corosync/corosync.conf", "stop cfsgated",
+               "create a standalone store with this node's data and without the cluster's keys",
+               "start cfsgated", "delete /etc/corosync/authkey",
+               "update the node's keys and certificates",
+               "remove the files of node1 and rotate the cluster keys on node2",
+               "delete the local copy of the cluster's store"}));
     Texts back;
     for (const Action& action : plan.steps[0].undo) back.push_back(describe(action));
-    EXPECT_EQ(
-        back,
-        (Texts{"run on node2: cfsgate cluster addnode node1 --votes=0 --nodeid=1 --link0=10.0.0.1",
-               "copy node2:/etc/pve/corosync.conf to /etc/corosync/corosync.conf",
-               "run systemctl restart corosync",
-               "wait until this node has quorum and the cluster's tree",
-               "run on node2: cfsgate cluster votes node1 1"}));
+    EXPECT_EQ(back,
+              (Texts{"add node1 to the node list via node2", "install the cluster's corosync.conf",
+                     "restart corosync", "wait until this node has quorum and is in sync",
+                     "give node1 1 vote via node2"}));
+    EXPECT_EQ(plan.steps[0].undo[0].as<AddMember>()->member.id, 1U);
     EXPECT_TRUE(plan.steps[1].undo.empty()) << "it would start with an old corosync.conf";
     EXPECT_TRUE(steps(plan_leave(host_alone(), {}, "")).empty()) << "it is done";
     // An earlier call was interrupted.
-    Host leaving = host_alone();
-    leaving.is_leaving = true;
+    ClusterState leaving = host_alone();
+    leaving.local.is_leaving = true;
     EXPECT_EQ(steps(plan_leave(leaving, other, "")), Texts(made.begin() + 6, made.end()));
 }
 
 TEST(PlanLeave, NamesWhatStandsInTheWay) {
-    const Host host = member(recorded("after-addnode.conf"));
-    Peer nobody;
+    const ClusterState host = member(recorded("after-addnode.conf"));
+    JoinContact nobody;
     nobody.error = "none is there";
-    EXPECT_EQ(problems(plan_leave(host, nobody, kStorages)),
-              (Texts{"no other member can be told: none is there", "storage:ceph", "storage:nas"}));
+    EXPECT_EQ(
+        problems(plan_leave(host, nobody, kStorages)),
+        (Texts{"cannot contact another member: none is there", "storage:ceph", "storage:nas"}));
 }
 
 TEST(PlanClean, RemovesWhatIsLeftOfAClusterThatIsGone) {
-    Host host = host_alone();
+    ClusterState host = host_alone();
     EXPECT_TRUE(steps(plan_clean(host, "")).empty());
-    host.has_key = true;
-    host.file = recorded("after-addnode.conf");
+    host.local.has_key = true;
+    host.local.file = recorded("after-addnode.conf");
     EXPECT_EQ(steps(plan_clean(host, "")),
-              (Texts{"run systemctl stop corosync", "remove /etc/corosync/corosync.conf",
-                     "remove /etc/corosync/authkey"}));
-    host.daemon = false;
+              (Texts{"stop corosync", "delete /etc/corosync/corosync.conf",
+                     "delete /etc/corosync/authkey"}));
+    set_daemon_down(host);
     EXPECT_EQ(problems(plan_clean(host, "")), Texts{"daemon"}) << "it may be a member that lives";
     host = member(recorded("after-addnode.conf"));
-    EXPECT_EQ(problems(plan_clean(host, "")), Texts{"other members of the cluster are there"});
-    host.online = {"node1"};
+    EXPECT_EQ(problems(plan_clean(host, "")), Texts{"other members of the cluster are online"});
+    set_online(host, {"node1"});
     EXPECT_EQ(problems(plan_clean(host, kStorages)),
               (Texts{"gone", "storage:ceph", "storage:nas"}));
 }
 
 TEST(Guests, SharedStoragesAreThoseThatOthersReachToo) {
-    const std::string storages = std::string(kStorages) +
-                                 "\nnfs: theirs\n\tnodes node2,node3\n\nnfs: mine\n\tnodes node1\n"
-                                 "\nnfs: off\n\tdisable 1\n";
+    const std::string storages =
+        std::string(kStorages) +
+        "\nnfs: theirs\n\tnodes node2,node3\n\nnfs: mine\n\tnodes node1\n\nnfs: off\n\tdisable 1\n";
     EXPECT_EQ(shared_storages_of("node1", storages), (Texts{"ceph", "nas"}));
     EXPECT_EQ(shared_storages_of("node2", storages), (Texts{"ceph", "nas", "theirs"}));
 }
@@ -473,15 +465,15 @@ void add_entry(store::SavedTree& tree, const char* path, const char* content) {
 }
 
 TEST(PlanJoin, TheStoreTellsOfGuestsIfTheDaemonIsSilent) {
-    Host host = host_alone("node2", "10.0.0.2");
-    host.daemon = false;
+    ClusterState host = host_alone("node2", "10.0.0.2");
+    set_daemon_down(host);
     store::SavedTree tree;
     for (const char* folder : {"nodes", "nodes/node2", "nodes/node2/lxc", "firewall"})
         add_entry(tree, folder, nullptr);
     add_entry(tree, "nodes/node2/lxc/100.conf", "arch: amd64\n");
     add_entry(tree, "firewall/100.fw", "[RULES]\n");
     add_own_tree(host, tree);
-    const Peer there = peer(recorded("create-default.conf"));
+    const JoinContact there = peer(recorded("create-default.conf"));
     EXPECT_EQ(problems(plan_join(host, there, second())), Texts{"guests"});
     const auto guests = guests_in(tree, "node2");
     ASSERT_EQ(guests.size(), 1U);
@@ -489,14 +481,14 @@ TEST(PlanJoin, TheStoreTellsOfGuestsIfTheDaemonIsSilent) {
               "100lxcarch: amd64\n[RULES]\n");
 
     // A member whose daemon is off: its guests are in the cluster's tree.
-    add_entry(tree, "corosync.conf", there.tree->c_str());
+    add_entry(tree, "corosync.conf", there.info.configuration->c_str());
     add_own_tree(host, tree);
     EXPECT_EQ(problems(plan_join(host, there, second())), Texts());
-    host.tree = replaced(*there.tree, "testcl", "other");
+    host.configuration = replaced(*there.info.configuration, "testcl", "other");
     EXPECT_EQ(problems(plan_join(host, there, second())), (Texts{"member", "guests"}));
 
-    Host damaged = host_alone("node2", "10.0.0.2");
-    damaged.hidden_tree = "no tree can be had";
+    ClusterState damaged = host_alone("node2", "10.0.0.2");
+    damaged.guests_error = "no tree can be had";
     EXPECT_EQ(problems(plan_join(damaged, there, second())), Texts{"guests"});
 }
 
@@ -574,21 +566,20 @@ Texts actions(const KeptGuests& kept) {
 
 TEST(KeepGuests, TheyComeWithTheStoragesOfTheirDisks) {
     const std::string own =
-        "dir: local\n\tpath /var/lib/vz\n\nlvmthin: fast\n\tvgname pve\n\n"
-        "nfs: nas\n\tserver s\n\nnfs: unused\n\tserver u\n";
+        "dir: local\n\tpath /var/lib/vz\n\nlvmthin: fast\n\tvgname pve\n\nnfs: nas\n\tserver "
+        "s\n\nnfs: unused\n\tserver u\n";
     const GuestWorld cluster{
         {100}, "nfs: nas\n\tserver s\n\tnodes node1\n", "next-id: lower=200\n"};
     const Guest one{"101", "qemu-server", "scsi0: fast:vm-101-disk-0\nscsi1: nas:101/a\n",
                     "[RULES]\n"};
     KeptGuests kept = keep_guests("node2", {{one}, own}, cluster, TakenIds::Refuse);
     EXPECT_TRUE(kept.problems.empty());
-    EXPECT_EQ(actions(kept),
-              (Texts{"write nodes/node2/qemu-server/101.conf in the tree",
-                     "write firewall/101.fw in the tree",
-                     "bring the storages of this host into storage.cfg: fast, nas"}));
+    EXPECT_EQ(actions(kept), (Texts{"write /etc/pve/nodes/node2/qemu-server/101.conf",
+                                    "write /etc/pve/firewall/101.fw",
+                                    "add this node's storages to storage.cfg: fast, nas"}));
     EXPECT_EQ(with_storages("node2", own, cluster.storages, {"fast", "nas"}).value(),
-              "nfs: nas\n\tnodes node1,node2\n\tserver s\n\n"
-              "lvmthin: fast\n\tnodes node2\n\tvgname pve\n\n");
+              "nfs: nas\n\tnodes node1,node2\n\tserver s\n\nlvmthin: fast\n\tnodes node2\n\tvgname "
+              "pve\n\n");
 
     Guest taken{"100", "lxc", "arch: amd64\n"};
     kept = keep_guests("node2", {{taken, one}, own}, cluster, TakenIds::Refuse);
@@ -596,7 +587,7 @@ TEST(KeepGuests, TheyComeWithTheStoragesOfTheirDisks) {
     EXPECT_NE(kept.problems[0].cure.find("--renumber"), std::string::npos);
     kept = keep_guests("node2", {{taken, one}, own}, cluster, TakenIds::Renumber);
     EXPECT_TRUE(kept.problems.empty());
-    EXPECT_EQ(actions(kept)[0], "write nodes/node2/lxc/200.conf in the tree");
+    EXPECT_EQ(actions(kept)[0], "write /etc/pve/nodes/node2/lxc/200.conf");
     EXPECT_EQ(kept.notes.size(), 2U);
     taken.runs = true;
     kept = keep_guests("node2", {{taken, one}, own}, cluster, TakenIds::Renumber);
@@ -617,17 +608,16 @@ TEST(KeepGuests, TheirTextsOutliveAnInterruptedJoin) {
     EXPECT_FALSE(read_own_guests("{\"guests\":"));
 
     const KeptGuests kept = keep_guests("node2", own, {}, TakenIds::Refuse);
-    Host host = host_alone("node2", "10.0.0.2");
+    ClusterState host = host_alone("node2", "10.0.0.2");
     const Texts all = steps(plan_join(host, peer(recorded("create-default.conf")), second(), kept));
     EXPECT_EQ(all.front(), "write /var/lib/pve-cluster/guests-that-join");
     // Killed behind the vote: the guests are still written.
     const std::string text = with_member(recorded("create-default.conf"), second()).value();
     host = member(text);
-    host.name = "node2";
-    EXPECT_EQ(
-        steps(plan_join(host, peer(text), second(), kept)),
-        (Texts{"write nodes/node2/lxc/101.conf in the tree", "write firewall/101.fw in the tree",
-               "remove /var/lib/pve-cluster/guests-that-join"}));
+    host.local.name = "node2";
+    EXPECT_EQ(steps(plan_join(host, peer(text), second(), kept)),
+              (Texts{"write /etc/pve/nodes/node2/lxc/101.conf", "write /etc/pve/firewall/101.fw",
+                     "delete /var/lib/pve-cluster/guests-that-join"}));
 }
 
 TEST(KeepGuests, RulesThatAnInterruptedJoinHasNotWrittenFollow) {
@@ -640,8 +630,8 @@ TEST(KeepGuests, RulesThatAnInterruptedJoinHasNotWrittenFollow) {
     own = read_own_guests(saved_text(own)).value();
     const KeptGuests kept = keep_guests("node2", own, {{101, 200}, "", ""}, TakenIds::Refuse);
     EXPECT_TRUE(kept.problems.empty());
-    EXPECT_EQ(actions(kept), (Texts{"write firewall/200.fw in the tree",
-                                    "write nodes/node2/lxc/103.conf in the tree"}));
+    EXPECT_EQ(actions(kept),
+              (Texts{"write /etc/pve/firewall/200.fw", "write /etc/pve/nodes/node2/lxc/103.conf"}));
 }
 
 TEST(Network, ProblemsAreJudgedByWhatCorosyncNeeds) {
@@ -668,11 +658,11 @@ TEST(Network, PacketsComeBackFromOneWhoAnswers) {
 }
 
 TEST(PlanVotes, SomebodyMustHaveOne) {
-    const Host host = member(recorded("create-default.conf"));
-    EXPECT_EQ(problems(plan_votes(host, "node1", 0)), Texts{"nobody would have a vote"});
+    const ClusterState host = member(recorded("create-default.conf"));
+    EXPECT_EQ(problems(plan_votes(host, "node1", 0)), Texts{"no node would have a vote"});
     EXPECT_TRUE(steps(plan_votes(host, "node1", 1)).empty());
     EXPECT_EQ(steps(plan_votes(host, "node1", 2)),
-              Texts{"give version 2 of corosync.conf to all members"});
+              Texts{"apply corosync.conf version 2 on all members"});
 }
 
 TEST(Plans, ProblemsAreOverruledByName) {
@@ -688,15 +678,13 @@ TEST(ClusterPlans, UpdatecertsMakesWhatIsMissingAndNothingElse) {
     keys.missing_directories = {"priv", "nodes/node1"};
     const auto first = plan_updatecerts(keys, names, kMoment, false);
     ASSERT_TRUE(first);
-    EXPECT_EQ(steps(*first), (Texts{"make the directory priv in the tree",
-                                    "make the directory nodes/node1 in the tree",
-                                    "make the key priv/authkey.key in the tree",
-                                    "write authkey.pub, the public part of priv/authkey.key",
-                                    "make the key pve-www.key in the tree",
-                                    "make the key nodes/node1/pve-ssl.key in the tree",
-                                    "make the key priv/pve-root-ca.key in the tree",
-                                    "sign the certificate of the cluster's authority",
-                                    "sign the certificate of node1"}));
+    EXPECT_EQ(
+        steps(*first),
+        (Texts{"create /etc/pve/priv", "create /etc/pve/nodes/node1",
+               "generate /etc/pve/priv/authkey.key", "write the public key /etc/pve/authkey.pub",
+               "generate /etc/pve/pve-www.key", "generate /etc/pve/nodes/node1/pve-ssl.key",
+               "generate /etc/pve/priv/pve-root-ca.key", "sign the certificate of the cluster CA",
+               "sign the certificate of node1"}));
 
     keys.missing_directories.clear();
     keys.login_key = keys.login_public = keys.web_secret = "there";

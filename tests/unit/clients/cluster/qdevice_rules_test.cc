@@ -5,20 +5,25 @@
 #include <gtest/gtest.h>
 
 #include "clients/cluster/node/web_texts.h"
+#include "clients/cluster/plans/edit.h"
+#include "clients/cluster/plans/join.h"
+#include "clients/cluster/plans/leave.h"
+#include "clients/cluster/plans/membership.h"
+#include "clients/cluster/plans/remove.h"
 #include "tests/unit/clients/cluster/hosts.h"
 
 namespace cfsgate::clients {
 namespace {
 
 /// node1 and node2, with a QDevice that votes.
-Host qdevice_member(const std::string& algorithm = "ffsplit") {
+ClusterState qdevice_member(const std::string& algorithm = "ffsplit") {
     const std::string nodes = with_member(make_configuration(cluster()), second()).value();
-    Host host = member(with_device(nodes, {"10.0.0.9", algorithm, 1}).value());
-    host.device_votes = true;
+    ClusterState host = member(with_device(nodes, {"10.0.0.9", algorithm, 1}).value());
+    host.qdevice_votes = true;
     return host;
 }
 
-Peer qdevice_peer(const Host& host) { return peer(host.tree.value_or("")); }
+JoinContact qdevice_peer(const ClusterState& host) { return peer(host.configuration.value_or("")); }
 
 NewMember node3_to_add() { return {"node3", {}, 1, {{0, {"10.0.0.3"}}}}; }
 
@@ -33,7 +38,7 @@ void expect_qdevice_refusal(const Plan& plan,
 TEST(QdeviceRules, RefuseMembershipChangesWithAnyAlgorithm) {
     for (const char* const algorithm : {"ffsplit", "lms"}) {
         SCOPED_TRACE(algorithm);
-        const Host host = qdevice_member(algorithm);
+        const ClusterState host = qdevice_member(algorithm);
         expect_qdevice_refusal(
             plan_join(host_alone("node3", "10.0.0.3"), qdevice_peer(host), node3_to_add()));
         expect_qdevice_refusal(plan_addnode(host, node3_to_add()));
@@ -47,37 +52,42 @@ TEST(QdeviceRules, RefuseAJoinOverTheWebApi) {
         "nodelist": [{"name": "node1", "nodeid": "1", "ring0_addr": "10.0.0.1"}]})");
     const nlohmann::json device{{"QNetd host", "10.0.0.9:5403"},
                                 {"Algorithm", "Fifty-Fifty split"}};
-    Peer web = peer(corosync_conf_of_web(information, device));
-    web.manager = Peer::Manager::Original;
+    JoinContact web = peer(corosync_conf_of_web(information, device));
+    web.info.software = MemberSoftware::Pvecm;
     expect_qdevice_refusal(plan_join(host_alone("node3", "10.0.0.3"), web, node3_to_add()),
                            "pvecm qdevice ");
 }
 
 TEST(QdeviceRules, RefuseVotesThatFfsplitRejects) {
-    const Host host = qdevice_member();
-    expect_qdevice_refusal(plan_votes(host, "node2", 0));
-    expect_qdevice_refusal(plan_votes(host, "node2", 2));
-    expect_qdevice_refusal(plan_delnode(host, {"node2"}));
-    expect_qdevice_refusal(plan_edit(host, with_votes(host.tree.value_or(""), "node2", 2).value()));
+    const ClusterState host = qdevice_member();
+    expect_qdevice_refusal(validated(host, plan_votes(host, "node2", 0)));
+    expect_qdevice_refusal(validated(host, plan_votes(host, "node2", 2)));
+    expect_qdevice_refusal(validated(host, plan_delnode(host, {"node2"})));
+    expect_qdevice_refusal(validated(
+        host, plan_edit(host, with_votes(host.configuration.value_or(""), "node2", 2).value())));
     NewMember heavy = second();
     heavy.votes = 2;
     expect_qdevice_refusal(plan_join(host_alone("node2", "10.0.0.2"), qdevice_peer(host), heavy));
 }
 
 TEST(QdeviceRules, AllowVoteChangesWithLms) {
-    EXPECT_FALSE(steps(plan_votes(qdevice_member("lms"), "node2", 2)).empty());
-    EXPECT_FALSE(steps(plan_delnode(qdevice_member("lms"), {"node2"})).empty());
+    EXPECT_FALSE(
+        steps(validated(qdevice_member("lms"), plan_votes(qdevice_member("lms"), "node2", 2)))
+            .empty());
+    EXPECT_FALSE(
+        steps(validated(qdevice_member("lms"), plan_delnode(qdevice_member("lms"), {"node2"})))
+            .empty());
 }
 
 TEST(QdeviceRules, AllowRecovery) {
-    Host host = qdevice_member();
-    host.online = {"node1"};
-    EXPECT_FALSE(steps(plan_remove(host, {"node2"}, {}, KnownKeys::Replace)).empty());
+    ClusterState host = qdevice_member();
+    set_online(host, {"node1"});
+    EXPECT_FALSE(steps(plan_remove(host, {"node2"}, {}, kNewKey)).empty());
     EXPECT_FALSE(steps(plan_delnode(host, {"node2"})).empty());
     EXPECT_FALSE(
         steps(plan_join(host_alone("node2", "10.0.0.2"), qdevice_peer(host), second())).empty());
     EXPECT_TRUE(steps(plan_addnode(host, second())).empty());
-    host.tree = with_votes(host.tree.value_or(""), "node2", 0).value();
+    host.configuration = with_votes(host.configuration.value_or(""), "node2", 0).value();
     EXPECT_FALSE(steps(plan_votes(host, "node2", 1)).empty());
 }
 

@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 // Another name for a node of a cluster that runs.
+#include "clients/cluster/plans/rename_node.h"
+
 #include <algorithm>
 
 #include <gtest/gtest.h>
 
 #include "clients/cluster/formats/node_names.h"
-#include "clients/cluster/plans/plans.h"
 #include "tests/unit/clients/cluster/hosts.h"
 #include "tests/unit/clients/recorded.h"
 
@@ -46,58 +47,59 @@ TEST(NodeNames, AreFoundAsWholeWords) {
 }
 
 TEST(PlanRenameNode, TheDaemonRestartsWhenAllElseHasTheName) {
-    const Host host = member(recorded("after-addnode.conf"));
+    const ClusterState host = member(recorded("after-addnode.conf"));
     const Plan plan = plan_rename_node(host, as_it_is());
-    const std::string hosts = "s/([[:space:]])node1([.[:space:]]|$)/\\1alpha\\2/g";
     const Texts made = steps(plan);
-    EXPECT_EQ(Texts(made.begin(), made.end() - 2),
-              (Texts{"keep the tree as it is now: snapshot rename-node-TIME",
-                     "run on 10.0.0.2: sed -E -i '" + hosts + "' /etc/hosts",
-                     "change node1 to alpha in storage.cfg",
-                     "give version 3 of corosync.conf to all members",
-                     "move the directory nodes/node1 to nodes/alpha",
-                     "run sed -E -i " + hosts + " /etc/hosts", "write /etc/hostname",
-                     "run hostname alpha", "run systemctl restart cfsgated",
-                     "wait until this node has quorum and the cluster's tree"}));
-    EXPECT_EQ(made.back(), "run cfsgate cluster updatecerts");
+    EXPECT_EQ(
+        Texts(made.begin(), made.end() - 2),
+        (Texts{
+            snapshot_step("rename-node-"), "rename node1 to alpha in /etc/hosts on node2",
+            "rename node1 to alpha in storage.cfg", "apply corosync.conf version 3 on all members",
+            "move the directory nodes/node1 to nodes/alpha", "rename node1 to alpha in /etc/hosts",
+            "write /etc/hostname", "set the host name to alpha", "restart cfsgated",
+            "wait until this node has quorum and is in sync"}));
+    EXPECT_EQ(made.back(), "update the node's keys and certificates");
 }
 
 TEST(PlanRenameNode, GoesOnWhereItWasInterrupted) {
-    Host host = member(with_name(recorded("after-addnode.conf"), "node1", "alpha").value());
+    ClusterState host = member(with_name(recorded("after-addnode.conf"), "node1", "alpha").value());
     Renaming wanted = as_it_is();
     wanted.files.clear();
     wanted.has_old_directory = false;
     wanted.has_new_directory = true;
     wanted.saved_name = "alpha";
     const Texts rest = steps(plan_rename_node(host, wanted));
-    EXPECT_EQ(std::count(rest.begin(), rest.end(), "run systemctl restart cfsgated"), 1);
-    EXPECT_EQ(
-        std::count(rest.begin(), rest.end(), "give version 4 of corosync.conf to all members"), 0);
-    host.name = "alpha";
-    EXPECT_EQ(steps(plan_rename_node(host, wanted)).back(), "run cfsgate cluster updatecerts");
+    EXPECT_EQ(std::count(rest.begin(), rest.end(), "restart cfsgated"), 1);
+    EXPECT_EQ(std::count(rest.begin(), rest.end(), "apply corosync.conf version 4 on all members"),
+              0);
+    host.local.name = "alpha";
+    set_online(host, {"alpha", "node2"});
+    EXPECT_EQ(steps(plan_rename_node(host, wanted)).back(),
+              "update the node's keys and certificates");
     wanted.has_certificate = true;
     EXPECT_TRUE(steps(plan_rename_node(host, wanted)).empty());
 }
 
 TEST(PlanRenameNode, NamesWhatStandsInTheWay) {
-    Host host = member(recorded("after-addnode.conf"));
-    host.agents = {{"node1", {true, {"vm:100"}}}};
+    ClusterState host = member(recorded("after-addnode.conf"));
+    host.nodes["node1"].ha = HaState{true, false, {"vm:100"}};
     Renaming wanted = as_it_is();
     wanted.resolves = false;
     wanted.has_ceph = wanted.has_new_directory = true;
     wanted.running = {{"100", "qemu-server", ""}};
     EXPECT_EQ(
         problems(plan_rename_node(host, wanted)),
-        (Texts{"the tree has a directory nodes/alpha already",
+        (Texts{"/etc/pve/nodes/alpha exists already",
                "alpha does not resolve to an address of this host", "running", "ceph", "ha"}));
     wanted.to = "node2";
-    EXPECT_EQ(problems(plan_rename_node(host, wanted)), Texts{"node2 is another member"});
-    wanted = as_it_is();
-    host.name = "node2";
     EXPECT_EQ(problems(plan_rename_node(host, wanted)),
-              Texts{"this is node2, and a node is renamed on itself"});
+              Texts{"node2 is the name of another member"});
+    wanted = as_it_is();
+    host.local.name = "node2";
+    EXPECT_EQ(problems(plan_rename_node(host, wanted)), Texts{"cannot rename node1 from node2"});
     wanted.from = "node9";
-    EXPECT_EQ(problems(plan_rename_node(host, wanted)), Texts{"node9 is no member of the cluster"});
+    EXPECT_EQ(problems(plan_rename_node(host, wanted)),
+              Texts{"node9 is not a member of the cluster"});
 }
 
 }  // namespace

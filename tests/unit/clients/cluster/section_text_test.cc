@@ -5,7 +5,8 @@
 #include <gtest/gtest.h>
 
 #include "clients/cluster/formats/node_names.h"
-#include "clients/cluster/plans/plans.h"
+#include "clients/cluster/plans/keep_guests.h"
+#include "clients/cluster/plans/remove.h"
 
 namespace cfsgate::clients {
 namespace {

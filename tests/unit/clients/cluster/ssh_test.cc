@@ -11,6 +11,8 @@
 #include <gtest/gtest.h>
 
 #include "clients/cluster/node/member_ssh.h"
+#include "clients/cluster/node/ssh_node.h"
+#include "clients/cluster/plans/remove.h"
 #include "store/base/files.h"
 #include "tests/support/temp_directory.h"
 #include "tests/unit/clients/cluster/first_in_path.h"
@@ -175,15 +177,22 @@ TEST_F(MemberSsh, LoadsHostKeysAtBootFromTheMountOrTheStore) {
 }
 
 TEST_F(MemberSsh, RemoveIsRefusedIfARemainingMemberIsUnreachable) {
-    Host host = member(with_member(configuration(), {"node3", {}, 1, {{0, {"10.0.0.3"}}}}).value());
-    host.ssh = proxmox_client();
-    const Plan plan = plan_remove(host, {"node3"}, {}, KnownKeys::Replace);
+    ClusterState host =
+        member(with_member(configuration(), {"node3", {}, 1, {{0, {"10.0.0.3"}}}}).value());
+    const auto problems_of_ssh = [&](ClusterState state, const Plan& made) {
+        const auto facts =
+            make_ssh_node(proxmox_client(), state.target("node2"))->read_file("/dev/null");
+        state.nodes["node2"].ssh = facts ? Health::Up : Health::Down;
+        if (!facts) state.nodes["node2"].ssh_error = facts.error().detail;
+        return validate(state, made);
+    };
+    const Plan plan = plan_remove(host, {"node3"}, {}, kNewKey);
     accept_if("false");
     const auto found = problems_of_ssh(host, plan);
     ASSERT_EQ(found.size(), 1U);
     EXPECT_EQ(found[0].text, "cannot reach node2 over SSH: Host key verification failed.");
     EXPECT_THAT(found[0].cure, testing::HasSubstr("--keep-keys"));
-    EXPECT_TRUE(problems_of_ssh(host, plan_remove(host, {"node3"}, {}, KnownKeys::Keep)).empty());
+    EXPECT_TRUE(problems_of_ssh(host, plan_remove(host, {"node3"}, {}, std::nullopt)).empty());
     accept_if(kClusterKey);
     EXPECT_TRUE(problems_of_ssh(host, plan).empty());
 }

@@ -6,7 +6,6 @@
 #include "clients/cluster/formats/configuration.h"
 #include "clients/cluster/formats/datacenter.h"
 #include "clients/cluster/formats/section_text.h"
-#include "clients/curl.h"
 
 namespace cfsgate::clients {
 namespace {
@@ -75,10 +74,6 @@ TEST(WebTexts, EachByteOfAFileIsOneCharacter) {
     EXPECT_EQ(bytes_of_web(text).value(), bytes);
     EXPECT_EQ(bytes_of_web("\u20AC").error().code, Errno::BadMessage);
     EXPECT_EQ(bytes_of_web("\xC3").error().code, Errno::BadMessage);
-}
-
-TEST(Curl, AValueStaysInItsLine) {
-    EXPECT_EQ(curl_setting("data", "a\"b\\c\nurl = x"), "data = \"a\\\"b\\\\c\\nurl = x\"\n");
 }
 
 }  // namespace

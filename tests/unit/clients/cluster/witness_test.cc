@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 // A quorum device whose host no member logs in to.
-#include "clients/cluster/plans/witness.h"
+
+#include "clients/cluster/formats/witness.h"
 
 #include <gtest/gtest.h>
 
 #include "clients/cluster/formats/device_state.h"
+#include "clients/cluster/plans/qdevice.h"
 #include "tests/unit/clients/cluster/hosts.h"
 #include "tests/unit/clients/recorded.h"
 
@@ -28,20 +30,20 @@ TEST(WitnessLine, IsTakenOnlyAsAWhole) {
 }
 
 TEST(PlanQdevice, WithALineNobodyLogsInToTheWitness) {
-    const Host host = member(recorded("after-addnode.conf"));
+    const ClusterState host = member(recorded("after-addnode.conf"));
     const Plan plan = plan_qdevice_setup(host, kWitness.address, kWitness);
     const Texts made = steps(plan);
     for (const std::string& step : made) {
         EXPECT_EQ(step.find(kWitness.address), std::string::npos) << step;
     }
-    EXPECT_EQ(made.front(), "write /etc/corosync/qnetd-cacert.crt");
-    EXPECT_EQ(made.back(), "wait until the quorum device votes");
-    EXPECT_EQ(std::get<WriteHostFile>(plan.steps[1].action).mode, 0600U);
+    EXPECT_EQ(made.front(), "install the QDevice certificate on node2");
+    EXPECT_EQ(made.back(), "wait until the QDevice votes");
+    EXPECT_EQ(plan.steps[1].action.as<InstallQDeviceCertificate>()->keys, kWitness.keys);
 
     Witness other = kWitness;
     other.cluster = "other";
     EXPECT_EQ(problems(plan_qdevice_setup(host, other.address, other)),
-              Texts{"the line is for the cluster other"});
+              Texts{"the token is for the cluster other"});
 }
 
 TEST(DeviceState, HasTheFlagsOfCorosync) {

@@ -1,0 +1,121 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "clients/cluster/commands/run.h"
+
+#include <cstdio>
+#include <utility>
+#include <vector>
+
+#include "clients/cluster/commands/options.h"
+#include "clients/cluster/executor/executor.h"
+#include "clients/cluster/executor/inspection.h"
+#include "clients/cluster/executor/system_environment.h"
+#include "clients/cluster/formats/lists.h"
+#include "clients/cluster/plans/checks.h"
+#include "clients/cluster/plans/steps.h"
+#include "clients/text/output.h"
+
+namespace cfsgate::clients {
+namespace {
+
+using nlohmann::json;
+
+bool has_work(const Plan& plan) { return !plan.steps.empty() || !plan.afterwards.empty(); }
+
+json steps_of(const Plan& plan) {
+    json steps = json::array();
+    for (const Step& step : plan.steps) steps.push_back(describe(step.action));
+    for (const Action& action : plan.afterwards) steps.push_back(describe(action));
+    return steps;
+}
+
+int print_problems(const Arguments& arguments, const std::vector<Problem>& problems) {
+    if (arguments.json) {
+        json list = json::array();
+        for (const Problem& problem : problems) {
+            list.push_back(
+                {{"name", problem.name}, {"text", problem.text}, {"cure", problem.cure}});
+        }
+        print_json({{"ok", false}, {"problems", std::move(list)}});
+        return kFailed;
+    }
+    for (const Problem& problem : problems) {
+        std::fprintf(stderr, "problem: %s\n    %s\n", printable(problem.text).c_str(),
+                     printable(problem.cure).c_str());
+        if (!problem.name.empty()) {
+            std::fprintf(stderr, "    to override this check: --allow %s\n",
+                         allow_name(problem.name).c_str());
+        }
+    }
+    std::fputs("Nothing was changed.\n", stderr);
+    return kFailed;
+}
+
+int print_done(const Arguments& arguments, const Plan& plan) {
+    const bool changes = has_work(plan);
+    if (arguments.json) {
+        print_json({{"ok", true},
+                    {"changed", changes && !arguments.has(kDryRun)},
+                    {"warnings", changes ? plan.warnings : std::vector<std::string>()},
+                    {"steps", steps_of(plan)},
+                    {"done", plan.done},
+                    {"notes", changes ? plan.notes : std::vector<std::string>()}});
+        return kOk;
+    }
+    if (arguments.has(kDryRun)) {
+        for (const std::string& warning : plan.warnings) print_line("Warning: " + warning);
+        for (const auto& step : steps_of(plan)) print_line(step.get<std::string>());
+        std::puts("Nothing was changed.");
+        return kOk;
+    }
+    print_line((changes ? "Done: " : "Nothing to do: ") + plan.done + ".");
+    if (changes) {
+        for (const std::string& note : plan.notes) print_line("Note: " + note);
+    }
+    return kOk;
+}
+
+}  // namespace
+
+int run_plan(const Arguments& arguments, Environment& environment, const ClusterState& state,
+             Plan plan, JoinEndpoint* endpoint) {
+    if (arguments.has(kRestHa)) plan = with_ha_stopped(state, std::move(plan));
+    append(plan.problems, preflight(environment, state, plan));
+    const auto problems = remaining(plan.problems, allowed_problems(arguments));
+    if (!problems.empty()) return print_problems(arguments, problems);
+    if (!arguments.has(kDryRun) && has_work(plan)) {
+        const Status done = execute(environment, plan, endpoint);
+        if (!done) return refuse(arguments, done.error().detail, kFailed);
+    }
+    return print_done(arguments, plan);
+}
+
+int run_change(const Arguments& arguments, Environment& environment, const Planner& planner) {
+    ClusterState state = inspect_cluster(environment);
+    std::unique_ptr<HeldLock> lock;
+    // Without quorum there is no lock, and the plan says why nothing can be changed.
+    if (!arguments.has(kDryRun) && problems_of_change(state).empty()) {
+        auto taken = environment.lock_cluster(kConfigurationLock);
+        if (!taken) return refuse(arguments, taken.error().detail, kFailed);
+        lock = std::move(*taken);
+        // The previous holder of the lock may have changed the node list.
+        state = inspect_cluster(environment);
+        environment.reload_host_keys(state.local.file.value_or(""));
+    }
+    Plan plan = planner(state);
+    note_offline_members(state, plan);
+    return run_plan(arguments, environment, state, std::move(plan));
+}
+
+int run_on_this_host(ClusterCommand command, const Arguments& arguments) {
+    return command(arguments, *make_system_environment(arguments));
+}
+
+int refuse(const Arguments& arguments, const std::string& why, ExitCode code) {
+    if (arguments.json) {
+        print_json({{"ok", false}, {"error", why}});
+        return code;
+    }
+    return report({code, why});
+}
+
+}  // namespace cfsgate::clients

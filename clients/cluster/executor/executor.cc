@@ -1,0 +1,117 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "clients/cluster/executor/executor.h"
+
+#include <cstddef>
+#include <string>
+#include <utility>
+
+#include "clients/cluster/executor/inspection.h"
+#include "clients/cluster/executor/procedures.h"
+#include "clients/cluster/model/validator.h"
+#include "clients/text/output.h"
+
+namespace cfsgate::clients {
+namespace {
+
+/// Asks this node, and each online member that stays. Nodes that cannot be asked are left out.
+void test_on_members(Environment& environment, const std::string& text, ClusterState& state) {
+    const std::vector<ListedNode> staying = members_in(text);
+    std::vector<std::pair<Target, NodeState*>> asked{{Target(), &state.nodes[state.local.name]}};
+    for (const Target& other : state.others_online()) {
+        NodeState& node = state.nodes[other.name];
+        if (node.ssh == Health::Up && find_member(staying, other.name) != nullptr) {
+            asked.emplace_back(other, &node);
+        }
+    }
+    environment.run_parallel(asked.size(), [&](std::size_t i) {
+        const auto test = i == 0 ? environment.local().test_configuration(text)
+                                 : environment.remote(asked[i].first)->test_configuration(text);
+        if (test) asked[i].second->test = *test;
+    });
+}
+
+class Execution {
+public:
+    Execution(Environment& environment, const Plan& plan, JoinEndpoint* endpoint)
+        : environment_(environment), plan_(plan), runner_(environment, endpoint) {}
+
+    Status run() {
+        for (const std::string& warning : plan_.warnings)
+            environment_.report("Warning: " + warning);
+        const Status done = perform_steps();
+        std::vector<std::string> failures;
+        for (const Action& action : plan_.afterwards) {
+            perform_reported("finally: ", action, failures);
+        }
+        if (failures.empty()) return done;
+        const std::string left = " These final steps failed: " + joined(failures, "; ");
+        return done ? fail(Errno::InputOutput, "the change is complete." + left)
+                    : fail(done.error().code, done.error().detail + left);
+    }
+
+private:
+    Status perform_steps() {
+        const std::size_t count = plan_.steps.size();
+        for (std::size_t i = 0; i < count; ++i) {
+            const std::string text = describe(plan_.steps[i].action);
+            const std::string number = std::to_string(i + 1);
+            environment_.report("[" + number + "/" + std::to_string(count) + "] " + text);
+            const Status done = runner_.perform(plan_.steps[i].action);
+            const std::string step = "step " + number + " (" + text + ")";
+            if (!done) {
+                return fail(done.error().code,
+                            step + " failed: " + done.error().detail + ". " + roll_back(i));
+            }
+            if (i + 1 < count && environment_.is_interrupted()) {
+                return fail(Errno::Interrupted, "interrupted after " + step + ". " + roll_back(i));
+            }
+        }
+        return {};
+    }
+
+    bool perform_reported(const std::string& prefix, const Action& action,
+                          std::vector<std::string>& failures) {
+        environment_.report(prefix + describe(action));
+        const Status done = runner_.perform(action);
+        if (!done) failures.push_back(describe(action) + " (" + done.error().detail + ")");
+        return done.has_value();
+    }
+
+    /// Returns a sentence that describes the resulting state.
+    std::string roll_back(std::size_t failed) {
+        std::vector<std::string> failures;
+        std::size_t left = failed + 1;
+        for (; left > 0 && !plan_.steps[left - 1].stays; --left) {
+            for (const Action& action : plan_.steps[left - 1].undo) {
+                if (!perform_reported("rolling back: ", action, failures)) break;
+            }
+        }
+        if (!failures.empty()) {
+            return "The rollback is incomplete. These actions failed: " + joined(failures, "; ") +
+                   ".";
+        }
+        if (left == 0) return "All changes were rolled back.";
+        return "The earlier steps remain in effect; repeat the command to continue.";
+    }
+
+    Environment& environment_;
+    const Plan& plan_;
+    ActionRunner runner_;
+};
+
+}  // namespace
+
+std::vector<Problem> preflight(Environment& environment, ClusterState state, const Plan& plan) {
+    inspect_hosts(environment, hosts_to_inspect(state, plan), state);
+    if (const std::string* const text = final_configuration(plan)) {
+        test_on_members(environment, *text, state);
+    }
+    return validate(state, plan);
+}
+
+Status execute(Environment& environment, const Plan& plan, JoinEndpoint* endpoint) {
+    environment.defer_signals();
+    return Execution(environment, plan, endpoint).run();
+}
+
+}  // namespace cfsgate::clients

@@ -1,0 +1,159 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "clients/cluster/executor/procedures.h"
+
+#include <utility>
+
+#include "clients/cluster/executor/reconfiguration.h"
+#include "clients/cluster/formats/lists.h"
+#include "store/base/check.h"
+#include "store/base/default_paths.h"
+
+namespace cfsgate::clients {
+namespace {
+
+constexpr std::chrono::milliseconds kPollInterval{100};
+constexpr std::chrono::seconds kMembershipTimeout{120};
+constexpr std::chrono::seconds kQDeviceVoteTimeout{60};
+
+Result<std::string> perform_on(Environment& environment, const Target& target,
+                               const NodeOperation& operation) {
+    if (target.kind == Target::Kind::Ssh) return environment.remote(target)->perform(operation);
+    CFSGATE_CHECK(target.kind == Target::Kind::Local);
+    return environment.local().perform(operation);
+}
+
+MemberIdentity identity_of(const NewMember& member) {
+    return {member.name, member.links.empty() ? "" : member.links.begin()->second.address};
+}
+
+}  // namespace
+
+struct ActionRunner::Procedures {
+    ActionRunner& runner;
+    const Target& target;
+    Environment& environment = runner.environment_;
+    LocalNode& local = environment.local();
+
+    Status operator()(const auto& procedure) const { return run_procedure(environment, procedure); }
+
+    Status operator()(const AwaitDevice&) const {
+        const std::string missing =
+            wait_until(environment.clock(), kQDeviceVoteTimeout, [&]() -> std::string {
+                const auto status = local.daemon_status();
+                if (!status) return status.error().detail;
+                return status->qdevice_votes ? "" : "QDevice state: " + status->qdevice_state;
+            });
+        if (missing.empty()) return {};
+        return fail(Errno::TimedOut, missing + "; check that corosync-qnetd is running on the " +
+                                         "server, and that its TCP port 5403 is open");
+    }
+
+    Status operator()(const AwaitMember&) const {
+        const std::string missing =
+            wait_until(environment.clock(), kMembershipTimeout, [&]() -> std::string {
+                const auto status = local.daemon_status();
+                if (!status) return status.error().detail;
+                if (!status->member) return "the daemon is in local mode";
+                if (status->in_sync) return "";
+                return status->quorate ? "the state sync is incomplete"
+                                       : "no quorum: " + status->why_not_quorate;
+            });
+        if (missing.empty()) return {};
+        return fail(Errno::TimedOut, missing + "; check that UDP ports 5405 to 5412 are open " +
+                                         "between all nodes in both directions");
+    }
+
+    Status operator()(const IssueQDeviceCertificate& issue) const {
+        const std::string authority = CFSGATE_TRY(perform_on(environment, target, PrepareQnetd{}));
+        const std::string request =
+            CFSGATE_TRY(local.perform(RequestQDeviceCertificate{issue.cluster, authority}));
+        const std::string certificate = CFSGATE_TRY(
+            perform_on(environment, target, SignQDeviceRequest{issue.cluster, request}));
+        CFSGATE_TRY(local.perform(AcceptQDeviceCertificate{certificate}));
+        return {};
+    }
+
+    Status operator()(const CopyQDeviceCertificate&) const {
+        InstallQDeviceCertificate install;
+        install.authority = CFSGATE_TRY(local.perform(ExportQDeviceAuthority{}));
+        install.keys = CFSGATE_TRY(local.perform(ExportQDeviceKeys{}));
+        CFSGATE_TRY(perform_on(environment, target, install));
+        return {};
+    }
+
+    Status operator()(const AddMember& add) const {
+        runner.grant_ = CFSGATE_TRY(endpoint().add_member(add.member, add.admission));
+        return {};
+    }
+    Status operator()(const RemoveMember& remove) const {
+        return endpoint().remove_member(identity_of(remove.member));
+    }
+    Status operator()(const GrantVotes& grant) const {
+        return endpoint().set_votes(identity_of(grant.member), grant.member.votes);
+    }
+    Status operator()(const InstallGrantedKey& install) const {
+        CFSGATE_TRY(local.perform(WriteHostFile{install.path, grant().authkey, 0400}));
+        return {};
+    }
+    Status operator()(const InstallGrantedConfiguration&) const {
+        CFSGATE_TRY(
+            local.perform(WriteHostFile{default_paths::kCorosyncConf, grant().configuration}));
+        return {};
+    }
+
+    JoinEndpoint& endpoint() const {
+        CFSGATE_CHECK(runner.endpoint_ != nullptr);
+        return *runner.endpoint_;
+    }
+    const JoinGrant& grant() const {
+        CFSGATE_CHECK(runner.grant_.has_value());
+        return *runner.grant_;
+    }
+};
+
+Status ActionRunner::perform(const Action& action) {
+    if (const auto* const operation = std::get_if<NodeOperation>(&action.what)) {
+        CFSGATE_TRY(perform_on(environment_, action.target, *operation));
+        return {};
+    }
+    return std::visit(Procedures{*this, action.target}, std::get<Procedure>(action.what));
+}
+
+std::string wait_until(CommandClock& clock, std::chrono::seconds limit,
+                       const std::function<std::string()>& missing) {
+    const auto end = clock.elapsed() + limit;
+    std::string text = missing();
+    while (!text.empty() && clock.elapsed() < end) {
+        clock.sleep(kPollInterval);
+        text = missing();
+    }
+    return text;
+}
+
+std::string outdated_member(Environment& environment, const DaemonStatus& status,
+                            std::uint64_t version, std::uint64_t tolerated) {
+    const auto is_current = [&](std::uint64_t loaded) {
+        return loaded >= version || loaded == tolerated;
+    };
+    const auto text = [](const std::string& node, std::uint64_t loaded) {
+        return "corosync on " + node + " still runs config version " + std::to_string(loaded);
+    };
+    if (!is_current(status.ring.config_version)) {
+        return text(status.node, status.ring.config_version);
+    }
+    LocalNode& local = environment.local();
+    for (const auto& [node, announced] : local.announced_versions()) {
+        if (!contains(status.online, node) || is_current(announced)) continue;
+        // The announcement is stale if the node has since reverted to pmxcfs.
+        const auto members = members_in(local.tree().read("corosync.conf").value_or(""));
+        const ListedNode* const member = find_member(members, node);
+        if (member != nullptr && node != status.node) {
+            const auto ring = environment.remote(Target::member(*member))->ring_status();
+            if (ring && is_current(ring->config_version)) continue;
+        }
+        return text(node, announced);
+    }
+    return "";
+}
+
+}  // namespace cfsgate::clients

@@ -1,0 +1,293 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "clients/cluster/node/host_operations.h"
+
+#include <filesystem>
+#include <initializer_list>
+#include <iterator>
+#include <sstream>
+#include <utility>
+
+#include "clients/cluster/formats/corosync_output.h"
+#include "clients/cluster/formats/lists.h"
+#include "clients/cluster/formats/node_names.h"
+
+namespace cfsgate::clients {
+namespace {
+
+constexpr int kCorosyncRejects = 8;   // its exit code for an invalid configuration
+constexpr int kProgramMissing = 127;  // the exit code of a shell
+constexpr const char* kQnetdDatabase = "/etc/corosync/qnetd/nssdb";
+constexpr const char* kQDeviceCertutil = "corosync-qdevice-net-certutil";
+
+/// Joins the lines of a program's messages.
+std::string as_one_line(const std::string& text) {
+    std::string result;
+    std::istringstream lines(text);
+    for (std::string line; std::getline(lines >> std::ws, line);) {
+        line.erase(line.find_last_not_of(" \r\t") + 1);
+        for (const std::string_view prefix : {"cfsgate: ", "problem: "}) {
+            if (line.starts_with(prefix)) line.erase(0, prefix.size());
+        }
+        if (line == "Nothing was changed.") continue;
+        if (result.ends_with('.')) result.pop_back();
+        result += (result.empty() ? "" : "; ") + line;
+    }
+    if (result.ends_with('.')) result.pop_back();
+    return result;
+}
+
+std::string qdevice_file(const std::string& name) { return std::string(kDeviceKeys) + "/" + name; }
+
+/// The programs and files of each operation.
+class HostSteps {
+public:
+    using Product = Result<std::string>;
+
+    explicit HostSteps(HostAccess& host) : host_(host) {}
+
+    Product operator()(const auto&) const {
+        return fail(Errno::NotSupported, "only the local node can perform this operation");
+    }
+
+    Product operator()(const StartService& start) const { return launch("start", start.service); }
+    Product operator()(const RestartService& again) const {
+        return launch("restart", again.service);
+    }
+    Product operator()(const StopService& stop) const {
+        const std::string unit = unit_of(stop.service);
+        if (stop.service != Service::QDevice) return call({"systemctl", "stop", unit});
+        // A node without the package has nothing to stop.
+        const Product stopped = call({"systemctl", "stop", unit});
+        if (!stopped && CFSGATE_TRY(is_active(unit))) return stopped;
+        return stopped ? call({"systemctl", "disable", unit}) : Product();
+    }
+    Product operator()(const ReloadProxmoxApi&) const {
+        return for_active("reload-or-restart", {"pvedaemon", "pveproxy"});
+    }
+    Product operator()(const RestartProxmoxServices&) const {
+        return for_active("restart", {"pvedaemon", "pveproxy", "spiceproxy", "pvestatd",
+                                      "pvescheduler", "pve-firewall"});
+    }
+    Product operator()(const RestartHaServices&) const {
+        return for_active("restart", {service_name(Service::HaLrm), service_name(Service::HaCrm)});
+    }
+
+    Product operator()(const WriteHostFile& file) const {
+        return write(file.path, file.content, file.mode);
+    }
+    Product operator()(const RemoveFile& file) const { return call({"rm", "-f", "--", file.path}); }
+    Product operator()(const SetHostName& set) const { return call({"hostname", set.name}); }
+    Product operator()(const RenameInHostsFile& rename) const {
+        return call(rename_in_hosts(rename.from, rename.to));
+    }
+    Product operator()(const RevokeSshKey& revoke) const;
+
+    Product operator()(const InstallKey& install) const {
+        CFSGATE_TRY(write(install.path + ".before", install.previous, 0400));
+        CFSGATE_TRY(replace_key(install.path, install.key));
+        return (*this)(CheckConfiguration{});
+    }
+    Product operator()(const RestoreKey& restore) const {
+        CFSGATE_TRY(replace_key(restore.path, restore.key));
+        return (*this)(DiscardPreviousKey{restore.path});
+    }
+    Product operator()(const DiscardPreviousKey& discard) const {
+        const std::filesystem::path key = discard.path;
+        const std::string name = key.filename();
+        return call({"find", key.parent_path().string() + "/", "-maxdepth", "1", "(", "-name",
+                     name + ".before", "-o", "-name", name + ".before.*", "-o", "-name",
+                     name + ".new", "-o", "-name", name + ".new.*", ")", "-delete"});
+    }
+    Product operator()(const CheckConfiguration&) const {
+        const std::string rejection =
+            CFSGATE_TRY(corosync_rejection(host_.run({"corosync", "-t"})));
+        if (rejection.empty()) return {};
+        return fail(Errno::Invalid, "corosync rejects its configuration: " + rejection);
+    }
+    Product operator()(const ReloadCorosync&) const { return call({"corosync-cfgtool", "-R"}); }
+    Product operator()(const ExpelNode& expel) const {
+        return call({"corosync-cfgtool", "-k", std::to_string(expel.id)});
+    }
+    Product operator()(const SetExpectedVotes& set) const {
+        return call({"corosync-quorumtool", "-e", std::to_string(set.votes)});
+    }
+
+    Product operator()(const UpdateCertificates& update) const {
+        std::vector<std::string> words{"cfsgate", "cluster", "updatecerts"};
+        if (update.force) words.emplace_back("--force");
+        auto done = host_.run(words);
+        if (!done || done->code == 0) return checked_output("cfsgate", std::move(done));
+        // A pmxcfs node has no cfsgate, or no daemon for it.
+        words.erase(words.begin());
+        words.front() = "pvecm";
+        auto fallback = host_.run(words);
+        const bool has_pvecm = fallback && fallback->code != kProgramMissing;
+        return has_pvecm ? checked_output("pvecm", std::move(fallback))
+                         : checked_output("cfsgate", std::move(done));
+    }
+    Product operator()(const AssignVotes& assign) const {
+        return call({"cfsgate", "cluster", "votes", assign.node, std::to_string(assign.votes)});
+    }
+    Product operator()(const AssignVotesWhenOnline& assign) const {
+        return call({"setsid", "--fork", "cfsgate", "cluster", "votes", assign.node,
+                     std::to_string(assign.votes), "--when-there"});
+    }
+    Product operator()(const DelistNode& delist) const {
+        return call({"cfsgate", "cluster", "delnode", delist.node, "--allow", "ha"});
+    }
+    Product operator()(const PurgeNode& purge) const {
+        return call(
+            {"cfsgate", "cluster", "remove", purge.node, "--allow", "guests", "--allow", "absent"});
+    }
+    Product operator()(const RevokeJoinToken& revoke) const {
+        return call({"cfsgate", "cluster", "invite", revoke.node, "--revoke"});
+    }
+
+    Product operator()(const PrepareQnetd&) const {
+        const std::string database = kQnetdDatabase;
+        if (CFSGATE_TRY(host_.run({"test", "-e", database + "/cert9.db"})).code != 0) {
+            CFSGATE_TRY(call({"corosync-qnetd-certutil", "-i"}));
+        }
+        return host_.read(database + "/qnetd-cacert.crt");
+    }
+    Product operator()(const RequestQDeviceCertificate& request) const {
+        CFSGATE_TRY(create_qdevice_database(request.authority));
+        CFSGATE_TRY(call({kQDeviceCertutil, "-r", "-n", request.cluster}));
+        return host_.read(qdevice_file("qdevice-net-node.crq"));
+    }
+    Product operator()(const SignQDeviceRequest& sign) const {
+        const std::string request = "/run/cfsgate-qdevice-" + sign.cluster + ".crq";
+        CFSGATE_TRY(write(request, sign.request, 0600));
+        CFSGATE_TRY(call({"corosync-qnetd-certutil", "-s", "-c", request, "-n", sign.cluster}));
+        return host_.read(std::string(kQnetdDatabase) + "/cluster-" + sign.cluster + ".crt");
+    }
+    Product operator()(const AcceptQDeviceCertificate& accept) const {
+        const std::string file = qdevice_file("cluster.crt");
+        CFSGATE_TRY(write(file, accept.certificate, 0600));
+        return call({kQDeviceCertutil, "-M", "-c", file});
+    }
+    Product operator()(const ExportQDeviceAuthority&) const {
+        return call({"certutil", "-L", "-d", kDeviceKeys, "-n", "QNet CA", "-r"});
+    }
+    Product operator()(const ExportQDeviceKeys&) const {
+        // pvecm leaves the PKCS#12 file only on the node that ran the setup.
+        const std::string file = qdevice_file("qdevice-net-node.p12");
+        CFSGATE_TRY(
+            call({"pk12util", "-d", kDeviceKeys, "-o", file, "-W", "", "-n", "Cluster Cert"}));
+        return host_.read(file);
+    }
+    Product operator()(const InstallQDeviceCertificate& install) const {
+        const std::string file = qdevice_file("qdevice-net-node.p12");
+        CFSGATE_TRY(create_qdevice_database(install.authority));
+        CFSGATE_TRY(write(file, install.keys, 0600));
+        return call({kQDeviceCertutil, "-m", "-c", file});
+    }
+    Product operator()(const DeleteQDeviceCertificate&) const {
+        return call({"rm", "-rf", "/etc/corosync/qdevice"});
+    }
+
+private:
+    Product call(const std::vector<std::string>& words) const {
+        return checked_output(words.front(), host_.run(words));
+    }
+    Product write(const std::string& path, std::string_view content, mode_t mode) const {
+        CFSGATE_TRY(host_.write(path, content, mode));
+        return {};
+    }
+    std::string unit_of(Service service) const {
+        return service == Service::Daemon ? host_.daemon_unit() : service_name(service);
+    }
+    Result<bool> is_active(const std::string& unit) const {
+        return CFSGATE_TRY(host_.run({"systemctl", "--quiet", "is-active", unit})).code == 0;
+    }
+    Product for_active(const char* verb, std::initializer_list<const char*> units) const {
+        for (const char* const unit : units) {
+            if (CFSGATE_TRY(is_active(unit))) CFSGATE_TRY(call({"systemctl", verb, unit}));
+        }
+        return {};
+    }
+    Product launch(const char* verb, Service service) const {
+        const std::string unit = unit_of(service);
+        if (service != Service::QDevice) return call({"systemctl", verb, unit});
+        // After repeated exits, systemd's start limit would keep it down. The exit code only says
+        // whether the unit was loaded.
+        CFSGATE_TRY(host_.run({"systemctl", "reset-failed", unit}));
+        CFSGATE_TRY(call({"systemctl", verb, unit}));
+        return call({"systemctl", "enable", unit});
+    }
+    /// Temporary files get names that DiscardPreviousKey recognizes.
+    Product replace_key(const std::string& path, const std::string& key) const {
+        CFSGATE_TRY(write(path + ".new", key, 0400));
+        CFSGATE_TRY(call({"mv", "-f", "--", path + ".new", path}));
+        return call({"sync", std::filesystem::path(path).parent_path()});
+    }
+    Product create_qdevice_database(const std::string& authority) const {
+        const std::string file = "/etc/corosync/qnetd-cacert.crt";
+        CFSGATE_TRY(write(file, authority, 0644));
+        CFSGATE_TRY(call({"rm", "-rf", kDeviceKeys}));
+        return call({kQDeviceCertutil, "-i", "-c", file});
+    }
+
+    HostAccess& host_;
+};
+
+HostSteps::Product HostSteps::operator()(const RevokeSshKey& revoke) const {
+    constexpr int kHomeField = 6;
+    std::istringstream account(CFSGATE_TRY(call({"getent", "passwd", "root"})));
+    std::string home;
+    for (int i = 0; i < kHomeField; ++i) std::getline(account, home, ':');
+    std::string path = CFSGATE_TRY(call({"readlink", "-m", home + "/.ssh/authorized_keys"}));
+    if (path.ends_with('\n')) path.pop_back();
+    const auto before = host_.read(path);
+    if (!before) return before.error().code == Errno::NotFound ? Product() : before;
+    std::string after;
+    bool is_listed = false;
+    std::istringstream lines(*before);
+    for (std::string line; std::getline(lines, line);) {
+        std::istringstream fields(line);
+        if (contains(std::vector(std::istream_iterator<std::string>(fields), {}), revoke.key)) {
+            is_listed = true;
+        } else {
+            after += line + "\n";
+        }
+    }
+    return is_listed ? write(path, after, 0600) : Product();
+}
+
+}  // namespace
+
+Result<std::string> perform_on_host(HostAccess& host, const NodeOperation& operation) {
+    return std::visit(HostSteps(host), operation);
+}
+
+Result<std::string> checked_output(const std::string& program, Result<ProgramOutput> done) {
+    ProgramOutput output = CFSGATE_TRY(std::move(done));
+    if (output.code == 0) return std::move(output.output);
+    const std::string message = as_one_line(output.errors.empty() ? output.output : output.errors);
+    return fail(
+        Errno::InputOutput,
+        message.empty() ? program + " exited with status " + std::to_string(output.code) : message);
+}
+
+Result<std::string> corosync_rejection(Result<ProgramOutput> done) {
+    if (done && done->code == kCorosyncRejects) return corosync_error_in(done->errors);
+    CFSGATE_TRY(checked_output("corosync", std::move(done)));
+    return std::string();
+}
+
+std::vector<std::string> qnetd_clusters_in(const std::string& listing) {
+    constexpr std::string_view kHeading = "Cluster \"";
+    std::vector<std::string> clusters;
+    std::string cluster;
+    std::istringstream lines(listing);
+    for (std::string line; std::getline(lines >> std::ws, line);) {
+        if (line.starts_with(kHeading)) {
+            cluster = line.substr(kHeading.size(), line.rfind('"') - kHeading.size());
+        } else if (line.starts_with("Node ID") && !contains(clusters, cluster)) {
+            clusters.push_back(cluster);
+        }
+    }
+    return clusters;
+}
+
+}  // namespace cfsgate::clients

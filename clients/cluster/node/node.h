@@ -1,0 +1,106 @@
+// SPDX-License-Identifier: Apache-2.0
+// Inspects and administers one host. Implementations: this host (system_node.h), another host over
+// SSH (ssh_node.h), and the simulator's nodes. No method polls or sleeps; the executor does that.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "clients/cluster/formats/device_state.h"
+#include "clients/cluster/formats/guests.h"
+#include "clients/cluster/model/cluster_state.h"
+#include "clients/cluster/model/operations.h"
+#include "clients/cluster/node/tree_files.h"
+#include "store/base/result.h"
+#include "store/rescue/saved_tree.h"
+
+namespace cfsgate::clients {
+
+/// What corosync on a node reports at this moment.
+struct RingStatus {
+    std::uint64_t config_version = 0;
+    std::map<unsigned, std::size_t> connected;  ///< by link: the number of other nodes it reaches
+};
+
+/// What a member offers to a node that was offline.
+struct CorosyncFiles {
+    std::string configuration;  ///< from its cluster file system; empty: none
+    bool quorate = false;
+    std::string key;           ///< empty: unreadable
+    std::string previous_key;  ///< set during a key rotation
+};
+
+/// Errors: the cause as the host or SSH reports it, on one line. An unreachable host is an error of
+/// every method. Threads: different nodes may be used concurrently.
+class Node {
+public:
+    virtual ~Node() = default;
+
+    virtual Result<NodeFacts> inspect() = 0;
+    /// The local node reports its daemon's link state, which is up to five seconds old.
+    virtual Result<RingStatus> ring_status() = 0;
+    /// As the node's daemon sees it. Errors: also if no cfsgate daemon runs there.
+    virtual Result<DeviceState> qdevice_state() = 0;
+    /// Changes nothing.
+    virtual Result<ConfigurationTest> test_configuration(const std::string& text) = 0;
+    /// Errors: NotFound.
+    virtual Result<std::string> read_file(const std::string& path) = 0;
+    /// Returns within a few seconds.
+    virtual Result<CorosyncFiles> corosync_files(const std::string& key_path) = 0;
+
+    /// Returns the operation's product, which is empty for most. Errors: also NotSupported, for an
+    /// operation that only the local node performs.
+    virtual Result<std::string> perform(const NodeOperation& operation) = 0;
+};
+
+/// What this node's daemon reports at this moment.
+struct DaemonStatus {
+    std::string node;
+    bool member = false;
+    bool quorate = false;
+    bool in_sync = false;  ///< implies `quorate`
+    std::string why_not_quorate;
+    RingStatus ring;
+    std::vector<std::string> online;     ///< the members whose daemons are online
+    std::vector<std::string> connected;  ///< the members that corosync reaches on any link
+    bool qdevice_votes = false;
+    std::string qdevice_state;  ///< for display
+};
+
+struct PastConfiguration {
+    std::string position;  ///< in the history, such as "#230"
+    std::string text;
+};
+
+/// The host that runs the command.
+class LocalNode : public Node {
+public:
+    /// `name` is the host name, which can differ from the daemon's. `addresses` is left empty.
+    virtual LocalHost installation() = 0;
+    /// This host's corosync.conf, outside the cluster file system.
+    virtual std::optional<std::string> own_configuration() = 0;
+    /// Errors: the daemon does not respond.
+    virtual Result<DaemonStatus> daemon_status() = 0;
+    /// The config version that each member's daemon has announced. pmxcfs announces none, but an
+    /// entry can remain from the time when the node ran cfsgate.
+    virtual std::map<std::string, std::uint64_t> announced_versions() = 0;
+
+    virtual TreeFiles tree() = 0;
+    /// The cluster file system of a stopped daemon. Errors: those of read_own_tree().
+    virtual Result<store::SavedTree> offline_tree() = 0;
+    /// Versions of corosync.conf in the cluster file system, newest first.
+    virtual std::vector<PastConfiguration> past_configurations(std::size_t count) = 0;
+
+    virtual bool is_running(const Guest& guest) = 0;
+    /// The numeric addresses of a name. Errors: NotFound.
+    virtual Result<std::vector<std::string>> resolve_name(const std::string& name) = 0;
+    /// The local address from which packets are sent to `host`. Errors: NotFound.
+    virtual Result<std::string> source_address(const std::string& host) = 0;
+    virtual Result<std::string> random_bytes(std::size_t count) = 0;
+};
+
+}  // namespace cfsgate::clients

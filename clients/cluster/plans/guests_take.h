@@ -1,0 +1,19 @@
+// SPDX-License-Identifier: Apache-2.0
+// Plans the recovery of the guests of a failed node.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "clients/cluster/formats/guests.h"
+#include "clients/cluster/model/cluster_state.h"
+#include "clients/cluster/model/plan.h"
+
+namespace cfsgate::clients {
+
+/// `to`: the member that gets the guests. `ha_resources`: the text of ha/resources.cfg.
+Plan plan_guests_take(const ClusterState& state, const std::string& node, const std::string& to,
+                      const std::vector<Guest>& guests, const std::string& storages,
+                      const std::string& ha_resources = "");
+
+}  // namespace cfsgate::clients

@@ -1,0 +1,215 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "clients/cluster/plans/mend.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <set>
+#include <utility>
+
+#include "clients/cluster/formats/lists.h"
+#include "clients/cluster/formats/reload_rules.h"
+#include "clients/cluster/plans/steps.h"
+#include "store/base/default_paths.h"
+
+namespace cfsgate::clients {
+namespace {
+
+constexpr const char* kMended = "corosync is running, and all members have the same corosync.conf";
+
+std::vector<std::string> faults_of_own(const std::vector<std::string>& interfaces,
+                                       const ListedNode& member, const Resolver& resolve) {
+    std::vector<std::string> faults;
+    for (const auto& [number, address] : member.addresses) {
+        const auto found = resolve(address);
+        const bool is_here =
+            found && std::any_of(found->begin(), found->end(),
+                                 [&](const auto& one) { return contains(interfaces, one); });
+        if (found && !is_here) {
+            faults.push_back("no interface of this host has " + address + ", its address on link " +
+                             std::to_string(number));
+        }
+    }
+    return faults;
+}
+
+std::vector<SavedConfiguration>::const_iterator first_without_faults(
+    const std::vector<SavedConfiguration>& saved) {
+    return std::find_if(saved.begin(), saved.end(),
+                        [](const SavedConfiguration& one) { return one.faults.empty(); });
+}
+
+std::uint64_t newest_version(const ClusterState& state,
+                             const std::vector<SavedConfiguration>& saved) {
+    std::uint64_t newest = config_version_of(state.configuration.value_or("")).value_or(0);
+    for (const SavedConfiguration& one : saved) {
+        newest = std::max(newest, config_version_of(one.text).value_or(0));
+    }
+    return newest;
+}
+
+using NumberedNodes = std::set<std::pair<std::uint32_t, std::string>>;
+
+/// Empty: the text has no list of nodes that can be read.
+NumberedNodes nodes_in(const std::string& text) {
+    NumberedNodes nodes;
+    const auto parsed = parse_as_corosync(text);
+    if (!parsed) return nodes;
+    std::set<std::uint32_t> ids;
+    for (const ListedNode& member : members_of(*parsed)) {
+        // With a missing or doubled number it is no list that any corosync has run with.
+        if (member.id == 0 || !ids.insert(member.id).second) return {};
+        nodes.emplace(member.id, member.name);
+    }
+    return nodes;
+}
+
+/// Whether corosync would start with its own file, and not with the tree's text.
+bool is_better_than_tree(const std::vector<SavedConfiguration>& saved) {
+    if (saved.size() < 2 || !saved[0].faults.empty() || saved[1].faults.empty()) return false;
+    const NumberedNodes in_tree = nodes_in(saved[1].text);
+    return in_tree.empty() || in_tree == nodes_in(saved[0].text);
+}
+
+/// corosync runs, with a text that the tree lacks: a call was cut short, or the file was mended by hand.
+std::vector<Step> steps_to_finish_mending(const ClusterState& state,
+                                          const std::vector<SavedConfiguration>& saved) {
+    if (!state.local.file || !state.configuration || *state.local.file == *state.configuration)
+        return {};
+    const std::uint64_t own = config_version_of(*state.local.file).value_or(0);
+    const bool is_ahead = own > config_version_of(*state.configuration).value_or(0);
+    if (own != state.own_facts().config_version || (!is_ahead && !is_better_than_tree(saved)))
+        return {};
+    return {{MendConfiguration{*state.configuration, *state.local.file}, {}, true}};
+}
+
+Plan plan_while_it_runs(const ClusterState& state, const std::vector<SavedConfiguration>& saved) {
+    Plan plan;
+    plan.steps = steps_to_finish_mending(state, saved);
+    plan.done = kMended;
+    if (plan.steps.empty() && state.local.file != state.configuration) {
+        plan.done =
+            "corosync is running, but its corosync.conf differs from the one in /etc/pve. To apply "
+            "it on all members: cfsgate cluster edit --file " +
+            std::string(default_paths::kCorosyncConf);
+    }
+    return plan;
+}
+
+std::vector<Step> steps_to_start(const SilentMember& member, const std::string& text) {
+    if (!member.error.empty()) return {};
+    const Target target{Target::Kind::Ssh, member.name, {{0, member.address}}};
+    return {committed({target, WriteHostFile{default_paths::kCorosyncConf, text}}),
+            committed({target, RestartService{Service::Corosync}})};
+}
+
+std::vector<std::string> warnings_of(const std::vector<SilentMember>& silent) {
+    std::vector<std::string> warnings;
+    for (const SilentMember& member : silent) {
+        if (member.error.empty()) continue;
+        warnings.push_back("cannot reach " + member.name + " over SSH at " + member.address + " (" +
+                           member.error + "). If its corosync is not running, copy " +
+                           default_paths::kCorosyncConf + " there, and start it");
+    }
+    return warnings;
+}
+
+}  // namespace
+
+std::vector<std::string> faults_at_start(const std::string& node,
+                                         const std::vector<std::string>& interfaces,
+                                         const std::string& text, const Resolver& resolve) {
+    const auto parsed = parse_as_corosync(text);
+    if (!parsed) return {parsed.error().detail};
+    const auto members = members_of(*parsed);
+    if (members.empty()) return {"the node list is missing"};
+    std::vector<std::string> faults;
+    for (const ListedNode& member : members) {
+        if (!member.addresses.empty()) continue;
+        faults.push_back(member.name + " has no address: ring0_addr is missing");
+    }
+    if (!faults.empty()) return faults;
+    faults = impossible_changes(text, text);
+    for (const ListedNode& member : members) {
+        for (const auto& [number, address] : member.addresses) {
+            if (resolve(address)) continue;
+            faults.push_back("the address of " + member.name + " on link " +
+                             std::to_string(number) +
+                             " is a name that does not resolve: " + address);
+        }
+    }
+    const ListedNode* const own = find_member(members, node);
+    if (own == nullptr) {
+        faults.push_back("the node list does not contain " + node);
+        return faults;
+    }
+    append(faults, faults_of_own(interfaces, *own, resolve));
+    return faults;
+}
+
+void refuse_other_members(std::vector<SavedConfiguration>& saved) {
+    NumberedNodes newest;
+    std::uint64_t version = 0;
+    for (const SavedConfiguration& one : saved) {
+        NumberedNodes nodes = nodes_in(one.text);
+        const std::uint64_t its_version = config_version_of(one.text).value_or(0);
+        if (nodes.empty() || (!newest.empty() && its_version <= version)) continue;
+        newest = std::move(nodes);
+        version = its_version;
+    }
+    for (SavedConfiguration& one : saved) {
+        const NumberedNodes nodes = nodes_in(one.text);
+        if (nodes.empty() || nodes == newest) continue;
+        one.faults.push_back("its node list differs from that of version " +
+                             std::to_string(version));
+    }
+}
+
+Plan plan_mend(const ClusterState& state, const std::vector<SavedConfiguration>& saved,
+               const std::vector<SilentMember>& silent) {
+    if (state.in_sync) return plan_while_it_runs(state, saved);
+    Plan plan;
+    plan.done = kMended;
+    plan.exceptions.loses_quorum = true;  // it restarts corosync
+    if (!state.has_daemon()) {
+        plan.problems.push_back(
+            {"", "cannot read earlier versions of corosync.conf: the daemon does not respond",
+             "systemctl start " + (state.local.unit.empty() ? "cfsgated" : state.local.unit)});
+        return plan;
+    }
+    const auto good = first_without_faults(saved);
+    for (auto one = saved.begin(); one != good; ++one) {
+        for (const std::string& fault : one->faults) {
+            const std::string text = one->place + ": " + fault;
+            if (good == saved.end()) {
+                plan.problems.push_back({"", text, "correct it and repeat this command"});
+            } else {
+                plan.notes.push_back("skipped " + text);
+            }
+        }
+    }
+    if (good == saved.end()) return plan;
+    std::string text = good->text;
+    const std::string file = default_paths::kCorosyncConf;
+    if (good != saved.begin()) {
+        const auto next = with_config_version(text, newest_version(state, saved) + 1);
+        if (!next) {
+            plan.problems.push_back({"", next.error().detail, "cfsgate doctor"});
+            return plan;
+        }
+        text = *next;
+
+        plan.steps.push_back({WriteHostFile{file, text}, {restore_own_configuration(state)}});
+        plan.notes.push_back("used " + good->place);
+    }
+    plan.steps.push_back({CheckConfiguration{}});
+    plan.steps.push_back({RestartService{Service::Corosync}, {}, true});
+    for (const SilentMember& member : silent) append(plan.steps, steps_to_start(member, text));
+    plan.warnings = warnings_of(silent);
+    plan.steps.push_back({AwaitMember{}, {}, true});
+    if (state.configuration && *state.configuration != text) {
+        plan.steps.push_back({MendConfiguration{*state.configuration, text}, {}, true});
+    }
+    return plan;
+}
+
+}  // namespace cfsgate::clients
