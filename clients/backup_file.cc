@@ -28,7 +28,7 @@ json to_json(const store::BackupHeader& header) {
 
 Answer take_backup(const Arguments& arguments) {
     // The mount may hang; it is not looked at.
-    OfflineTree offline = read_state(arguments);
+    OfflineTree offline = read_state(arguments, store::Loss::Accept);
     if (!offline.store) {
         if (offline.error.code != kInUse) return {{}, offline.error};
         Answer answer = ask_holder(arguments, encode(requests::Tree{}), offline.error);

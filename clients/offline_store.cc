@@ -25,6 +25,26 @@ bool same_directory(const std::string& one, const std::string& other) {
     return std::filesystem::equivalent(one, other, error);
 }
 
+Result<store::Salvage> read_store_files(const Arguments& arguments, store::Loss loss) {
+    if (store::exchange_is_under_way(arguments.state)) {
+        return fail(Errno::Busy, arguments.state +
+                                     ": a store replacement was interrupted; "
+                                     "start the daemon or run cfsgate repair");
+    }
+    store::SalvageOptions options;
+    options.thorough = false;
+    store::Salvage found = CFSGATE_TRY(store::read_stopped_store(arguments.state, loss, options));
+    if (!found.is_well()) {
+        std::fprintf(stderr,
+                     "cfsgate: the store in %s is corrupt; using data from %s, version %llu; see "
+                     "cfsgate repair "
+                     "--dry-run\n",
+                     arguments.state.c_str(), found.source.c_str(),
+                     static_cast<unsigned long long>(found.tree.head.version.value()));
+    }
+    return found;
+}
+
 }  // namespace
 
 OfflineAccess lock_state(const Arguments& arguments) {
@@ -42,7 +62,12 @@ OfflineAccess lock_state(const Arguments& arguments) {
              arguments.state + ": the store is in use " + holder(arguments) + "; stop it first"}};
 }
 
-OfflineTree read_state(const Arguments& arguments) {
+Result<store::Salvage> read_locked_state(const Arguments& arguments,
+                                         const store::DirectoryLock& /*held*/) {
+    return read_store_files(arguments, store::Loss::Refuse);
+}
+
+OfflineTree read_state(const Arguments& arguments, store::Loss loss) {
     OfflineTree tree;
     auto lock = store::DirectoryLock::share(arguments.state);
     if (!lock && lock.error().code == Errno::Busy) {
@@ -55,26 +80,10 @@ OfflineTree read_state(const Arguments& arguments) {
         return tree;
     }
     tree.lock = std::move(*lock);
-    if (store::exchange_is_under_way(arguments.state)) {
-        tree.error = {kFailed, arguments.state +
-                                   ": a store replacement was interrupted; "
-                                   "start the daemon or run cfsgate repair"};
-        return tree;
-    }
-    store::SalvageOptions options;
-    options.thorough = false;
-    auto found = store::salvage(arguments.state, options);
+    auto found = read_store_files(arguments, loss);
     if (!found) {
         tree.error = {kFailed, found.error().detail};
         return tree;
-    }
-    if (!found->is_well()) {
-        std::fprintf(stderr,
-                     "cfsgate: the store in %s is corrupt; using data from %s, version %llu; see "
-                     "cfsgate repair "
-                     "--dry-run\n",
-                     arguments.state.c_str(), found->source.c_str(),
-                     static_cast<unsigned long long>(found->tree.head.version.value()));
     }
     tree.store = std::move(*found);
     return tree;

@@ -26,14 +26,17 @@ OfflineAccess lock_state(const Arguments& arguments);
 Answer ask_holder(const Arguments& arguments, const nlohmann::json& request,
                   const AskError& in_use);
 
-/// The tree as the next start would have it, or the newest that can be had of a damaged store; then
-/// a warning goes to stderr. Nothing is written, not even a lock file.
+/// The tree as the next start would have it. A corrupt store causes a warning on stderr, or an error
+/// if changes may be lost and `loss` does not accept that. Nothing is written, not even a lock file.
 struct OfflineTree {
     std::optional<store::DirectoryLock> lock;
     std::optional<store::Salvage> store;
     AskError error;  ///< where there is no tree
 };
-OfflineTree read_state(const Arguments& arguments);
+OfflineTree read_state(const Arguments& arguments, store::Loss loss = store::Loss::Refuse);
+/// The same without loss, for a caller that keeps the lock from lock_state() to replace the store.
+Result<store::Salvage> read_locked_state(const Arguments& arguments,
+                                         const store::DirectoryLock& held);
 
 /// Whether a request about the tree is for the state directory itself: no daemon answers, or it
 /// serves another directory than the one that was asked for. `answer`: what the daemon said, else.

@@ -32,8 +32,10 @@ OURS = {
     "store/tree/": ["store/base/", "store/model/", "store/lmdb/"],
     "store/change/": ["store/base/", "store/model/", "store/tree/"],
     "store/files/": ["store/base/", "store/model/", "store/lmdb/", "store/tree/"],
+    "store/recovery/": ["store/base/", "store/model/", "store/lmdb/", "store/tree/",
+                        "store/change/", "store/files/"],
     "store/history/": ["store/base/", "store/model/", "store/lmdb/", "store/tree/",
-                       "store/change/", "store/files/"],
+                       "store/change/", "store/files/", "store/recovery/"],
     # The roof and what carries it: the interface, and the store in service.
     "store/": ["store/"],
     "store/live/": ["store/"],
@@ -133,7 +135,8 @@ LIBRARIES = {
     "nfsc/": ["clients/nfs/libnfs.h", "tests/"],
 }
 # No threads and no locks where the same input must give the same result everywhere.
-PLAIN = ["store/model/", "store/change/apply.", "replication/core/"]
+PLAIN = ["store/model/", "store/recovery/plan.", "store/recovery/leftover_plan.",
+         "store/change/apply.", "replication/core/"]
 NOT_IN_PLAIN = {"thread", "mutex", "condition_variable", "future", "chrono", "ctime", "random",
                 "sys/socket.h", "netdb.h"}
 
@@ -258,6 +261,9 @@ def self_test():
         ("store/tree/tables.cc", '"store/files/journal.h"'),
         ("store/change/apply.cc", '"store/files/journal.h"'),
         ("store/files/journal.cc", '"store/store.h"'),
+        ("store/recovery/plan.cc", '"store/history/past_tree.h"'),
+        ("store/recovery/plan.cc", "<chrono>"),
+        ("store/files/journal.cc", '"store/recovery/plan.h"'),
         ("store/history/history.cc", '"store/live/store_impl.h"'),
         ("replication/node/group_link.cc", '"store/store.h"'),
         ("replication/local_sequencer.cc", '"store/files/journal.h"'),

@@ -62,6 +62,7 @@ add_library(cfsgate_store STATIC
   files/orphaned_lock.cc
   files/segment.cc
   files/snapshot.cc
+  files/snapshot_list.cc
   files/space_probe.cc
   files/state_file.cc
   history/change_feed.cc
@@ -90,9 +91,16 @@ add_library(cfsgate_store STATIC
   lmdb/readers.cc
   lmdb/scrub.cc
   lmdb/transaction.cc
+  recovery/deletion.cc
+  recovery/journal_survey.cc
+  recovery/leftover_plan.cc
+  recovery/leftovers.cc
+  recovery/plan.cc
+  recovery/rebuild.cc
+  recovery/survey.cc
+  recovery/unpack_survey.cc
   rescue/backup.cc
   rescue/checker.cc
-  rescue/journal_survey.cc
   rescue/recover.cc
   rescue/repair.cc
   rescue/salvage.cc

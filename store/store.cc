@@ -326,7 +326,7 @@ StoreImpl::~StoreImpl() {
 }
 
 Status StoreImpl::start() {
-    CFSGATE_TRY(settle_directory(options_.directory, log_));
+    CFSGATE_TRY(settle_for_start(options_.directory, log_));
     const bool fresh = !exists(options_.directory);
     if (fresh) CFSGATE_TRY(create_store(options_, {}));
     directory_ = CFSGATE_TRY(open_file(options_.directory, O_RDONLY | O_DIRECTORY));
@@ -422,6 +422,9 @@ void StoreImpl::maintain() {
         if (const auto written = past_.write_snapshot(); !written) {
             log_->error("cannot write a snapshot: {}", written.error().detail);
         }
+    }
+    if (const auto expired = past_.resume_retention(); !expired) {
+        log_->error("cannot expire history: {}", expired.error().detail);
     }
 }
 

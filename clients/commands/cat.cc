@@ -14,7 +14,7 @@ namespace {
 
 /// As the daemon answers.
 Answer read_offline(const Arguments& arguments, const std::string& path) {
-    const OfflineTree offline = read_state(arguments);
+    const OfflineTree offline = read_state(arguments, store::Loss::Accept);
     if (!offline.store) return {{}, offline.error};
     const store::SavedTree& tree = offline.store->tree;
     const auto found = store::resolve(tree, path);

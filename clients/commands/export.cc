@@ -42,7 +42,7 @@ int run_export(const Arguments& arguments) {
     const bool is_own = std::filesystem::equivalent(std::filesystem::path(file).parent_path(),
                                                     arguments.state, error) &&
                         std::filesystem::path(file).filename() == "config.db";
-    OfflineTree offline = read_state(arguments);
+    OfflineTree offline = read_state(arguments, store::Loss::Accept);
     const bool loses = offline.store && offline.store->loses_something();
     store::ConfigDb tree;
     if (offline.store) {

@@ -198,7 +198,7 @@ Result<std::string> exchange_files(const std::string& directory, const Exchange&
     const std::string made = directory + "/" + kNewStore;
     const std::string aside = folder_for_old_files(made);
     const auto names = CFSGATE_TRY(names_to_move(directory, made, exchange.out));
-    CFSGATE_TRY(keep_state(directory, aside));
+    if (exchange.keeps_old_state) CFSGATE_TRY(keep_state(directory, aside));
     Marker marker{.step = Marker::Step::Out, .made = kNewStore, .aside = {}};
     // Nothing old and nothing to say of it: no folder.
     if (names.empty() && ::rmdir(aside.c_str()) == 0) {

@@ -33,6 +33,8 @@ struct Exchange {
     std::string aside;
     /// Asked before each step that changes the directory; an error stops there, as a crash would.
     std::function<Status()> before_step;
+    /// The folder also gets the old state file.
+    bool keeps_old_state = true;
 };
 
 /// Puts what is in `new.store` in its place. Returns the name of the folder with the old files, empty

@@ -11,6 +11,7 @@
 #include <array>
 #include <cerrno>
 #include <cstdio>
+#include <cstdlib>
 #include <cstring>
 #include <memory>
 #include <utility>
@@ -158,6 +159,37 @@ Status sync_directory(const std::string& directory) {
 Status write_new_file(const std::string& directory, const std::string& name,
                       const std::function<Status(int fd, const std::string& path)>& write) {
     return make_as(directory + "/new." + name, directory, name, write);
+}
+
+Result<UniqueFd> create_unnamed_file(const std::string& directory) {
+    if (auto unnamed = open_file(directory, O_TMPFILE | O_RDWR)) return unnamed;
+    // Some file systems lack O_TMPFILE.
+    std::string path = directory + "/past.XXXXXX";
+    UniqueFd fd(::mkostemp(path.data(), O_CLOEXEC));
+    if (!fd.valid()) return fail_posix(errno, path);
+    CFSGATE_TRY(remove_file(path));
+    return fd;
+}
+
+std::string descriptor_path(int fd) { return "/proc/self/fd/" + std::to_string(fd); }
+
+Status write_unlisted_file(const std::string& directory, const std::string& name,
+                           const std::function<Status(int fd, const std::string& path)>& write) {
+    const auto fd = open_file(directory, O_TMPFILE | O_RDWR);
+    const std::string path = directory + "/" + name;
+    if (!fd) return make_as(path + ".tmp", directory, name, write);  // not supported here
+    CFSGATE_TRY(write(fd->get(), path));
+    CFSGATE_TRY(remove_file(path + ".tmp"));  // from an interrupted earlier release
+    CFSGATE_TRY(remove_file(path));
+    if (::linkat(AT_FDCWD, descriptor_path(fd->get()).c_str(), AT_FDCWD, path.c_str(),
+                 AT_SYMLINK_FOLLOW) != 0) {
+        return fail_posix(errno, path);
+    }
+    // A later fdatasync() need not store the link count.
+    if (::fsync(fd->get()) == 0) return {};
+    const int code = errno;
+    CFSGATE_TRY(remove_file(path));
+    return fail_posix(code, path + ": cannot flush to disk");
 }
 
 Status replace_file(const std::string& directory, const std::string& name, std::string_view bytes) {

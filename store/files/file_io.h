@@ -54,6 +54,14 @@ Status sync_directory(const std::string& directory);
 /// it: on a full disk its room is needed. `write` gets the file and its path, for messages.
 Status write_new_file(const std::string& directory, const std::string& name,
                       const std::function<Status(int fd, const std::string& path)>& write);
+/// A file without a name, which no archiver sees and no crash leaves behind.
+Result<UniqueFd> create_unnamed_file(const std::string& directory);
+/// A path through which this process can open `fd` again.
+std::string descriptor_path(int fd);
+/// Like write_new_file(), but the file has no name while it is written, and the replacement is neither
+/// atomic nor durable. For a dispensable file that takes long to write.
+Status write_unlisted_file(const std::string& directory, const std::string& name,
+                           const std::function<Status(int fd, const std::string& path)>& write);
 /// Temporary file, sync, rename, sync of the directory: the old or the new content, never a mix.
 Status replace_file(const std::string& directory, const std::string& name, std::string_view bytes);
 /// The names in `directory` that start with `prefix`, sorted.

@@ -2,7 +2,6 @@
 #include "store/files/journal.h"
 
 #include <fcntl.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -23,28 +22,39 @@ constexpr std::string_view kSpareName = "spare.journal";
 /// Room for records that is kept from one write to the next.
 constexpr std::size_t kPendingKeptBytes = 4U << 20;
 
+Status reserve_file(int fd, std::uint64_t bytes, const std::string& path) {
+    const int code = ::posix_fallocate(fd, 0, static_cast<off_t>(bytes));
+    if (code == 0) return {};
+    return fail_posix(code, path + ": reserve " + std::to_string(bytes) + " bytes");
+}
+
 /// A new file with reserved space, so that a full disk shows here and not behind an acknowledged write.
 Result<UniqueFd> make_reserved(const std::string& path, std::uint64_t bytes) {
     // A file of an earlier attempt may be one whose flush has failed.
     UniqueFd fd = CFSGATE_TRY(create_file(path));
-    if (const int code = ::posix_fallocate(fd.get(), 0, static_cast<off_t>(bytes))) {
+    if (const Status reserved = reserve_file(fd.get(), bytes, path); !reserved) {
         fd.reset();
         CFSGATE_TRY(remove_file(path));
-        return fail_posix(code, path + ": reserve " + std::to_string(bytes) + " bytes");
+        return tl::unexpected(reserved.error());
     }
     return fd;
 }
 
-/// The same, with its blocks written. Bit by bit, since the flush of a caller waits behind what the disk has taken before.
-Result<UniqueFd> make_zeroed(const std::string& path, std::uint64_t bytes) {
-    UniqueFd fd = CFSGATE_TRY(make_reserved(path, bytes));
+/// Bit by bit, since the flush of a caller waits behind what the disk has taken before.
+Status fill_with_zeros(int fd, std::uint64_t bytes, const std::string& path) {
     const std::string zeros(1 << 20, '\0');
     for (std::uint64_t at = 0; at < bytes; at += zeros.size()) {
         const auto count = std::min<std::uint64_t>(zeros.size(), bytes - at);
-        CFSGATE_TRY(write_all(fd.get(), std::string_view(zeros).substr(0, count), at, path));
-        CFSGATE_TRY(sync_data(fd.get(), path));
+        CFSGATE_TRY(write_all(fd, std::string_view(zeros).substr(0, count), at, path));
+        CFSGATE_TRY(sync_data(fd, path));
     }
-    return fd;
+    return {};
+}
+
+/// A spare from an archive can contain records: it may have become a segment while it was archived.
+bool is_blank_spare(const std::string& path) {
+    const auto spare = read_sparse_file(path);
+    return spare && !spare->fault && spare->bytes.empty();
 }
 
 /// The spare's space is already allocated, so it is used even if less is free by now.
@@ -245,7 +255,8 @@ Status Journal::prove_end() {
 /// The spare file where there is one of that size.
 Result<UniqueFd> Journal::make_file(const std::string& path, std::uint64_t bytes) const {
     const std::string spare = options_.directory + "/" + std::string(kSpareName);
-    if (file_bytes(spare) == bytes && std::rename(spare.c_str(), path.c_str()) == 0) {
+    if (file_bytes(spare) == bytes && (spare_is_own_ || is_blank_spare(spare)) &&
+        std::rename(spare.c_str(), path.c_str()) == 0) {
         return open_file(path, O_RDWR);
     }
     return make_reserved(path, bytes);
@@ -449,52 +460,31 @@ std::uint64_t Journal::segment_count() const {
 
 Status Journal::read(Sequence after, const RecordSink& sink) const {
     if (appended() <= after) return {};
-    std::vector<JournalSegment> segments;
-    {
-        MutexLock lock(mutex_);
-        segments = segments_;
-    }
-    return JournalReader(options_.directory, options_.store_id, std::move(segments))
+    return JournalReader(options_.directory, options_.store_id, segments())
         .read(after, appended(), sink);
 }
 
 Status Journal::prepare_spare() {
     spare_wanted_ = false;
-    const std::string path = options_.directory + "/" + std::string(kSpareName);
-    const std::string temporary = path + ".tmp";
+    const std::string name(kSpareName);
     const std::uint64_t bytes = scaled_segment_bytes(options_.directory, options_.segment_bytes);
-    const auto make = options_.flushes_often ? make_zeroed : make_reserved;
-    if (const auto made = make(temporary, bytes); !made) {
-        // Half of it would keep its room, perhaps on a disk that is full.
-        static_cast<void>(::unlink(temporary.c_str()));
-        return tl::unexpected(made.error());
-    }
-    if (std::rename(temporary.c_str(), path.c_str()) != 0) return fail_posix(errno, path);
+    CFSGATE_TRY(write_unlisted_file(
+        options_.directory, name, [&](int fd, const std::string& path) -> Status {
+            CFSGATE_TRY(reserve_file(fd, bytes, path));
+            return options_.flushes_often ? fill_with_zeros(fd, bytes, path) : Status();
+        }));
+    spare_is_own_ = true;
     return {};
 }
 
-Status Journal::prune(Sequence upto, std::uint64_t keep_bytes, std::int64_t oldest_time) {
-    std::vector<std::uint64_t> removable;
-    {
-        MutexLock lock(mutex_);
-        std::uint64_t bytes = 0;  // a record larger than a segment makes a larger one
-        for (const JournalSegment& segment : segments_) {
-            bytes += file_bytes(segment_path(options_.directory, segment.number));
-        }
-        while (segments_.size() > 1 && segments_[1].first.value() <= upto.value() + 1) {
-            struct stat info {};
-            const std::string path = segment_path(options_.directory, segments_[0].number);
-            const bool old = ::stat(path.c_str(), &info) == 0 && info.st_mtime < oldest_time;
-            if (!old && bytes <= keep_bytes) break;
-            bytes -= file_bytes(path);
-            removable.push_back(segments_[0].number);
-            segments_.erase(segments_.begin());
-        }
-    }
-    for (const std::uint64_t number : removable) {
-        CFSGATE_TRY(remove_file(segment_path(options_.directory, number)));
-    }
-    return {};
+std::vector<JournalSegment> Journal::segments() const {
+    const MutexLock lock(mutex_);
+    return segments_;
+}
+
+void Journal::forget_segments(std::uint64_t number) {
+    const MutexLock lock(mutex_);
+    std::erase_if(segments_, [&](const JournalSegment& one) { return one.number <= number; });
 }
 
 }  // namespace cfsgate::store

@@ -102,9 +102,10 @@ public:
         return !options_.flushes_often && !failed() &&
                unflushed_bytes_ >= options_.segment_bytes / 8;
     }
-    /// Removes the oldest segments that lie wholly before `upto`, until `keep_bytes` remain, and
-    /// those last written before `oldest_time`.
-    Status prune(Sequence upto, std::uint64_t keep_bytes, std::int64_t oldest_time);
+    /// The readable segments, oldest first, without their sizes.
+    std::vector<JournalSegment> segments() const CFSGATE_EXCLUDES(mutex_);
+    /// The segments up to `number` were deleted.
+    void forget_segments(std::uint64_t number) CFSGATE_EXCLUDES(mutex_);
 
 private:
     explicit Journal(JournalOptions options, Logger log)
@@ -161,6 +162,7 @@ private:
     std::atomic<std::uint64_t> bytes_written_{0};
     std::atomic<std::uint64_t> unflushed_bytes_{0};
     std::atomic<bool> spare_wanted_{true};
+    std::atomic<bool> spare_is_own_{false};     ///< made by this process, so it contains only zeros
     std::atomic<bool> failed_{false};           ///< changed under the mutex
     Error failure_ CFSGATE_GUARDED_BY(mutex_);  ///< the first one
     Histogram flushes_;

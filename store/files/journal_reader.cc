@@ -21,8 +21,13 @@ std::optional<Error> hidden_by_fault(const JournalSegment& segment, const Segmen
 }
 
 Result<JournalReader> JournalReader::open(const std::string& directory, std::uint64_t store_id) {
+    return open(directory, store_id, CFSGATE_TRY(segment_numbers(directory)));
+}
+
+Result<JournalReader> JournalReader::open(const std::string& directory, std::uint64_t store_id,
+                                          const std::vector<std::uint64_t>& numbers) {
     JournalReader reader(directory, store_id, {});
-    for (const std::uint64_t number : CFSGATE_TRY(segment_numbers(directory))) {
+    for (const std::uint64_t number : numbers) {
         const std::string path = segment_path(directory, number);
         auto header = read_segment_header(directory, number);
         if (header && !header->belongs_to(store_id, number)) {

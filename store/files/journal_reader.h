@@ -58,6 +58,9 @@ class JournalReader {
 public:
     /// Looks at the headers alone. Errors: NotFound for a segment that is pruned meanwhile.
     static Result<JournalReader> open(const std::string& directory, std::uint64_t store_id);
+    /// The same for these segments only, ascending.
+    static Result<JournalReader> open(const std::string& directory, std::uint64_t store_id,
+                                      const std::vector<std::uint64_t>& numbers);
     /// For the one who writes the journal, and knows its segments.
     JournalReader(std::string directory, std::uint64_t store_id,
                   std::vector<JournalSegment> segments)

@@ -9,6 +9,8 @@
 #include <cstdio>
 
 #include "store/files/file_io.h"
+#include "store/files/segment.h"
+#include "store/files/snapshot_list.h"
 
 namespace cfsgate::store {
 namespace {
@@ -21,11 +23,45 @@ bool starts_with_any(std::string_view name, const std::array<std::string_view, N
 
 bool holds_something(std::string_view name) {
     constexpr std::array<std::string_view, 4> kPrefixes{"journal.", "snapshot.", "lost.", "named."};
-    return name == "state" || name == "purged" || name == kTreeFileName ||
+    return name == "state" || name == kPurgedFileName || name == kTreeFileName ||
            starts_with_any(name, kPrefixes);
 }
 
+bool is_segment_or_snapshot(const std::string& name) {
+    return parse_segment_name(name) || parse_snapshot_file_name(name);
+}
+
+/// A file that write_new_file() or a rebuild did not finish.
+bool is_unfinished(const std::string& name) {
+    constexpr std::string_view kPrefix = "new.";
+    if (!name.starts_with(kPrefix)) return false;
+    const std::string target = name.substr(kPrefix.size());
+    return is_segment_or_snapshot(target) || target == kTreeFileName || target == "tree.mdb-lock";
+}
+
 }  // namespace
+
+bool may_delete(Deleter who, const std::string& name) {
+    const auto snapshot = parse_snapshot_file_name(name);
+    const bool automatic = snapshot && snapshot->kind == SnapshotKind::Automatic;
+    switch (who) {
+        case Deleter::Retention: return automatic || parse_segment_name(name);
+        case Deleter::Rotation:
+            return snapshot && (snapshot->kind == SnapshotKind::Lost ||
+                                snapshot->name.starts_with(kGuardNamePrefix));
+        case Deleter::Administrator: return snapshot && !automatic;
+        case Deleter::Startup: return is_unfinished(name);
+    }
+    return false;
+}
+
+Result<std::vector<std::string>> history_files(const std::string& directory) {
+    std::vector<std::string> names = CFSGATE_TRY(list_files(directory, ""));
+    std::erase_if(names, [](const std::string& name) {
+        return name != kPurgedFileName && !is_segment_or_snapshot(name);
+    });
+    return names;
+}
 
 bool is_store_file(std::string_view name) {
     constexpr std::array<std::string_view, 3> kPrefixes{"tree.mdb", "spare.journal",

@@ -1,33 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-// The files of a state directory, and who may take them away.
-//
-// THE RULE. A store is the only copy of its tree and its history. So a file goes or changes only as
-// this table says; the holder of the directory's lock does it, and a start that is refused does none
-// of it.
-//
-//   file                   replaced or deleted by, and when
-//   state                  replaced whole by the store in service, and by an exchange of files
-//   tree.mdb               a start, when a whole new one has been made of snapshot and journal;
-//                          set aside as damaged.tree.mdb by a crash in its pages, until that start
-//   journal.N              retention: when it lies before the oldest snapshot that is kept, and that
-//                          one has been read back whole. Purge: replaced by the same records without
-//                          the content. A start erases a record at the very end that was not finished
-//   snapshot.SEQUENCE      one of the same record. Retention, as above, but never the newest two.
-//                          Purge: as above. A start
-//                          that had to do without one sets it aside as damaged.snapshot.SEQUENCE
-//   lost.*, named.guard-*  a newer one of the same kind, beyond four. Purge: as above
-//   named.*                the administrator (cfsgate snapshot --delete). Purge: as above
-//   purged                 purge: replaced by a longer list
-//   spare.journal          becomes the next segment; holds nothing
-//   tree.mdb-lock          whoever opens tree.mdb; holds nothing
-//   new.*, past.*          half made, or a copy. Whoever cannot finish it or makes another one, and a start that
-//                          succeeds
-//   all of the above       repair, recover --replace and an import that replaces a store move them into
-//                          a new folder damaged.TIME or store-TIME (exchange.h)
-//   damaged.*, store-*     the administrator alone
-//   anything else          nobody here
+// The files of a state directory, and who may delete them. store/recovery/deletion.h enforces the
+// rule; every other file is only replaced atomically or moved aside (exchange.h).
 #pragma once
 
+#include <cstdint>
 #include <ctime>
 #include <string>
 #include <string_view>
@@ -43,6 +19,20 @@ inline constexpr const char* kDamagedPrefix = "damaged.";
 
 /// A tree.mdb whose pages have ended the process that used it.
 inline constexpr const char* kDamagedTreeName = "damaged.tree.mdb";
+
+inline constexpr const char* kPurgedFileName = "purged";
+
+enum class Deleter : std::uint8_t {
+    Retention,      ///< expires history
+    Rotation,       ///< limits the number of lost.* and mass-deletion snapshots
+    Administrator,  ///< cfsgate snapshot --delete
+    Startup,        ///< cleans up after an earlier process
+};
+/// False for any name that the store does not create.
+bool may_delete(Deleter who, const std::string& name);
+
+/// The segments, the snapshots and the purge list, sorted by name.
+Result<std::vector<std::string>> history_files(const std::string& directory);
 
 bool is_store_file(std::string_view name);
 

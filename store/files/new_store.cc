@@ -54,6 +54,7 @@ Status make_store(const std::string& folder, const NewStore& store,
     CFSGATE_TRY(Journal::make_segment(journal, store.segment, Sequence(store.journal.value() + 1)));
     StateFile state = store.state;
     state.word = StateFile::Word::Clean;
+    state.manifest.reset();  // a repair keeps files that are not in this folder
     state.journal = {store.segment, store.journal};
     state.tree = CFSGATE_TRY(sum_file(folder + "/" + kTreeFileName));
     return write_state_file(folder, state);

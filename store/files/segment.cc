@@ -129,11 +129,17 @@ std::string segment_path(const std::string& directory, std::uint64_t number) {
     return directory + "/" + segment_name(number);
 }
 
+std::optional<std::uint64_t> parse_segment_name(std::string_view name) {
+    if (!name.starts_with(kSegmentPrefix)) return {};
+    const auto number = parse_number(name.substr(kSegmentPrefix.size()));
+    if (!number || segment_name(*number) != name) return {};
+    return *number;
+}
+
 Result<std::vector<std::uint64_t>> segment_numbers(const std::string& directory) {
     std::vector<std::uint64_t> numbers;
     for (const std::string& name : CFSGATE_TRY(list_files(directory, kSegmentPrefix))) {
-        const auto number = parse_number(std::string_view(name).substr(kSegmentPrefix.size()));
-        if (number) numbers.push_back(*number);
+        if (const auto number = parse_segment_name(name)) numbers.push_back(*number);
     }
     std::sort(numbers.begin(), numbers.end());
     return numbers;

@@ -35,6 +35,8 @@ inline constexpr std::size_t kRecordHeaderBytes = 20;
 /// The name of a segment's file in the state directory.
 std::string segment_name(std::uint64_t number);
 std::string segment_path(const std::string& directory, std::uint64_t number);
+/// None unless `name` is that of a segment.
+std::optional<std::uint64_t> parse_segment_name(std::string_view name);
 /// The numbers of the segments in a directory, ascending.
 Result<std::vector<std::uint64_t>> segment_numbers(const std::string& directory);
 

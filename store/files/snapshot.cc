@@ -146,10 +146,4 @@ Result<SnapshotHeader> decode_snapshot(std::string_view bytes, const std::string
     return header;
 }
 
-Result<std::vector<std::string>> snapshot_files(const std::string& directory) {
-    auto names = CFSGATE_TRY(list_files(directory, kSnapshotPrefix));
-    std::reverse(names.begin(), names.end());
-    return names;
-}
-
 }  // namespace cfsgate::store

@@ -51,7 +51,4 @@ Result<SnapshotHeader> decode_snapshot(std::string_view bytes, const std::string
 /// The header alone; nothing is checked by the checksum. Errors: Corrupt.
 Result<SnapshotHeader> read_snapshot_header(const std::string& path);
 
-/// Names of the automatic snapshots, newest first.
-Result<std::vector<std::string>> snapshot_files(const std::string& directory);
-
 }  // namespace cfsgate::store

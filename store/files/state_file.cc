@@ -4,7 +4,8 @@
 // known to be written (earlier versions: none); store and fsid in hex; begins empty|snapshot; state
 // clean|in-use|filling; boot; former, where there are any, fsids with spaces between; tree, where clean,
 // the bytes of tree.mdb and the CRC-32C of each piece of it (file_sum.h), in hex; "config.db copied"
-// after a clean stop that has left a copy of the tree there; and last sum, the CRC-32C of all before it
+// after a clean stop that has left a copy of the tree there; "manifest 1" and file names, which
+// earlier versions ignore and drop; and last sum, the CRC-32C of all before it
 // (earlier versions: none). While files are exchanged it says "exchange" and how far that is instead
 // (exchange.cc).
 #include "store/files/state_file.h"
@@ -13,6 +14,7 @@
 #include <cstdio>
 #include <map>
 #include <optional>
+#include <sstream>
 #include <utility>
 
 #include "store/base/crc32c.h"
@@ -49,6 +51,18 @@ Result<JournalMark> parse_mark(const std::string& text) {
     if (numbers.empty()) return JournalMark{};
     if (numbers.size() != 2) return fail(Errno::Corrupt);
     return JournalMark{numbers[0], Sequence(numbers[1])};
+}
+
+constexpr std::string_view kManifestFormat = "1";
+
+/// A manifest in another format counts as absent.
+std::optional<std::vector<std::string>> parse_manifest(const std::string& text) {
+    std::istringstream words(text);
+    std::string word;
+    if (!(words >> word) || word != kManifestFormat) return {};
+    std::vector<std::string> names;
+    while (words >> word) names.push_back(word);
+    return names;
 }
 
 std::string sum_line(std::string_view text) { return "sum " + hex(Crc32c::of(text)) + "\n"; }
@@ -120,6 +134,7 @@ Result<StateFile> read_state_file(const std::string& directory) {
     state.boot_id = fields["boot"];
     state.from_empty = begins == "empty";
     state.has_copy = state.clean() && fields["config.db"] == "copied";
+    state.manifest = parse_manifest(fields["manifest"]);
     if (!tree->empty()) {
         state.tree.emplace();
         state.tree->bytes = tree->front();
@@ -152,6 +167,11 @@ Status write_state_file(const std::string& directory, const StateFile& state) {
         text += "\n";
     }
     if (state.clean() && state.has_copy) text += "config.db copied\n";
+    if (state.manifest) {
+        text += "manifest " + std::string(kManifestFormat);
+        for (const std::string& name : *state.manifest) text += " " + name;
+        text += "\n";
+    }
     return replace_file(directory, kStateFileName, text + sum_line(text));
 }
 

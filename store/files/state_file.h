@@ -31,6 +31,9 @@ struct StateFile {
     std::optional<FileSum> tree;
     /// After a clean stop: the config.db beside it has this very tree.
     bool has_copy = false;
+    /// Every history_files() name that existed, or was about to, when `state` was written. None if
+    /// the writer did not record them.
+    std::optional<std::vector<std::string>> manifest;
 
     bool clean() const { return word == Word::Clean; }
 };

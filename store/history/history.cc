@@ -187,7 +187,8 @@ Result<Position> parse_position(std::string_view text) {
 
 Result<History> History::open(const std::string& directory) {
     const StateFile state = CFSGATE_TRY(read_state_file(directory));
-    return History(PastSource{directory, state.ids, state.from_empty});
+    return History(PastSource{directory, state.ids, state.from_empty},
+                   CFSGATE_TRY(HistoryPin::take(directory)));
 }
 
 Result<std::vector<HistoryRecord>> History::find(const HistoryQuery& query,

@@ -17,6 +17,7 @@
 #include "store/history/snapshots.h"
 #include "store/model/operation.h"
 #include "store/model/origin.h"
+#include "store/recovery/deletion.h"
 
 namespace cfsgate::store {
 
@@ -83,7 +84,7 @@ using Position = std::variant<Version, Sequence, std::string, At>;
 /// "17" is a version, "#17" a journal record, anything else a snapshot. Errors: Invalid.
 Result<Position> parse_position(std::string_view text);
 
-/// Threads: any. Files that are pruned while it reads are no error.
+/// Threads: any. Retention is deferred while one exists, so do not keep it between requests.
 class History {
 public:
     /// Errors: NotFound, Corrupt: there is no store.
@@ -105,7 +106,8 @@ public:
     Result<Purged> purged() const { return read_purged(source_.directory); }
 
 private:
-    explicit History(PastSource source) : source_(std::move(source)) {}
+    History(PastSource source, HistoryPin pin)
+        : source_(std::move(source)), pin_(std::make_shared<HistoryPin>(std::move(pin))) {}
     Result<JournalReader> journal() const {
         return JournalReader::open(source_.directory, source_.ids.store);
     }
@@ -116,6 +118,7 @@ private:
     Result<Sequence> locate_snapshot(const std::string& name) const;
 
     PastSource source_;
+    std::shared_ptr<const HistoryPin> pin_;
 };
 
 }  // namespace cfsgate::store

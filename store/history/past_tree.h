@@ -1,32 +1,21 @@
 // SPDX-License-Identifier: Apache-2.0
-// A tree as it once was, put together again in a temporary directory of the state directory.
+// A tree as it once was, put together again in a temporary file in the state directory.
 #pragma once
 
-#include <functional>
 #include <memory>
-#include <optional>
 #include <string>
-#include <string_view>
+#include <utility>
 
 #include "store/base/ids.h"
 #include "store/base/result.h"
-#include "store/history/snapshots.h"
+#include "store/base/unique_fd.h"
+#include "store/files/snapshot_list.h"
+#include "store/recovery/rebuild.h"
 #include "store/tree/tables.h"
 
 namespace cfsgate::store {
 
-/// Removes past trees and half-written files that earlier processes have left behind. The directory must be
-/// used by nobody else.
-Status remove_leftovers(const std::string& directory);
-
-/// Which store, and how its journal begins.
-struct PastSource {
-    std::string directory;
-    StoreIds ids;
-    bool from_empty = true;
-};
-
-/// Its directory goes away with it. Views are for one thread each.
+/// Its file is deleted with it. Views are for one thread each, and must end before advance().
 class PastTree {
 public:
     ~PastTree();
@@ -37,12 +26,14 @@ public:
     static Result<std::unique_ptr<PastTree>> load(const PastSource& source,
                                                   const SnapshotFile* base);
 
-    /// Seen after each record; the entry as replay_record() has it.
-    using Watch = std::function<Status(const TreeReader&, Sequence, std::string_view payload,
-                                       std::optional<InodeNumber> entry)>;
+    /// The tree after the record `at`, as the recovery planner finds it. `file`: a path to build it
+    /// at, for move_to(); by default it has no name. Errors: NotFound if the history does not reach it.
+    static Result<std::unique_ptr<PastTree>> rebuild(const PastSource& source, Sequence at,
+                                                     const std::string& file = {});
+
     /// Goes on to the tree after the journal record `upto`. Errors: NotFound where records are
     /// missing; Corrupt.
-    Status advance(Sequence upto, const Watch& watch = {});
+    Status advance(Sequence upto, const ReplayWatch& watch = {});
 
     /// Its tree.mdb gets this path, in the place of what is there. The last call.
     Status move_to(const std::string& path);
@@ -52,16 +43,18 @@ public:
 
 private:
     explicit PastTree(PastSource source) : source_(std::move(source)) {}
-    Status make_environment();
+    static Result<std::unique_ptr<PastTree>> create(const PastSource& source,
+                                                    const std::string& file);
+    Status replay(const JournalSurvey& journal, Sequence upto, const ReplayWatch& watch);
 
     PastSource source_;
-    std::string folder_;
+    std::string file_;  ///< empty if the file is unnamed
+    UniqueFd unnamed_;
     std::unique_ptr<lmdb::Environment> environment_;
     Sequence at_;
 };
 
-/// The tree after a journal record: from the newest snapshot up to there that can be read. Errors:
-/// NotFound where the past does not reach back so far.
+/// PastTree::rebuild(), repeated if a purge or a deletion changes the files meanwhile.
 Result<std::unique_ptr<PastTree>> make_past_tree(const PastSource& source, Sequence at);
 
 }  // namespace cfsgate::store

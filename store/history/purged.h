@@ -16,6 +16,7 @@
 
 #include "store/base/ids.h"
 #include "store/base/result.h"
+#include "store/files/layout.h"
 
 namespace cfsgate::store {
 
@@ -51,8 +52,6 @@ public:
 private:
     std::map<InodeNumber, std::vector<Span>> all_;
 };
-
-inline constexpr const char* kPurgedFileName = "purged";
 
 /// No file is nothing purged. Errors: Corrupt.
 Result<Purged> read_purged(const std::string& directory);

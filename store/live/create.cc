@@ -12,7 +12,8 @@
 #include "store/files/layout.h"
 #include "store/files/new_store.h"
 #include "store/files/snapshot.h"
-#include "store/history/snapshots.h"
+#include "store/files/snapshot_list.h"
+#include "store/recovery/leftovers.h"
 
 namespace cfsgate::store {
 namespace {
@@ -66,6 +67,23 @@ Status move_old_import_aside(const std::string& directory, const Logger& log) {
     return {};
 }
 
+Result<LeftoverPlan> settle_files(const std::string& directory, const Logger& log) {
+    if (const auto aside = CFSGATE_TRY(finish_exchange(directory))) {
+        log->warn("completed an interrupted store replacement in {}{}", directory,
+                  aside->empty() ? "" : "; the previous store is in " + *aside);
+    }
+    CFSGATE_TRY(move_old_import_aside(directory, log));
+    LeftoverPlan leftovers = CFSGATE_TRY(inspect_leftovers(directory));
+    if (leftovers.action == LeftoverAction::SetAside) {
+        const std::string folder = CFSGATE_TRY(resolve_leftovers(directory, Keep::Archive));
+        log->warn(
+            "unpacked archive detected in {}: using its state; moved {} files that were not part "
+            "of it to {}, which contains secrets",
+            directory, leftovers.files.size(), folder);
+    }
+    return leftovers;
+}
+
 }  // namespace
 
 Result<std::string> create_store(const StoreOptions& options, const StoreContent& content,
@@ -87,11 +105,14 @@ Result<std::string> create_store(const StoreOptions& options, const StoreContent
 }
 
 Status settle_directory(const std::string& directory, const Logger& log) {
-    if (const auto aside = CFSGATE_TRY(finish_exchange(directory))) {
-        log->warn("completed an interrupted store replacement in {}{}", directory,
-                  aside->empty() ? "" : "; the previous store is in " + *aside);
-    }
-    return move_old_import_aside(directory, log);
+    CFSGATE_TRY(settle_files(directory, log));
+    return {};
+}
+
+Status settle_for_start(const std::string& directory, const Logger& log) {
+    const LeftoverPlan leftovers = CFSGATE_TRY(settle_files(directory, log));
+    if (leftovers.action != LeftoverAction::Refuse) return {};
+    return tl::unexpected(leftover_refusal(directory, leftovers));
 }
 
 bool Store::exists(const std::string& directory) {

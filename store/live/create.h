@@ -31,7 +31,10 @@ Result<std::string> create_store(const StoreOptions& options, const StoreContent
                                  const std::string& aside = {});
 
 /// Brings to its end what an earlier process has begun: an exchange of files, or an import by an earlier
-/// version, whose files are moved to a folder. For the holder of the lock, before Store::exists().
+/// version, whose files are moved to a folder. Sets aside the leftovers of an unpacked archive, unless the
+/// administrator has to choose. For the holder of the lock, before Store::exists().
 Status settle_directory(const std::string& directory, const Logger& log);
+/// The same, but fails with leftover_refusal() if the administrator has to choose.
+Status settle_for_start(const std::string& directory, const Logger& log);
 
 }  // namespace cfsgate::store

@@ -4,6 +4,9 @@
 #include <algorithm>
 #include <utility>
 
+#include "store/files/file_io.h"
+#include "store/files/layout.h"
+
 namespace cfsgate::store {
 namespace {
 
@@ -40,6 +43,26 @@ void LiveState::set(StateFile state) {
     state_ = std::move(state);
 }
 
+Status LiveState::save(StateFile state) {
+    std::vector<std::string> names = CFSGATE_TRY(history_files(directory_));
+    // A listing can miss a file that a purge replaces at the same time.
+    for (const std::string& name : manifest_) {
+        if (file_identity(directory_ + "/" + name)) names.push_back(name);
+    }
+    names.insert(names.end(), announced_.begin(), announced_.end());
+    std::sort(names.begin(), names.end());
+    names.erase(std::unique(names.begin(), names.end()), names.end());
+    manifest_ = names;
+    state.manifest = std::move(names);
+    return write_state_file(directory_, state);
+}
+
+Status LiveState::announce_files(std::vector<std::string> names) {
+    const MutexLock writing(writing_);
+    announced_ = std::move(names);
+    return save(state_);
+}
+
 std::uint64_t LiveState::store_id() const {
     const MutexLock lock(mutex_);
     return state_.ids.store;
@@ -54,7 +77,7 @@ Status LiveState::note_segment(const JournalMark& mark) {
     const MutexLock writing(writing_);
     StateFile state = state_;
     state.journal = mark;
-    CFSGATE_TRY(write_state_file(directory_, state));
+    CFSGATE_TRY(save(state));
     set(std::move(state));
     return {};
 }
@@ -67,7 +90,7 @@ Status LiveState::begin_use(const JournalMark& mark) {
     state.boot_id = boot_id_();
     state.has_copy = false;
     set(state);
-    return write_state_file(directory_, state);
+    return save(state);
 }
 
 Status LiveState::end_use(const FileSum& tree, const JournalMark& mark) {
@@ -76,7 +99,7 @@ Status LiveState::end_use(const FileSum& tree, const JournalMark& mark) {
     state.tree = tree;
     state.word = StateFile::Word::Clean;
     state.journal = mark;
-    return write_state_file(directory_, state);
+    return save(state);
 }
 
 Status LiveState::distrust_tree() {
@@ -84,7 +107,7 @@ Status LiveState::distrust_tree() {
     StateFile state = state_;
     state.boot_id.clear();
     set(state);
-    return write_state_file(directory_, state);
+    return save(state);
 }
 
 void LiveState::trust_tree() {
@@ -94,9 +117,9 @@ void LiveState::trust_tree() {
     set(std::move(state));
 }
 
-Status LiveState::write() const {
+Status LiveState::write() {
     const MutexLock writing(writing_);
-    return write_state_file(directory_, state_);
+    return save(state_);
 }
 
 std::uint64_t LiveState::file_system_id() const {
@@ -113,7 +136,7 @@ Status LiveState::set_file_system_id(std::uint64_t id) {
     state.former.insert(state.former.begin(), state.ids.file_system);
     if (state.former.size() > kFormerIdsKept) state.former.resize(kFormerIdsKept);
     state.ids.file_system = id;
-    CFSGATE_TRY(write_state_file(directory_, state));
+    CFSGATE_TRY(save(state));
     set(std::move(state));
     return {};
 }

@@ -5,11 +5,12 @@
 #include <cstdint>
 #include <functional>
 #include <string>
+#include <vector>
 
 #include "store/base/mutex.h"
 #include "store/base/result.h"
 #include "store/files/state_file.h"
-#include "store/history/past_tree.h"
+#include "store/recovery/survey.h"
 
 namespace cfsgate::store {
 
@@ -31,6 +32,9 @@ public:
 
     /// The store has a new journal segment; after an error it has not.
     Status note_segment(const JournalMark& mark) CFSGATE_EXCLUDES(writing_, mutex_);
+    /// These files are about to be created. One that the manifest lacks would look like a leftover
+    /// from an unpacked archive. Replaces the previous announcement.
+    Status announce_files(std::vector<std::string> names) CFSGATE_EXCLUDES(writing_, mutex_);
     /// From now on the tree may change.
     Status begin_use(const JournalMark& mark) CFSGATE_EXCLUDES(writing_, mutex_);
     /// The state of a store that nobody uses; `tree` is its tree.mdb.
@@ -40,7 +44,7 @@ public:
     /// Takes that back; on the disk with the next change.
     void trust_tree() CFSGATE_EXCLUDES(writing_, mutex_);
     /// Writes the file again, which may have gone with the directory's other files.
-    Status write() const CFSGATE_EXCLUDES(writing_);
+    Status write() CFSGATE_EXCLUDES(writing_);
 
     // As Store.
     std::uint64_t file_system_id() const CFSGATE_EXCLUDES(mutex_);
@@ -48,11 +52,15 @@ public:
     bool is_own_file_system_id(std::uint64_t id) const CFSGATE_EXCLUDES(mutex_);
 
 private:
+    /// Writes the file with an up-to-date manifest.
+    Status save(StateFile state) CFSGATE_REQUIRES(writing_);
     void set(StateFile state) CFSGATE_REQUIRES(writing_) CFSGATE_EXCLUDES(mutex_);
 
     const std::string directory_;
     const std::function<std::string()> boot_id_;
     mutable Mutex writing_;  ///< held by a change until the file is written; before mutex_
+    std::vector<std::string> announced_ CFSGATE_GUARDED_BY(writing_);
+    std::vector<std::string> manifest_ CFSGATE_GUARDED_BY(writing_);  ///< as last written
     mutable Mutex mutex_;
     /// Once there are threads, a change needs both mutexes, and whoever reads it one of them.
     StateFile state_;

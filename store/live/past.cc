@@ -15,7 +15,9 @@
 #include "store/files/layout.h"
 #include "store/files/snapshot.h"
 #include "store/history/notes.h"
+#include "store/history/past_tree.h"
 #include "store/history/purge.h"
+#include "store/history/snapshots.h"
 #include "store/history/undo_command.h"
 
 namespace cfsgate::store {
@@ -86,7 +88,7 @@ std::uint64_t finished_bytes_behind(const std::vector<SegmentSpan>& segments, Se
 
 }  // namespace
 
-PastImpl::PastImpl(const StoreOptions& options, const LiveState& state, LiveTree& tree, Logger log,
+PastImpl::PastImpl(const StoreOptions& options, LiveState& state, LiveTree& tree, Logger log,
                    std::function<Status()> check_tree)
     : options_(options),
       state_(state),
@@ -112,6 +114,8 @@ Status PastImpl::begin(Journal& journal, bool needs_snapshot) {
 
 Result<std::string> PastImpl::save(const TreeReader& tree, std::string name) {
     const ReadingFor purpose("a snapshot");
+    if (name.empty()) name = snapshot_name(tree.journal());
+    CFSGATE_TRY(state_.announce_files({name}));
     const std::string file = CFSGATE_TRY(write_snapshot_file(options_.directory, state_.store_id(),
                                                              tree, std::move(name), check_tree_));
     log_->info("snapshot written: {}, {} entries, version {}", file, tree.usage().entries,
@@ -131,20 +135,45 @@ Result<std::string> PastImpl::write_snapshot() {
     return name;
 }
 
+Status PastImpl::resume_retention() {
+    if (!retention_deferred_) return {};
+    const MutexLock lock(mutex_);
+    return drop_old();
+}
+
+Result<DeletionResult> PastImpl::propose(const DeletionProposal& proposal) {
+    const Sequence current = CFSGATE_TRY(tree_.read())->journal();
+    return delete_history_files(state_.source(), current, proposal);
+}
+
+/// A failure only leaves surplus snapshots until the next call.
+void PastImpl::rotate(const std::string& prefix, std::size_t kept) {
+    const auto snapshots =
+        list_snapshots(options_.directory);  // by record, whatever the clock said
+    if (!snapshots) return log_->warn("cannot rotate snapshots: {}", snapshots.error().detail);
+    DeletionProposal proposal{.by = Deleter::Rotation};
+    for (const SnapshotFile& snapshot : *snapshots) {
+        if (snapshot.file.starts_with(prefix)) proposal.snapshots.push_back(snapshot.file);
+    }
+    proposal.snapshots.resize(std::max(proposal.snapshots.size(), kept) - kept);
+    if (const auto deleted = propose(proposal); !deleted) {
+        log_->warn("cannot rotate snapshots: {}", deleted.error().detail);
+    }
+}
+
 Result<std::string> PastImpl::keep_tree(bool diverged) {
     const std::string snapshot = CFSGATE_TRY(write_snapshot());
     const std::string prefix = diverged ? kLostTreePrefix : kOldTreePrefix;
     std::string name = prefix + snapshot;
     const std::string path = options_.directory + "/" + name;
-    CFSGATE_TRY(remove_file(path));
+    const MutexLock lock(mutex_);
+    if (file_identity(path)) CFSGATE_TRY(propose({.by = Deleter::Rotation, .snapshots = {name}}));
+    CFSGATE_TRY(state_.announce_files({name}));
     if (::link((options_.directory + "/" + snapshot).c_str(), path.c_str()) != 0) {
         return fail_posix(errno, path);
     }
     CFSGATE_TRY(sync_directory(options_.directory));
-    const auto names = CFSGATE_TRY(list_files(options_.directory, prefix + "snapshot."));
-    for (std::size_t i = 0; i + kLostTreesKept < names.size(); ++i) {
-        CFSGATE_TRY(remove_file(options_.directory + "/" + names[i]));
-    }
+    rotate(prefix + "snapshot.", kLostTreesKept);
     return name;
 }
 
@@ -164,6 +193,7 @@ Result<bool> PastImpl::is_good_beginning(Sequence at) {
 }
 
 Status PastImpl::drop_old() {
+    retention_deferred_ = false;
     const std::int64_t now = options_.clock();
     auto automatic = CFSGATE_TRY(automatic_snapshots(options_.directory));
     for (SnapshotFile& snapshot : automatic) {
@@ -179,15 +209,19 @@ Status PastImpl::drop_old() {
     policy.spacing_bytes = options_.snapshot_after_bytes;
     const RetentionPlan plan =
         plan_retention(automatic, segments, state_.source().from_empty, policy);
-    const bool prunes =
-        segments.size() > 1 && segments[1].first.value() <= plan.prune_upto.value() + 1;
-    if (plan.drop.empty() && !prunes) return {};
+    DeletionProposal proposal{.by = Deleter::Retention, .snapshots = plan.drop};
+    for (const JournalSegment& segment : journal_->segments()) {
+        if (segment.end.value() > plan.prune_upto.value() + 1) break;
+        proposal.segments.push_back(segment.number);
+    }
+    if (proposal.snapshots.empty() && proposal.segments.empty()) return {};
     if (!CFSGATE_TRY(is_good_beginning(plan.prune_upto))) return {};
     CFSGATE_TRY(tree_.environment().checkpoint());  // tree.mdb must not need what goes
-    for (const std::string& file : plan.drop) {
-        CFSGATE_TRY(remove_file(options_.directory + "/" + file));
+    retention_deferred_ = CFSGATE_TRY(propose(proposal)) == DeletionResult::Deferred;
+    if (!retention_deferred_ && !proposal.segments.empty()) {
+        journal_->forget_segments(proposal.segments.back());
     }
-    return journal_->prune(plan.prune_upto, 0, INT64_MAX);
+    return {};
 }
 
 Status PastImpl::create_snapshot(const std::string& name) {
@@ -219,7 +253,7 @@ Status PastImpl::delete_snapshot(const std::string& name) {
                 "'" + name +
                     "' is an automatic snapshot that the store needs; it expires automatically");
         }
-        CFSGATE_TRY(remove_file(options_.directory + "/" + snapshot.file));
+        CFSGATE_TRY(propose({.by = Deleter::Administrator, .snapshots = {snapshot.file}}));
         CFSGATE_TRY(sync_directory(options_.directory));
         log_->info("snapshot deleted: {}", snapshot.file);
         return {};
@@ -233,6 +267,7 @@ Result<std::vector<Note>> PastImpl::notes(std::uint32_t since, std::size_t most)
 
 Result<PurgeReport> PastImpl::purge(const std::string& path, Sequence upto, const TreeReader& now) {
     const MutexLock lock(mutex_);
+    CFSGATE_TRY(state_.announce_files({kPurgedFileName}));
     return purge_past(state_.source(), path, upto, now);
 }
 
@@ -240,7 +275,8 @@ Result<PurgeReport> PastImpl::purge(const std::string& path, Sequence upto, cons
 /// by its version.
 Status PastImpl::remake_tree(Sequence last) {
     const MutexLock lock(mutex_);  // no snapshot of the old tree may end after this
-    const auto made = make_past_tree(state_.source(), last);
+    const auto made =
+        PastTree::rebuild(state_.source(), last, options_.directory + "/new." + kTreeFileName);
     if (made) return tree_.replace(**made);
     const bool is_gone =
         made.error().code == Errno::NotFound || made.error().code == Errno::Corrupt;
@@ -263,17 +299,11 @@ Result<std::string> PastImpl::write_guard_snapshot(const RemovalBurst& burst) {
     std::string name = guard_name(burst.time);
     const auto past = CFSGATE_TRY(make_past_tree(state_.source(), burst.before));
     CFSGATE_TRY(journal_->sync());  // as for create_snapshot()
+    const std::string file = named_snapshot_file(name, burst.before);
+    CFSGATE_TRY(state_.announce_files({file}));
     CFSGATE_TRY(write_snapshot_file(options_.directory, state_.store_id(),
-                                    *CFSGATE_TRY(past->read()),
-                                    named_snapshot_file(name, burst.before)));
-    // Oldest first, whatever the clock has said.
-    std::vector<SnapshotFile> guards = CFSGATE_TRY(list_snapshots(options_.directory));
-    std::erase_if(guards, [](const SnapshotFile& snapshot) {
-        return snapshot.kind != SnapshotKind::Named || !snapshot.name.starts_with(kGuardNamePrefix);
-    });
-    for (std::size_t i = 0; i + kGuardSnapshotsKept < guards.size(); ++i) {
-        CFSGATE_TRY(remove_file(options_.directory + "/" + guards[i].file));
-    }
+                                    *CFSGATE_TRY(past->read()), file));
+    rotate(std::string(kNamedSnapshotPrefix) + kGuardNamePrefix, kGuardSnapshotsKept);
     return name;
 }
 

@@ -18,6 +18,7 @@
 #include "store/history/reports.h"
 #include "store/live/live_state.h"
 #include "store/live/live_tree.h"
+#include "store/recovery/deletion.h"
 
 namespace cfsgate::store {
 
@@ -26,7 +27,7 @@ class PastImpl final : public Past {
 public:
     /// Borrows all. `check_tree`: a snapshot outlives the tree that it is made of, and may be all that is left
     /// of it; so it counts only if this succeeds when it is written.
-    PastImpl(const StoreOptions& options, const LiveState& state, LiveTree& tree, Logger log,
+    PastImpl(const StoreOptions& options, LiveState& state, LiveTree& tree, Logger log,
              std::function<Status()> check_tree);
 
     /// The journal is open. Until then nothing else may be called.
@@ -42,6 +43,8 @@ public:
     Result<std::string> keep_tree(bool diverged) CFSGATE_EXCLUDES(mutex_);
     /// Enough was written since the last one.
     bool needs_snapshot() const;
+    /// Repeats a retention run that a reader has deferred.
+    Status resume_retention() CFSGATE_EXCLUDES(mutex_);
 
     // --- The past itself ---
 
@@ -65,16 +68,20 @@ private:
         CFSGATE_REQUIRES(mutex_);
     Result<bool> is_good_beginning(Sequence at) CFSGATE_REQUIRES(mutex_);
     Status drop_old() CFSGATE_REQUIRES(mutex_);
+    Result<DeletionResult> propose(const DeletionProposal& proposal) CFSGATE_REQUIRES(mutex_);
+    /// Keeps the newest `kept` snapshots whose file names start with `prefix`.
+    void rotate(const std::string& prefix, std::size_t kept) CFSGATE_REQUIRES(mutex_);
     Result<std::string> write_guard_snapshot(const RemovalBurst& burst) CFSGATE_EXCLUDES(mutex_);
 
     const StoreOptions& options_;
-    const LiveState& state_;
+    LiveState& state_;
     LiveTree& tree_;
     const std::function<Status()> check_tree_;
     Logger log_;
     Journal* journal_ = nullptr;
     Mutex mutex_;  ///< one snapshot at a time; nothing that is purged is read meanwhile
     std::atomic<std::uint64_t> snapshot_at_bytes_{0};
+    std::atomic<bool> retention_deferred_{false};
     RemovalGuard guard_;
     std::atomic<bool> burst_waiting_{false};
 };

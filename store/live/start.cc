@@ -13,10 +13,13 @@
 #include "store/files/file_sum.h"
 #include "store/files/layout.h"
 #include "store/files/snapshot.h"
-#include "store/history/past_tree.h"
+#include "store/recovery/deletion.h"
+#include "store/recovery/rebuild.h"
 
 namespace cfsgate::store {
 namespace {
+
+constexpr RecoveryGoal kStartGoal{.loss = Loss::AcceptAfterTrustedTree, .automatic_only = true};
 
 /// One that is being rebuilt.
 std::string new_tree_file(const std::string& directory) {
@@ -24,6 +27,11 @@ std::string new_tree_file(const std::string& directory) {
 }
 std::string damaged_tree_file(const std::string& directory) {
     return directory + "/" + kDamagedTreeName;
+}
+
+Error journal_gap(std::uint64_t first) {
+    return {Errno::Corrupt, "journal records are missing or corrupt from record " +
+                                std::to_string(first) + ", and newer records follow"};
 }
 
 /// For a start on the same boot that follows no clean stop.
@@ -111,25 +119,25 @@ JournalOptions Start::journal_options() {
     return journal;
 }
 
-/// After a kill the tree lacks the last moments. Of a damaged journal it gets what comes before the damage, and not
-/// more than `upto`. Returns the last record that it has then.
-Result<Sequence> Start::replay_what_is_readable(Sequence from, Sequence upto) {
-    const auto journal = CFSGATE_TRY(JournalReader::open(options_.directory, state_.store_id()));
-    auto replay =
-        CFSGATE_TRY(Replay::begin([this] { return tree_.write(); }, Replay::Commits::Once));
-    Sequence at = from;
-    const Status read =
-        journal.read(from, upto, [&](Sequence sequence, std::string_view payload) -> Status {
-            CFSGATE_TRY(replay.add(sequence, payload));
-            at = sequence;
-            return {};
-        });
-    if (!read && read.error().code != Errno::Corrupt && read.error().code != Errno::NotFound) {
-        return tl::unexpected(read.error());
+/// Reads no file: Journal::look() has read the headers and the last segment.
+Result<Survey> Start::survey_names() const {
+    Survey survey =
+        CFSGATE_TRY(survey_store(options_.directory, state_.found(), SurveyDepth::Names));
+    if (journal_) survey.journal = outline_journal(journal_->segments(), journal_->appended());
+    return survey;
+}
+
+Error Start::explain(const RecoveryPlan& plan, const Survey& survey) const {
+    if (plan.refusal == Refusal::WouldLoseData) {
+        return journal_gap(plan.route.upto.value() + 1);
     }
-    if (replay.refused()) return at > from ? replay_what_is_readable(from, at) : from;
-    CFSGATE_TRY(replay.finish());
-    return at;
+    if (!survey.snapshots.empty() && plan.end == Sequence()) {
+        return {Errno::Corrupt,
+                options_.directory + ": no readable snapshot, and the journal is empty"};
+    }
+    return {Errno::Corrupt, options_.directory +
+                                ": cannot rebuild tree.mdb without a readable snapshot; "
+                                "restore the directory from a backup"};
 }
 
 /// Whether the tree has all that the journal may have lost. After a kill its last segment may have the last moments
@@ -144,75 +152,57 @@ Status Start::look_at_trusted_tree() {
         const Error& why = trusted.error();
         return fail(is_damage(why) ? Errno::Corrupt : why.code, why.detail);
     }
-    Sequence at = CFSGATE_TRY(tree_.read())->journal();
+    SurveyedTree tree;
+    tree.condition = TreeCondition::Sound;
+    tree.trust = kind_ == StartKind::Clean ? TreeTrust::Clean : TreeTrust::HeldOpen;
+    tree.at = CFSGATE_TRY(tree_.read())->journal();
     JournalOptions options = journal_options();
-    options.known.last = std::max(options.known.last, at);
+    options.known.last = std::max(options.known.last, tree.at);
     auto journal = Journal::look(options, log_);
-    if (!journal && can_do_without(journal.error())) {
-        if (kind_ != StartKind::Clean)
-            at = CFSGATE_TRY(replay_what_is_readable(at, Sequence(UINT64_MAX)));
+    if (!journal && !can_do_without(journal.error())) return tl::unexpected(journal.error());
+    if (journal) journal_ = std::move(*journal);
+    // After a crash, the tree needs every record that is still readable.
+    const bool scans = !journal && kind_ != StartKind::Clean;
+    Survey survey =
+        CFSGATE_TRY(scans ? survey_store(options_.directory, state_.found(), SurveyDepth::Full)
+                          : survey_names());
+    survey.tree = tree;
+    survey.journal.open_end = !journal;
+    const RecoveryPlan plan = plan_recovery(survey, kStartGoal);
+    if (plan.refusal || plan.route.base != BaseKind::TreeFile) {
+        return fail(Errno::Corrupt, "the journal does not continue from tree.mdb");
+    }
+    if (!journal) {
+        journal_ = CFSGATE_TRY(Journal::look_behind(std::move(options), plan.route.upto, log_));
+        tree_is_ahead_ = true;
+    }
+    CFSGATE_TRY(replay(survey, plan, Replay::Commits::Once));
+    if (!journal) {
         log_->error(
             "journal is corrupt: {}; tree.mdb is intact, so the journal resumes at record {}. The "
             "history has a gap, and the corrupt file is kept{}",
-            journal.error().detail, at.value(),
-            kind_ == StartKind::Clean ? ""
-                                      : "; the last changes before the daemon exited may be lost: "
-                                        "compare with another node");
-        tree_is_ahead_ = true;
-        journal = Journal::look_behind(std::move(options), at, log_);
+            journal.error().detail, plan.route.upto.value(),
+            plan.loss.any() ? "; the last changes before the daemon exited may be lost: "
+                              "compare with another node"
+                            : "");
     }
-    journal_ = CFSGATE_TRY(std::move(journal));
-    CFSGATE_TRY(replay(Replay::Commits::Once));
     return tree_.learn();
-}
-
-/// The newest good snapshot, or the empty tree, in an environment without one.
-Status Start::load_base(const std::vector<std::string>& snapshots) {
-    const StoreIds ids = state_.source().ids;
-    const auto begin_tree = [&]() -> Result<std::unique_ptr<TreeWriter>> {
-        return TreeWriter::make_new(CFSGATE_TRY(lmdb::Transaction::write(tree_.environment())), ids,
-                                    TreeHead{});
-    };
-    for (const std::string& name : snapshots) {
-        auto tree = CFSGATE_TRY(begin_tree());
-        Status added;
-        const auto header = read_snapshot_file(options_.directory + "/" + name,
-                                               [&](const Inode& inode, std::string_view content) {
-                                                   return added = tree->add(inode, content);
-                                               });
-        if (header && header->store_id == ids.store) {
-            tree->set_head(header->head);
-            CFSGATE_TRY(tree->set_all_names_versions(header->head.version));
-            tree->set_journal(header->journal);
-            return tree->commit();
-        }
-        // The new tree cannot be written, and nothing is said of the snapshot.
-        const bool cannot_write = !added && (added.error().code == Errno::NoSpace ||
-                                             added.error().code == Errno::InputOutput);
-        if (cannot_write) return added;
-        log_->error("cannot load snapshot: {}; trying an older snapshot",
-                    header ? name + ": belongs to another store" : header.error().detail);
-        if (header || is_damage(header.error())) bad_snapshots_.push_back(name);
-    }
-    // With records, their versions tell whether they begin with an empty tree.
-    if (!snapshots.empty() && journal_->appended() == Sequence()) {
-        return fail(Errno::Corrupt,
-                    options_.directory + ": no readable snapshot, and the journal is empty");
-    }
-    if (!state_.source().from_empty) {
-        return fail(Errno::Corrupt, options_.directory +
-                                        ": cannot rebuild tree.mdb without a readable snapshot; "
-                                        "restore the directory from a backup");
-    }
-    return CFSGATE_TRY(begin_tree())->commit();
 }
 
 /// From nothing but snapshot and journal.
 Status Start::make_tree(const std::string& file) {
-    bad_snapshots_.clear();
     CFSGATE_TRY(tree_.open(file, true));
-    CFSGATE_TRY(load_base(CFSGATE_TRY(snapshot_files(options_.directory))));
-    CFSGATE_TRY(replay(Replay::Commits::Often));
+    Survey survey = CFSGATE_TRY(survey_names());
+    const RecoveryPlan plan =
+        CFSGATE_TRY(load_planned_base(state_.source(), survey, kStartGoal, tree_.environment()));
+    bad_snapshots_.clear();
+    for (const SurveyedSnapshot& snapshot : survey.snapshots) {
+        if (!snapshot.fault) continue;
+        log_->error("cannot load snapshot: {}; trying an older snapshot", snapshot.fault->detail);
+        if (is_damage(*snapshot.fault)) bad_snapshots_.push_back(snapshot.file);
+    }
+    if (plan.refusal) return tl::unexpected(explain(plan, survey));
+    CFSGATE_TRY(replay(survey, plan, Replay::Commits::Often));
     return tree_.learn();
 }
 
@@ -228,7 +218,7 @@ Status Start::rebuild_tree() {
     {
         const UniqueFd memory(::memfd_create("cfsgate", MFD_CLOEXEC));
         if (!memory.valid()) return made;
-        if (!make_tree("/proc/self/fd/" + std::to_string(memory.get()))) return made;
+        if (!make_tree(descriptor_path(memory.get()))) return made;
         tree_.close();
     }
     CFSGATE_TRY(remove_file(tree_.file()));
@@ -237,35 +227,30 @@ Status Start::rebuild_tree() {
 }
 
 /// Applies the records that the tree lacks.
-Status Start::replay(Replay::Commits commits) {
-    auto replay = CFSGATE_TRY(
+Status Start::replay(const Survey& survey, const RecoveryPlan& plan, Replay::Commits commits) {
+    auto records = CFSGATE_TRY(
         Replay::begin([this] { return tree_.write(); }, commits, options_.map_bytes / 64));
-    Sequence at = replay.tree().journal();
-    CFSGATE_TRY(journal_->read(at, [&](Sequence sequence, std::string_view payload) -> Status {
-        const auto done = replay.add(sequence, payload);
-        if (!done && done.error().code == Errno::NotFound) {
-            return fail(Errno::Corrupt, done.error().detail);
-        }
-        if (!done) return tl::unexpected(done.error());
-        at = sequence;
-        return {};
-    }));
-    if (at < journal_->appended()) {
-        return fail(Errno::Corrupt, "journal record " + std::to_string(at.value() + 1) +
-                                        " is corrupt, and newer records follow it");
+    Status done = replay_records(state_.source(), survey.journal, plan.route.upto, records);
+    if (!done && done.error().code == Errno::NotFound) {
+        return tl::unexpected(journal_gap(plan.route.after.value() + records.count() + 1));
     }
-    CFSGATE_TRY(replay.finish());
-    replayed_ = replay.count();
-    return {};
+    replayed_ = records.count();
+    return done;
 }
 
 // --- Taking into use ---
+
+Status Start::write_snapshot(const TreeReader& tree) {
+    CFSGATE_TRY(state_.announce_files({snapshot_name(tree.journal())}));
+    CFSGATE_TRY(write_snapshot_file(options_.directory, state_.store_id(), tree));
+    return {};
+}
 
 /// The journal's next record follows what the tree has.
 Status Start::begin_journal() {
     const auto view = CFSGATE_TRY(tree_.read());
     if (tree_is_ahead_) {
-        CFSGATE_TRY(write_snapshot_file(options_.directory, state_.store_id(), *view));
+        CFSGATE_TRY(write_snapshot(*view));
     }
     const Status begun = write_journal_on();
     if (!begun && !journal_->failed()) return begun;
@@ -275,7 +260,7 @@ Status Start::begin_journal() {
             "journal is unusable: {}. tree.mdb is intact, so the journal resumes after a new "
             "snapshot; check the kernel log for disk errors",
             begun.error().detail);
-        CFSGATE_TRY(write_snapshot_file(options_.directory, state_.store_id(), *view));
+        CFSGATE_TRY(write_snapshot(*view));
     }
     // The snapshot reached the disk, and not all of the journal before it: what comes next must not
     // look like a part of the snapshot.
@@ -304,7 +289,7 @@ Status Start::take_into_use() {
         CFSGATE_TRY(set_aside(options_.directory, name));
     }
     CFSGATE_TRY(begin_journal());
-    CFSGATE_TRY(remove_leftovers(options_.directory));
+    CFSGATE_TRY(delete_temporary_files(options_.directory));
     drop_new_store(options_.directory);
     return state_.begin_use(journal_->mark());
 }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // From the files of a state directory to a store in service, in two halves. The first one only looks: a
 // start that is refused leaves every file as it was, so that the next one, which systemd begins by
-// itself, and a repair find the same. The second one changes what the rule in files/layout.h says.
+// itself, and a repair find the same. The second one changes files. recovery/plan.h decides.
 #pragma once
 
 #include <cstdint>
@@ -15,6 +15,7 @@
 #include "store/files/journal.h"
 #include "store/live/live_state.h"
 #include "store/live/live_tree.h"
+#include "store/recovery/plan.h"
 
 namespace cfsgate::store {
 
@@ -45,12 +46,13 @@ private:
     Status trust_tree();
     bool can_do_without(const Error& journal) const;
     Status look_at_trusted_tree();
-    Result<Sequence> replay_what_is_readable(Sequence from, Sequence upto);
     JournalOptions journal_options();
-    Status load_base(const std::vector<std::string>& snapshots);
+    Result<Survey> survey_names() const;
+    Error explain(const RecoveryPlan& plan, const Survey& survey) const;
     Status make_tree(const std::string& file);
     Status rebuild_tree();
-    Status replay(Replay::Commits commits);
+    Status replay(const Survey& survey, const RecoveryPlan& plan, Replay::Commits commits);
+    Status write_snapshot(const TreeReader& tree);
     Status begin_journal();
     Status write_journal_on();
 

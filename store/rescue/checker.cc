@@ -11,11 +11,12 @@
 #include "store/files/journal_reader.h"
 #include "store/files/snapshot.h"
 #include "store/files/state_file.h"
-#include "store/history/snapshots.h"
 #include "store/model/digest.h"
 #include "store/model/limits.h"
 #include "store/model/name.h"
 #include "store/model/path.h"
+#include "store/recovery/leftovers.h"
+#include "store/recovery/plan.h"
 #include "store/tree/tables.h"
 
 namespace cfsgate::store {
@@ -165,13 +166,13 @@ bool holds_nothing(const std::string& path) {
 /// The journal alone: every segment's records, their order, and the versions that they claim.
 /// `held`: what a snapshot holds; records up to there may be missing, since the store goes on behind
 /// a snapshot when the journal has lost its end. `*last`: where the journal has got to.
-Status check_journal(const std::string& directory, const StateFile& state, Sequence held,
-                     CheckReport& report, Sequence* last) {
-    const JournalReader journal = CFSGATE_TRY(JournalReader::open(directory, state.ids.store));
+Status check_journal(const std::string& directory, const StateFile& state,
+                     const std::vector<std::uint64_t>& numbers, Sequence held, CheckReport& report,
+                     Sequence* last) {
+    const auto journal = CFSGATE_TRY(JournalReader::open(directory, state.ids.store, numbers));
     const JournalMark known = state.journal;
     std::uint64_t expected = 0;
     std::uint64_t version = 0;
-    const auto numbers = CFSGATE_TRY(segment_numbers(directory));
     for (std::size_t i = 0; i < numbers.size(); ++i) {
         const std::string path = segment_path(directory, numbers[i]);
         const auto say = [&](const std::string& what) { report.findings.push_back({path, what}); };
@@ -229,6 +230,31 @@ Status check_journal(const std::string& directory, const StateFile& state, Seque
     return {};
 }
 
+/// Checks the snapshots and the journal, and that they could rebuild the tree. Returns the last record.
+Result<Sequence> check_history(const std::string& directory, const StateFile& state,
+                               const std::vector<std::string>& ignored, CheckReport& report) {
+    Survey survey = CFSGATE_TRY(survey_store(directory, state, SurveyDepth::Headers, ignored));
+    Sequence held;
+    for (SurveyedSnapshot& snapshot : survey.snapshots) {
+        note_snapshot_read(snapshot, state.ids.store,
+                           read_snapshot_file(directory + "/" + snapshot.file, nullptr));
+        if (snapshot.fault) report.findings.push_back({snapshot.file, snapshot.fault->detail});
+        if (snapshot.verified && snapshot.automatic) held = std::max(held, snapshot.at);
+        report.snapshots += 1;
+    }
+    Sequence last;
+    const auto numbers = CFSGATE_TRY(segment_numbers_except(directory, ignored));
+    CFSGATE_TRY(check_journal(directory, state, numbers, held, report, &last));
+    const RecoveryGoal goal{.upto = std::max(last, held), .automatic_only = true};
+    if (report.findings.empty() && plan_recovery(survey, goal).refusal) {
+        report.findings.push_back(
+            {"the journal",
+             "does not continue from any snapshot, so tree.mdb cannot be rebuilt after a power "
+             "failure"});
+    }
+    return last;
+}
+
 }  // namespace
 
 Result<CheckReport> check_tree(const ReadView& view) {
@@ -262,16 +288,17 @@ Result<CheckReport> check_directory(const std::string& directory) {
     }
     report.state = state.clean() ? "clean" : "in use";
 
-    Sequence last;
-    Sequence held;
-    for (const SnapshotFile& snapshot : CFSGATE_TRY(list_snapshots(directory))) {
-        const auto header = read_snapshot_file(directory + "/" + snapshot.file, nullptr);
-        if (!header) report.findings.push_back({snapshot.file, header.error().detail});
-        if (header && snapshot.kind == SnapshotKind::Automatic)
-            held = std::max(held, header->journal);
-        report.snapshots += 1;
+    const LeftoverPlan leftovers = CFSGATE_TRY(inspect_leftovers(directory));
+    if (leftovers.action == LeftoverAction::Refuse) {
+        report.findings.push_back({kStateFileName, leftover_refusal(directory, leftovers).detail});
+        return report;
     }
-    CFSGATE_TRY(check_journal(directory, state, held, report, &last));
+    const Sequence last = CFSGATE_TRY(check_history(directory, state, leftovers.files, report));
+    for (const std::string& name : leftovers.files) {
+        report.findings.push_back(
+            {name, "is not part of the unpacked archive; the next start sets it aside"});
+    }
+    if (!leftovers.files.empty() && !state.clean()) return report;  // tree.mdb will be rebuilt
 
     const bool trusted = state.clean() || state.boot_id == system_boot_id();
     if (!trusted) {

@@ -7,15 +7,11 @@
 #include <vector>
 
 #include "store/base/result.h"
+#include "store/recovery/finding.h"
 
 namespace cfsgate::store {
 
 class ReadView;
-
-struct Finding {
-    std::string where;  ///< a path, an inode, or a file of the state directory
-    std::string what;
-};
 
 struct CheckReport {
     std::vector<Finding> findings;  ///< empty: clean

@@ -12,6 +12,7 @@
 #include "store/files/layout.h"
 #include "store/files/new_store.h"
 #include "store/model/corosync_conf.h"
+#include "store/recovery/leftovers.h"
 
 namespace cfsgate::store {
 namespace {
@@ -171,6 +172,11 @@ Result<RepairReport> repair(const std::string& directory, const std::string& fol
         if (!aside->empty()) report.finished->report = read_report(directory + "/" + *aside);
     }
     report.found = CFSGATE_TRY(salvage(directory, options.salvage));
+    if (report.found.has_leftovers && !report.found.is_well()) {
+        // They must not look like part of the repaired store.
+        CFSGATE_TRY(resolve_leftovers(directory, Keep::Archive, options.before_step));
+        report.found = CFSGATE_TRY(salvage(directory, options.salvage));
+    }
     report.version = report.found.tree.head.version;
     if (report.found.is_well()) return report;
     report.version = make_plan(report.found).head.version;

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "store/files/state_file.h"
+#include "store/recovery/plan.h"
 #include "store/rescue/saved_tree.h"
 
 namespace cfsgate::store {
@@ -23,8 +24,6 @@ struct SalvageOptions {
 struct Salvage {
     SavedTree tree;      ///< the newest good one, mended
     std::string source;  ///< of what it was made, in words
-    /// tree.mdb as it is, or only lacking the journal's last records: a start would use it.
-    bool is_tree_file = false;
 
     StateFile state;  ///< as read, or put together from what the other files say
     bool state_known = false;
@@ -33,6 +32,7 @@ struct Salvage {
     Mending mending;                  ///< what was wrong with the tree
     std::vector<Finding> lost;        ///< changes that nothing has any more
     std::vector<std::string> unused;  ///< files that cannot belong to a good store any more
+    bool has_leftovers = false;       ///< newer files were ignored in favor of an unpacked archive
     Sequence last_known;              ///< the last journal record that anything tells of
     Version newest_known;             ///< the newest version of the tree that anything tells of
     std::uint64_t last_segment = 0;   ///< the highest number of a segment
@@ -42,8 +42,13 @@ struct Salvage {
     bool loses_something() const { return !lost.empty() || !mending.taken_out.empty(); }
 };
 
-/// The caller has seen to it that nobody uses the directory. Errors: NotFound where there is no
-/// store; Corrupt where no tree can be had at all; InputOutput and what the system says.
+/// The newest tree. The caller has seen to it that nobody uses the directory. Errors: NotFound where
+/// there is no store; Corrupt where no tree can be had at all, or only with a loss that `loss` does not
+/// accept; leftover_refusal(); InputOutput and what the system says.
+Result<Salvage> read_stopped_store(const std::string& directory, Loss loss,
+                                   const SalvageOptions& options = {});
+
+/// read_stopped_store() that accepts any loss.
 Result<Salvage> salvage(const std::string& directory, const SalvageOptions& options = {});
 
 }  // namespace cfsgate::store

@@ -135,6 +135,13 @@ cfsgate_test(store_test
     store/tree/lock_leases_test.cc
   LIBRARIES cfsgate_store cfsgate_test_support)
 
+cfsgate_test(store_recovery_test
+  SOURCES
+    store/recovery/deletion_test.cc
+    store/recovery/leftovers_test.cc
+    store/recovery/plan_test.cc
+  LIBRARIES cfsgate_store cfsgate_test_support)
+
 cfsgate_test(store_history_test
   SOURCES
     store/history/change_feed_test.cc

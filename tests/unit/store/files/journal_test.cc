@@ -477,22 +477,27 @@ TEST_F(JournalTest, ARecordOfAnotherChainDoesNotFollow) {
     EXPECT_EQ(take(scan_segment(directory.path(), 1, 77, nullptr)).records, 1U);
 }
 
-TEST_F(JournalTest, PruneKeepsWhatIsNeeded) {
+TEST_F(JournalTest, ContinuesAfterItsOldestSegmentsWereDeleted) {
     const auto journal = open();
     for (int i = 0; i < 10; ++i) append(*journal, std::string(3000, 'x'));
     ASSERT_EQ(journal->segment_count(), 10U);
-    take(journal->prune(Sequence(0), 0, INT64_MAX));
-    EXPECT_EQ(journal->segment_count(), 10U) << "needed behind record 0";
-    take(journal->prune(Sequence(4), 0, INT64_MIN));
+    for (std::uint64_t number = 1; number <= 4; ++number) std::filesystem::remove(segment(number));
+    journal->forget_segments(4);
     EXPECT_EQ(journal->segment_count(), 6U);
     EXPECT_EQ(read(*journal, 4).size(), 6U);
-    take(journal->prune(Sequence(10), 4 * 4096, INT64_MIN));
-    EXPECT_EQ(journal->segment_count(), 4U) << "bytes to keep";
-    take(journal->prune(Sequence(10), UINT64_MAX, INT64_MAX));
-    EXPECT_EQ(journal->segment_count(), 1U) << "the one that is written stays";
-    EXPECT_EQ(take(segment_numbers(directory.path())), std::vector<std::uint64_t>{10});
     append(*journal, "next");
     EXPECT_EQ(open()->appended(), Sequence(11));
+}
+
+/// An archiver can copy the spare while it becomes a segment.
+TEST_F(JournalTest, DoesNotUseAnInheritedSpareThatContainsRecords) {
+    for (const auto journal = open(); journal->segment_count() < 2;) {
+        append(*journal, std::string(3000, 'x'));
+        if (journal->segment_count() == 2) append(*journal, "stale");
+    }
+    std::filesystem::rename(segment(2), directory.file("spare.journal"));
+    append(*open(), std::string(3000, 'x'));
+    EXPECT_EQ(open()->appended(), Sequence(2));
 }
 
 TEST_F(JournalTest, FlushesRunBesideTheWriter) {

@@ -5,6 +5,7 @@
 
 #include <gtest/gtest.h>
 
+#include "store/files/layout.h"
 #include "store/lmdb/environment.h"
 #include "tests/support/store_directory.h"
 #include "tests/support/vectors.h"
@@ -68,7 +69,7 @@ TEST_F(SnapshotTest, TheWholeTreeComesBack) {
     EXPECT_EQ(header.store_id, 7U);
     EXPECT_EQ(header.journal, Sequence(1234));
     EXPECT_EQ(header.entries, entries.size());
-    EXPECT_EQ(take(snapshot_files(directory.path())), std::vector<std::string>{name});
+    EXPECT_EQ(take(history_files(directory.path())), std::vector<std::string>{name});
 }
 
 TEST_F(SnapshotTest, DamageAnywhereIsFoundBeforeTheFirstEntry) {
@@ -94,14 +95,14 @@ TEST_F(SnapshotTest, DamageAnywhereIsFoundBeforeTheFirstEntry) {
     EXPECT_TRUE(refused(whole + "x"));
 }
 
-TEST_F(SnapshotTest, TheNewestComesFirstAndLeftoversAreNone) {
+TEST_F(SnapshotTest, TheListIsSortedAndOmitsUnfinishedFiles) {
     for (const char* name : {"snapshot.00000000000000000009", "snapshot.00000000000000000100",
                              "new.snapshot.00000000000000000500"}) {
         test::write_file(directory.file(name), "");
     }
-    EXPECT_EQ(take(snapshot_files(directory.path())),
-              (std::vector<std::string>{"snapshot.00000000000000000100",
-                                        "snapshot.00000000000000000009"}));
+    EXPECT_EQ(take(history_files(directory.path())),
+              (std::vector<std::string>{"snapshot.00000000000000000009",
+                                        "snapshot.00000000000000000100"}));
 }
 
 TEST_F(SnapshotTest, OfOneThatCannotBeFinishedNothingIsLeft) {

@@ -220,7 +220,8 @@ TEST_F(HistoryReadTest, AStoreThatNobodyUsesHasTheSamePast) {
 TEST_F(HistoryReadTest, LeftoversOfAnEndInTheMiddleGoAtTheStart) {
     std::filesystem::create_directory(directory.file("past.abcdef"));
     test::write_file(directory.file("past.abcdef/tree.mdb"), "secret");
-    for (const char* name : {"new.snapshot.1", "new.named.x.snapshot.1", "new.journal.1"}) {
+    for (const char* name :
+         {"new.snapshot.1", "new.named.x.snapshot.1", "new.journal.000000000001"}) {
         test::write_file(directory.file(name), "secret");
     }
     restart();
