@@ -22,8 +22,6 @@
 namespace cfsgate::gateway::ipc {
 namespace {
 
-constexpr std::size_t kRingBytes = kMessageBytesMax + 4096;  // what the client maps
-constexpr std::uint32_t kRingWords = kRingBytes / 4;
 // The client sets these lengths again. A file with another one would lose or gain a page then.
 constexpr std::size_t kRequestRingHeaderBytes = 8252;
 constexpr std::size_t kResponseRingHeaderBytes = 8248;
@@ -67,6 +65,10 @@ struct Semaphore {
     }
 };
 
+/// The client library sizes the file itself: the largest message and a margin, in whole pages.
+std::size_t ring_bytes() { return kMessageBytesMax + page_bytes(); }
+std::uint32_t ring_words() { return static_cast<std::uint32_t>(ring_bytes() / 4); }
+
 std::uint32_t words_for(std::size_t bytes) { return static_cast<std::uint32_t>((bytes + 3) / 4); }
 
 }  // namespace
@@ -91,7 +93,7 @@ Result<std::unique_ptr<Ring>> Ring::make(const std::string& base, Kind kind, Own
     const std::size_t header_bytes =
         kind == Kind::Request ? kRequestRingHeaderBytes : kResponseRingHeaderBytes;
     auto header = CFSGATE_TRY(SharedFile::make(base + "-header", header_bytes, 1, owner));
-    auto data = CFSGATE_TRY(SharedFile::make(base + "-data", kRingBytes, 2, owner));
+    auto data = CFSGATE_TRY(SharedFile::make(base + "-data", ring_bytes(), 2, owner));
     std::unique_ptr<Ring> ring(new Ring(std::move(header), std::move(data)));
     if (!ring->recycle()) return fail(Errno::InputOutput, base + ": modified during creation");
     return ring;
@@ -102,8 +104,8 @@ std::uint32_t* Ring::words() const { return reinterpret_cast<std::uint32_t*>(dat
 
 void Ring::advance(std::size_t message_bytes) {
     const std::uint32_t end = position_ + kMessageWords + words_for(message_bytes);
-    used_ = std::min(std::max(used_, end), kRingWords);
-    position_ = end % kRingWords;
+    used_ = std::min(std::max(used_, end), ring_words());
+    position_ = end % ring_words();
 }
 
 bool Ring::take(std::string& message) {
@@ -124,8 +126,8 @@ bool Ring::take(std::string& message) {
 bool Ring::put(std::string_view head, std::string_view payload) {
     const std::size_t bytes = head.size() + payload.size();
     const std::uint32_t unread =
-        (position_ + kRingWords - load(header().read) % kRingWords) % kRingWords;
-    if (bytes > kMessageBytesMax || unread + kMessageWords + 1 + words_for(bytes) > kRingWords) {
+        (position_ + ring_words() - load(header().read) % ring_words()) % ring_words();
+    if (bytes > kMessageBytesMax || unread + kMessageWords + 1 + words_for(bytes) > ring_words()) {
         return false;
     }
     std::uint32_t* const at = words() + position_;
@@ -150,7 +152,7 @@ bool Ring::recycle() {
     position_ = used_ = 0;
     std::memset(header_->memory(), 0, sizeof(Header));
     Header& fresh = header();
-    fresh.words = kRingWords;
+    fresh.words = ring_words();
     copy_path(header_->path(), fresh.header_path);
     copy_path(data_->path(), fresh.data_path);
     fresh.references = 1;

@@ -16,7 +16,6 @@
 namespace cfsgate::gateway::ipc {
 namespace {
 
-constexpr std::size_t kPageBytes = 4096;
 constexpr std::size_t kHugePageBytes = 2UL << 20;
 
 /// The signal handler may take no lock, so the table has a fixed size and is never moved. Slot 0 is
@@ -81,6 +80,8 @@ void join_pages(int fd) {
 
 }  // namespace
 
+std::size_t page_bytes() { return static_cast<std::size_t>(::getpagesize()); }
+
 Status survive_cut_files() {
     struct sigaction action {};
     action.sa_sigaction = on_bus_error;
@@ -117,7 +118,7 @@ Result<std::unique_ptr<SharedFile>> SharedFile::make(std::string path, std::size
 }
 
 Status SharedFile::map(int copies) {
-    const std::size_t stride = (bytes_ + kPageBytes - 1) / kPageBytes * kPageBytes;
+    const std::size_t stride = (bytes_ + page_bytes() - 1) / page_bytes() * page_bytes();
     const std::size_t all = stride * static_cast<std::size_t>(copies);
     slot_ = take_slot();
     if (slot_ == 0) return fail(Errno::Busy, path_ + ": too many shared files");

@@ -21,6 +21,8 @@ struct Owner {
     auto operator<=>(const Owner&) const = default;
 };
 
+std::size_t page_bytes();
+
 /// Reading behind the end of a file that was cut short raises SIGBUS. From now on private memory then
 /// takes the place of a SharedFile's, and the daemon goes on. Every other SIGBUS goes to whoever was
 /// there before. To be called before the first file is made, and after other handlers are in place.

@@ -6,7 +6,7 @@
 // FAULT_BOOT_ID names a file that is read in the place of the kernel's boot id: a machine that was
 // switched off. FAULT_MAP_BYTES: the size of LMDB's map, whatever the daemon asks for. FAULT_NO_IPV6: a
 // kernel without IPv6.
-// FAULT_PAGE_BYTES: the page size that libfuse sees.
+// FAULT_PAGE_BYTES: the page size that libfuse and the daemon see. FAULT_SYSCONF_PAGE_BYTES: that of libqb.
 // FAULT_UNLOGGED_FALLOCATE: a file keeps only the size that writes gave it, as on OpenZFS after a
 // power failure.
 #define _GNU_SOURCE
@@ -115,6 +115,13 @@ int posix_fallocate64(int fd, off64_t offset, off64_t bytes) {
 int getpagesize(void) {
     const char* asked = getenv("FAULT_PAGE_BYTES");
     return asked != NULL ? atoi(asked) : (int)sysconf(_SC_PAGESIZE);
+}
+
+long __sysconf(int name);
+
+long sysconf(int name) {
+    const char* asked = name == _SC_PAGESIZE ? getenv("FAULT_SYSCONF_PAGE_BYTES") : NULL;
+    return asked != NULL ? atol(asked) : __sysconf(name);
 }
 
 int socket(int family, int type, int protocol) {

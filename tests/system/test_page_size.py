@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The mount on hosts with large pages, such as arm64. libfuse derives its limits from the size."""
+"""Hosts with large pages, such as arm64. libfuse and libqb derive their limits from the size."""
 import os
+import sys
 
 import pytest
 
@@ -16,3 +17,28 @@ def test_the_mount_works_with_large_pages(make_daemon, tmp_path, kibibytes):
         with open(daemon.path("largest"), "wb") as file:
             file.write(content)
         assert daemon.get("largest") == content
+
+
+# Reads a file repeatedly over one connection, so that a response wraps around the end of the ring.
+READ_OVER_IPC = """
+import sys
+from ipc_client import Client
+with Client(sys.argv[1]) as client, open(sys.argv[2], "rb") as file:
+    expected = file.read()
+    for _ in range(10):
+        assert client.config("large") == expected
+"""
+
+
+@pytest.mark.parametrize("kibibytes", [16, 64])
+def test_ipc_works_with_large_pages(make_daemon, tmp_path, kibibytes):
+    page = str(kibibytes * 1024)
+    service = f"cfsgate-test-{os.getpid()}"
+    environment = {**disks.Faults(tmp_path).environment, "FAULT_PAGE_BYTES": page}
+    with make_daemon(environment=environment,
+                     arguments=["--ipc", service, "--rrd-dir", str(tmp_path)]) as daemon:
+        cfs.write(daemon.path("large"), os.urandom(300_000))
+        client = {"LD_PRELOAD": cfs.program("fault_shim.so"), "FAULT_SYSCONF_PAGE_BYTES": page,
+                  "PYTHONPATH": cfs.HERE, "PYTHONDONTWRITEBYTECODE": "1"}
+        cfs.run(sys.executable, "-c", READ_OVER_IPC, service, daemon.path("large"), env=client,
+                check=True)
