@@ -231,7 +231,7 @@ def test_the_unit(host):
 
     # A start that is refused is tried again, also after a while; then less often.
     assert host.fails(f"chmod o+w {STATE}; systemctl start {unit}")
-    tries_on = f"journalctl -b -u {unit} | grep 'next attempt is in [5-9] s'"
+    tries_on = f"journalctl -b -u {unit} | grep 'retrying in [5-9] s'"
     cfs.wait_for(lambda: not host.fails(tries_on), "it tries on", 120)
     host(f"chmod o-w {STATE}")
     host.await_state(unit, "active")
@@ -359,6 +359,7 @@ def test_the_mount_by_nfs(host):
     # install for minutes.
     host("dpkg-deb -x /var/cache/apt/archives/nfs-common_*.deb /root/nfs")
     host("find /root/nfs -name '*mount.nfs' -exec cp -P {} /sbin/ ';'; echo 'tcp 6 TCP' >>/etc/protocols")
+    host("sed -i '1i nfs-port = 12049' /etc/cfsgate/cfsgate.conf; systemctl restart cfsgated")
     host("echo first >/etc/pve/file; systemctl enable --now srv-pve.mount")
     assert host.mounted("/srv/pve") == "nfs"
     assert host("cat /srv/pve/file") == "first"
