@@ -77,6 +77,8 @@ OURS = {
     "gateway/daemon/handover/": ["store/base/", "gateway/fuse/mount.h", "gateway/daemon/probe.h",
                                  "gateway/daemon/exit_codes.h", "gateway/daemon/stop_signals.h",
                                  "gateway/daemon/handover/machine.h"],
+    "gateway/daemon/startup/": ["store/", "replication/", "gateway/control/responses.h",
+                                "gateway/file_system/await.h"],
     "gateway/daemon/": ["store/", "replication/", "gateway/"],
     "clients/": ["store/", "clients/cluster/", "gateway/control/requests.h",
                  "gateway/control/responses.h"],
@@ -88,7 +90,8 @@ OURS = {
     "tests/": ["store/", "replication/", "gateway/", "clients/", "tests/"],
 }
 # The commands read the old database through its own interface, and LMDB not at all.
-NEVER = {"clients/": ["store/lmdb/"], "gateway/control/": ["store/lmdb/"],
+NEVER = {"gateway/daemon/startup/": ["store/lmdb/"],
+         "clients/": ["store/lmdb/"], "gateway/control/": ["store/lmdb/"],
          "gateway/daemon/": ["store/lmdb/"], "gateway/membership/": ["store/lmdb/"]}
 for position, directory in enumerate(CLUSTER_LAYERS):
     NEVER[f"clients/cluster/{directory}/"] = [
