@@ -8,13 +8,10 @@
 #include <string_view>
 #include <vector>
 
+#include "store/base/process.h"
 #include "store/base/result.h"
-#include "store/base/unique_fd.h"
 
 namespace cfsgate::clients {
-
-/// An unnamed file that holds what a program reads or prints, so that neither side blocks.
-Result<UniqueFd> make_memory_file(std::string_view content = {});
 
 enum class Messages : std::uint8_t { Show, Hide };  ///< what the program prints on stderr
 
@@ -23,16 +20,7 @@ enum class Messages : std::uint8_t { Show, Hide };  ///< what the program prints
 Result<int> run_program(const std::vector<std::string>& words, std::chrono::seconds limit,
                         Messages messages);
 
-struct ProgramOutput {
-    int code = 0;
-    std::string output;
-    std::string errors;
-};
-/// The same with this input, and with all that it prints.
-Result<ProgramOutput> read_program(const std::vector<std::string>& words,
-                                   std::chrono::seconds limit, std::string_view input = {});
-
-/// The same for as long as it wants. All that it prints goes to `say` as it comes, and is `output`.
+/// Runs it without a time limit. All that it prints goes to `say` as it comes, and is `output`.
 Result<ProgramOutput> follow_program(const std::vector<std::string>& words, std::string_view input,
                                      const std::function<void(std::string_view)>& say);
 

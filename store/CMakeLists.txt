@@ -13,6 +13,7 @@ add_library(cfsgate_base STATIC
   base/log.cc
   base/mailbox.cc
   base/mount_table.cc
+  base/process.cc
   base/quoting.cc
   base/reading.cc
   base/result.cc

@@ -142,9 +142,8 @@ private:
     }
 
     static json run(const CommandCall& call, const Tasks::Say& say) {
-        const auto done = call.prints_json
-                              ? clients::read_program(call.words, kForQuietCommand, call.input)
-                              : clients::follow_program(call.words, call.input, say);
+        const auto done = call.prints_json ? read_program(call.words, kForQuietCommand, call.input)
+                                           : clients::follow_program(call.words, call.input, say);
         if (!done) return {{"ok", false}, {"error", done.error().detail}};
         return {
             {"ok", true}, {"code", done->code}, {"output", done->output}, {"errors", done->errors}};

@@ -3,22 +3,15 @@
 
 #include <dirent.h>
 #include <fcntl.h>
-#include <poll.h>
-#include <spawn.h>
 #include <sys/statvfs.h>
 #include <sys/syscall.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
-#include <array>
 #include <cerrno>
 #include <climits>
 #include <csignal>
 #include <memory>
-
-#include "store/base/free_signals.h"
-
-extern char** environ;
+#include <utility>
 
 namespace cfsgate::gateway::daemon {
 namespace {
@@ -40,28 +33,8 @@ Probe probe_mount(const std::string& mount_point) {
     return ::statvfs(mount_point.c_str(), &statistics) == 0 ? Probe::Answers : from_errno(errno);
 }
 
-/// Starts this program anew with the request; 0 where that failed.
-pid_t spawn(const char* request, const std::string& path) {
-    const FreeSignals signals;
-    std::string program = "cfsgated";
-    std::string first = request;
-    std::string second = path;
-    std::array<char*, 4> arguments{program.data(), first.data(), second.data(), nullptr};
-    pid_t child = 0;
-    const int error =
-        ::posix_spawn(&child, "/proc/self/exe", nullptr, signals.get(), arguments.data(), environ);
-    return error == 0 ? child : 0;
-}
-
-/// False when the child still runs after `time`.
-bool wait_for_end(const UniqueFd& process, std::chrono::milliseconds time) {
-    pollfd entry{.fd = process.get(), .events = POLLIN, .revents = 0};
-    return ::poll(&entry, 1, static_cast<int>(time.count())) > 0;
-}
-
-Probe to_probe(int wait_status) {
-    if (!WIFEXITED(wait_status)) return Probe::Failed;
-    switch (WEXITSTATUS(wait_status)) {
+Probe to_probe(int exit_code) {
+    switch (exit_code) {
         case 0: return Probe::Answers;
         case 2: return Probe::NotEmpty;
         case 3: return Probe::Dead;
@@ -95,8 +68,11 @@ std::optional<int> run_as_probe(const std::vector<std::string>& arguments) {
 Prober::~Prober() { reap(); }
 
 bool Prober::reap() {
-    if (child_ != 0 && ::waitpid(child_, nullptr, WNOHANG) == 0) return false;
-    child_ = 0;
+    if (child_) {
+        const auto code = child_->wait_for({});
+        if (!code && code.error().code == Errno::TimedOut) return false;
+    }
+    child_.reset();
     return true;
 }
 
@@ -104,18 +80,11 @@ Probe Prober::run(const char* request, const std::string& path,
                   std::chrono::milliseconds deadline) {
     constexpr std::chrono::milliseconds kKillTime{100};
     if (!reap()) return Probe::NoAnswer;
-    child_ = spawn(request, path);
-    if (child_ == 0) return Probe::NoAnswer;
-    const UniqueFd process(static_cast<int>(::syscall(SYS_pidfd_open, child_, 0U)));
-    if (wait_for_end(process, deadline)) {
-        int status = 0;
-        ::waitpid(child_, &status, 0);
-        child_ = 0;
-        return to_probe(status);
-    }
-    ::kill(child_, SIGKILL);
-    wait_for_end(process, kKillTime);
-    reap();
+    auto child = ChildProcess::start({"cfsgated", request, path},
+                                     {.program = "/proc/self/exe", .reset_signals = true});
+    if (!child) return Probe::NoAnswer;
+    if (const auto code = child->wait_for(deadline)) return to_probe(*code);
+    if (!child->kill(SIGKILL, kKillTime)) child_ = std::move(*child);
     return Probe::NoAnswer;
 }
 

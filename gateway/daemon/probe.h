@@ -10,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include "store/base/process.h"
 #include "store/base/result.h"
 #include "store/base/unique_fd.h"
 
@@ -50,7 +51,7 @@ public:
 private:
     bool reap();
 
-    pid_t child_ = 0;  // 0: none
+    std::optional<ChildProcess> child_;  ///< one that has outlasted SIGKILL
 };
 
 }  // namespace cfsgate::gateway::daemon

@@ -2,8 +2,6 @@
 #include "gateway/membership/corosync_conf.h"
 
 #include <fcntl.h>
-#include <spawn.h>
-#include <sys/wait.h>
 
 #include <algorithm>
 #include <cerrno>
@@ -14,6 +12,8 @@
 
 #include "gateway/net/own_address.h"
 #include "store/base/files.h"
+#include "store/base/process.h"
+#include "store/base/quoting.h"
 #include "store/model/corosync_conf.h"
 #include "store/model/digest.h"
 
@@ -22,6 +22,7 @@ namespace {
 
 constexpr std::string_view kName = "corosync.conf";
 constexpr std::chrono::seconds kBeforeReload{1};
+constexpr std::chrono::seconds kReloadTimeout{60};
 constexpr std::size_t kFileBytesMax = 1UL << 20;
 
 /// The digest of a text but for its version: a text that a command has taken back comes with another one.
@@ -146,28 +147,16 @@ void CorosyncConf::update(bool notify) const {
 /// corosync then reads it again on all nodes.
 void CorosyncConf::reload() const {
     std::this_thread::sleep_for(kBeforeReload);  // the other nodes write theirs meanwhile
-    std::string program = "corosync-cfgtool";
-    std::string option = "-R";
-    char* const arguments[] = {program.data(), option.data(), nullptr};
-    posix_spawn_file_actions_t actions{};
-    ::posix_spawn_file_actions_init(&actions);
-    for (const int fd : {0, 1, 2}) {
-        ::posix_spawn_file_actions_addopen(&actions, fd, "/dev/null", O_RDWR, 0);
-    }
-    pid_t child = 0;
-    const int spawned =
-        ::posix_spawnp(&child, program.c_str(), &actions, nullptr, arguments, environ);
-    ::posix_spawn_file_actions_destroy(&actions);
-    int status = 0;
-    while (spawned == 0 && ::waitpid(child, &status, 0) < 0 && errno == EINTR) continue;
-    if (spawned != 0) {
+    const auto done = read_program({"corosync-cfgtool", "-R"}, kReloadTimeout, {},
+                                   {.reset_signals = true, .close_descriptors = true});
+    if (!done) {
         log_->error("cannot run corosync-cfgtool -R: {}; corosync keeps its previous configuration",
-                    std::generic_category().message(spawned));
-    } else if (status != 0) {
+                    done.error().detail);
+    } else if (done->code != 0) {
         log_->error(
-            "corosync-cfgtool -R failed with status {}; corosync may still use its previous "
+            "corosync-cfgtool -R failed with status {}: {}; corosync may still use its previous "
             "configuration",
-            status);
+            done->code, printable(done->errors.substr(0, done->errors.find('\n'))));
     }
 }
 

@@ -2,11 +2,6 @@
 #include "gateway/membership/invite_listener.h"
 
 #include <fcntl.h>
-#include <poll.h>
-#include <spawn.h>
-#include <sys/mman.h>
-#include <sys/syscall.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -19,11 +14,8 @@
 #include <vector>
 
 #include "store/base/contain.h"
-#include "store/base/free_signals.h"
 #include "store/base/json.h"
 #include "store/model/invitations.h"
-
-extern char** environ;
 
 namespace cfsgate::gateway::daemon {
 namespace {
@@ -32,7 +24,7 @@ using Clock = std::chrono::steady_clock;
 
 constexpr std::chrono::seconds kBetweenLooks{1};
 constexpr std::chrono::seconds kBeforeAnotherStart{2};
-constexpr int kToEndMs = 2000;
+constexpr std::chrono::seconds kToEnd{2};
 
 /// A file that is no invitation, such as one that is just being written, never holds.
 bool is_valid_invitation(std::string_view content, std::time_t now) {
@@ -89,8 +81,9 @@ InviteListener::InviteListener(const store::Store& store, Options options, Logge
 }
 
 void InviteListener::look() {
-    int status = 0;
-    if (process_ && ::waitpid(process_->id, &status, WNOHANG) == process_->id) note_end(status);
+    if (process_) {
+        if (const auto code = process_->child.wait_for({})) note_end(*code);
+    }
     const auto certificate = wanted_certificate();
     if (!certificate) return;  // the store has said why
     if (process_ && *certificate != certificate_) {
@@ -117,8 +110,8 @@ Result<std::optional<Version>> InviteListener::wanted_certificate() const {
 void InviteListener::start() {
     auto process = spawn();
     if (!process) {
-        log_->error("join listener failed to start: {}: {}; hosts cannot join through this node",
-                    options_.program, process.error().detail);
+        log_->error("join listener failed to start: {}; hosts cannot join through this node",
+                    process.error().detail);
         next_start_ = Clock::now() + kBeforeAnotherStart;
         return;
     }
@@ -130,44 +123,34 @@ Result<InviteListener::Process> InviteListener::spawn() const {
     std::array<int, 2> ends{};
     if (::pipe2(ends.data(), O_CLOEXEC) != 0) return fail_posix(errno, "pipe");
     const UniqueFd its_input(ends[0]);
-    Process process{.input = UniqueFd(ends[1]),
-                    .errors = UniqueFd(::memfd_create("cfsgate-invite", MFD_CLOEXEC))};
-    posix_spawn_file_actions_t actions{};
-    ::posix_spawn_file_actions_init(&actions);
-    ::posix_spawn_file_actions_adddup2(&actions, its_input.get(), STDIN_FILENO);
-    ::posix_spawn_file_actions_adddup2(&actions, process.errors.get(), STDOUT_FILENO);
-    ::posix_spawn_file_actions_adddup2(&actions, process.errors.get(), STDERR_FILENO);
-    // /dev/fuse among the daemon's would keep a dead mount alive.
-    ::posix_spawn_file_actions_addclosefrom_np(&actions, STDERR_FILENO + 1);
-    const FreeSignals signals;
-    std::string program = options_.program;
-    std::string node = options_.node;
-    std::string place = options_.place;
-    std::array<char*, 4> words{program.data(), node.data(), place.data(), nullptr};
-    const int error =
-        ::posix_spawn(&process.id, program.c_str(), &actions, signals.get(), words.data(), environ);
-    ::posix_spawn_file_actions_destroy(&actions);
-    if (error != 0) return fail_posix(error, "start");
-    return process;
+    UniqueFd input(ends[1]);
+    UniqueFd errors = CFSGATE_TRY(make_memory_file());
+    const ProcessOptions options{.input = its_input.get(),
+                                 .output = errors.get(),
+                                 .errors = errors.get(),
+                                 .reset_signals = true,
+                                 .close_descriptors = true};
+    ChildProcess child = CFSGATE_TRY(
+        ChildProcess::start({options_.program, options_.node, options_.place}, options));
+    return Process{std::move(child), std::move(input), std::move(errors)};
 }
 
 /// Closes its input, and ends it by force if that is not enough.
 void InviteListener::stop() {
     process_->input.reset();
-    const UniqueFd end(static_cast<int>(::syscall(SYS_pidfd_open, process_->id, 0U)));
-    pollfd entry{.fd = end.get(), .events = POLLIN, .revents = 0};
-    if (::poll(&entry, 1, kToEndMs) <= 0) ::kill(process_->id, SIGKILL);
-    int status = 0;
-    while (::waitpid(process_->id, &status, 0) < 0 && errno == EINTR) continue;
+    if (!process_->child.wait_for(kToEnd)) {
+        const auto killed = process_->child.kill(SIGKILL, kToEnd);
+        if (!killed) log_->warn("cannot stop the join listener: {}", killed.error().detail);
+    }
     const std::string said = read_whole(process_->errors);
     if (!said.empty()) log_->info("join listener: {}", said);
     process_.reset();
 }
 
 /// It has ended by itself. The same reason is told once.
-void InviteListener::note_end(int status) {
+void InviteListener::note_end(int exit_code) {
     std::string errors = read_whole(process_->errors);
-    if (errors.empty()) errors = "exited with status " + std::to_string(status);
+    if (errors.empty()) errors = "exited with status " + std::to_string(exit_code);
     if (errors != last_errors_) {
         log_->error(
             "join listener failed: {}: {}; hosts cannot join through this node until it restarts",

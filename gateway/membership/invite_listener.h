@@ -11,6 +11,7 @@
 #include <string>
 
 #include "store/base/log.h"
+#include "store/base/process.h"
 #include "store/base/result.h"
 #include "store/base/unique_fd.h"
 #include "store/base/worker.h"
@@ -39,7 +40,7 @@ public:
 private:
     /// The program reads nothing: it ends when `input` is closed, also by the daemon's death.
     struct Process {
-        pid_t id = 0;
+        ChildProcess child;
         UniqueFd input;
         UniqueFd errors;  ///< what it prints; a file in memory
     };
@@ -50,7 +51,7 @@ private:
     void start();
     Result<Process> spawn() const;
     void stop();
-    void note_end(int status);
+    void note_end(int exit_code);
 
     const store::Store& store_;
     const Options options_;

@@ -3,6 +3,7 @@ cfsgate_test(store_base_test
     store/base/base64_test.cc
     store/base/bytes_test.cc
     store/base/config_file_test.cc
+    store/base/process_test.cc
     store/base/contain_test.cc
     store/base/crc32c_test.cc
     store/base/directories_test.cc

@@ -2,26 +2,20 @@
 #include "gateway/daemon/handover/previous_program.h"
 
 #include <fcntl.h>
-#include <poll.h>
-#include <spawn.h>
 #include <sys/stat.h>
-#include <sys/syscall.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include <cerrno>
-#include <csignal>
 #include <system_error>
 
 #include "gateway/daemon/exit_codes.h"
 #include "gateway/daemon/stop_signals.h"
-
-extern char** environ;
+#include "store/base/process.h"
 
 namespace cfsgate::gateway::daemon {
 namespace {
 
-constexpr int kRefusalPatienceMs = 10000;
+constexpr std::chrono::seconds kRefusalPatience{10};
 
 std::string path_of(const UniqueFd& program) {
     return "/proc/self/fd/" + std::to_string(program.get());
@@ -40,27 +34,11 @@ std::vector<char*> pointers_to(std::vector<std::string>& words) {
 bool refuses(const UniqueFd& program, std::vector<std::string> arguments) {
     arguments.front() = "cfsgated";  // as pmxcfs it would not know the question
     arguments.emplace_back("--check-start");
-    posix_spawn_file_actions_t actions{};
-    ::posix_spawn_file_actions_init(&actions);
-    for (const int fd : {0, 1, 2}) {
-        ::posix_spawn_file_actions_addopen(&actions, fd, "/dev/null", O_RDWR, 0);
-    }
-    pid_t child = 0;
-    const int error = ::posix_spawn(&child, path_of(program).c_str(), &actions, nullptr,
-                                    pointers_to(arguments).data(), environ);
-    ::posix_spawn_file_actions_destroy(&actions);
-    if (error != 0) return true;
-    const UniqueFd process(static_cast<int>(::syscall(SYS_pidfd_open, child, 0U)));
-    pollfd entry{.fd = process.get(), .events = POLLIN, .revents = 0};
-    const bool has_ended = ::poll(&entry, 1, kRefusalPatienceMs) > 0;
-    if (!has_ended) ::kill(child, SIGKILL);
-    int status = 0;
-    ::waitpid(child, &status, 0);
-    if (!has_ended) return false;
+    const auto checked =
+        read_program(arguments, kRefusalPatience, {}, {.program = path_of(program)});
+    if (!checked) return checked.error().code != Errno::TimedOut;
     // A start that only this moment would fail, as without an address, is no refusal.
-    const bool has_run =
-        WIFEXITED(status) && (WEXITSTATUS(status) == 0 || WEXITSTATUS(status) == kExitStartFailed);
-    return !has_run;
+    return checked->code != 0 && checked->code != kExitStartFailed;
 }
 
 bool is_same_file(const UniqueFd& one, const UniqueFd& other) {
