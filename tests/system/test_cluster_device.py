@@ -39,7 +39,7 @@ def test_nodes_and_witnesses_that_burn():
 
         second.exec("systemctl", "stop", "corosync-qdevice", check=True)
         second.exec("rm", "-r", "/etc/corosync/qdevice", check=True)
-        advice = f"n2 has no keys for the witness: cfsgate cluster qdevice-setup {witness.address}"
+        advice = f"n2 has no QDevice certificate: cfsgate cluster qdevice-setup {witness.address}"
         assert advice in first.cfsgate("cluster", "qdevice-status", check=False).stdout
         first.cfsgate(*setup)
         await_vote([first, second], True)

@@ -105,7 +105,7 @@ def test_a_link_that_does_not_work_is_told_before_anything_is_changed():
                                  check=False)
         assert refused.returncode == 1
         for way in ("from here to 10.88.0.1 (link 1)", "from n1 to 10.88.0.2 (link 1)"):
-            assert f"no packet gets {way}" in refused.stdout
+            assert f"no response to UDP probes {way}" in refused.stdout
         assert "link 0" not in refused.stdout
         assert machines.nodes(first) == {"n1": (1, True)}
 

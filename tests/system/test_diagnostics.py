@@ -120,3 +120,36 @@ def test_guests_under_a_former_host_name(daemon):
     assert daemon.client("status").returncode == 0
     warning, = json.loads(daemon.client("status", "--json").stdout)["warnings"]
     assert "1 guest is stored under nodes/former" in warning["text"]
+
+
+@pytest.mark.long
+def test_doctor_fixes_a_misspelled_node_name():
+    with machines.Machines(2) as hosts:
+        first, second = hosts.nodes
+        create_cluster(first, second)
+        second.exec("systemctl", "stop", "corosync", check=True)
+        second.exec("sed", "-i", "s/name: n2/name: n22/", "/etc/corosync/corosync.conf", check=True)
+        second.cfsgate("doctor", "--fix")
+        machines.agree(hosts.nodes, {"n1": 1, "n2": 1})
+
+
+@pytest.mark.long
+def test_a_rejected_ssh_login_is_reported_and_not_retried():
+    with machines.Machines(2) as hosts:
+        first, second = hosts.nodes
+        create_cluster(first, second)
+        keys = pathlib.Path(second.root + "/etc/home/.ssh/authorized_keys")
+        authorized = keys.read_text()
+        keys.write_text("")
+        assert "SSH to n2 fails" in first.cfsgate("doctor", check=False).stdout
+        assert "Warning: SSH to n2 fails" in status(first)[1]
+
+        def connections():
+            return second.log("ssh", 1 << 20).count("Child connection")
+        before = connections()
+        assert "Permission denied" in first.cfsgate("cluster", "catch-up", check=False).stdout
+        assert 1 <= connections() - before <= 2
+
+        keys.write_text(authorized)
+        assert "root can log in" in first.cfsgate("doctor", check=False).stdout
+        assert "SSH" not in status(first)[1]

@@ -55,7 +55,7 @@ def test_a_host_joins_by_the_web_api():
                 (join("n1", "--web"), f"if that is right: --fingerprint {fingerprint}"),
                 (join(information, password="wrong"), "authentication failed for root@pam on 10.77.0.1"),
                 (join(information, password=PASSWORD + "!"), "second factor"),
-                (join(information, "--link1", "10.77.0.2"), "each needs an address of the new node")):
+                (join(information, "--link1", "10.77.0.2"), "needs an address on each link")):
             assert refused[0] == 1 and text in refused[1], refused[1]
         # Nobody has got the password who was not known.
         assert first.log("web", 100000).count("POST") == 3

@@ -108,7 +108,8 @@ def test_against_proxmox_ve():
             compare(first, line, lines=1)
 
         def synopses(program):
-            return {line for line in call(first, "help", program)[1].splitlines() if "pvecm" in line}
+            lines = call(first, "help", program)[1].splitlines()
+            return {line for line in lines if "pvecm" in line}
         assert synopses(OURS) - synopses("/usr/bin/pvecm") == {"       pvecm ca rotate "}
         assert synopses("/usr/bin/pvecm") <= synopses(OURS)
 

@@ -1,10 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "clients/cluster/plans/catch_up.h"
 
+#include <algorithm>
+#include <array>
 #include <atomic>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <string_view>
 #include <utility>
 
 #include "clients/cluster/commands/cluster_commands.h"
@@ -19,9 +22,9 @@
 namespace cfsgate::clients {
 namespace {
 
-/// A host that starts waits so long for members that do not answer; all are asked at once.
+/// How long to retry members that are unreachable. All are queried in parallel.
 constexpr std::chrono::seconds kForAnyMember{8};
-/// The same, if one without quorum has answered.
+/// The same once the network is known to work.
 constexpr std::chrono::seconds kForMemberWithQuorum{3};
 
 /// The exit code with which corosync's unit does not start: etc/corosync.service.conf.in.
@@ -29,6 +32,16 @@ constexpr int kIsNoMember = 6;
 
 /// The best response so far.
 enum class Heard : std::uint8_t { Nobody, Somebody, Quorum };
+
+/// Whether SSH reached the host and failed for a reason that waiting does not remove. ssh has one
+/// exit code for all failures, and does not translate its messages.
+bool is_ssh_rejection(std::string_view error) {
+    constexpr std::array kRejections{"Permission denied", "Host key verification failed",
+                                     "Too many authentication failures",
+                                     "No such file or directory"};
+    return std::ranges::any_of(
+        kRejections, [&](const char* text) { return error.find(text) != std::string_view::npos; });
+}
 
 /// Retries until any member with quorum has responded, because the network or the other hosts may
 /// still be starting. A member without quorum may have missed the same changes.
@@ -45,7 +58,11 @@ Result<CorosyncFiles> ask_for_files(Environment& environment, const ListedNode& 
         Heard nobody = Heard::Nobody;
         if (files) heard.compare_exchange_strong(nobody, Heard::Somebody);
         if (files && files->quorate) heard = Heard::Quorum;
-        const auto limit = heard == Heard::Nobody ? kForAnyMember : kForMemberWithQuorum;
+        if (!files && is_ssh_rejection(files.error().detail)) return files;
+        // The network works, so at most sshd is still starting.
+        const bool is_refused = !files && files.error().detail.ends_with("Connection refused");
+        const bool is_waiting_for_network = heard == Heard::Nobody && !is_refused;
+        const auto limit = is_waiting_for_network ? kForAnyMember : kForMemberWithQuorum;
         const bool is_late = environment.clock().elapsed() > start + limit;
         if (files || heard == Heard::Quorum || is_late) return files;
         environment.clock().sleep(kRetryInterval);

@@ -81,7 +81,8 @@ const Command kClusterEditCommand{
     .summary = "Edit and distribute corosync.conf",
     .description =
         "Opens the file in $VISUAL or $EDITOR, validates it, increments config_version and applies "
-        "it on all members. Rolls back if the cluster does not work with the result.",
+        "it on all members. Rejects text that corosync or Proxmox VE would misread, and rolls back "
+        "if the cluster does not work with the result.",
     .examples = {"cfsgate cluster edit",
                  "cfsgate cluster edit --file /root/corosync.conf.new --dry-run"},
     .options = restart_options({kEdited}),

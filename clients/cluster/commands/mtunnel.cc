@@ -58,7 +58,9 @@ Result<UniqueFd> listen_at(const std::string& address, unsigned port) {
     hints.ai_flags = AI_NUMERICHOST | AI_NUMERICSERV;
     addrinfo* found = nullptr;
     const int error = ::getaddrinfo(address.c_str(), std::to_string(port).c_str(), &hints, &found);
-    if (error != 0) return fail(Errno::Invalid, address + ": " + ::gai_strerror(error));
+    if (error != 0)
+        return fail(Errno::Invalid,
+                    "invalid migration address '" + address + "': " + ::gai_strerror(error));
     const std::unique_ptr<addrinfo, decltype(&::freeaddrinfo)> owner(found, &::freeaddrinfo);
     UniqueFd socket(::socket(found->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0));
     const int yes = 1;
@@ -68,7 +70,7 @@ Result<UniqueFd> listen_at(const std::string& address, unsigned port) {
         ::bind(socket.get(), found->ai_addr, found->ai_addrlen) == 0 &&
         ::listen(socket.get(), 1) == 0;
     if (listens) return socket;
-    return fail_posix(errno, address + " port " + std::to_string(port));
+    return fail_posix(errno, "cannot listen on " + address + " port " + std::to_string(port));
 }
 
 /// Says where to connect, and waits for one who does.
@@ -81,10 +83,11 @@ Result<UniqueFd> await_connection(const std::string& address) {
     std::fflush(stdout);
     pollfd wanted{listening->get(), POLLIN, 0};
     if (::poll(&wanted, 1, kForConnectionMs) != 1) {
-        return fail(Errno::TimedOut, "nobody has connected within 30 s");
+        return fail(Errno::TimedOut,
+                    "timed out after 30 s waiting for the migration source to connect");
     }
     UniqueFd connection(::accept4(listening->get(), nullptr, nullptr, SOCK_CLOEXEC));
-    if (!connection.valid()) return fail_posix(errno, "accept");
+    if (!connection.valid()) return fail_posix(errno, "cannot accept the migration connection");
     return connection;
 }
 
@@ -108,7 +111,7 @@ Error run_with_connection(const Arguments& arguments) {
     }
     words.push_back(nullptr);
     ::execvp(words[0], words.data());
-    return fail_posix(errno, arguments.operands[0]).value();
+    return fail_posix(errno, "cannot run " + arguments.operands[0]).value();
 }
 
 int run_cluster_mtunnel(const Arguments& arguments) {
@@ -118,8 +121,9 @@ int run_cluster_mtunnel(const Arguments& arguments) {
     }
     if (arguments.has(kRunCommand)) {
         if (arguments.has(kAskAddress) || arguments.operands.empty()) {
-            return refuse(arguments,
-                          "--run-command needs a command, and nothing else is done then");
+            return refuse(
+                arguments,
+                "--run-command requires a command and cannot be combined with --get_migration_ip");
         }
         return refuse(arguments, run_with_connection(arguments).detail, kFailed);
     }

@@ -45,7 +45,8 @@ int run_guests_next_id(const Arguments& arguments) {
     if (!answer.response) return report(answer.error);
     const auto text = decode_base64(text_field(*answer.response, {"data"}));
     const json list = json::parse(text.value_or(""), nullptr, false);
-    if (!list.is_object()) return refuse(arguments, "the list of guests does not decode", kFailed);
+    if (!list.is_object())
+        return refuse(arguments, "cannot parse .vmlist from the daemon", kFailed);
     const auto datacenter = TreeFiles(arguments.control).read("datacenter.cfg");
     if (!datacenter) return refuse(arguments, datacenter.error().detail, kFailed);
     std::set<std::uint64_t> taken;
@@ -56,9 +57,9 @@ int run_guests_next_id(const Arguments& arguments) {
     const auto id = next_free_id(taken, range);
     if (!id) {
         return refuse(arguments,
-                      "no id from " + std::to_string(range.lower) + " to " +
+                      "no VMID from " + std::to_string(range.lower) + " to " +
                           std::to_string(range.upper - 1) +
-                          " is free; see next-id in datacenter.cfg",
+                          " is free; widen the next-id range in datacenter.cfg",
                       kFailed);
     }
     if (arguments.json) {

@@ -83,7 +83,8 @@ TableRow member_cells(const MemberStatuses& members, const std::string& name) {
 int run_cluster_nodes(const Arguments& arguments) {
     const StatusAnswer answer = ask_status(arguments.control);
     if (!answer.status) return report(answer.error);
-    if (!answer.status->cluster) return refuse(arguments, "this node is in no cluster", kFailed);
+    if (!answer.status->cluster)
+        return refuse(arguments, "this node is not part of a cluster", kFailed);
     MemberStatuses members;
     if (arguments.has(kAskNodes)) members = ask_members(load_member_ssh(arguments), *answer.status);
     if (arguments.json) {

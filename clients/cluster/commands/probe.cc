@@ -39,9 +39,8 @@ int run_cluster_probe(const Arguments& arguments) {
                     {"large_pass", trial->large_pass}});
         return kOk;
     }
-    std::printf(
-        "%u of %u packets answered, half of them within %.2f ms, 99 of 100 within %.2f ms\n",
-        trial->answered, trial->sent, trial->median_ms, trial->worst_ms);
+    std::printf("%u of %u packets answered; round-trip time: median %.2f ms, p99 %.2f ms\n",
+                trial->answered, trial->sent, trial->median_ms, trial->worst_ms);
     for (const Problem& problem : problems) {
         std::fprintf(stderr, "problem: %s\n    %s\n", problem.text.c_str(), problem.cure.c_str());
     }

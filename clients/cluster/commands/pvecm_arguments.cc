@@ -229,7 +229,12 @@ Result<PvecmCall> parse_pvecm(const std::vector<std::string>& words) {
 Result<std::string> pvecm_help(const PvecmCall& call) {
     const bool verbose =
         call.options.contains("verbose") ? call.is_set("verbose") : !call.operands.empty();
-    const PvecmName found = CFSGATE_TRY(resolve_pvecm_name(call.operands));
+    const auto resolved = resolve_pvecm_name(call.operands);
+    if (!resolved) {
+        return fail(Errno::Invalid, "ERROR: unknown command '" + printable(call.operands[0]) +
+                                        "'\n" + pvecm_usage("", false));
+    }
+    const PvecmName& found = *resolved;
     if (found.command == nullptr) return pvecm_usage(found.name, verbose);
     return verbose ? pvecm_description(*found.command)
                    : "USAGE: " + pvecm_synopsis(*found.command) + "\n\n";

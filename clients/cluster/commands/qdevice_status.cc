@@ -62,20 +62,22 @@ json device_json(const DeviceReport& report) {
 std::string advice_for(const DeviceReport& report, const std::string& witness) {
     const std::string new_keys = "cfsgate cluster qdevice-setup " + witness;
     if (!report.error.empty() || report.is_good()) return "";
-    if (report.lacks_keys) return report.node + " has no keys for the witness: " + new_keys;
-    if (!report.runs) return "on " + report.node + ": systemctl enable --now corosync-qdevice";
-    return "if the witness runs, and was installed anew: " + new_keys;
+    if (report.lacks_keys) return report.node + " has no QDevice certificate: " + new_keys;
+    if (!report.runs)
+        return "on " + report.node +
+               ": systemctl reset-failed corosync-qdevice; systemctl enable --now corosync-qdevice";
+    return "check corosync-qnetd on " + witness + "; if that host was reinstalled: " + new_keys;
 }
 
 void print_reports(const ConfSection& device, const std::vector<DeviceReport>& reports) {
     const ConfSection& net = device.section("net");
-    print_line("Witness " + net.value("host") + ", algorithm " + net.value("algorithm") +
+    print_line("QNetd server " + net.value("host") + ", algorithm " + net.value("algorithm") +
                ", votes " + device.value("votes", "1"));
     std::vector<TableRow> rows{{"NODE", "COROSYNC-QDEVICE", "FLAGS", "MEANING"}};
     for (const DeviceReport& report : reports) {
         if (report.error.empty()) {
-            rows.push_back({report.node, report.runs ? "runs" : "STOPPED", flags_of(report.state),
-                            describe_device(report.state)});
+            rows.push_back({report.node, report.runs ? "running" : "STOPPED",
+                            flags_of(report.state), describe_device(report.state)});
         } else {
             rows.push_back({report.node, "-", "-", "unknown: " + report.error});
         }

@@ -49,7 +49,7 @@ Result<const ConfSection*> node_of(const ConfText& conf, const std::string& name
     for (const ConfSection& node : conf.root().section("nodelist").sections) {
         if (node.name == "node" && name_of(node) == name) return &node;
     }
-    return fail(Errno::NotFound, name + " is no member of the cluster");
+    return fail(Errno::NotFound, name + " is not a member of the cluster");
 }
 
 std::string numbers_text(const std::set<unsigned>& numbers) {
@@ -66,18 +66,17 @@ Status check_links(const std::vector<ListedNode>& members, const Links& links) {
             there.insert(number);
             for (const auto& [own, link] : links) {
                 if (link.address != address) continue;
-                return fail(Errno::Exists, "the address " + address + " of link " +
-                                               std::to_string(own) + " is that of " + member.name +
-                                               " on link " + std::to_string(number));
+                return fail(Errno::Exists, "the address " + address + " for link " +
+                                               std::to_string(own) + " is already used by " +
+                                               member.name + " on link " + std::to_string(number));
             }
         }
     }
     std::set<unsigned> given;
     for (const auto& [number, link] : links) given.insert(number);
     if (given == there) return {};
-    return fail(Errno::Invalid, "the cluster has the links " + numbers_text(there) +
-                                    ", and each needs an address of the new node; given are " +
-                                    numbers_text(given));
+    return fail(Errno::Invalid, "the new node needs an address on each link of the cluster (" +
+                                    numbers_text(there) + "); links given: " + numbers_text(given));
 }
 
 std::uint32_t free_id(const std::vector<ListedNode>& members) {
@@ -91,9 +90,10 @@ std::uint32_t free_id(const std::vector<ListedNode>& members) {
 Status check_device(const ConfSection& root, std::uint32_t votes) {
     const ConfSection& device = root.section("quorum").section("device");
     if (votes == 1 || device.name.empty() || !device.value("votes").empty()) return {};
-    return fail(Errno::Invalid,
-                "the quorum device has no votes of its own in corosync.conf, and a node with other "
-                "than one vote would switch it off; write 'votes' into the section device first");
+    return fail(
+        Errno::Invalid,
+        "the QDevice has no 'votes' setting, so corosync would disable it unless every node "
+        "has one vote; add the setting with 'cfsgate cluster edit' first");
 }
 
 /// With `lms` a single node and the device are enough, if it has as many votes as all nodes but one.
@@ -134,12 +134,12 @@ Result<std::string> with_member(std::string_view text, const NewMember& member) 
     const auto members = members_of(conf.root());
     if (members.empty()) return fail(Errno::Invalid, "corosync.conf has no node list");
     if (find_member(members, member.name) != nullptr) {
-        return fail(Errno::Exists, member.name + " is a member already");
+        return fail(Errno::Exists, member.name + " is already a member");
     }
     for (const ListedNode& other : members) {
         if (member.id && other.id == *member.id) {
-            return fail(Errno::Exists,
-                        "the id " + std::to_string(other.id) + " is that of " + other.name);
+            return fail(Errno::Exists, "node ID " + std::to_string(other.id) +
+                                           " is already used by " + other.name);
         }
     }
     CFSGATE_TRY(check_links(members, member.links));
@@ -179,7 +179,7 @@ Result<std::string> with_votes(std::string_view text, const std::string& name,
 Result<std::string> with_name(std::string_view text, const std::string& from,
                               const std::string& to) {
     ConfText conf = CFSGATE_TRY(ConfText::read(text));
-    if (node_of(conf, to)) return fail(Errno::Exists, to + " is a member already");
+    if (node_of(conf, to)) return fail(Errno::Exists, to + " is already a member");
     CFSGATE_TRY(conf.set(*CFSGATE_TRY(node_of(conf, from)), "name", to));
     return next_version(std::move(conf));
 }
@@ -194,12 +194,23 @@ const ConfSection* find_interface(const ConfSection& root, unsigned number) {
     return nullptr;
 }
 
+/// Proxmox VE requires an interface section for every link as soon as one link has one.
+Status add_interface(ConfText& conf, const ConfSection& settings) {
+    CFSGATE_TRY(conf.add(conf.root().section("totem"), settings));
+    for (const unsigned link : links_in(members_of(conf.root()))) {
+        if (find_interface(conf.root(), link) != nullptr) continue;
+        CFSGATE_TRY(conf.add(conf.root().section("totem"), interface_section(link, {})));
+    }
+    return {};
+}
+
 Status check_new_addresses(const std::vector<ListedNode>& members, const NodeAddresses& addresses) {
     std::set<std::string> given;
     for (const auto& [name, address] : addresses) {
         if (find_member(members, name) == nullptr)
-            return fail(Errno::NotFound, name + " is no member");
-        if (!given.insert(address).second) return fail(Errno::Exists, address + " is given twice");
+            return fail(Errno::NotFound, name + " is not a member of the cluster");
+        if (!given.insert(address).second)
+            return fail(Errno::Exists, address + " is given for two nodes");
     }
     for (const ListedNode& member : members) {
         if (!addresses.contains(member.name)) {
@@ -221,16 +232,16 @@ Result<std::string> with_link(std::string_view text, unsigned number,
                               const NodeAddresses& addresses, const ConfSection& settings) {
     ConfText conf = CFSGATE_TRY(ConfText::read(text));
     const auto members = members_of(conf.root());
-    if (number >= kLinksMax) return fail(Errno::Invalid, "links have the numbers 0 to 7");
+    if (number >= kLinksMax) return fail(Errno::Invalid, "invalid link number: expected 0 to 7");
     if (links_in(members).contains(number)) {
-        return fail(Errno::Exists, "there is a link " + std::to_string(number) + " already");
+        return fail(Errno::Exists, "link " + std::to_string(number) + " already exists");
     }
     CFSGATE_TRY(check_new_addresses(members, addresses));
     for (const auto& [name, address] : addresses) {
         CFSGATE_TRY(conf.set(*CFSGATE_TRY(node_of(conf, name)), address_key(number), address));
     }
     if (find_interface(conf.root(), number) == nullptr) {
-        CFSGATE_TRY(conf.add(conf.root().section("totem"), settings));
+        CFSGATE_TRY(add_interface(conf, settings));
     }
     return next_version(std::move(conf));
 }
@@ -240,9 +251,9 @@ Result<std::string> without_link(std::string_view text, unsigned number) {
     const auto members = members_of(conf.root());
     const auto links = links_in(members);
     if (!links.contains(number)) {
-        return fail(Errno::NotFound, "there is no link " + std::to_string(number));
+        return fail(Errno::NotFound, "link " + std::to_string(number) + " does not exist");
     }
-    if (links.size() == 1) return fail(Errno::Invalid, "it is the only link");
+    if (links.size() == 1) return fail(Errno::Invalid, "cannot remove the only link");
     for (const ListedNode& member : members) {
         CFSGATE_TRY(conf.remove(*CFSGATE_TRY(node_of(conf, member.name)), address_key(number)));
     }
@@ -255,13 +266,12 @@ Result<std::string> without_link(std::string_view text, unsigned number) {
 Result<std::string> with_priority(std::string_view text, unsigned number, unsigned priority) {
     ConfText conf = CFSGATE_TRY(ConfText::read(text));
     if (!links_in(members_of(conf.root())).contains(number)) {
-        return fail(Errno::NotFound, "there is no link " + std::to_string(number));
+        return fail(Errno::NotFound, "link " + std::to_string(number) + " does not exist");
     }
     if (const ConfSection* const interface = find_interface(conf.root(), number)) {
         CFSGATE_TRY(conf.set(*interface, "knet_link_priority", std::to_string(priority)));
     } else {
-        CFSGATE_TRY(
-            conf.add(conf.root().section("totem"), interface_section(number, {"", priority})));
+        CFSGATE_TRY(add_interface(conf, interface_section(number, {"", priority})));
     }
     return next_version(std::move(conf));
 }
@@ -269,7 +279,7 @@ Result<std::string> with_priority(std::string_view text, unsigned number, unsign
 Result<std::string> with_device(std::string_view text, const QuorumDevice& device) {
     ConfText conf = CFSGATE_TRY(ConfText::read(text));
     if (!conf.root().section("quorum").section("device").name.empty()) {
-        return fail(Errno::Exists, "there is a quorum device already");
+        return fail(Errno::Exists, "a QDevice is already configured");
     }
     const ConfSection net{
         "net", {{"algorithm", device.algorithm}, {"host", device.host}, {"tls", "on"}}, {}};
@@ -282,7 +292,7 @@ Result<std::string> with_device(std::string_view text, const QuorumDevice& devic
 Result<std::string> without_device(std::string_view text) {
     ConfText conf = CFSGATE_TRY(ConfText::read(text));
     const ConfSection& device = conf.root().section("quorum").section("device");
-    if (device.name.empty()) return fail(Errno::NotFound, "there is no quorum device");
+    if (device.name.empty()) return fail(Errno::NotFound, "no QDevice is configured");
     CFSGATE_TRY(conf.remove(device));
     return next_version(std::move(conf));
 }

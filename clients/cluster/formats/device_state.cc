@@ -10,10 +10,10 @@ std::string flags_of(const DeviceState& state) {
 }
 
 std::string describe_device(const DeviceState& state) {
-    if (!state) return "not registered: corosync-qdevice does not run, or begins just now";
-    std::string text = state->alive ? "alive" : "not alive: the witness is not reached";
+    if (!state) return "not registered: corosync-qdevice is stopped or still starting";
+    std::string text = state->alive ? "alive" : "not alive: the QNetd server is unreachable";
     text += state->casts_vote ? ", votes for this node" : ", does not vote for this node";
-    return text + (state->master_wins ? ", and its side wins with any number of nodes" : "");
+    return text + (state->master_wins ? ", and its partition is quorate regardless of size" : "");
 }
 
 }  // namespace cfsgate::clients

@@ -12,11 +12,13 @@ namespace {
 
 Result<std::string> address_of(const std::string& name) {
     auto addresses = resolve(name);
-    if (!addresses) return fail(Errno::NotFound, name + ": " + addresses.error().detail);
+    if (!addresses)
+        return fail(Errno::NotFound, "cannot resolve " + name + ": " + addresses.error().detail);
     std::erase_if(*addresses, [&](const std::string& one) {
         return is_loopback(one) || one.find('%') != std::string::npos;
     });
-    if (addresses->empty()) return fail(Errno::NotFound, name + " has no address for other nodes");
+    if (addresses->empty())
+        return fail(Errno::NotFound, name + " has only loopback or link-local addresses");
     const auto ipv4 = std::find_if(addresses->begin(), addresses->end(), [](const auto& one) {
         return one.find(':') == std::string::npos;
     });
@@ -26,7 +28,8 @@ Result<std::string> address_of(const std::string& name) {
 Result<unsigned> priority_of(std::string_view text) {
     const auto priority = parse_number<std::uint8_t>(text);
     if (priority) return *priority;
-    return fail(Errno::Invalid, "priority " + std::string(text) + ": not within 0 and 255");
+    return fail(Errno::Invalid,
+                "invalid priority '" + std::string(text) + "': expected an integer from 0 to 255");
 }
 
 }  // namespace
@@ -43,7 +46,7 @@ Result<Link> read_link(std::string_view text) {
             continue;
         }
         if (part.starts_with(kAddress)) part.remove_prefix(kAddress.size());
-        if (!link.address.empty()) return fail(Errno::Invalid, "more than one address");
+        if (!link.address.empty()) return fail(Errno::Invalid, "a link takes only one address");
         link.address = CFSGATE_TRY(address_of(std::string(part)));
     }
     if (link.address.empty()) return fail(Errno::Invalid, "the address is missing");

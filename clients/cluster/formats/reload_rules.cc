@@ -1,76 +1,32 @@
 // SPDX-License-Identifier: Apache-2.0
-// As measured with corosync 3.1.7. A change that it does not make is worse than one that it refuses: the new text
-// is on every disk then, and the next node that restarts is alone with it.
+// Based on corosync 3.1.7 and 3.1.9. A change that corosync accepts but does not apply is worse than
+// one that it rejects: the file is then on every node, and the next node to restart is isolated.
 #include "clients/cluster/formats/reload_rules.h"
 
 #include <algorithm>
 #include <array>
-#include <map>
 #include <set>
 
 #include "clients/cluster/formats/configuration.h"
+#include "clients/corosync_settings.h"
 
 namespace cfsgate::clients {
 namespace {
 
 using Reasons = std::vector<std::string>;
 
-/// Read at the start only.
-constexpr std::array kFixedKeys{"cluster_name", "ip_version", "netmtu", "transport"};
-/// The same of a link.
+/// Read only at startup, and must match on all nodes.
+constexpr std::array kFixedKeys{"cluster_name", "ip_version", "netmtu", "transport", "version"};
 constexpr std::array kFixedKeysOfLinks{"mcastport", "knet_transport"};
-
-/// All keys of corosync.conf(5). For a misspelt one corosync silently takes its default.
-const std::map<std::string, std::set<std::string, std::less<>>, std::less<>> kKnownKeys{
-    {"totem",
-     {"block_unlisted_ips",
-      "cancel_token_hold_on_retransmit",
-      "clear_node_high_bit",
-      "cluster_name",
-      "config_version",
-      "consensus",
-      "crypto_cipher",
-      "crypto_hash",
-      "crypto_model",
-      "downcheck",
-      "fail_recv_const",
-      "heartbeat_failures_allowed",
-      "hold",
-      "ip_version",
-      "join",
-      "key",
-      "keyfile",
-      "knet_compression_level",
-      "knet_compression_model",
-      "knet_compression_threshold",
-      "knet_mtu",
-      "knet_pmtud_interval",
-      "link_mode",
-      "max_messages",
-      "max_network_delay",
-      "merge",
-      "miss_count_const",
-      "netmtu",
-      "secauth",
-      "send_join",
-      "seqno_unchanged_const",
-      "token",
-      "token_coefficient",
-      "token_retransmit",
-      "token_retransmits_before_loss_const",
-      "token_warning",
-      "transport",
-      "version",
-      "window_size"}},
-    {"quorum",
-     {"allow_downscale", "auto_tie_breaker", "auto_tie_breaker_node", "expected_votes",
-      "last_man_standing", "last_man_standing_window", "provider", "two_node", "votes",
-      "wait_for_all"}},
-};
+/// Read only at startup, but nodes can be restarted one at a time.
+constexpr std::array kQuorumKeysReadAtStart{"allow_downscale",       "auto_tie_breaker",
+                                            "auto_tie_breaker_node", "expected_votes_tracking",
+                                            "last_man_standing",     "last_man_standing_window",
+                                            "wait_for_all"};
 
 void check_nodes(const std::vector<ListedNode>& members, Reasons& reasons) {
     if (members.empty()) {
-        reasons.emplace_back("there is no node in the list of nodes");
+        reasons.emplace_back("the node list is empty");
         return;
     }
     std::set<std::string> addresses;
@@ -78,7 +34,8 @@ void check_nodes(const std::vector<ListedNode>& members, Reasons& reasons) {
     std::uint32_t votes = 0;
     for (const ListedNode& member : members) {
         if (links_in({member}) != links_in({members.front()})) {
-            reasons.push_back(member.name + " has other links than " + members.front().name);
+            reasons.push_back(member.name + " does not have the same links as " +
+                              members.front().name);
         }
         for (const auto& [number, address] : member.addresses) {
             if (!addresses.insert(std::to_string(number) + " " + address).second) {
@@ -86,14 +43,14 @@ void check_nodes(const std::vector<ListedNode>& members, Reasons& reasons) {
             }
         }
         if (member.id == 0 || !ids.insert(member.id).second) {
-            reasons.push_back(member.name + " has no nodeid of its own");
+            reasons.push_back(member.name + " has a missing or duplicate nodeid");
         }
         votes += member.votes;
     }
-    if (votes == 0) reasons.emplace_back("nobody has a vote");
+    if (votes == 0) reasons.emplace_back("no node has a vote");
 }
 
-/// The ring moves from one link to the other while both are there, so one has to stay as it is.
+/// Traffic can move to a new link only while an existing one stays unchanged.
 void check_links(const std::vector<ListedNode>& before, const std::vector<ListedNode>& after,
                  Reasons& reasons) {
     bool one_stays = false;
@@ -106,24 +63,16 @@ void check_links(const std::vector<ListedNode>& before, const std::vector<Listed
             one_stays = true;
             if (same->second == address) continue;
             reasons.push_back("the address of " + old.name + " on link " + std::to_string(number) +
-                              " is in use; 'cfsgate cluster link-address' changes it");
+                              " is in use; change it with 'cfsgate cluster link-address'");
         }
     }
     if (!one_stays) {
         reasons.emplace_back(
-            "none of today's links stays; 'cfsgate cluster link-add' adds one first");
+            "no existing link remains; add the new link first with 'cfsgate cluster link-add'");
     }
 }
 
 void check_keys(const ConfSection& before, const ConfSection& after, Reasons& reasons) {
-    for (const auto& [section, known] : kKnownKeys) {
-        for (const auto& value : after.section(section).values) {
-            const bool is_new = before.section(section).value(value.key).empty();
-            if (!is_new || known.contains(value.key)) continue;
-            reasons.push_back("corosync does not know '" + value.key + "' in the section " +
-                              section);
-        }
-    }
     for (const char* const key : kFixedKeys) {
         if (before.section("totem").value(key) == after.section("totem").value(key)) continue;
         reasons.push_back(std::string(key) + " cannot be changed while corosync runs");
@@ -152,7 +101,7 @@ void check_fixed_keys_of_links(const ConfSection& before, const ConfSection& aft
     }
 }
 
-/// corosync reloads these, and does not start with them.
+/// corosync accepts these combinations in a reload, but does not start with them.
 void check_device(const ConfSection& root, const std::vector<ListedNode>& members,
                   Reasons& reasons) {
     const ConfSection& quorum = root.section("quorum");
@@ -161,12 +110,32 @@ void check_device(const ConfSection& root, const std::vector<ListedNode>& member
     for (const char* const key :
          {"two_node", "auto_tie_breaker", "last_man_standing", "allow_downscale"}) {
         if (quorum.number(key, 0) == 0) continue;
-        reasons.push_back("corosync does not start with a quorum device and " + std::string(key));
+        reasons.push_back("corosync does not start with a QDevice and " + std::string(key));
     }
     const bool is_even = std::all_of(members.begin(), members.end(),
                                      [](const ListedNode& member) { return member.votes == 1; });
     if (!is_even && device.value("votes").empty()) {
-        reasons.emplace_back("the quorum device needs 'votes' where not every node has one vote");
+        reasons.emplace_back("the QDevice needs 'votes' unless every node has exactly one vote");
+    }
+    const std::uint64_t expected = quorum.number("expected_votes", 0);
+    if (expected == 0) return;
+    if (device.value("votes").empty()) {
+        reasons.emplace_back("the QDevice needs 'votes' if expected_votes is set");
+    } else if (device.number("votes", 0) > 0 && expected < device.number("votes", 0) + 2) {
+        reasons.emplace_back("expected_votes must exceed the QDevice's votes by at least 2");
+    }
+}
+
+void check_tie_breaker(const ConfSection& quorum, const std::vector<ListedNode>& members,
+                       Reasons& reasons) {
+    const auto is_set = [&](const char* key) { return quorum.number(key, 0) != 0; };
+    std::uint64_t votes = 0;
+    for (const ListedNode& member : members) votes += member.votes;
+    if (votes % 2 == 1 && is_set("auto_tie_breaker") && is_set("last_man_standing") &&
+        !is_set("wait_for_all")) {
+        reasons.emplace_back(
+            "with an odd number of votes, corosync does not start with auto_tie_breaker and "
+            "last_man_standing unless wait_for_all is set");
     }
 }
 
@@ -184,11 +153,39 @@ Reasons impossible_changes(std::string_view before, std::string_view after) {
     check_keys(*old_root, *new_root, reasons);
     check_fixed_keys_of_links(*old_root, *new_root, reasons);
     check_device(*new_root, members, reasons);
+    check_tie_breaker(new_root->section("quorum"), members, reasons);
     if (old_root->section("quorum").value("provider") !=
         new_root->section("quorum").value("provider")) {
-        reasons.emplace_back("the provider of quorum cannot be changed while corosync runs");
+        reasons.emplace_back("the quorum provider cannot be changed while corosync runs");
     }
     return reasons;
+}
+
+std::vector<std::string> reload_warnings(std::string_view before, std::string_view after) {
+    const auto old_root = parse_corosync_conf(before);
+    const auto new_root = parse_as_corosync(after);
+    if (!old_root || !new_root) return {};
+    std::vector<std::string> warnings;
+    if (corosync_settings(*old_root).encrypted && !corosync_settings(*new_root).encrypted) {
+        warnings.emplace_back("this change disables encryption and authentication in corosync");
+    }
+    const auto warn_if = [&](bool changed, const std::string& what, const char* service) {
+        if (!changed) return;
+        warnings.push_back("the change to " + what + " takes effect only after you restart " +
+                           service + " on each node");
+    };
+    const auto differs = [](const ConfSection& one, const ConfSection& other, const char* name) {
+        return to_text(one.section(name)) != to_text(other.section(name));
+    };
+    const ConfSection& old_quorum = old_root->section("quorum");
+    const ConfSection& new_quorum = new_root->section("quorum");
+    for (const char* const key : kQuorumKeysReadAtStart) {
+        warn_if(old_quorum.value(key) != new_quorum.value(key), key, "corosync");
+    }
+    warn_if(differs(*old_root, *new_root, "system"), "the system section", "corosync");
+    warn_if(differs(old_quorum.section("device"), new_quorum.section("device"), "net"),
+            "the QDevice", "corosync-qdevice");
+    return warnings;
 }
 
 }  // namespace cfsgate::clients

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// What a running corosync does with another corosync.conf.
+// Predicts how a running corosync treats a changed corosync.conf.
 #pragma once
 
 #include <string>
@@ -8,8 +8,11 @@
 
 namespace cfsgate::clients {
 
-/// Why corosync would refuse the change from one text to the other while it runs, or take it and not do it: a line
-/// for each reason.
+/// The reasons why corosync would reject the change, would accept it without applying it, or could
+/// not restart with the result. corosync_lint.h covers text that is merely misread.
 std::vector<std::string> impossible_changes(std::string_view before, std::string_view after);
+
+/// Consequences of a possible change that are easy to overlook.
+std::vector<std::string> reload_warnings(std::string_view before, std::string_view after);
 
 }  // namespace cfsgate::clients

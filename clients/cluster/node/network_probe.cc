@@ -196,28 +196,26 @@ Status answer_trials(const std::string& address, Milliseconds time, Trials trial
 
 std::vector<Problem> problems_of_network(const NetworkTrial& trial, const std::string& way) {
     if (trial.answered == 0) {
-        return {
-            {"network", "no packet gets " + way,
-             "open the UDP ports 5405 to 5412 between all nodes, both ways; see also the addresses "
-             "and the cables of this link"}};
+        return {{"network", "no response to UDP probes " + way,
+                 "check this link's addresses and cables, and allow UDP ports 5405 to 5412 between "
+                 "all nodes. "
+                 "With the Proxmox VE firewall, add the rule 'IN ACCEPT -p udp -dport 5405:5412'"}};
     }
     std::vector<Problem> problems;
     if (!trial.large_pass) {
-        problems.push_back({"mtu", "large packets do not get " + way,
-                            "give all interfaces and switches of this network the same MTU"});
+        problems.push_back({"mtu", "large packets are dropped " + way,
+                            "set the same MTU on all interfaces and switches of this network"});
     }
     if (trial.loss() > kLossMax) {
-        problems.push_back({"loss",
-                            std::to_string(static_cast<int>(100 * trial.loss())) +
-                                " of 100 packets are lost " + way,
-                            "give corosync a network without storage and migrations"});
+        problems.push_back(
+            {"loss", std::to_string(static_cast<int>(100 * trial.loss())) + "% packet loss " + way,
+             "use a network for corosync that carries no storage or migration traffic"});
     }
     if (trial.median_ms > kBadMs) {
         problems.push_back({"latency",
-                            "packets take " + milliseconds_text(trial.median_ms) +
-                                " there and back " + way + "; corosync wants less than " +
-                                milliseconds_text(kGoodMs),
-                            "make one cluster for each place"});
+                            "round-trip time of " + milliseconds_text(trial.median_ms) + " " + way +
+                                "; corosync needs less than " + milliseconds_text(kGoodMs),
+                            "use a faster network, or create one cluster per site"});
     }
     return problems;
 }

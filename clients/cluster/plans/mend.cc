@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <map>
 #include <set>
 #include <utility>
 
@@ -63,6 +64,19 @@ NumberedNodes nodes_in(const std::string& text) {
     return nodes;
 }
 
+/// Whether the local file is faulty and lists the cluster's nodes, but not all by their names. Its
+/// node list is then a typing error, not a newer state of the cluster.
+bool has_misspelled_name(const std::vector<SavedConfiguration>& saved) {
+    if (saved.size() < 2 || saved[0].faults.empty() || !saved[1].faults.empty()) return false;
+    const auto addresses_by_id = [](const std::string& text) {
+        std::map<std::uint32_t, std::map<unsigned, std::string>> addresses;
+        for (const ListedNode& member : members_in(text)) addresses[member.id] = member.addresses;
+        return addresses;
+    };
+    return nodes_in(saved[0].text) != nodes_in(saved[1].text) &&
+           addresses_by_id(saved[0].text) == addresses_by_id(saved[1].text);
+}
+
 /// Whether corosync would start with its own file, and not with the tree's text.
 bool is_better_than_tree(const std::vector<SavedConfiguration>& saved) {
     if (saved.size() < 2 || !saved[0].faults.empty() || saved[1].faults.empty()) return false;
@@ -75,6 +89,12 @@ std::vector<Step> steps_to_finish_mending(const ClusterState& state,
                                           const std::vector<SavedConfiguration>& saved) {
     if (!state.local.file || !state.configuration || *state.local.file == *state.configuration)
         return {};
+    if (has_misspelled_name(saved)) {
+        // corosync also finds its node by address, so it may be running with that file.
+        const auto text = with_config_version(*state.configuration, newest_version(state, saved));
+        if (!text) return {};
+        return {{MendConfiguration{*state.configuration, *text}, {}, true}};
+    }
     const std::uint64_t own = config_version_of(*state.local.file).value_or(0);
     const bool is_ahead = own > config_version_of(*state.configuration).value_or(0);
     if (own != state.own_facts().config_version || (!is_ahead && !is_better_than_tree(saved)))
@@ -149,7 +169,8 @@ std::vector<std::string> faults_at_start(const std::string& node,
 void refuse_other_members(std::vector<SavedConfiguration>& saved) {
     NumberedNodes newest;
     std::uint64_t version = 0;
-    for (const SavedConfiguration& one : saved) {
+    for (std::size_t i = has_misspelled_name(saved) ? 1 : 0; i < saved.size(); ++i) {
+        const SavedConfiguration& one = saved[i];
         NumberedNodes nodes = nodes_in(one.text);
         const std::uint64_t its_version = config_version_of(one.text).value_or(0);
         if (nodes.empty() || (!newest.empty() && its_version <= version)) continue;

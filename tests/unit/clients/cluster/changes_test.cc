@@ -223,16 +223,17 @@ TEST(ReloadRules, NameWhatCorosyncRefusesOrTakesAndDoesNotDo) {
               "the address of node2 on link 0 is in use"},
              {"ring0_addr: 10.0.0.2", "ring0_addr: 10.0.0.1",
               "two nodes have the address 10.0.0.1"},
-             {"ring0_addr: 10.0.0.2", "ring1_addr: 10.0.0.2", "node2 has other links than node1"},
-             {"nodeid: 2", "nodeid: 1", "node2 has no nodeid of its own"},
-             {"secauth: on", "secauth: on\n  tokn: 5000", "corosync does not know 'tokn'"},
+             {"ring0_addr: 10.0.0.2", "ring1_addr: 10.0.0.2",
+              "node2 does not have the same links as node1"},
+             {"nodeid: 2", "nodeid: 1", "node2 has a missing or duplicate nodeid"},
+             {"  provider", "  expected_votes: 3\n  device {\n  }\n  provider", "needs 'votes'"},
              {"secauth: on", "secauth: on\n  transport: udpu", "transport cannot be changed"},
              {"cluster_name: testcl", "cluster_name: x", "cluster_name cannot be changed"},
              {"linknumber: 0", "linknumber: 0\n    mcastport: 5000", "mcastport of link 0"},
-             {"provider: corosync_votequorum", "provider: x", "the provider of quorum"},
+             {"provider: corosync_votequorum", "provider: x", "the quorum provider"},
              {"provider: corosync_votequorum",
               "provider: corosync_votequorum\n  two_node: 1\n  device {\n    model: net\n  }",
-              "does not start with a quorum device and two_node"},
+              "does not start with a QDevice and two_node"},
              {"nodelist {", "nodelist", ""}}) {
         const Texts reasons = impossible_changes(text, replaced(text, from, to));
         const bool is_named = std::any_of(
@@ -240,6 +241,19 @@ TEST(ReloadRules, NameWhatCorosyncRefusesOrTakesAndDoesNotDo) {
             [&, why = reason](const auto& one) { return one.find(why) != std::string::npos; });
         EXPECT_TRUE(is_named) << to;
     }
+}
+
+TEST(PlanEdit, RejectsMisreadTextAndWarnsOfConsequences) {
+    const auto host = member(recorded("after-addnode.conf"));
+    const auto edit = [&](const std::string& to) {
+        return plan_edit(host, replaced(*host.configuration, "secauth: on", to));
+    };
+    EXPECT_EQ(edit("secauth: yes").problems.at(0).name, "");
+    EXPECT_EQ(edit("secauth: on\n  tokn: 1").problems.at(0).name, "unknown-setting");
+    EXPECT_EQ(edit("secauth:on").problems.at(0).name, "proxmox-syntax");
+    EXPECT_EQ(problems(edit("secauth: on\n  ip_dscp: cs6")), Texts());
+    EXPECT_EQ(edit("secauth: off").warnings,
+              Texts{"this change disables encryption and authentication in corosync"});
 }
 
 TEST(PlanEdit, GivesTheTextANewVersion) {
@@ -270,7 +284,7 @@ TEST(PlanQdevice, TheListHasItBeforeTheFirstOneStarts) {
     host.qdevice_votes = true;
     EXPECT_TRUE(steps(plan_qdevice_setup(host, "10.0.0.9")).empty());
     EXPECT_EQ(problems(plan_qdevice_setup(host, "10.0.0.8")),
-              Texts{"there is a quorum device already"});
+              Texts{"a QDevice is already configured"});
     EXPECT_EQ(steps(plan_qdevice_remove(host)).front(),
               "apply corosync.conf version 4 on all members");
 

@@ -62,12 +62,12 @@ TEST(ClusterConfiguration, RefusesWhatWouldBreakTheRing) {
         const auto done = with_member(text, member);
         return done ? "taken" : done.error().detail;
     };
-    EXPECT_EQ(refusal(second_node()), "node2 is a member already");
-    EXPECT_EQ(refusal({"node3", 2, 1, {{0, {"10.0.0.3"}}}}), "the id 2 is that of node2");
+    EXPECT_EQ(refusal(second_node()), "node2 is already a member");
+    EXPECT_EQ(refusal({"node3", 2, 1, {{0, {"10.0.0.3"}}}}), "node ID 2 is already used by node2");
     EXPECT_EQ(refusal({"node3", {}, 1, {{0, {"10.0.0.2"}}}}),
-              "the address 10.0.0.2 of link 0 is that of node2 on link 0");
+              "the address 10.0.0.2 for link 0 is already used by node2 on link 0");
     EXPECT_EQ(refusal({"node3", {}, 1, {{0, {"10.0.0.3"}}, {1, {"10.1.0.3"}}}}),
-              "the cluster has the links 0, and each needs an address of the new node; given are "
+              "the new node needs an address on each link of the cluster (0); links given: "
               "0, 1");
     EXPECT_FALSE(without_member(text, "node7"));
     EXPECT_FALSE(without_member(recorded("create-default.conf"), "node1"));

@@ -223,7 +223,7 @@ TEST(PlanAddnode, IsDoneOnce) {
     NewMember moved = second();
     moved.links[0].address = "10.0.0.7";
     EXPECT_EQ(problems(plan_addnode(member(recorded("after-addnode.conf")), moved)),
-              Texts{"node2 is a member already"});
+              Texts{"node2 is already a member"});
     EXPECT_EQ(problems(plan_addnode(host_alone(), second())),
               Texts{"this node is not in a cluster"});
 }

@@ -295,6 +295,22 @@ TEST(PlanMend, ATextWithOtherNodesIsNotTaken) {
     EXPECT_TRUE(saved[1].faults.empty());
 }
 
+TEST(PlanMend, AMisspelledNameInTheLocalFileIsReplaced) {
+    ClusterState host = alone_of_two();
+    const std::string good = *host.configuration;
+    host.local.file = with_config_version(replaced(good, "name: node1", "name: nod1"), 5).value();
+    std::vector<SavedConfiguration> saved{{"file", *host.local.file, {"broken"}},
+                                          {"tree", good, {}}};
+    host.in_sync = true;
+    facts_of(host).config_version = 5;
+    EXPECT_EQ(plan_mend(host, saved, {}).steps.at(0).action.as<MendConfiguration>()->text,
+              with_config_version(good, 5).value());
+    host.in_sync = false;
+    refuse_other_members(saved);
+    EXPECT_EQ(plan_mend(host, saved, {}).steps.at(0).action.as<WriteHostFile>()->content,
+              with_config_version(good, 6).value());
+}
+
 TEST(PlanMend, AGoodFileIsLeftAsItIs) {
     const ClusterState host = alone_of_two();
     EXPECT_EQ(steps(plan_mend(host, {{"file", *host.local.file, {}}}, {})),
