@@ -58,6 +58,7 @@ add_library(cfsgate_clients STATIC
   cluster/commands/rename_node.cc
   cluster/commands/rotate_ca.cc
   cluster/commands/run.cc
+  cluster/commands/ssh_revocation.cc
   cluster/commands/status.cc
   cluster/commands/updatecerts.cc
   cluster/commands/votes.cc
@@ -129,12 +130,14 @@ add_library(cfsgate_clients STATIC
   cluster/plans/link_changes.cc
   cluster/plans/membership.cc
   cluster/plans/mend.cc
+  cluster/plans/node_setup.cc
   cluster/plans/qdevice.cc
   cluster/plans/rekey.cc
   cluster/plans/remove.cc
   cluster/plans/rename_node.cc
   cluster/plans/rotate_ca.cc
   cluster/plans/separate_tree.cc
+  cluster/plans/ssh_revocation.cc
   cluster/plans/steps.cc
   cluster/plans/updatecerts.cc
   command_process.cc

@@ -72,26 +72,12 @@ def test_a_node_that_was_off_catches_up(lab):
     assert outcomes.votes(n3) == (4, 4)
 
 
-def join_without_further_commands(lab):
-    n1, n2, n3 = two_nodes_and_a_host(lab)
-    scenarios.prepare_join(lab, n3, [n1, n2])
-    follow(lab, "cluster.md#join-over-ssh", only=["n3"])
+def test_a_joined_node_works_without_further_commands(proxmox):
+    n1, n2, n3 = two_nodes_and_a_host(proxmox)
+    scenarios.prepare_join(proxmox, n3, [n1, n2])
+    follow(proxmox, "cluster.md#join-over-ssh", {"192.0.2.1": "root@192.0.2.1"}, only=["n3"])
     outcomes.await_cluster([n1, n2, n3])
-    return n1, n2, n3
-
-
-@outcomes.known_defect("join does not publish the node's SSH keys")
-def test_guests_can_migrate_after_a_join(proxmox):
-    n1, n2, n3 = join_without_further_commands(proxmox)
-    assert outcomes.can_migrate(n1, n2)
-    outcomes.expect_fixed(outcomes.can_migrate(n2, n3) and outcomes.can_migrate(n3, n2))
-
-
-@outcomes.known_defect("join does not reload pveproxy and pvedaemon")
-def test_the_api_has_the_new_certificate_after_a_join(proxmox):
-    _, n2, n3 = join_without_further_commands(proxmox)
-    assert outcomes.serves_current_certificate(n2)
-    outcomes.expect_fixed(outcomes.serves_current_certificate(n3))
+    outcomes.assert_manageable(proxmox, [n1, n2, n3])
 
 
 # --- Removing ---
@@ -102,7 +88,6 @@ def test_leave_the_cluster(lab):
     scenarios.add_guest(n3, 103, "local-lvm")
     key = outcomes.authkey([n1, n2, n3])
     follow(lab, "cluster.md#leave-the-cluster")
-    scenarios.reload_services(lab, [n3])
     outcomes.await_cluster([n1, n2])
     outcomes.assert_standalone(n3)
     assert (outcomes.guests(n2), outcomes.guests(n3)) == ({100: "n1"}, {103: "n3"})
@@ -110,17 +95,10 @@ def test_leave_the_cluster(lab):
     assert n3("cat /etc/pve/pve-root-ca.pem") != n1("cat /etc/pve/pve-root-ca.pem")
     outcomes.assert_manageable(lab, [n1, n2])
     outcomes.assert_manageable(lab, [n3])
+    assert can_log_in(n2, n1) and not can_log_in(n3, n1) and not can_log_in(n3, n2)
 
 
-@outcomes.known_defect("leave does not reload pveproxy and pvedaemon")
-def test_the_api_has_the_new_certificate_after_leaving(proxmox):
-    _, _, n3 = three_nodes(proxmox)
-    assert outcomes.serves_current_certificate(n3)
-    follow(proxmox, "cluster.md#leave-the-cluster")
-    outcomes.expect_fixed(outcomes.serves_current_certificate(n3))
-
-
-def delete_and_clean(lab):
+def test_delete_and_clean_a_node(lab):
     n1, n2, n3 = three_nodes(lab)
     scenarios.add_guest(n3, 103, "local-lvm")
     follow(lab, "cluster.md#delete-a-node-from-the-node-list")
@@ -131,16 +109,7 @@ def delete_and_clean(lab):
     n3.reboot()
     outcomes.assert_standalone(n3)
     outcomes.await_cluster([n1, n2])
-    return n3
-
-
-def test_delete_and_clean_a_node(lab):
-    assert outcomes.guests(delete_and_clean(lab)) == {103: "n3"}
-
-
-@outcomes.known_defect("corosync.service fails at each boot after clean")
-def test_a_cleaned_node_boots_without_failures(debian):
-    outcomes.expect_fixed(delete_and_clean(debian).unit("corosync") != "failed")
+    assert n3.unit("corosync") != "failed"
 
 
 def test_replace_a_dead_node_by_one_of_the_same_name(lab):
@@ -154,7 +123,7 @@ def test_replace_a_dead_node_by_one_of_the_same_name(lab):
     scenarios.install_cfsgate(lab, lab.add("n3"))
     if lab.profile is profiles.DEBIAN:
         for member in (n1, n2):
-            follow(lab, "cluster.md#revoke-a-removed-debian-nodes-ssh-keys", {"n1": member.name})
+            follow(lab, "cluster.md#reuse-a-removed-debian-nodes-address", {"n1": member.name})
     scenarios.join(lab, n3, [n1, n2])
     assert outcomes.guests(n3) == {103: "n1"}
     outcomes.assert_manageable(lab, [n1, n2, n3])
@@ -166,6 +135,8 @@ def remove_and_boot_again(lab):
     n1, n2, n3 = three_nodes(lab)
     n3.power_off()
     outcomes.await_cluster([n1, n2], offline=["n3"])
+    for member in (n1, n2):
+        member("sed -i --follow-symlinks 's/root@n3$/a former name/' .ssh/authorized_keys")
     follow(lab, "cluster.md#replace-a-dead-node")
     n3.boot()
     outcomes.await_cluster([n1, n2])
@@ -180,17 +151,22 @@ def can_log_in(source, target):
 
 def test_a_removed_node_is_locked_out(lab):
     n1, n3 = remove_and_boot_again(lab)
-    if lab.profile is profiles.DEBIAN:
-        follow(lab, "cluster.md#revoke-a-removed-debian-nodes-ssh-keys")
-    assert can_log_in(lab.hosts["n2"], n1) and not can_log_in(n3, n1)
+    n2 = lab.hosts["n2"]
+    assert can_log_in(n2, n1) and not can_log_in(n3, n1) and not can_log_in(n3, n2)
     follow(lab, "cluster.md#clean-a-removed-node")
     outcomes.assert_standalone(n3)
 
 
-@outcomes.known_defect("remove does not revoke the node's SSH key on plain Debian")
-def test_remove_revokes_the_ssh_key(debian):
-    n1, n3 = remove_and_boot_again(debian)
-    outcomes.expect_fixed(not can_log_in(n3, n1))
+def test_remove_keeps_and_reports_a_key_that_a_member_shares(debian):
+    n1, n2, n3 = three_nodes(debian)
+    for name in ("id_ed25519", "id_ed25519.pub"):
+        n2(f"cat >.ssh/{name}", n3(f"cat .ssh/{name}") + "\n")
+    n3.power_off()
+    outcomes.await_cluster([n1, n2], offline=["n3"])
+    output = n1("cfsgate cluster remove n3")
+    assert "n3 can still log in as root on n1, n2" in output
+    assert n2("ssh-keygen -lf .ssh/id_ed25519.pub").split()[1] in output
+    assert can_log_in(n2, n1)
 
 
 # --- Loss of quorum ---
@@ -239,7 +215,6 @@ def rename(lab):
 
 def test_rename_a_node(lab):
     n1, n2, n3 = rename(lab)
-    scenarios.reload_services(lab, [n3])
     outcomes.assert_manageable(lab, [n1, n2, n3])
     assert outcomes.guests(n1) == {103: "alpha"}
     assert n1("getent hosts alpha").split()[0] == n3.address

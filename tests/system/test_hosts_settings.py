@@ -124,13 +124,24 @@ def test_renew_a_certificate_and_replace_the_ca(lab):
     n2("cp /etc/pve/pve-root-ca.pem previous-ca.pem")
     follow(lab, "cluster.md#replace-the-cluster-ca")
     assert not n2.succeeds("openssl verify -CAfile previous-ca.pem /etc/pve/local/pve-ssl.pem")
-    scenarios.reload_services(lab, nodes)
     outcomes.assert_manageable(lab, nodes)
 
 
-@outcomes.known_defect("rotate-ca does not reload pveproxy and pvedaemon")
-def test_the_api_has_the_new_certificate_after_replacing_the_ca(proxmox):
-    nodes = two_nodes(proxmox)
+def test_updatecerts_repairs_a_node_that_an_earlier_version_joined(proxmox):
+    _, n2 = nodes = two_nodes(proxmox)
+    n2("""rm /etc/pve/local/ssh_known_hosts; echo start outdated >>/run/pveproxy.loads
+        sed -i '/root@n2$/d' /etc/pve/priv/authorized_keys""")
+    n2("cfsgate cluster updatecerts")
+    outcomes.await_cluster(nodes)
     outcomes.assert_manageable(proxmox, nodes)
-    follow(proxmox, "cluster.md#replace-the-cluster-ca")
-    outcomes.expect_fixed(all(map(outcomes.serves_current_certificate, nodes)))
+    assert n2("cfsgate cluster updatecerts").startswith("Nothing to do")
+
+
+def test_commands_work_where_only_ssh_by_name_does(debian):
+    n1, n2 = nodes = two_nodes(debian)
+    key = outcomes.authkey(nodes)
+    n1("mv .ssh/id_ed25519 .ssh/for-n2; cat >.ssh/config",
+       f"Host n2\nHostName {n2.address}\nIdentityFile ~/.ssh/for-n2\n")
+    assert not n1.succeeds(f"ssh -o BatchMode=yes root@{n2.address} true")
+    n1("cfsgate cluster rekey")
+    assert outcomes.authkey(nodes) != key

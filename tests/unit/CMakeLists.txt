@@ -261,6 +261,7 @@ cfsgate_test(clients_test
     clients/cluster/without_quorum_test.cc
     clients/cluster/web_texts_test.cc
     clients/cluster/join_routes_test.cc
+    clients/cluster/node_setup_test.cc
     clients/cluster/ssh_keys_test.cc
     clients/cluster/token_join_endpoint_test.cc
     clients/cluster/rename_node_test.cc

@@ -11,9 +11,11 @@
 #include "clients/cluster/commands/run.h"
 #include "clients/cluster/executor/inspection.h"
 #include "clients/cluster/executor/procedures.h"
+#include "clients/cluster/formats/cluster_facts.h"
 #include "clients/cluster/formats/join_text.h"
 #include "clients/cluster/formats/section_text.h"
 #include "clients/cluster/node/guest_files.h"
+#include "clients/cluster/node/ssh.h"
 #include "clients/cluster/plans/steps.h"
 #include "clients/commands.h"
 #include "clients/pasted_token.h"
@@ -64,7 +66,7 @@ Result<NamedMember> member_named(const std::string& text, Environment& environme
         return NamedMember{information->address, information->fingerprint};
     if (!text.empty() && text.size() <= kHostNameMax && text.front() != '-' &&
         text.find(' ') == std::string::npos)
-        return NamedMember{text};
+        return NamedMember{without_root_user(text)};
     return fail(
         Errno::Invalid,
         "expected a host name, a join token or complete join information: " + text.substr(0, 40));
@@ -210,6 +212,10 @@ int run_cluster_join(const Arguments& arguments, Environment& environment) {
     if (!contacted) return refuse(arguments, contacted.error().detail, kFailed);
     JoinContact& peer = contacted->peer;
     peer.ways_to_storages = ways_to_storages(environment.local(), peer.info.storages);
+    // This host's own firewall drops the probe too. Without a daemon, its state is unknown.
+    peer.info.has_firewall =
+        peer.info.has_firewall ||
+        enables_firewall(environment.local().tree().read(kClusterFirewallFile).value_or(""));
     const auto wanted = requested_member(arguments, state, peer);
     if (!wanted) return refuse(arguments, wanted.error().detail);
     if (!state.member && peer.error.empty())

@@ -6,6 +6,7 @@
 #include "clients/cluster/commands/cluster_commands.h"
 #include "clients/cluster/commands/options.h"
 #include "clients/cluster/commands/run.h"
+#include "clients/cluster/commands/ssh_revocation.h"
 #include "clients/cluster/node/guest_files.h"
 #include "clients/commands.h"
 
@@ -39,8 +40,9 @@ int run_cluster_remove(const Arguments& arguments, Environment& environment) {
     const auto random = environment.local().random_bytes(kAuthkeyBytes);
     if (!random) return refuse(arguments, random.error().detail, kFailed);
     const auto key = arguments.has(kKeepKeys) ? std::nullopt : std::optional(*random);
-    return run_change(arguments, environment, [&](const ClusterState& state) {
-        return plan_remove(state, nodes, *traces, key);
+    return run_change(arguments, environment, [&](ClusterState& state) {
+        return with_ssh_keys_revoked(environment, state, nodes,
+                                     plan_remove(state, nodes, *traces, key));
     });
 }
 

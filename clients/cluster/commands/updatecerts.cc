@@ -10,6 +10,7 @@
 #include "clients/cluster/commands/run.h"
 #include "clients/cluster/executor/inspection.h"
 #include "clients/cluster/node/tree_key_files.h"
+#include "clients/cluster/plans/node_setup.h"
 #include "clients/commands.h"
 
 namespace cfsgate::clients {
@@ -17,6 +18,17 @@ namespace {
 
 constexpr Option kNewCertificate{
     .name = "force", .help = "issue a new node certificate even if the current one is valid"};
+
+Result<NodeSshFiles> read_node_ssh_files(LocalNode& local, const std::string& node) {
+    const TreeFiles tree = local.tree();
+    NodeSshFiles files;
+    files.migration_key = local.read_file("/root/.ssh/id_rsa.pub").value_or("");
+    files.host_key = local.read_file("/etc/ssh/ssh_host_rsa_key.pub").value_or("");
+    files.shared_authorized_keys = CFSGATE_TRY(tree.read(kSharedAuthorizedKeys));
+    files.published_host_key = CFSGATE_TRY(tree.read(host_key_file(node)));
+    files.recorded_root_keys = CFSGATE_TRY(tree.read(root_keys_file(node)));
+    return files;
+}
 
 }  // namespace
 
@@ -38,8 +50,11 @@ int run_cluster_updatecerts(const Arguments& arguments, Environment& environment
     }
     const auto there = TreeKeyFiles(environment.local().tree()).look(state.local.name);
     if (!there) return refuse(arguments, there.error().detail, kFailed);
-    const auto plan = plan_updatecerts(*there, names, state.now, arguments.has(kNewCertificate));
+    auto plan = plan_updatecerts(*there, names, state.now, arguments.has(kNewCertificate));
     if (!plan) return refuse(arguments, plan.error().detail, kFailed);
+    const auto ssh = read_node_ssh_files(environment.local(), state.local.name);
+    if (!ssh) return refuse(arguments, ssh.error().detail, kFailed);
+    add_node_setup(state, *ssh, *plan);
     return run_plan(arguments, environment, state, *plan);
 }
 
@@ -48,7 +63,8 @@ const Command kClusterUpdateCertsCommand{
     .summary = "Create or renew this node's certificates",
     .description =
         "Creates missing keys and certificates, and renews certificates that expire soon or name "
-        "an outdated address. Certificates from another CA are kept.",
+        "an outdated address. Certificates from another CA are kept. On Proxmox VE, also publishes "
+        "this node's SSH keys, and reloads pvedaemon and pveproxy after a change.",
     .examples = {"cfsgate cluster updatecerts", "cfsgate cluster updatecerts --force"},
     .options = change_options({kNewCertificate}),
     .run = on_this_host<run_cluster_updatecerts>,

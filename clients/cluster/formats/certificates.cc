@@ -172,7 +172,8 @@ Result<bool> is_authority_old(const Authority& authority, Moment now) {
 Result<std::string> renew_authority(const Authority& authority, Moment now) {
     const Key key = CFSGATE_TRY(read_private_key(authority.key));
     const Certificate old = CFSGATE_TRY(read_certificate(authority.certificate));
-    CFSGATE_TRY(check(::X509_check_private_key(old.get(), key.get()) == 1, "the authority's key"));
+    CFSGATE_TRY(
+        check(::X509_check_private_key(old.get(), key.get()) == 1, "key of the cluster CA"));
     std::uint64_t serial = 0;
     // Two certificates of one issuer never have the same number.
     if (::ASN1_INTEGER_get_uint64(&serial, ::X509_get0_serialNumber(old.get())) != 1) serial = 0;
@@ -190,7 +191,8 @@ Result<std::string> make_node_certificate(const Authority& authority, const std:
     const Certificate ca = CFSGATE_TRY(read_certificate(authority.certificate));
     const Key key = CFSGATE_TRY(read_private_key(node_key));
     const Moment days = std::min(kNodeDays, CFSGATE_TRY(days_left(ca.get(), now)) - 2);
-    if (days < kRenewDays) return fail(Errno::Invalid, "the cluster's authority ends too soon");
+    if (days < kRenewDays)
+        return fail(Errno::Invalid, "the certificate of the cluster CA expires too soon");
     const Certificate made = CFSGATE_TRY(begin(key.get(), serial, now, days));
     X509_NAME* const subject = ::X509_get_subject_name(made.get());
     CFSGATE_TRY(add_name(subject, "OU", "PVE Cluster Node"));

@@ -32,7 +32,7 @@ bool enables_firewall(std::string_view cluster_fw) {
 }
 
 std::string firewall_advice(const std::string& protocol, const std::string& port) {
-    return "open port " + port + "/" + protocol +
+    return "allow " + protocol + "/" + port +
            " between the hosts; on Proxmox VE, add 'IN ACCEPT -p " + protocol + " -dport " + port +
            "' to the [RULES] section of /etc/pve/" + kClusterFirewallFile;
 }

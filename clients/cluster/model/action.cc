@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "clients/cluster/model/action.h"
 
+#include "clients/cluster/model/root_ssh.h"
 #include "clients/text/output.h"
 #include "store/model/corosync_conf.h"
 
@@ -107,6 +108,10 @@ Phrase phrase(const RenameInFile& rename) {
 }
 Phrase phrase(const ShareStorages& share) {
     return "add this node's storages to storage.cfg: " + joined(share.names);
+}
+Phrase phrase(const AuthorizeSshKey&) { return "authorize root's SSH key in the cluster"; }
+Phrase phrase(const RevokeSharedSshKey& revoke) {
+    return "revoke the SSH key of " + revoke.owner + " in " + in_tree(kSharedAuthorizedKeys);
 }
 Phrase phrase(const MakeTreeKey& make) { return "generate " + in_tree(make.path); }
 Phrase phrase(const PublishTreeKey& publish) {

@@ -11,11 +11,15 @@
 #include "clients/cluster/formats/configuration.h"
 #include "clients/cluster/model/action.h"
 #include "clients/cluster/model/high_availability.h"
+#include "clients/cluster/model/root_ssh.h"
 
 namespace cfsgate::clients {
 
 /// The certificate database of corosync-qdevice.
 inline constexpr const char* kDeviceKeys = "/etc/corosync/qdevice/net/nssdb";
+
+/// Exists while pvedaemon and pveproxy may have an outdated certificate. A reboot deletes it.
+inline constexpr const char* kApiReloadMarker = "/run/cfsgate-api-reload";
 
 enum class Health : std::uint8_t { Unknown, Up, Down };
 
@@ -29,6 +33,7 @@ struct NodeFacts {
     bool runs_qdevice = false;
     bool has_qnetd_package = false;
     std::vector<std::string> qnetd_clusters;  ///< with nodes connected to its corosync-qnetd
+    RootSsh ssh;
 };
 
 /// What corosync on a node makes of a corosync.conf.
@@ -59,6 +64,8 @@ struct LocalHost {
     std::optional<std::string> key;           ///< the content of `key_path`
     std::optional<std::uint64_t> free_bytes;  ///< in the state directory
     bool is_leaving = false;                  ///< a backup of SeparateStore exists
+    bool is_proxmox = false;                  ///< Proxmox VE is installed
+    bool is_api_reload_pending = false;       ///< kApiReloadMarker exists
 };
 
 struct ClusterState {

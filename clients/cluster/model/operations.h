@@ -242,6 +242,15 @@ struct ShareStorages {
     std::string own;  ///< the host's own storage.cfg
     std::vector<std::string> names;
 };
+/// Adds a public key to priv/authorized_keys unless it is there.
+struct AuthorizeSshKey {
+    std::string line;
+};
+/// RevokeSshKey for priv/authorized_keys.
+struct RevokeSharedSshKey {
+    std::string key;
+    std::string owner;
+};
 struct MakeTreeKey {
     std::string path;
     int bits = 0;
@@ -272,6 +281,7 @@ using NodeOperation = std::variant<
     StoreConfiguration, DropConfiguration, MakeTreeDirectory, WriteTreeFile, RemoveTreeFile,
     MoveTreeFile, MoveTreeDirectory, RemoveTreeDirectory, KeepSnapshot,
     ForgetNode, RenameInFile, ShareStorages,
+    AuthorizeSshKey, RevokeSharedSshKey,
     MakeTreeKey, PublishTreeKey, RotateTicketKey, SignAuthority, SignNode>;
 // clang-format on
 

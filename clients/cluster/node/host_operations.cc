@@ -3,13 +3,13 @@
 
 #include <filesystem>
 #include <initializer_list>
-#include <iterator>
 #include <sstream>
 #include <utility>
 
 #include "clients/cluster/formats/corosync_output.h"
 #include "clients/cluster/formats/lists.h"
 #include "clients/cluster/formats/node_names.h"
+#include "clients/cluster/formats/ssh_keys.h"
 
 namespace cfsgate::clients {
 namespace {
@@ -240,18 +240,8 @@ HostSteps::Product HostSteps::operator()(const RevokeSshKey& revoke) const {
     if (path.ends_with('\n')) path.pop_back();
     const auto before = host_.read(path);
     if (!before) return before.error().code == Errno::NotFound ? Product() : before;
-    std::string after;
-    bool is_listed = false;
-    std::istringstream lines(*before);
-    for (std::string line; std::getline(lines, line);) {
-        std::istringstream fields(line);
-        if (contains(std::vector(std::istream_iterator<std::string>(fields), {}), revoke.key)) {
-            is_listed = true;
-        } else {
-            after += line + "\n";
-        }
-    }
-    return is_listed ? write(path, after, 0600) : Product();
+    const std::string after = without_ssh_key(*before, revoke.key);
+    return after == *before ? Product() : write(path, after, 0600);
 }
 
 }  // namespace

@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "clients/cluster/formats/lists.h"
+#include "clients/cluster/model/root_ssh.h"
 #include "clients/text/json_fields.h"
 #include "store/base/quoting.h"
 
@@ -131,7 +132,7 @@ SshClient::SshClient(const std::string& local_configuration, const ReadFile& rea
     // Before Proxmox VE 8.2, one file held the keys of all nodes.
     const std::string shared_keys = read("priv/known_hosts");
     for (auto& [name, keys] : host_keys_) {
-        keys = read("nodes/" + name + "/ssh_known_hosts");
+        keys = read(host_key_file(name));
         if (keys.empty() && may_list_host(shared_keys, name)) keys = shared_keys;
         const std::string address = text_field(membership, {"nodelist", name.c_str(), "ip"});
         if (address.empty()) continue;

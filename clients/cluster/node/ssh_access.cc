@@ -9,6 +9,7 @@
 #include <future>
 #include <system_error>
 
+#include "clients/cluster/formats/ssh_keys.h"
 #include "clients/command_process.h"
 #include "store/base/default_paths.h"
 #include "store/base/files.h"
@@ -52,7 +53,28 @@ std::string root_ssh_directory() {
 bool shares_authorized_keys() {
     std::error_code not_a_link;
     return std::filesystem::read_symlink(root_ssh_directory() + "/authorized_keys", not_a_link) ==
-           std::string(default_paths::kMountPoint) + "/priv/authorized_keys";
+           std::string(default_paths::kMountPoint) + "/" + kSharedAuthorizedKeys;
+}
+
+RootSsh read_root_ssh() {
+    constexpr std::size_t kKeyFileBytesMax = std::size_t{1} << 20U;
+    const auto read = [](const std::string& path) {
+        return read_small_file(path, kKeyFileBytesMax).value_or("");
+    };
+    const std::string directory = root_ssh_directory();
+    RootSsh ssh;
+    ssh.uses_shared_file = shares_authorized_keys();
+    if (!ssh.uses_shared_file) ssh.authorized_keys = read(directory + "/authorized_keys");
+    std::error_code error;
+    for (std::filesystem::directory_iterator entry(directory, error), end; !error && entry != end;
+         entry.increment(error)) {
+        // A public key without its private key belongs to another host or to a person.
+        const std::filesystem::path& file = entry->path();
+        if (file.extension() != ".pub" || !cfsgate::exists(file.parent_path() / file.stem()))
+            continue;
+        ssh.public_keys = with_ssh_keys(ssh.public_keys, read(file));
+    }
+    return ssh;
 }
 
 Status copy_ssh_key(const SshClient& ssh, const std::string& host) {

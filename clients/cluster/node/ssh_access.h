@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "clients/cluster/formats/configuration.h"
+#include "clients/cluster/model/root_ssh.h"
 #include "clients/cluster/node/ssh.h"
 #include "store/base/result.h"
 
@@ -15,6 +16,9 @@ namespace cfsgate::clients {
 std::string root_ssh_directory();
 /// Whether root's authorized_keys is the cluster's shared file, as on Proxmox VE.
 bool shares_authorized_keys();
+
+/// A file that is missing or unreadable counts as empty. Does not access /etc/pve.
+RootSsh read_root_ssh();
 
 /// Does nothing if root can already log in to `host`. Otherwise runs ssh-copy-id, which prompts on
 /// the terminal; a key is generated first if root has none.

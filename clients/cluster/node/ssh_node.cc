@@ -57,6 +57,12 @@ systemctl --quiet is-active corosync-qdevice && echo qdevice-running
 command -v corosync-qdevice >/dev/null && echo qdevice-package
 command -v corosync-qnetd >/dev/null && echo qnetd-package
 echo qnetd-clients $(corosync-qnetd-tool -l 2>/dev/null | base64 -w0)
+echo root-keys $(cd ~/.ssh && find -L . -maxdepth 1 -name '*.pub' -exec sh -c \
+    'test -f "${0%.pub}" && cat "$0" && echo' {} ';' | base64 -w0)
+case $(readlink ~/.ssh/authorized_keys) in
+    /etc/pve/priv/authorized_keys) echo shared-keys ;;
+    *) echo authorized-keys $(base64 -w0 ~/.ssh/authorized_keys 2>/dev/null) ;;
+esac
 echo addresses $(ip -o address show up | sed -n 's|.* inet6\? \([^/ ]*\).*|\1|p')
 )";
 
@@ -77,6 +83,9 @@ public:
         facts.has_qdevice_certificate = answer.has("qdevice-keys");
         facts.runs_qdevice = answer.has("qdevice-running");
         facts.has_qnetd_package = answer.has("qnetd-package");
+        facts.ssh.public_keys = CFSGATE_TRY(answer.decoded("root-keys"));
+        facts.ssh.authorized_keys = CFSGATE_TRY(answer.decoded("authorized-keys"));
+        facts.ssh.uses_shared_file = answer.has("shared-keys");
         facts.qnetd_clusters = qnetd_clusters_in(CFSGATE_TRY(answer.decoded("qnetd-clients")));
         return facts;
     }

@@ -16,6 +16,7 @@
 #include "clients/cluster/node/guest_files.h"
 #include "clients/cluster/node/host_operations.h"
 #include "clients/cluster/node/lock.h"
+#include "clients/cluster/node/ssh_access.h"
 #include "clients/cluster/node/store_swap.h"
 #include "clients/cluster/node/tree_actions.h"
 #include "clients/control_client.h"
@@ -92,6 +93,7 @@ public:
         facts.corosync = systemd_confirms("is-active", "corosync") ? Health::Up : Health::Down;
         facts.config_version = ring_status().value_or(RingStatus()).config_version;
         facts.interfaces = interface_addresses();
+        facts.ssh = read_root_ssh();
         facts.has_qdevice_package = has_program("corosync-qdevice");
         facts.has_qdevice_certificate = exists(kDeviceKeys);
         facts.runs_qdevice =
@@ -149,6 +151,8 @@ public:
                 .key_file;
         if (auto key = read(host.key_path)) host.key = std::move(*key);
         host.is_leaving = has_left_store(arguments_);
+        host.is_proxmox = shares_authorized_keys() || has_program("pveproxy");
+        host.is_api_reload_pending = exists(kApiReloadMarker);
         struct statvfs disk {};
         if (::statvfs(arguments_.state.c_str(), &disk) == 0) {
             host.free_bytes = std::uint64_t{disk.f_bavail} * disk.f_frsize;

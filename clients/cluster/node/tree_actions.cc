@@ -4,6 +4,8 @@
 #include <utility>
 
 #include "clients/cluster/formats/node_names.h"
+#include "clients/cluster/formats/ssh_keys.h"
+#include "clients/cluster/model/root_ssh.h"
 #include "clients/cluster/node/lock.h"
 #include "clients/cluster/plans/keep_guests.h"
 #include "clients/cluster/plans/remove.h"
@@ -74,6 +76,18 @@ Status TreeActions::operator()(const RenameInFile& rename) const {
 Status TreeActions::operator()(const ShareStorages& share) const {
     return change_file(kStorageFile, [&](const std::string& text) {
         return with_storages(share.node, share.own, text, share.names);
+    });
+}
+
+Status TreeActions::operator()(const AuthorizeSshKey& authorize) const {
+    return change_file(kSharedAuthorizedKeys, [&](const std::string& text) -> Result<std::string> {
+        return with_ssh_keys(text, authorize.line);
+    });
+}
+
+Status TreeActions::operator()(const RevokeSharedSshKey& revoke) const {
+    return change_file(kSharedAuthorizedKeys, [&](const std::string& text) -> Result<std::string> {
+        return without_ssh_key(text, revoke.key);
     });
 }
 

@@ -34,6 +34,8 @@ public:
     Status operator()(const ForgetNode&) const;
     Status operator()(const RenameInFile&) const;
     Status operator()(const ShareStorages&) const;
+    Status operator()(const AuthorizeSshKey&) const;
+    Status operator()(const RevokeSharedSshKey&) const;
     Status operator()(const MakeTreeKey&) const;
     Status operator()(const PublishTreeKey&) const;
     Status operator()(const SignAuthority&) const;

@@ -1,14 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "clients/cluster/plans/join.h"
 
+#include <algorithm>
 #include <cstdint>
 #include <cstdlib>
 #include <utility>
 
+#include "clients/cluster/formats/cluster_facts.h"
 #include "clients/cluster/formats/lists.h"
 #include "clients/cluster/model/preflight.h"
 #include "clients/cluster/model/qdevice_rules.h"
 #include "clients/cluster/plans/checks.h"
+#include "clients/cluster/plans/node_setup.h"
 #include "clients/cluster/plans/steps.h"
 #include "clients/corosync_settings.h"
 
@@ -16,6 +19,22 @@ namespace cfsgate::clients {
 namespace {
 
 constexpr std::int64_t kClockSecondsMax = 5;
+
+/// The Proxmox VE firewall drops the probe, but opens corosync's ports once a node is listed.
+bool is_explained_by_firewall(const JoinContact& peer, const Problem& problem) {
+    return peer.info.has_firewall && problem.name == "network";
+}
+
+std::vector<std::string> warnings_of_firewall(const JoinContact& peer) {
+    const bool is_untested = std::any_of(
+        peer.network.begin(), peer.network.end(),
+        [&](const Problem& problem) { return is_explained_by_firewall(peer, problem); });
+    if (!is_untested) return {};
+    return {
+        "a link could not be tested, probably because the Proxmox VE firewall drops the probe; "
+        "to test it, " +
+        firewall_advice("udp", "5412")};
+}
 
 std::vector<Problem> problems_of_peer(const ClusterState& state, const JoinContact& peer) {
     if (!peer.error.empty()) {
@@ -38,7 +57,9 @@ std::vector<Problem> problems_of_peer(const ClusterState& state, const JoinConta
         problems.push_back({"", peer.host + " is not in a cluster, or has no quorum",
                             "on " + peer.host + ": cfsgate status"});
     }
-    append(problems, peer.network);
+    for (const Problem& problem : peer.network) {
+        if (!is_explained_by_firewall(peer, problem)) problems.push_back(problem);
+    }
     if (std::abs(peer.info.clock_ahead) > kClockSecondsMax) {
         problems.push_back({"clock",
                             "the clocks of this host and " + peer.host + " differ by " +
@@ -127,6 +148,7 @@ std::vector<Step> steps_to_member(const ClusterState& state, const JoinContact& 
     // With an outdated node list, corosync keeps the membership from stabilizing, which stalls all
     // writes in the cluster. So a rollback does not start it again.
     if (is_outdated) steps.push_back(committed(StopService{Service::Corosync}));
+    if (state.local.is_proxmox) steps.push_back(mark_api_reload());
     const std::string backup = timestamped(state, "store-before-join-");
     const Admission admission = listed ? Admission::Rejoin : Admission::NewNode;
     append(steps, {
@@ -166,6 +188,7 @@ Plan plan_join(const ClusterState& state, const JoinContact& peer, const NewMemb
                const std::optional<KeptGuests>& guests) {
     Plan plan;
     plan.problems = problems_of_peer(state, peer);
+    plan.warnings = warnings_of_firewall(peer);
     const auto cluster = parse_corosync_conf(peer.info.configuration.value_or(""));
     const std::string name = cluster ? cluster->section("totem").value("cluster_name") : "";
     plan.done = "this node is a member of the cluster " + name;
@@ -173,14 +196,18 @@ Plan plan_join(const ClusterState& state, const JoinContact& peer, const NewMemb
                         cluster_name_of(*state.configuration).value_or("") == name;
     if (!joined) {
         append(plan.problems, problems_of_host(state, wanted.links));
-        append(plan.problems, problems_of_past(state, name, guests));
+        // Without the cluster's name, this node's own cluster would be taken for another one.
+        if (peer.info.configuration) append(plan.problems, problems_of_past(state, name, guests));
     }
     if (!cluster || !peer.info.configuration) return plan;
 
     const auto members = members_of(*cluster);
     const ListedNode* const listed = find_member(members, wanted.name);
     const bool votes = listed != nullptr && listed->votes == wanted.votes;
-    if (joined && votes && !guests) return plan;
+    if (joined && votes && !guests) {
+        if (state.local.is_api_reload_pending) plan.steps.push_back(make_certificates());
+        return plan;
+    }
     if (auto refused = problems_of_qdevice_join(peer, wanted, listed); !refused.empty()) {
         append(plan.problems, std::move(refused));
         return plan;
@@ -210,6 +237,11 @@ Plan plan_join(const ClusterState& state, const JoinContact& peer, const NewMemb
         plan.notes.push_back("this node's previous store is kept in " +
                              std::string(default_paths::kState));
     }
+    // Before the votes: they tell a repeated join that this was done, and the member may need SSH
+    // to this node to restore a QDevice.
+    if (!(joined && votes) || state.local.is_api_reload_pending) {
+        plan.steps.push_back(make_certificates());
+    }
     if (wanted.votes > 0 && !(joined && votes)) {
         // pvecm cannot change votes.
         const bool is_pvecm = peer.info.software == MemberSoftware::Pvecm;
@@ -222,7 +254,6 @@ Plan plan_join(const ClusterState& state, const JoinContact& peer, const NewMemb
         plan.steps.push_back({RemoveFile{kSavedGuests}, {}, true});
         append(plan.notes, guests->notes);
     }
-    if (!joined) plan.steps.push_back(make_certificates());
     return plan;
 }
 

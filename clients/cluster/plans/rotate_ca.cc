@@ -18,13 +18,15 @@ Plan plan_rotate_ca(const ClusterState& state, const NodeNames& names) {
     plan.problems = problems_of_change(state);
     if (!plan.problems.empty()) return plan;
     plan.steps = {committed(MakeTreeKey{tree_keys::kAuthorityKey, kCaKeyBits}),
-                  committed(SignAuthority{}), committed(SignNode{names})};
+                  committed(SignAuthority{}), committed(SignNode{names}),
+                  committed(ReloadProxmoxApi{})};
     for (const Target& other : state.others_online()) {
         plan.steps.push_back(committed({other, UpdateCertificates{.force = true}}));
+        // pvecm and earlier versions do not reload the services themselves.
+        plan.steps.push_back(committed({other, ReloadProxmoxApi{}}));
     }
     plan.notes = {
-        "distribute the new pve-root-ca.pem to the browsers and programs that trust the old one",
-        "pveproxy uses the old certificate until you run 'systemctl reload pveproxy'"};
+        "distribute the new pve-root-ca.pem to the browsers and programs that trust the old one"};
     std::vector<std::string> offline;
     for (const ListedNode& member : state.members()) {
         if (!state.is_online(member.name)) offline.push_back(member.name);

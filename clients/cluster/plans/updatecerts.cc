@@ -2,6 +2,7 @@
 #include "clients/cluster/plans/updatecerts.h"
 
 #include <algorithm>
+#include <sstream>
 
 namespace cfsgate::clients {
 namespace {
@@ -27,12 +28,13 @@ void add_keys(const TreeKeys& there, const std::string& node, Plan& plan) {
 
 std::string domain_in(std::string_view resolv_conf) {
     std::string domain;
-    while (!resolv_conf.empty()) {
-        std::string_view line = resolv_conf.substr(0, resolv_conf.find('\n'));
-        resolv_conf.remove_prefix(std::min(line.size() + 1, resolv_conf.size()));
-        if (!line.starts_with("search ") && !line.starts_with("domain ")) continue;
-        line = line.substr(0, line.find_last_not_of(" \t.") + 1);
-        domain = line.substr(line.find_last_of(" \t") + 1);
+    std::istringstream lines{std::string(resolv_conf)};
+    for (std::string line; std::getline(lines, line);) {
+        std::istringstream words(line);
+        std::string keyword;
+        std::string first;
+        if (!(words >> keyword >> first) || (keyword != "search" && keyword != "domain")) continue;
+        domain = first.substr(0, first.find_last_not_of('.') + 1);
     }
     return domain;
 }

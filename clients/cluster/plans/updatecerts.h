@@ -16,7 +16,7 @@ namespace cfsgate::clients {
 Result<Plan> plan_updatecerts(const TreeKeys& there, const NodeNames& names, Moment now,
                               bool force);
 
-/// The domain that resolv.conf appends to unqualified names; empty if there is none.
+/// The first search domain in resolv.conf, which Proxmox VE uses too; empty if there is none.
 std::string domain_in(std::string_view resolv_conf);
 
 }  // namespace cfsgate::clients

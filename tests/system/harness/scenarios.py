@@ -54,14 +54,7 @@ def prepare_join(lab, host, members):
         allow_ssh(lab, member, host)
 
 
-def reload_services(lab, hosts):
-    if lab.profile is profiles.PROXMOX_VE:
-        for host in hosts:
-            follow(lab, "cluster.md#finish-a-join-on-proxmox-ve", {"n2": host.name})
-
-
 def finish_join(lab, host):
-    reload_services(lab, [host])
     if lab.profile is profiles.PROXMOX_VE:
         # As in a cluster that Proxmox VE has set up, host keys are now only in /etc/pve.
         host("rm -f .ssh/known_hosts*")

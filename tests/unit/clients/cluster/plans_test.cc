@@ -87,7 +87,7 @@ TEST(PlanJoin, TheVoteComesLast) {
                "stop cfsgated", "install the cluster's corosync.conf",
                "check the corosync configuration", "move the local store aside", "restart corosync",
                "start cfsgated", "wait until this node has quorum and is in sync",
-               "give node2 1 vote via node1", "update the node's keys and certificates"}));
+               "update the node's keys and certificates", "give node2 1 vote via node1"}));
     EXPECT_EQ(plan.steps[0].action.as<AddMember>()->member.votes, 0U);
     EXPECT_TRUE(plan.steps.back().stays);
     EXPECT_EQ(describe(plan.steps[0].undo[0]), "delete node2 from the node list via node1");
@@ -112,7 +112,7 @@ TEST(PlanJoin, AMemberOfTheOriginalIsAskedByItsOwnTool) {
     const Texts all = steps(plan);
     // A forced add would replace another host of this name.
     EXPECT_EQ(plan.steps[0].action.as<AddMember>()->admission, Admission::NewNode);
-    EXPECT_EQ(all[9], "give node2 1 vote") << "pvecm cannot change votes";
+    EXPECT_EQ(all[10], "give node2 1 vote") << "pvecm cannot change votes";
 
     there.info.configuration = recorded("after-addnode.conf");
     const Plan again = plan_join(host_alone("node2", "10.0.0.2"), there, second());
@@ -145,7 +145,8 @@ TEST(PlanJoin, AMemberWithoutItsVoteGetsIt) {
     host.local.name = "node2";
     EXPECT_TRUE(steps(plan_join(host, peer(text), second())).empty());
     text.replace(text.rfind("quorum_votes: 1"), 15, "quorum_votes: 0");
-    EXPECT_EQ(steps(plan_join(host, peer(text), second())), Texts{"give node2 1 vote via node1"});
+    EXPECT_EQ(steps(plan_join(host, peer(text), second())),
+              (Texts{"update the node's keys and certificates", "give node2 1 vote via node1"}));
 }
 
 TEST(PlanJoin, NamesAllProblemsAtOnce) {
@@ -371,7 +372,8 @@ TEST(PlanRotateCa, NodesThatAreAwayCatchUpLater) {
     EXPECT_EQ(
         steps(plan),
         (Texts{"generate /etc/pve/priv/pve-root-ca.key", "sign the certificate of the cluster CA",
-               "sign the certificate of node1", "issue a new node certificate on node2"}));
+               "sign the certificate of node1", "reload pvedaemon and pveproxy",
+               "issue a new node certificate on node2", "reload pvedaemon and pveproxy on node2"}));
     EXPECT_EQ(plan.notes.back(),
               "run 'cfsgate cluster updatecerts' on these nodes when they are back: node3");
 }
