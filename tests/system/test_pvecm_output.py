@@ -108,7 +108,7 @@ def test_against_proxmox_ve():
             compare(first, line, lines=1)
 
         def synopses(program):
-            lines = call(first, "help", program)[1].splitlines()
+            lines = call(first, "", program)[1].splitlines()
             return {line for line in lines if "pvecm" in line}
         assert synopses(OURS) - synopses("/usr/bin/pvecm") == {"       pvecm ca rotate "}
         assert synopses("/usr/bin/pvecm") <= synopses(OURS)
