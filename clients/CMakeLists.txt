@@ -148,6 +148,7 @@ add_library(cfsgate_clients STATIC
   commands/backup_job.cc
   commands/cat.cc
   commands/check.cc
+  commands/choose.cc
   commands/clusterlog.cc
   commands/diff.cc
   commands/doctor.cc

@@ -61,7 +61,7 @@ const std::vector<CommandSection>& command_sections() {
         {"Backup and repair",
          "Commands",
          {&kBackupCommand, &kBackupJobCommand, &kRecoverCommand, &kCheckCommand, &kRepairCommand,
-          &kImportCommand, &kExportCommand, &kAcknowledgeCommand, &kAbortCommand}},
+          &kImportCommand, &kExportCommand, &kChooseCommand, &kAcknowledgeCommand, &kAbortCommand}},
         {"Exports",
          "Commands",
          {&kMountNfsCommand, &kMount9pCommand, &kNfsLsCommand, &kNfsCatCommand, &kNfsStatCommand,

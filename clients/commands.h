@@ -42,6 +42,7 @@ extern const Command kRecoverCommand;
 extern const Command kImportCommand;
 extern const Command kExportCommand;
 extern const Command kAbortCommand;
+extern const Command kChooseCommand;
 extern const Command kAcknowledgeCommand;
 extern const Command kMountNfsCommand;
 extern const Command kMount9pCommand;

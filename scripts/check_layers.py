@@ -28,7 +28,7 @@ OURS = {
     "store/base/": [],
     "store/model/": ["store/base/"],
     "store/lmdb/": ["store/base/"],
-    "store/config_db/": ["store/base/", "store/model/"],
+    "store/config_db/": ["store/base/", "store/model/", "store/tree/read_view.h"],
     "store/tree/": ["store/base/", "store/model/", "store/lmdb/"],
     "store/change/": ["store/base/", "store/model/", "store/tree/"],
     "store/files/": ["store/base/", "store/model/", "store/lmdb/", "store/tree/"],

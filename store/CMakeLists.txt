@@ -37,9 +37,17 @@ target_link_libraries(cfsgate_model PUBLIC cfsgate_base PRIVATE PkgConfig::CRYPT
 
 # The old database; the only user of SQLite.
 add_library(cfsgate_config_db STATIC
+  config_db/copied_rows.cc
+  config_db/copy.cc
+  config_db/copy_writer.cc
+  config_db/edits.cc
   config_db/export.cc
+  config_db/generation.cc
   config_db/import.cc
   config_db/known_config_db.cc
+  config_db/new_database.cc
+  config_db/record.cc
+  config_db/startup_choice.cc
   config_db/tree_check.cc)
 target_link_libraries(cfsgate_config_db PUBLIC cfsgate_model PRIVATE PkgConfig::SQLITE3)
 

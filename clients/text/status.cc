@@ -41,7 +41,7 @@ void add_store_trouble(const responses::Status& status, std::vector<Trouble>& fo
     }
     if (status.config_db && status.config_db->failure) {
         found.push_back({"config.db is out of date: " + *status.config_db->failure,
-                         "Fix the cause; the update is retried every minute"});
+                         "Fix the cause; the update is retried automatically"});
     }
     if (const std::uint64_t percent = percent_full(status.tree); percent >= kNearlyFullPercent) {
         found.push_back({"The file system is " + std::to_string(percent) + "% full",

@@ -63,11 +63,17 @@ add_library(cfsgate_daemon STATIC
   daemon/probe.cc
   daemon/start_report.cc
   daemon/start_time.cc
+  daemon/startup/apply_edits.cc
   daemon/startup/config_db_keeper.cc
   daemon/startup/database.cc
-  daemon/startup/database_choice.cc
+  daemon/startup/inspection.cc
+  daemon/startup/open_store.cc
+  daemon/startup/pending_edits.cc
+  daemon/startup/plan_text.cc
+  daemon/startup/replace_tree.cc
   daemon/startup/space_check.cc
   daemon/startup/start_check.cc
+  daemon/startup/startup_plan.cc
   daemon/stop_signals.cc
   daemon/store_component.cc
   daemon/tree_report.cc

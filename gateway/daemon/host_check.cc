@@ -7,7 +7,7 @@
 #include "gateway/daemon/handover/succession.h"
 #include "gateway/daemon/node.h"
 #include "gateway/daemon/probe.h"
-#include "gateway/daemon/startup/database_choice.h"
+#include "gateway/daemon/startup/inspection.h"
 #include "gateway/daemon/startup/start_check.h"
 #include "store/base/directories.h"
 #include "store/base/mount_table.h"

@@ -12,7 +12,7 @@
 
 #include <boost/program_options.hpp>
 
-#include "gateway/daemon/startup/database_choice.h"
+#include "gateway/daemon/startup/inspection.h"
 #include "gateway/http/server.h"
 #include "store/base/config_file.h"
 #include "store/base/files.h"
@@ -88,12 +88,12 @@ po::options_description settings() {
         "history-mib", number("MIB", defaults.history_mib),
         "maximum size of history in MiB of journal, 1 to 1048576")(
         "config-db", po::value<std::string>()->value_name("keep|import"),
-        "keep: maintain config.db as a copy, and replace the current state at startup if the file "
-        "was changed; import: read it only if there is no store (default: keep if invoked as "
+        "keep: maintain config.db as a copy, and at startup apply what was done to the file; "
+        "import: read it only if there is no store (default: keep if invoked as "
         "pmxcfs, otherwise import)")(
         "config-db-age",
         number("SECONDS", static_cast<std::uint64_t>(defaults.config_db_age.count())),
-        "maximum age of the copy in config.db while the daemon runs")(
+        "no effect: config.db follows configuration changes within 2 s")(
         "tree-bytes-max", number("BYTES", defaults.tree_bytes_max),
         "maximum total size of all files, up to 4 GiB")("entries-max",
                                                         number("COUNT", defaults.entries_max),
@@ -521,7 +521,6 @@ StartupOptions startup_options(const Options& options) {
     result.store.journal_keep_bytes_configured = options.history_mib_configured;
     result.use = options.config_db;
     result.choice = options.use;
-    result.config_db_age = options.config_db_age;
     result.local = options.local;
     result.corosync_conf = options.corosync_conf;
     return result;

@@ -3,6 +3,7 @@
 // docs/reference/compatibility.md describes the table.
 #pragma once
 
+#include <cstdint>
 #include <functional>
 #include <string>
 #include <string_view>
@@ -20,7 +21,10 @@ struct ConfigDb {
     std::vector<Entry> entries;
 };
 
-/// Reads `file` without changing it (a write-ahead log beside it is taken into account).
+/// Whether a write-ahead log beside a database belongs to it.
+enum class Wal : std::uint8_t { Apply, Ignore };
+
+/// Reads `file` without changing it.
 /// Refuses (Corrupt; the detail names the rows, all of them up to a limit, by inode and name):
 /// a table or column that is missing; a value of the wrong kind or out of range; a name that is
 /// empty, NULL, too long (over limits::kNameBytesStoredMax), `.`, `..`, or holds a slash or NUL; a
@@ -29,8 +33,8 @@ struct ConfigDb {
 /// directory with the same name; a VMID twice; a file over limits::kFileBytesMax; an inode or
 /// version above the root's version.
 /// Without a header row the database is new: version 1.
-/// Other errors: NotFound, InputOutput.
-Result<ConfigDb> read_config_db(const std::string& file);
+/// Other errors: NotFound, Busy, InputOutput.
+Result<ConfigDb> read_config_db(const std::string& file, Wal wal = Wal::Apply);
 
 /// Takes one entry; an error ends the handing over.
 using RowSink = std::function<Status(const Inode&, std::string_view content)>;

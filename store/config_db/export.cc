@@ -11,6 +11,7 @@
 #include "store/base/unique_fd.h"
 #include "store/config_db/config_db.h"
 #include "store/config_db/sqlite.h"
+#include "store/config_db/tree_table.h"
 
 namespace cfsgate::store {
 namespace {
@@ -121,6 +122,33 @@ void bind_content(sqlite3_stmt* insert, std::string_view content) {
     }
 }
 
+Status insert_rows(sqlite3* database, const TreeHead& head, const RowSource& entries,
+                   const std::string& what) {
+    const auto insert = CFSGATE_TRY(sqlite::prepare(database, kInsert, what));
+    CFSGATE_TRY(insert_row(insert.get(), header_row(head), {}, what));
+    return entries([&](const Inode& inode, std::string_view content) -> Status {
+        if (inode.number == kRootInode) return {};
+        return insert_row(insert.get(), inode, content, what);
+    });
+}
+
+Status fill_database(const std::string& file, const TreeHead& head, const RowSource& entries) {
+    const std::string what = "cannot write " + file;
+    const auto database = CFSGATE_TRY(sqlite::open(file, SQLITE_OPEN_READWRITE, what));
+    // Nothing to roll back to: a half-written file is never published.
+    CFSGATE_TRY(sqlite::execute(database.get(), "PRAGMA journal_mode = OFF", what));
+    CFSGATE_TRY(sqlite::execute(database.get(), "BEGIN", what));
+    CFSGATE_TRY(create_tree_table(database.get(), what));
+    CFSGATE_TRY(insert_rows(database.get(), head, entries, what));
+    return sqlite::execute(database.get(), "COMMIT", what);
+}
+
+}  // namespace
+
+Status create_tree_table(sqlite3* database, const std::string& what) {
+    return sqlite::execute(database, kCreateTable, what);
+}
+
 Status insert_row(sqlite3_stmt* insert, const Inode& inode, std::string_view content,
                   const std::string& what) {
     sqlite3_bind_int64(insert, 1, bit_pattern(inode.number.value()));
@@ -137,33 +165,14 @@ Status insert_row(sqlite3_stmt* insert, const Inode& inode, std::string_view con
     return {};
 }
 
-Status insert_rows(sqlite3* database, const TreeHead& head, const RowSource& entries,
-                   const std::string& what) {
-    const auto insert = CFSGATE_TRY(sqlite::prepare(database, kInsert, what));
+Inode header_row(const TreeHead& head) {
     Inode header;
     header.version = head.version;
     header.writer = head.writer;
     header.mtime = head.mtime;
     header.name = "__version__";
-    CFSGATE_TRY(insert_row(insert.get(), header, {}, what));
-    return entries([&](const Inode& inode, std::string_view content) -> Status {
-        if (inode.number == kRootInode) return {};
-        return insert_row(insert.get(), inode, content, what);
-    });
+    return header;
 }
-
-Status fill_database(const std::string& file, const TreeHead& head, const RowSource& entries) {
-    const std::string what = "cannot write " + file;
-    const auto database = CFSGATE_TRY(sqlite::open(file, SQLITE_OPEN_READWRITE, what));
-    // Nothing to roll back to: a half-written file is never published.
-    CFSGATE_TRY(sqlite::execute(database.get(), "PRAGMA journal_mode = OFF", what));
-    CFSGATE_TRY(sqlite::execute(database.get(), "BEGIN", what));
-    CFSGATE_TRY(sqlite::execute(database.get(), kCreateTable, what));
-    CFSGATE_TRY(insert_rows(database.get(), head, entries, what));
-    return sqlite::execute(database.get(), "COMMIT", what);
-}
-
-}  // namespace
 
 Status write_config_db(const std::string& file, const TreeHead& head, const RowSource& entries) {
     CFSGATE_TRY(check_absent(file));

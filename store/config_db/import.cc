@@ -13,11 +13,14 @@
 #include "store/config_db/config_db.h"
 #include "store/config_db/sqlite.h"
 #include "store/config_db/tree_check.h"
+#include "store/config_db/tree_table.h"
 #include "store/model/limits.h"
 #include "store/model/name.h"
 
 namespace cfsgate::store {
 namespace {
+
+using sqlite::text_of;
 
 constexpr int kBusyMs = 10'000;
 constexpr std::string_view kHeaderName = "__version__";
@@ -42,15 +45,18 @@ struct FileState {
     friend bool operator==(const FileState&, const FileState&) = default;
 };
 
-Result<FileState> look_at(const std::string& file) {
+Result<FileState> look_at(const std::string& file, Wal wal) {
     struct stat status {};
     if (::stat(file.c_str(), &status) != 0) {
         if (errno == ENOENT || errno == ENOTDIR) return fail_posix(ENOENT, file);
         return fail(Errno::InputOutput, fail_posix(errno, file).value().detail);
     }
     if (!S_ISREG(status.st_mode)) return fail(Errno::Corrupt, file + ": not a regular file");
+    struct stat log {};
+    const bool has_wal =
+        wal == Wal::Apply && ::stat((file + "-wal").c_str(), &log) == 0 && log.st_size > 0;
     return FileState{status.st_ino, status.st_size, status.st_mtim.tv_sec, status.st_mtim.tv_nsec,
-                     exists(file + "-wal") || exists(file + "-journal")};
+                     has_wal || exists(file + "-journal")};
 }
 
 /// `path` as an URI of SQLite; the characters with a meaning there are escaped.
@@ -68,8 +74,8 @@ std::string file_uri(const std::string& path, const char* query) {
 }
 
 /// With a log beside it the file is read under SQLite's locks, the log taken into account. Without
-/// one nobody has it open, and "immutable" keeps SQLite from leaving an empty log behind (and from
-/// needing a directory that can be written).
+/// one, or with an empty WAL, "immutable" keeps SQLite from creating or changing files beside it
+/// (and from needing a directory that can be written).
 Result<sqlite::Database> open_for_reading(const std::string& file, const FileState& state) {
     const auto uri = file_uri(file, state.has_log ? "" : "?immutable=1");
     auto database = CFSGATE_TRY(
@@ -79,21 +85,10 @@ Result<sqlite::Database> open_for_reading(const std::string& file, const FileSta
     return database;
 }
 
-Status check_unchanged(const std::string& file, const FileState& before) {
+Status check_unchanged(const std::string& file, const FileState& before, Wal wal) {
     if (before.has_log) return {};  // SQLite's locks gave us one snapshot
-    if (CFSGATE_TRY(look_at(file)) == before) return {};
-    return fail(Errno::InputOutput, file + ": changed while it was read");
-}
-
-/// The bytes of a text or a blob.
-std::string_view text_of(sqlite3_stmt* row, int column) {
-    const void* bytes = sqlite3_column_type(row, column) == SQLITE_TEXT
-                            ? static_cast<const void*>(sqlite3_column_text(row, column))
-                            : sqlite3_column_blob(row, column);
-    if (bytes == nullptr) return {};
-    // Asked for last: the call before may have converted the text.
-    const auto size = static_cast<std::size_t>(sqlite3_column_bytes(row, column));
-    return {static_cast<const char*>(bytes), size};
+    if (CFSGATE_TRY(look_at(file, wal)) == before) return {};
+    return fail(Errno::Busy, file + ": changed while it was read");
 }
 
 Status check_table(sqlite3* database, const std::string& file) {
@@ -265,18 +260,39 @@ Result<ConfigDb> read_rows(sqlite3* database, const std::string& file, Problems&
 
 }  // namespace
 
-Result<ConfigDb> read_config_db(const std::string& file) {
-    const auto before = CFSGATE_TRY(look_at(file));
-    const auto database = CFSGATE_TRY(open_for_reading(file, before));
-    // One transaction, so that all statements see the same state.
-    CFSGATE_TRY(sqlite::execute(database.get(), "BEGIN", file));
-    CFSGATE_TRY(check_table(database.get(), file));
+Result<ConfigDb> read_tree_table(sqlite3* database, const std::string& file, RowNumbers numbers) {
+    CFSGATE_TRY(check_table(database, file));
     Problems problems;
-    auto tree = CFSGATE_TRY(read_rows(database.get(), file, problems));
+    auto tree = CFSGATE_TRY(read_rows(database, file, problems));
+    const Version version = tree.head.version;
+    if (numbers == RowNumbers::Any) {
+        tree.head.version = Version(std::numeric_limits<std::int64_t>::max());
+    }
     check_tree(tree, problems);
+    tree.head.version = version;
     CFSGATE_TRY(problems.finish(file));
-    CFSGATE_TRY(check_pages(database.get(), file));
-    CFSGATE_TRY(check_unchanged(file, before));
+    CFSGATE_TRY(check_pages(database, file));
+    return tree;
+}
+
+Status read_database(const std::string& file, Wal wal,
+                     const std::function<Status(sqlite3*)>& read) {
+    const auto before = CFSGATE_TRY(look_at(file, wal));
+    const auto database = CFSGATE_TRY(open_for_reading(file, before));
+    Status done = read(database.get());
+    // A file that is being written can look corrupt.
+    CFSGATE_TRY(check_unchanged(file, before, wal));
+    return done;
+}
+
+Result<ConfigDb> read_config_db(const std::string& file, Wal wal) {
+    ConfigDb tree;
+    CFSGATE_TRY(read_database(file, wal, [&](sqlite3* database) -> Status {
+        // One transaction, so that all statements see the same state.
+        CFSGATE_TRY(sqlite::execute(database, "BEGIN", file));
+        tree = CFSGATE_TRY(read_tree_table(database, file, RowNumbers::UpToHead));
+        return {};
+    }));
     return tree;
 }
 

@@ -1,236 +1,112 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// config.db.imported: a line for each known database,
-//   config.db SIZE NANOSECONDS config.db-wal SIZE NANOSECONDS|none [sha256 HEX [copy]]
-// or the one line "begin anew". Older versions wrote no checksum. There are two lines while a copy is
-// put in place: the old one and the new one.
 #include "store/config_db/known_config_db.h"
 
-#include <fcntl.h>
-#include <sys/stat.h>
+#include <unistd.h>
 
 #include <algorithm>
-#include <array>
 #include <cerrno>
 #include <cstdio>
 #include <filesystem>
 #include <system_error>
-#include <vector>
 
 #include "store/base/files.h"
-#include "store/base/unique_fd.h"
-#include "store/model/digest.h"
+#include "store/config_db/edits.h"
+#include "store/config_db/generation.h"
+#include "store/config_db/new_database.h"
+#include "store/config_db/record.h"
 
 namespace cfsgate::store {
 namespace {
 
-constexpr std::string_view kNewBeginning = "begin anew\n";
-constexpr std::string_view kDigestWord = " sha256 ";
-constexpr std::string_view kCopyWord = " copy";
-/// The files that SQLite keeps beside a database.
-constexpr std::array<const char*, 3> kLogs{"-wal", "-journal", "-shm"};
-
-constexpr const char* kMarkName = "config.db.imported";
-
-std::string mark_path(const std::string& directory) { return directory + "/" + kMarkName; }
-
-struct KnownFile {
-    std::string fingerprint;  ///< sizes and times
-    std::string digest;       ///< of the bytes, in hex; empty where an older version wrote the mark
-    bool is_copy = false;     ///< written here, so it may be overwritten
-};
-
-/// "size nanoseconds", or nothing where there is no such file.
-Result<std::optional<std::string>> size_and_time(const std::string& file) {
-    struct stat status {};
-    if (::stat(file.c_str(), &status) != 0) {
-        if (errno == ENOENT) return std::optional<std::string>();
-        return fail_posix(errno, file + ": stat");
-    }
-    const auto nanoseconds = static_cast<long long>(status.st_mtim.tv_sec) * 1'000'000'000 +
-                             static_cast<long long>(status.st_mtim.tv_nsec);
-    return std::to_string(status.st_size) + " " + std::to_string(nanoseconds);
+std::string written_marker_path(const std::string& directory) {
+    return directory + "/config-db.written";
 }
 
-/// Nothing without a database.
-Result<std::optional<std::string>> fingerprint_of(const std::string& database) {
-    const auto found = CFSGATE_TRY(size_and_time(database));
-    if (!found) return std::optional<std::string>();
-    const auto log = CFSGATE_TRY(size_and_time(database + "-wal"));
-    return "config.db " + *found + " config.db-wal " + log.value_or("none");
+std::string written_marker_text(std::uint64_t store_id) {
+    return "format 1\nstore " + std::to_string(store_id) + "\n";
 }
 
-Status add_file(Sha256& sum, const std::string& path) {
-    const UniqueFd fd(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
-    if (!fd.valid()) return fail_posix(errno, path);
-    std::vector<char> buffer(1U << 20);
-    while (true) {
-        const ssize_t got = ::read(fd.get(), buffer.data(), buffer.size());
-        if (got < 0 && errno == EINTR) continue;
-        if (got < 0) return fail_posix(errno, path);
-        if (got == 0) return {};
-        sum.update({buffer.data(), static_cast<std::size_t>(got)});
-    }
+Wal wal_use(const ConfigDbSurvey& survey) {
+    return survey.has_stale_wal ? Wal::Ignore : Wal::Apply;
 }
 
-/// The checksum of the database and its write-ahead log.
-Result<std::string> digest_of(const std::string& database) {
-    Sha256 sum;
-    CFSGATE_TRY(add_file(sum, database));
-    const Status log = add_file(sum, database + "-wal");
-    if (!log && log.error().code != Errno::NotFound) return tl::unexpected(log.error());
-    return to_hex(sum.finish());
+Result<ConfigDbChange> find_change_of_copy(const std::string& database, Wal wal) {
+    const auto copy = read_copy(database, wal);
+    if (!copy && copy.error().code == Errno::Corrupt) return ConfigDbChange::Edited;
+    if (!copy && copy.error().code == Errno::NotSupported) return ConfigDbChange::Replaced;
+    if (!copy) return tl::unexpected(copy.error());
+    if (copy->tree.head.version != copy->base_version) return ConfigDbChange::Advanced;
+    return copy->edited.empty() ? ConfigDbChange::None : ConfigDbChange::Edited;
 }
 
-std::string line_of(const KnownFile& file) {
-    std::string line = file.fingerprint;
-    if (!file.digest.empty()) line.append(kDigestWord).append(file.digest);
-    if (file.is_copy) line.append(kCopyWord);
-    return line + "\n";
-}
-
-KnownFile parse_line(std::string line) {
-    KnownFile file;
-    file.is_copy = line.ends_with(kCopyWord);
-    if (file.is_copy) line.resize(line.size() - kCopyWord.size());
-    const std::size_t digest = line.find(kDigestWord);
-    if (digest != std::string::npos) {
-        file.digest = line.substr(digest + kDigestWord.size());
-        line.resize(digest);
-    }
-    file.fingerprint = std::move(line);
-    return file;
-}
-
-Result<std::string> read_mark(const std::string& directory) {
-    auto mark = read_small_file(mark_path(directory));
-    if (!mark && mark.error().code == Errno::NotFound) return std::string();
-    return mark;
-}
-
-Result<std::vector<KnownFile>> read_known(const std::string& directory) {
-    const std::string mark = CFSGATE_TRY(read_mark(directory));
-    std::vector<KnownFile> known;
-    if (mark == kNewBeginning) return known;
-    for (std::size_t at = 0; at < mark.size();) {
-        const std::size_t end = std::min(mark.find('\n', at), mark.size());
-        known.push_back(parse_line(mark.substr(at, end - at)));
-        at = end + 1;
-    }
-    return known;
-}
-
-Status write_mark(const std::string& directory, std::string_view text) {
-    return write_file_atomically(mark_path(directory), text, 0600, Flush::Yes);
-}
-
-/// The entry that names the present config.db.
-Result<std::optional<KnownFile>> find_known(const std::string& directory,
-                                            const std::string& fingerprint) {
-    const auto known = CFSGATE_TRY(read_known(directory));
-    const auto same = std::find_if(known.begin(), known.end(), [&](const KnownFile& file) {
-        return file.fingerprint == fingerprint;
-    });
-    if (same != known.end()) return std::optional(*same);
-    if (std::all_of(known.begin(), known.end(),
-                    [](const KnownFile& file) { return file.digest.empty(); })) {
-        return std::optional<KnownFile>();
-    }
-    // Copied back, touched, or restored by a program that keeps no fractions of a second.
-    const std::string digest = CFSGATE_TRY(digest_of(config_db_path(directory)));
-    for (const KnownFile& file : known) {
-        if (file.digest == digest) return std::optional(file);
-    }
-    return std::optional<KnownFile>();
-}
-
-bool has_logs(const std::string& database) {
-    return std::any_of(kLogs.begin(), kLogs.end(),
-                       [&](const char* log) { return exists(database + log); });
-}
-
-/// Errors: NotFound, and what the system says.
-Status rename_file(const std::string& from, const std::string& to) {
-    if (std::rename(from.c_str(), to.c_str()) == 0) return {};
-    return fail_posix(errno, from + ": cannot rename to " + to);
-}
-
-Status rename_if_there(const std::string& from, const std::string& to) {
-    Status renamed = rename_file(from, to);
-    if (!renamed && renamed.error().code == Errno::NotFound) return {};
-    return renamed;
-}
-
-/// Nothing for a file that still has a name.
-Status overwrite_if_deleted(int fd, const std::string& path) {
-    struct stat status {};
-    if (::fstat(fd, &status) != 0) return fail_posix(errno, path);
-    if (status.st_nlink > 0) return {};
-    const std::vector<char> zeros(1U << 20);
-    for (off_t at = 0; at < status.st_size;) {
-        const auto wanted = std::min<off_t>(status.st_size - at, static_cast<off_t>(zeros.size()));
-        const ssize_t done = ::pwrite(fd, zeros.data(), static_cast<std::size_t>(wanted), at);
-        if (done < 0 && errno != EINTR) return fail_posix(errno, path + ": overwrite");
-        at += std::max<ssize_t>(done, 0);
-    }
-    if (::fdatasync(fd) != 0) return fail_posix(errno, path + ": overwrite");
-    return {};
-}
-
-/// Left by a daemon that was ended while it wrote a copy.
-void remove_unfinished(const std::string& directory) {
-    std::error_code ignored;
-    for (const auto& entry : std::filesystem::directory_iterator(directory, ignored)) {
-        if (entry.path().filename().string().starts_with("config.db.new")) {
-            std::filesystem::remove(entry.path(), ignored);
-        }
-    }
+/// A record that knows the present file only.
+Result<ConfigDbRecord> record_of_present_file(const std::string& directory, bool is_copy) {
+    const std::string database = config_db_path(directory);
+    const auto stamp = CFSGATE_TRY(stamp_database(database));
+    ConfigDbRecord record;
+    record.expects_none = !stamp;
+    if (!stamp) return record;
+    // Size and time are enough for a file that the disk cannot read.
+    record.known.push_back({stamp->fingerprint(), digest_database(database).value_or(""), is_copy});
+    return record;
 }
 
 }  // namespace
 
 std::string config_db_path(const std::string& directory) { return directory + "/config.db"; }
 
-Result<ConfigDbState> peek_at_config_db(const std::string& directory) {
-    const auto fingerprint = CFSGATE_TRY(fingerprint_of(config_db_path(directory)));
-    if (!fingerprint) return ConfigDbState::Missing;
-    const auto known = CFSGATE_TRY(find_known(directory, *fingerprint));
-    return known ? ConfigDbState::Known : ConfigDbState::Unknown;
+Result<ConfigDbSurvey> survey_config_db(const std::string& directory) {
+    const std::string database = config_db_path(directory);
+    const auto stamp = CFSGATE_TRY(stamp_database(database));
+    if (!stamp) return ConfigDbSurvey{};
+    const ConfigDbRecord record = CFSGATE_TRY(read_config_db_record(directory));
+    const CopyIdentity identity = CFSGATE_TRY(identify_copy(database, *stamp, record));
+    ConfigDbSurvey survey{.change = ConfigDbChange::None,
+                          .is_current_copy = identity.generation != 0,
+                          .has_stale_wal = identity.has_stale_wal};
+    if (!survey.is_current_copy) {
+        if (!CFSGATE_TRY(record.find(*stamp, database))) survey.change = ConfigDbChange::Replaced;
+    } else if (record.find(*stamp) == nullptr) {
+        survey.change = CFSGATE_TRY(find_change_of_copy(database, wal_use(survey)));
+        survey.is_current_copy = survey.change != ConfigDbChange::Replaced;
+    }
+    return survey;
+}
+
+Result<ConfigDb> read_surveyed_config_db(const std::string& directory,
+                                         const ConfigDbSurvey& survey) {
+    const std::string database = config_db_path(directory);
+    if (!survey.is_current_copy) return read_config_db(database, wal_use(survey));
+    ConfigDb tree = CFSGATE_TRY(read_copy(database, wal_use(survey))).tree;
+    // New entries take the next version as their inode, so it must be above every inserted row.
+    for (const Entry& entry : tree.entries) {
+        tree.head.version =
+            std::max({tree.head.version, entry.inode.version, Version(entry.inode.number.value())});
+    }
+    return tree;
 }
 
 Result<ConfigDbState> look_at_config_db(const std::string& directory) {
-    const auto fingerprint = CFSGATE_TRY(fingerprint_of(config_db_path(directory)));
-    if (!fingerprint) return ConfigDbState::Missing;
-    auto known = CFSGATE_TRY(find_known(directory, *fingerprint));
-    if (!known) return ConfigDbState::Unknown;
-    known->fingerprint = *fingerprint;
-    // From now on it alone is known, and by its size and time.
-    const std::string mark = line_of(*known);
-    if (CFSGATE_TRY(read_mark(directory)) != mark) CFSGATE_TRY(write_mark(directory, mark));
-    return ConfigDbState::Known;
+    const ConfigDbChange change = CFSGATE_TRY(survey_config_db(directory)).change;
+    if (change == ConfigDbChange::Missing) return ConfigDbState::Missing;
+    return change == ConfigDbChange::None ? ConfigDbState::Known : ConfigDbState::Unknown;
 }
 
 Result<std::pair<std::string, std::string>> mark_of_config_db(const std::string& directory) {
-    const std::string database = config_db_path(directory);
-    const auto fingerprint = CFSGATE_TRY(fingerprint_of(database));
-    if (!fingerprint) return std::pair(std::string(kMarkName), std::string());
-    // Size and time are enough for a file that the disk cannot read.
-    const std::string digest = digest_of(database).value_or("");
-    return std::pair(std::string(kMarkName), line_of({*fingerprint, digest, false}));
+    const ConfigDbRecord record = CFSGATE_TRY(record_of_present_file(directory, false));
+    return std::pair(std::string(kConfigDbRecordName), record.encode());
 }
 
 Result<std::optional<std::pair<std::string, std::string>>> mark_that_keeps_config_db(
     const std::string& directory) {
     using Mark = std::optional<std::pair<std::string, std::string>>;
-    const auto fingerprint = CFSGATE_TRY(fingerprint_of(config_db_path(directory)));
-    if (!fingerprint) return Mark();
-    const auto known = CFSGATE_TRY(find_known(directory, *fingerprint));
-    if (!known) return Mark();
-    return Mark({kMarkName, line_of({*fingerprint, known->digest, false})});
+    const ConfigDbChange change = CFSGATE_TRY(survey_config_db(directory)).change;
+    if (change == ConfigDbChange::Missing || change == ConfigDbChange::Replaced) return Mark();
+    return Mark(CFSGATE_TRY(mark_of_config_db(directory)));
 }
 
 Status remember_config_db(const std::string& directory) {
-    return write_mark(directory, CFSGATE_TRY(mark_of_config_db(directory)).second);
+    return write_config_db_record(directory, CFSGATE_TRY(record_of_present_file(directory, false)));
 }
 
 Status mark_as_known(const std::string& directory, const std::string& file) {
@@ -239,59 +115,52 @@ Status mark_as_known(const std::string& directory, const std::string& file) {
     return remember_config_db(directory);
 }
 
-Result<std::optional<std::string>> put_config_db_aside(const std::string& directory,
-                                                       const std::string& time) {
-    const std::string database = config_db_path(directory);
-    if (!exists(database) && !has_logs(database)) return std::optional<std::string>();
-    std::string name = "config.db.replaced-" + time;
-    for (int i = 1; exists(directory + "/" + name); ++i) {
-        name = "config.db.replaced-" + time + "." + std::to_string(i);
+Status extract_config_db_edits(const std::string& directory, const std::string& target) {
+    // Taken first, so that it cannot cover an edit that `target` lacks.
+    const ConfigDbRecord record = CFSGATE_TRY(record_of_present_file(directory, true));
+    CFSGATE_TRY(save_copy(config_db_path(directory), target));
+    return write_config_db_record(directory, record);
+}
+
+std::string config_db_aside_name(const std::string& directory, const std::string& time) {
+    const std::string first = "config.db.replaced-" + time;
+    const std::string prefix = directory + "/";
+    std::string name = first;
+    for (int i = 1; exists(prefix + name) || exists(prefix + name + "-wal"); ++i) {
+        name = first + "." + std::to_string(i);
     }
+    return name;
+}
+
+Status put_config_db_aside(const std::string& directory, const std::string& name) {
+    const std::string database = config_db_path(directory);
+    const std::string target = directory + "/" + name;
     // The database first: without its log it would look like another one.
-    CFSGATE_TRY(rename_if_there(database, directory + "/" + name));
-    for (const char* log : kLogs) {
-        CFSGATE_TRY(rename_if_there(database + log, directory + "/" + name + log));
-    }
-    return std::optional(name);
-}
-
-Status write_config_db_copy(const std::string& directory, const TreeHead& head,
-                            const RowSource& entries, const std::string& time, OldCopy old) {
-    const std::string database = config_db_path(directory);
-    const std::string fresh = database + ".new";
-    remove_unfinished(directory);
-    CFSGATE_TRY(write_config_db(fresh, head, entries));
-    const auto fingerprint = CFSGATE_TRY(fingerprint_of(fresh));
-    const std::string digest = CFSGATE_TRY(digest_of(fresh));
-    const KnownFile copy{fingerprint.value_or(""), digest, true};
-
-    const auto present = CFSGATE_TRY(fingerprint_of(database));
-    std::optional<KnownFile> known;
-    if (present) {
-        known = CFSGATE_TRY(find_known(directory, *present));
-        if (!known) {
-            remove_unfinished(directory);
-            return fail(Errno::Exists, database + ": was created or modified externally");
+    for (const char* suffix : {"", "-wal", "-journal", "-shm"}) {
+        const std::string from = database + suffix;
+        if (std::rename(from.c_str(), (target + suffix).c_str()) != 0 && errno != ENOENT) {
+            return fail_posix(errno, "cannot set aside " + from);
         }
-        known->fingerprint = *present;
     }
-    CFSGATE_TRY(write_mark(directory, (known ? line_of(*known) : "") + line_of(copy)));
-    if ((known && !known->is_copy) || has_logs(database)) {
-        CFSGATE_TRY(put_config_db_aside(directory, time));
-    }
-    const UniqueFd before(old == OldCopy::Overwrite ? ::open(database.c_str(), O_WRONLY | O_CLOEXEC)
-                                                    : -1);
-    CFSGATE_TRY(rename_file(fresh, database));
-    CFSGATE_TRY(write_mark(directory, line_of(copy)));
-    return before.valid() ? overwrite_if_deleted(before.get(), database) : Status();
+    return sync_path(directory);
 }
 
-Status remember_new_beginning(const std::string& directory) {
-    return write_mark(directory, kNewBeginning);
+Status note_config_db_written(const std::string& directory, std::uint64_t store_id) {
+    if (CFSGATE_TRY(was_config_db_written(directory, store_id))) return {};
+    return write_file_atomically(written_marker_path(directory), written_marker_text(store_id),
+                                 0600, Flush::Yes);
 }
 
-Result<bool> is_new_beginning(const std::string& directory) {
-    return CFSGATE_TRY(read_mark(directory)) == kNewBeginning;
+Status forget_config_db_written(const std::string& directory) {
+    const std::string path = written_marker_path(directory);
+    if (::unlink(path.c_str()) == 0) return sync_path(directory);
+    return errno == ENOENT ? Status() : fail_posix(errno, "cannot remove " + path);
+}
+
+Result<bool> was_config_db_written(const std::string& directory, std::uint64_t store_id) {
+    const auto text = read_small_file(written_marker_path(directory));
+    if (!text && text.error().code != Errno::NotFound) return tl::unexpected(text.error());
+    return text && *text == written_marker_text(store_id);
 }
 
 }  // namespace cfsgate::store

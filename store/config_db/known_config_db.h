@@ -1,16 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-// The config.db in a state directory: what the store knows of it, and copies of the tree in its place.
-//
-// The file `config.db.imported` names every config.db whose tree is known here, by size, time and
-// SHA-256. So a start notices when an administrator, or the original, has put another one there.
-// The caller of whatever writes holds the directory's lock.
+// The config.db in a state directory, compared with the store's record of it (record.h).
+// Functions that write require the directory's lock.
 #pragma once
 
 #include <cstdint>
-#include <functional>
 #include <optional>
 #include <string>
-#include <string_view>
 #include <utility>
 
 #include "store/base/result.h"
@@ -21,16 +16,35 @@ namespace cfsgate::store {
 /// `<directory>/config.db`
 std::string config_db_path(const std::string& directory);
 
+enum class ConfigDbChange : std::uint8_t {
+    Missing,
+    None,      ///< imported, exported, or a copy with the rows that the daemon wrote
+    Edited,    ///< the daemon's current copy, modified in place
+    Advanced,  ///< the same, including its version: pmxcfs has run on it, or it was raised by hand
+    Replaced,  ///< any other file, including an older copy
+};
+
+struct ConfigDbSurvey {
+    ConfigDbChange change = ConfigDbChange::Missing;
+    bool is_current_copy = false;
+    bool has_stale_wal = false;  ///< ignore it, and call discard_wal() before SQLite opens the file
+};
+
+/// Writes nothing. Opens the database only if its size or time is not the recorded one. A current
+/// copy that is no longer valid counts as Edited.
+Result<ConfigDbSurvey> survey_config_db(const std::string& directory);
+
+/// The tree in the surveyed file. Errors: those of read_config_db().
+Result<ConfigDb> read_surveyed_config_db(const std::string& directory,
+                                         const ConfigDbSurvey& survey);
+
 enum class ConfigDbState : std::uint8_t {
     Missing,
-    Known,    ///< imported, exported, or written as a copy of the tree
-    Unknown,  ///< somebody else has put it there, or changed it
+    Known,    ///< holds nothing that a start must apply
+    Unknown,  ///< edited or replaced
 };
-/// Reads config.db only where its size or time are not those that are known. Errors: what the system
-/// says.
+/// A summary of survey_config_db().
 Result<ConfigDbState> look_at_config_db(const std::string& directory);
-/// The same without updating `config.db.imported`, for a caller without the exclusive lock.
-Result<ConfigDbState> peek_at_config_db(const std::string& directory);
 
 /// From now on the present config.db is known; where there is none, none is. It is somebody else's
 /// file, so it is never overwritten. Errors: NoSpace, InputOutput.
@@ -41,35 +55,25 @@ Status remember_config_db(const std::string& directory);
 Result<std::pair<std::string, std::string>> mark_of_config_db(const std::string& directory);
 
 /// The same for a repair that loses something, since config.db may still have it: the next copy puts the
-/// file aside. Nothing where config.db is missing or not known, which is never overwritten anyway.
+/// file aside. Nothing where config.db is missing or replaced, which is never overwritten anyway.
 Result<std::optional<std::pair<std::string, std::string>>> mark_that_keeps_config_db(
     const std::string& directory);
 
 /// After an export to `file`: remembers it, if it is the state directory's own config.db.
 Status mark_as_known(const std::string& directory, const std::string& file);
 
-/// Renames config.db, with the logs that SQLite keeps beside it, to `config.db.replaced-<time>` and
-/// returns that name; nothing where none of them is there.
-Result<std::optional<std::string>> put_config_db_aside(const std::string& directory,
-                                                       const std::string& time);
+/// Saves the edited copy as `target`, then records config.db as a copy that may be overwritten.
+Status extract_config_db_edits(const std::string& directory, const std::string& target);
 
-/// The fate of the copy that a new one replaces.
-enum class OldCopy : std::uint8_t {
-    Delete,
-    Overwrite,  ///< with zeros as well, unless it has another name somewhere: it holds what was purged
-};
+/// The unused name `config.db.replaced-<time>`, with a number appended if necessary.
+std::string config_db_aside_name(const std::string& directory, const std::string& time);
+/// Renames config.db and the logs that SQLite keeps beside it, as far as they exist, to `name`.
+Status put_config_db_aside(const std::string& directory, const std::string& name);
 
-/// Puts a new database in the place of config.db, by rename. An earlier copy goes; a file that was
-/// not written here is put aside first, under `time`. An end at any moment leaves a config.db that
-/// is known, or none. Errors: Exists for a config.db that is not known, which stays; those of
-/// write_config_db().
-Status write_config_db_copy(const std::string& directory, const TreeHead& head,
-                            const RowSource& entries, const std::string& time,
-                            OldCopy old = OldCopy::Delete);
-
-/// The tree is to begin anew, since config.db was removed. Remembered until the next
-/// remember_config_db() or write_config_db_copy(), so that an end in between changes nothing.
-Status remember_new_beginning(const std::string& directory);
-Result<bool> is_new_beginning(const std::string& directory);
+/// Records that this store has written config.db, so its absence means that it was deleted. The
+/// marker `config-db.written` is named to survive `rm config.db*`.
+Status note_config_db_written(const std::string& directory, std::uint64_t store_id);
+Status forget_config_db_written(const std::string& directory);
+Result<bool> was_config_db_written(const std::string& directory, std::uint64_t store_id);
 
 }  // namespace cfsgate::store

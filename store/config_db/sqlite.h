@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-// Owners for what SQLite hands out, for import and export only.
+// Owners for what SQLite hands out.
 #pragma once
 
 #include <memory>
 #include <string>
+#include <string_view>
 
 #include <sqlite3.h>
 
@@ -21,12 +22,13 @@ struct FinalizeStatement {
 };
 using Statement = std::unique_ptr<sqlite3_stmt, FinalizeStatement>;
 
-/// The last error of `database`: Corrupt for a damaged or foreign file, NoSpace, else InputOutput.
+/// The last error of `database`: Corrupt for a damaged or foreign file, Busy, NoSpace, else InputOutput.
 inline tl::unexpected<Error> fail_last(sqlite3* database, const std::string& what) {
     const std::string detail = what + ": " + sqlite3_errmsg(database);
     switch (sqlite3_errcode(database)) {
         case SQLITE_CORRUPT:
         case SQLITE_NOTADB: return fail(Errno::Corrupt, detail);
+        case SQLITE_BUSY: return fail(Errno::Busy, detail);
         case SQLITE_FULL: return fail(Errno::NoSpace, detail);
         default: return fail(Errno::InputOutput, detail);
     }
@@ -59,6 +61,17 @@ inline Result<bool> step(sqlite3_stmt* statement, const std::string& what) {
 inline Status execute(sqlite3* database, const char* sql, const std::string& what) {
     if (sqlite3_exec(database, sql, nullptr, nullptr, nullptr) == SQLITE_OK) return {};
     return fail_last(database, what);
+}
+
+/// The bytes of a text or a blob.
+inline std::string_view text_of(sqlite3_stmt* row, int column) {
+    const void* bytes = sqlite3_column_type(row, column) == SQLITE_TEXT
+                            ? static_cast<const void*>(sqlite3_column_text(row, column))
+                            : sqlite3_column_blob(row, column);
+    if (bytes == nullptr) return {};
+    // Asked for last: the call before may have converted the text.
+    const auto size = static_cast<std::size_t>(sqlite3_column_bytes(row, column));
+    return {static_cast<const char*>(bytes), size};
 }
 
 }  // namespace cfsgate::store::sqlite

@@ -12,7 +12,7 @@
 #include "gateway/control/purge_worker.h"
 #include "gateway/control/server.h"
 #include "gateway/daemon/crash_guard.h"
-#include "gateway/daemon/startup/database_choice.h"
+#include "gateway/daemon/startup/open_store.h"
 #include "gateway/file_system/await.h"
 #include "gateway/file_system/file_system.h"
 #include "gateway/nfs/service.h"
@@ -68,9 +68,9 @@ public:
                 return UniqueFd(::open(file.c_str(), O_RDONLY | O_CLOEXEC));
             };
         }
-        part::DatabaseOptions database;
+        part::StartupOptions database;
         database.store = options;
-        store_ = CFSGATE_TRY(part::open_database(database, log_)).store;
+        store_ = CFSGATE_TRY(part::open_planned_store(database, log_));
         purges_ = std::make_unique<part::PurgeWorker>(*store_, log_);
         sequencer_ = replication::make_local_sequencer(*store_, options.clock);
         gateway::FileSystemOptions files;

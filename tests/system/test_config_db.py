@@ -57,7 +57,7 @@ class Host:
             os.chmod(f"{node.root}/run/bin/{name}", 0o755)
         os.symlink(cfs.program("cfsgated") if self.ours else PEER, f"{node.root}/run/bin/pmxcfs")
         os.makedirs(f"{node.root}/etc/cfsgate", exist_ok=True)
-        self.write("/etc/cfsgate/cfsgate.conf", "nfs = off\nconfig-db-age = 1\n")
+        self.write("/etc/cfsgate/cfsgate.conf", "nfs = off\n")
 
     def __call__(self, steps):
         """Runs the steps as one would type them; each must succeed."""
@@ -218,8 +218,10 @@ def test_a_host_moves_into_a_cluster_and_out_of_it(lab):
 
 
 @pytest.mark.parametrize("lab", ["ours"], indirect=True)  # pmxcfs has no store besides config.db
-def test_a_host_that_was_killed_is_asked_before_it_joins(lab):
-    """`pvecm add` after a stop that wrote no copy: nothing says whether config.db was removed to join the cluster."""
+@pytest.mark.parametrize("recorded", [True, False], ids=["recorded", "unrecorded"])
+def test_a_host_that_was_killed_joins_or_is_asked(lab, recorded):
+    """`pvecm add` after a kill. Unless the store recorded that it wrote config.db, which earlier
+    releases did not, nothing says whether the file was removed to join the cluster."""
     with lab.host() as host:
         host(f"""
             systemctl start pve-cluster
@@ -230,9 +232,12 @@ def test_a_host_that_was_killed_is_asked_before_it_joins(lab):
             rm -f {DATABASE}""")
         lab.config_version += 1
         lab.write_conf(host.node)
-        said = host("systemctl start pve-cluster 2>&1 && echo started || true")
-        assert "belongs to a standalone node" in said and "started" not in said, said
-        host(f"{cfs.program('cfsgated')} --config-db=keep --use=config.db")
+        if not recorded:
+            host("rm /var/lib/pve-cluster/config-db.written")
+            said = host("systemctl start pve-cluster 2>&1 && echo started || true")
+            assert "belongs to a standalone node" in said and "started" not in said, said
+            host.cfsgate("choose empty")
+        host("systemctl start pve-cluster")
         assert not host.has("/etc/pve/storage.cfg") and host.has("/etc/pve/corosync.conf")
         assert host.cfsgate(f"show storage.cfg@{host.kept_tree()}") == "mine"
         host("systemctl stop pve-cluster")

@@ -95,7 +95,9 @@ def test_revert_and_migrate_a_cluster_node_by_node(proxmox):
     scenarios.add_guest(nodes[1], 102)
     for host in nodes:
         host("rm -r pve.before pve-cluster.before")
-        follow(proxmox, "migrate.md#migrate-a-node", {"n1": host.name})
+        # pmxcfs has changed config.db, so the start replaces the state and posts a notice.
+        follow(proxmox, "migrate.md#migrate-a-node",
+               {"n1": host.name, "cfsgate status": "cfsgate acknowledge && cfsgate status"})
         assert program(proxmox, host) == "/usr/bin/cfsgated"
         outcomes.await_cluster(nodes)
         assert outcomes.guests(host) == {102: "n2"}

@@ -467,7 +467,7 @@ def test_onto_a_host_with_another_name(night):
 
 
 def test_a_start_that_asks_is_answered_once(night):
-    """Two databases: the unit refuses, the daemon is started by hand with --use, and the unit goes on."""
+    """Two databases: the unit refuses, the administrator records a choice, and the unit goes on."""
     page = page_sections(os.path.join(DOCUMENTS, "migrate.md"))["Choose between the store and config.db"]
     text, codes = night.run(
         """
@@ -477,4 +477,4 @@ def test_a_start_that_asks_is_answered_once(night):
         if systemctl start cfsgated; then exit 1; fi
         """, page, "grep -q 'nodes n1' /etc/pve/storage.cfg")
     assert "contains both a store and a config.db" in text
-    assert codes == [0] * 5, text
+    assert codes == [0] * 4, text

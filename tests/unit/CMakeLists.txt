@@ -47,14 +47,15 @@ cfsgate_test(gateway_daemon_test
     gateway/control/responses_test.cc
     gateway/control/server_test.cc
     gateway/daemon/config_db_keeper_test.cc
-    gateway/daemon/database_choice_test.cc
     gateway/daemon/directories_test.cc
     gateway/daemon/handover/failed_starts_test.cc
     gateway/daemon/handover/machine_orders_test.cc
     gateway/daemon/handover/machine_test.cc
+    gateway/daemon/open_store_test.cc
     gateway/daemon/options_test.cc
     gateway/daemon/patient_log_test.cc
     gateway/daemon/start_report_test.cc
+    gateway/daemon/startup_plan_test.cc
     gateway/daemon/stop_signals_test.cc
     gateway/http/server_test.cc
     gateway/lifecycle/component_list_test.cc

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// Keeps config.db in the state directory a copy of the tree, for the original's tools and for people
-// who copy that file every night. docs/migrate.md.
+// Decides when the copy in config.db is updated, and reports why it is behind.
 #pragma once
 
 #include <atomic>
@@ -12,65 +11,70 @@
 #include "store/base/log.h"
 #include "store/base/mutex.h"
 #include "store/base/worker.h"
-#include "store/config_db/known_config_db.h"
+#include "store/config_db/copy.h"
 #include "store/store.h"
 
 namespace cfsgate::gateway::daemon {
 
-/// Threads: any. Owns "config.db", which writes the copies: no request waits for them.
+/// Threads: any. Owns the thread "config.db", which polls the store, so no request waits for it.
 class ConfigDbKeeper {
 public:
-    struct Options {
-        std::string directory;
-        std::chrono::milliseconds age_max{3'600'000};
-        /// The copy that is there was made when this was the last journal record.
-        std::optional<Sequence> copied;
-    };
-
     /// Borrows the store.
-    ConfigDbKeeper(const store::Store& store, Options options, Logger log);
-    /// Gives up a copy that is being made; the old one stays.
+    ConfigDbKeeper(const store::Store& store, std::string directory, std::uint64_t store_id,
+                   Logger log);
     ~ConfigDbKeeper() { stop(); }
     ConfigDbKeeper(const ConfigDbKeeper&) = delete;
     ConfigDbKeeper& operator=(const ConfigDbKeeper&) = delete;
+    ConfigDbKeeper(ConfigDbKeeper&&) = delete;
+    ConfigDbKeeper& operator=(ConfigDbKeeper&&) = delete;
 
-    /// From now on there are copies; one that is not up to date is made at once.
     void start();
-
-    /// Makes a copy now, and overwrites the old one: something was purged. Waits for the disk.
-    Status renew() CFSGATE_EXCLUDES(copy_mutex_, mutex_);
-
-    /// Why the last copy could not be made.
-    std::optional<std::string> failure() const CFSGATE_EXCLUDES(mutex_);
-
-    /// Ends the thread, if it was started.
+    /// Ends the thread, and abandons a full rewrite that is under way.
     void stop();
-    /// After stop() and a clean Store::close(): makes the last copy, and notes in the store's state
-    /// file that there is one. `tree` and `last`: the store as it was closed, and its last journal
-    /// record.
-    void finish(const store::ReadView& tree, Sequence last) CFSGATE_EXCLUDES(copy_mutex_, mutex_);
+
+    /// One round of the thread's work. Writes only if more than runtime state has changed.
+    Status update() CFSGATE_EXCLUDES(copy_mutex_, mutex_);
+    /// Updates the copy and erases deleted content from it, after a purge.
+    Status scrub() CFSGATE_EXCLUDES(copy_mutex_, mutex_);
+    /// After stop() and a clean Store::close(): makes the copy exact, runtime state included, and
+    /// notes that in the state file. `tree` is the store as it was closed.
+    void finish(const store::ReadView& tree) CFSGATE_EXCLUDES(copy_mutex_, mutex_);
+
+    struct Condition {
+        std::optional<std::string> failure;  ///< why the copy is behind
+        bool is_edited = false;
+    };
+    Condition condition() const CFSGATE_EXCLUDES(mutex_);
 
 private:
-    /// Returns the time until the next look.
-    std::chrono::milliseconds look() CFSGATE_EXCLUDES(copy_mutex_, mutex_);
-    Status copy_if_changed() CFSGATE_EXCLUDES(copy_mutex_);
-    bool is_up_to_date(Sequence last) const CFSGATE_REQUIRES(copy_mutex_);
-    Status copy(const store::ReadView& tree, Sequence last, store::OldCopy old)
+    enum class Purpose : std::uint8_t { Routine, Scrub, Stop };
+
+    std::chrono::milliseconds poll() CFSGATE_EXCLUDES(copy_mutex_, mutex_);
+    /// Reads the store unless `closed_tree` is given.
+    Status run(Purpose purpose, const store::ReadView* closed_tree)
+        CFSGATE_EXCLUDES(copy_mutex_, mutex_);
+    Status catch_up(Purpose purpose, const store::ReadView* closed_tree)
         CFSGATE_REQUIRES(copy_mutex_);
-    /// Logs an error once, and that it is over.
-    void note(const Status& copied) CFSGATE_EXCLUDES(mutex_);
+    Status write_changes(Purpose purpose, const store::ReadView* closed_tree)
+        CFSGATE_REQUIRES(copy_mutex_);
+    Status rewrite(const store::ReadView& tree) CFSGATE_REQUIRES(copy_mutex_);
+    void note(const Status& result, bool is_edited, Purpose purpose) CFSGATE_EXCLUDES(mutex_);
 
     const store::Store& store_;
-    const Options options_;
+    const std::string directory_;
     Logger log_;
-    std::atomic<bool> giving_up_{false};
+    std::atomic<bool> is_stopping_{false};
+    std::atomic<bool> has_written_{false};  ///< in the last round
 
-    Mutex copy_mutex_;  ///< one copy at a time
-    /// The last journal record when the copy was made; the copy may be newer.
-    std::optional<Sequence> copied_ CFSGATE_GUARDED_BY(copy_mutex_);
+    Mutex copy_mutex_;
+    store::ConfigDbCopy copy_ CFSGATE_GUARDED_BY(copy_mutex_);
+    /// The journal record up to which the copy lacks nothing but runtime state.
+    std::optional<Sequence> compared_ CFSGATE_GUARDED_BY(copy_mutex_);
+    std::uint32_t takeovers_ CFSGATE_GUARDED_BY(copy_mutex_) = 0;
 
     mutable Mutex mutex_;
-    std::optional<std::string> failure_ CFSGATE_GUARDED_BY(mutex_);
+    Condition condition_ CFSGATE_GUARDED_BY(mutex_);
+    std::optional<std::chrono::steady_clock::time_point> busy_since_ CFSGATE_GUARDED_BY(mutex_);
     Worker worker_;
 };
 

@@ -4,13 +4,16 @@
 #include <malloc.h>
 #include <sys/stat.h>
 
+#include <cstdint>
 #include <utility>
 
 #include "gateway/daemon/startup/config_db_keeper.h"
-#include "gateway/daemon/startup/database_choice.h"
+#include "gateway/daemon/startup/open_store.h"
+#include "gateway/daemon/startup/pending_edits.h"
 #include "store/base/files.h"
 #include "store/config_db/known_config_db.h"
 #include "store/files/notices.h"
+#include "store/files/state_file.h"
 #include "store/model/corosync_conf.h"
 #include "store/model/limits.h"
 
@@ -42,6 +45,16 @@ Status import_corosync_conf(store::Store& store, const StartupOptions& options, 
     return {};
 }
 
+/// Whether config.db must be written whole, and that is quick enough not to delay the start.
+Result<bool> needs_quick_first_copy(const store::Store& store, const std::string& directory) {
+    constexpr std::uint64_t kQuickBytes = 16U << 20U;
+    constexpr std::uint64_t kQuickEntries = 20'000;
+    const store::Usage usage = CFSGATE_TRY(store.read())->usage();
+    if (usage.content_bytes > kQuickBytes || usage.entries > kQuickEntries) return false;
+    const auto survey = store::survey_config_db(directory);
+    return survey && !survey->is_current_copy;  // the keeper reports a failure
+}
+
 }  // namespace
 
 Database::Database(std::string directory) : directory_(std::move(directory)) {}
@@ -51,59 +64,62 @@ Database::~Database() = default;
 Result<std::unique_ptr<Database>> Database::open(const StartupOptions& options,
                                                  const Logger& store_log,
                                                  const Logger& config_db_log) {
-    // A daemon is stopped before its node joins a cluster; a restart or a crash leaves the mount.
-    const bool joins_cluster = !options.local && !options.inherits_mount &&
-                               has_cluster_configuration(options.corosync_conf);
-    OpenDatabase opened = CFSGATE_TRY(open_database({.store = options.store,
-                                                     .use = options.use,
-                                                     .choice = options.choice,
-                                                     .joins_cluster = joins_cluster},
-                                                    store_log));
     std::unique_ptr<Database> database(new Database(options.store.directory));
-    database->store_ = std::move(opened.store);
-    if (options.use == ConfigDbUse::Keep) {
-        database->keeper_ = std::make_unique<ConfigDbKeeper>(
-            *database->store_,
-            ConfigDbKeeper::Options{.directory = options.store.directory,
-                                    .age_max = options.config_db_age,
-                                    .copied = opened.copied},
-            config_db_log);
-    }
+    database->store_ = CFSGATE_TRY(open_planned_store(options, store_log));
+    const Status prepared = database->prepare(options, store_log, config_db_log);
     // An import, or the journal's last segment, was in memory whole; malloc would keep that.
     ::malloc_trim(0);
-    if (options.local) return database;
-    const Status imported = import_corosync_conf(*database->store_, options, store_log);
-    if (imported) return database;
+    if (prepared) return database;
     if (const Status closed = database->close([](const char*) {}); !closed) {
         store_log->error("cannot close the store: {}", closed.error().detail);
     }
-    return tl::unexpected(imported.error());
+    return tl::unexpected(prepared.error());
 }
 
-void Database::start(replication::Sequencer& /*sequencer*/) {
+Status Database::prepare(const StartupOptions& options, const Logger& store_log,
+                         const Logger& config_db_log) {
+    merger_ = std::make_unique<EditMerger>(*store_, directory_, config_db_log);
+    if (options.use == ConfigDbUse::Keep) {
+        const std::uint64_t store_id = CFSGATE_TRY(store::read_state_file(directory_)).ids.store;
+        keeper_ = std::make_unique<ConfigDbKeeper>(*store_, directory_, store_id, config_db_log);
+    }
+    if (!options.local) CFSGATE_TRY(import_corosync_conf(*store_, options, store_log));
+    CFSGATE_TRY(merger_->merge_at_start(options.local, options.store.clock));
+    // Only edits of the daemon's own copy can be merged, so it should exist once the start ends.
+    // The keeper logs and reports a failure, and retries.
+    if (keeper_ && CFSGATE_TRY(needs_quick_first_copy(*store_, directory_)) && !keeper_->update()) {
+        config_db_log->info("starting without an up-to-date config.db");
+    }
+    return {};
+}
+
+void Database::start(replication::Sequencer& sequencer) {
+    merger_->start(sequencer);
     if (keeper_) keeper_->start();
 }
 
 void Database::stop() {
+    if (merger_) merger_->stop();
     if (keeper_) keeper_->stop();
 }
+
+Status Database::update_copy() { return keeper_ ? keeper_->update() : Status(); }
 
 /// config.db comes last: if writing it takes too long, the store is already closed cleanly.
 Status Database::close(const std::function<void(const char*)>& phase) {
     phase("stopping config.db updates");
     stop();
     const auto tree = store_->read();
-    const Sequence last = store_->journal_status().appended;
     phase("closing the store");
     CFSGATE_TRY(store_->close());
     phase("writing config.db");
-    if (keeper_ && tree) keeper_->finish(**tree, last);
+    if (keeper_ && tree) keeper_->finish(**tree);
     return {};
 }
 
 std::function<Status()> Database::renew_copy() {
     if (!keeper_) return {};
-    return [this] { return keeper_->renew(); };
+    return [this] { return keeper_->scrub(); };
 }
 
 void Database::report(responses::Status& status) const {
@@ -123,7 +139,10 @@ void Database::report(responses::Status& status) const {
     responses::ConfigDb part;
     struct stat info {};
     if (::stat(store::config_db_path(directory_).c_str(), &info) == 0) part.written = info.st_mtime;
-    part.failure = keeper_->failure();
+    const ConfigDbKeeper::Condition condition = keeper_->condition();
+    part.failure = condition.failure;
+    part.edited = condition.is_edited;
+    part.unmerged = merger_->obstacle();
     status.config_db = std::move(part);
 }
 

@@ -16,6 +16,7 @@
 namespace cfsgate::gateway::daemon {
 
 class ConfigDbKeeper;
+class EditMerger;
 
 /// The store that the daemon serves, and its copy in config.db. Needs no mount.
 /// Call open(), start(), stop() and close() in this order, from one thread; start() is optional.
@@ -35,11 +36,13 @@ public:
 
     /// Starts the background work. Borrows `sequencer` until stop().
     void start(replication::Sequencer& sequencer);
-    /// Call after Sequencer::stop() and before the sequencer is destroyed.
+    /// Call before the sequencer is destroyed.
     void stop();
     /// Closes the store, then brings config.db up to date. Passes `phase` the name of each step.
     Status close(const std::function<void(const char*)>& phase);
 
+    /// Does one round of the background update of config.db, on the calling thread.
+    Status update_copy();
     /// For PurgeWorker: removes purged content from config.db. Empty if no copy is maintained.
     std::function<Status()> renew_copy();
     /// Fills in this component's fields. Threads: any.
@@ -47,9 +50,12 @@ public:
 
 private:
     explicit Database(std::string directory);
+    Status prepare(const StartupOptions& options, const Logger& store_log,
+                   const Logger& config_db_log);
 
     const std::string directory_;
     std::unique_ptr<store::Store> store_;
+    std::unique_ptr<EditMerger> merger_;
     std::unique_ptr<ConfigDbKeeper> keeper_;  ///< with ConfigDbUse::Keep
 };
 

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include <chrono>
 #include <cstdint>
 #include <string>
 
@@ -23,7 +22,6 @@ struct StartupOptions {
     store::StoreOptions store;
     ConfigDbUse use = ConfigDbUse::Import;
     DatabaseChoice choice = DatabaseChoice::Ask;
-    std::chrono::seconds config_db_age{3600};
     bool local = false;         ///< never run as a cluster member
     std::string corosync_conf;  ///< corosync's own file, outside the tree
     /// The mount of the previous process still exists: a restart or a crash, not a stop.

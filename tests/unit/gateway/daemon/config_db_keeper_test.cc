@@ -1,28 +1,23 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "gateway/daemon/startup/config_db_keeper.h"
 
-#include <fcntl.h>
-#include <unistd.h>
-
-#include <array>
 #include <filesystem>
 #include <fstream>
-#include <functional>
-#include <thread>
 
 #include <gtest/gtest.h>
 
+#include "store/base/files.h"
 #include "store/config_db/config_db.h"
 #include "store/config_db/known_config_db.h"
+#include "store/files/notices.h"
 #include "store/files/state_file.h"
+#include "store/model/digest.h"
 #include "tests/support/temp_directory.h"
-#include "tests/support/wait_for.h"
 
 namespace cfsgate::gateway::daemon {
 namespace {
 
 namespace fs = std::filesystem;
-using namespace std::chrono_literals;
 
 class ConfigDbKeeperTest : public ::testing::Test {
 protected:
@@ -37,14 +32,9 @@ protected:
         ASSERT_TRUE(batch->apply(CreateFile{name}, Stamp{NodeId(0), 1}).ok);
         ASSERT_TRUE(batch->commit());
     }
-    std::unique_ptr<ConfigDbKeeper> keep(std::chrono::milliseconds age_max,
-                                         std::optional<Sequence> copied = {}) const {
-        auto keeper = std::make_unique<ConfigDbKeeper>(
-            *store,
-            ConfigDbKeeper::Options{
-                .directory = directory.path(), .age_max = age_max, .copied = copied},
-            null_logger());
-        keeper->start();
+    std::unique_ptr<ConfigDbKeeper> keep() const {
+        auto keeper = std::make_unique<ConfigDbKeeper>(*store, directory.path(), 1, null_logger());
+        EXPECT_TRUE(keeper->update());
         return keeper;
     }
     /// The names in the copy; nothing without one.
@@ -56,14 +46,12 @@ protected:
         }
         return names;
     }
-    static void wait_for(const std::function<bool()>& condition) { test::wait_for(condition, 10s); }
     /// A clean end, as the daemon does it.
     void end(std::unique_ptr<ConfigDbKeeper> keeper) {
         keeper->stop();
         const auto tree = store->read().value();
-        const Sequence last = store->journal_status().appended;
         ASSERT_TRUE(store->close());
-        keeper->finish(*tree, last);
+        keeper->finish(*tree);
     }
     bool has_copy() const { return store::read_state_file(directory.path()).value().has_copy; }
 
@@ -73,55 +61,101 @@ protected:
     std::unique_ptr<store::Store> store;
 };
 
-TEST_F(ConfigDbKeeperTest, CopiesAtOnceAndThenAfterChangesAlone) {
+TEST_F(ConfigDbKeeperTest, RuntimeStateAloneWritesNothing) {
     change("first");
-    const auto keeper = keep(1ms);
-    wait_for([&] { return copied_names() == Names{"first"}; });
+    const auto keeper = keep();
+    EXPECT_EQ(copied_names(), Names{"first"});
     const auto written = fs::last_write_time(config_db);
-    std::this_thread::sleep_for(20ms);
+    const auto record = read_small_file(config_db + ".imported").value();
+    change("second.tmp.7");
+    ASSERT_TRUE(keeper->update());
     EXPECT_EQ(fs::last_write_time(config_db), written);
-    change("second");
-    wait_for([&] { return copied_names() == (Names{"first", "second"}); });
+    EXPECT_EQ(read_small_file(config_db + ".imported").value(), record);
+    EXPECT_FALSE(fs::exists(config_db + "-shm"));
+    change("third");
+    ASSERT_TRUE(keeper->update());
+    EXPECT_EQ(copied_names(), (Names{"first", "second.tmp.7", "third"}));
 }
 
 TEST_F(ConfigDbKeeperTest, TheLastCopyIsMadeAtACleanEndAndNoted) {
-    auto keeper = keep(1h, store->journal_status().appended);
-    change("first");
+    auto keeper = keep();
+    change("first.tmp.7");
     end(std::move(keeper));
-    EXPECT_EQ(copied_names(), Names{"first"});
+    EXPECT_EQ(copied_names(), Names{"first.tmp.7"});
     EXPECT_TRUE(has_copy());
+    EXPECT_FALSE(fs::exists(config_db + "-wal"));
 }
 
-TEST_F(ConfigDbKeeperTest, ACopyThatWasRemovedComesBack) {
-    const auto keeper = keep(1ms);
-    wait_for([&] { return fs::exists(config_db); });
+TEST_F(ConfigDbKeeperTest, ATakeoverThatChangesOnlyContentIsCopied) {
+    {
+        auto batch = store->begin().value();
+        ASSERT_TRUE(batch->apply(CreateFile{"file"}, Stamp{NodeId(0), 1}).ok);
+        ASSERT_TRUE(batch->apply(WriteFile{"file", "old"}, Stamp{NodeId(0), 1}).ok);
+        ASSERT_TRUE(batch->commit());
+    }
+    const auto keeper = keep();
+    ASSERT_TRUE(keeper->update());
+    Entry entry = store::read_config_db(config_db).value().entries.at(0);
+    entry.content = "new";
+    Index index = store->index().value();
+    index.entries.at(1).digest = index_digest(entry.inode, entry.content);
+    ASSERT_TRUE(store->take_over({{}, {entry}, encode_index(index), "a peer"}));
+    ASSERT_TRUE(keeper->update());
+    EXPECT_EQ(store::read_config_db(config_db).value().entries.at(0).content, "new");
+}
+
+TEST_F(ConfigDbKeeperTest, ACopyThatWasRemovedComesBackWithANotice) {
+    const auto keeper = keep();
     fs::remove(config_db);
-    wait_for([&] { return fs::exists(config_db); });
+    ASSERT_TRUE(keeper->update());
+    EXPECT_TRUE(fs::exists(config_db));
+    EXPECT_EQ(store::list_notices(directory.path()).value().at(0).kind, "deletion-ignored");
 }
 
-TEST_F(ConfigDbKeeperTest, APurgeLeavesNothingInTheFormerCopy) {
-    const auto keeper = keep(1h);
-    wait_for([&] { return fs::exists(config_db); });
-    const int former = ::open(config_db.c_str(), O_RDONLY | O_CLOEXEC);
+TEST_F(ConfigDbKeeperTest, ACopyThatTheDiskDamagedIsWrittenAgain) {
+    change("first");
+    const auto keeper = keep();
+    const auto written = fs::last_write_time(config_db);
+    std::fstream(config_db, std::ios::in | std::ios::out).seekp(4096) << "damage";
+    fs::last_write_time(config_db, written);
+    ASSERT_TRUE(keeper->update());
+    EXPECT_EQ(copied_names(), Names{"first"});
+}
+
+TEST_F(ConfigDbKeeperTest, APurgeLeavesNothingInTheCopy) {
     change("secret");
-    ASSERT_TRUE(keeper->renew());
-    EXPECT_EQ(copied_names(), Names{"secret"});
-    std::array<char, 16> beginning{};
-    EXPECT_EQ(::pread(former, beginning.data(), beginning.size(), 0), 16);
-    EXPECT_EQ(beginning, (std::array<char, 16>{}));
-    ::close(former);
+    const auto keeper = keep();
+    {
+        auto batch = store->begin().value();
+        ASSERT_TRUE(batch->apply(Delete{"secret"}, Stamp{NodeId(0), 1}).ok);
+        ASSERT_TRUE(batch->commit());
+    }
+    ASSERT_TRUE(keeper->scrub());
+    EXPECT_EQ(read_small_file(config_db).value().find("secret"), std::string::npos);
+    EXPECT_EQ(fs::file_size(config_db + "-wal"), 0U);
 }
 
 TEST_F(ConfigDbKeeperTest, SomebodyElsesConfigDbStays) {
-    auto keeper = keep(1ms);
-    wait_for([&] { return fs::exists(config_db); });
+    auto keeper = keep();
     std::ofstream(config_db) << "an administrator's";
     change("first");
-    wait_for([&] { return keeper->failure().has_value(); });
+    EXPECT_FALSE(keeper->update());
+    EXPECT_TRUE(keeper->condition().failure);
     end(std::move(keeper));
     EXPECT_EQ(fs::file_size(config_db), 18U);
     EXPECT_FALSE(has_copy());
     EXPECT_EQ(store::look_at_config_db(directory.path()).value(), store::ConfigDbState::Unknown);
+}
+
+TEST_F(ConfigDbKeeperTest, ARenamedCopyOfTheCurrentGenerationIsAReplacement) {
+    const auto keeper = keep();
+    fs::copy_file(config_db, directory.file("backup"));
+    change("first");
+    fs::rename(directory.file("backup"), config_db);
+    EXPECT_FALSE(keeper->update());
+    EXPECT_EQ(copied_names(), Names{});
+    EXPECT_EQ(store::survey_config_db(directory.path()).value().change,
+              store::ConfigDbChange::Replaced);
 }
 
 TEST_F(ConfigDbKeeperTest, AnImportedConfigDbIsPutAsideNotOverwritten) {
@@ -131,8 +165,8 @@ TEST_F(ConfigDbKeeperTest, AnImportedConfigDbIsPutAsideNotOverwritten) {
     std::ofstream(config_db + "-wal") << "";
     ASSERT_TRUE(store::remember_config_db(directory.path()));
     change("first");
-    const auto keeper = keep(1ms);
-    wait_for([&] { return copied_names() == Names{"first"}; });
+    const auto keeper = keep();
+    EXPECT_EQ(copied_names(), Names{"first"});
     std::size_t aside = 0;
     for (const auto& entry : fs::directory_iterator(directory.path())) {
         const std::string name = entry.path().filename();
@@ -147,14 +181,16 @@ TEST_F(ConfigDbKeeperTest, AnImportedConfigDbIsPutAsideNotOverwritten) {
 }
 
 TEST_F(ConfigDbKeeperTest, AFailureIsToldAndTriedAgain) {
-    const auto keeper = keep(1ms);
-    wait_for([&] { return fs::exists(config_db); });
+    const auto keeper = keep();
     // A folder can neither be read nor replaced, and root is stopped by it too.
     fs::remove(config_db);
     fs::create_directory(config_db);
-    wait_for([&] { return keeper->failure().has_value(); });
+    EXPECT_FALSE(keeper->update());
+    EXPECT_TRUE(keeper->condition().failure);
     fs::remove(config_db);
-    wait_for([&] { return fs::exists(config_db) && !keeper->failure(); });
+    EXPECT_TRUE(keeper->update());
+    EXPECT_TRUE(fs::exists(config_db));
+    EXPECT_FALSE(keeper->condition().failure);
 }
 
 }  // namespace

@@ -15,6 +15,7 @@
 #include <gtest/gtest.h>
 #include <sqlite3.h>
 
+#include "store/config_db/copy.h"
 #include "store/config_db/known_config_db.h"
 #include "store/model/digest.h"
 #include "store/model/index.h"
@@ -691,8 +692,10 @@ class KnownConfigDbTest : public ConfigDbTest {
 protected:
     Status write_copy(std::uint64_t version, const std::string& time) const {
         const TreeHead head{Version(version), NodeId(0), 1};
-        return write_config_db_copy(
-            directory_.path(), head, [](const RowSink&) { return Status(); }, time);
+        ConfigDbCopy copy(directory_.path(), 1);
+        CFSGATE_TRY(copy.refresh());
+        return copy.rewrite(
+            head, [](const RowSink&) { return Status(); }, time);
     }
 };
 
@@ -701,7 +704,8 @@ TEST_F(KnownConfigDbTest, ACopyIsPutAsideOnceItIsMarkedToBeKept) {
     ASSERT_TRUE(write_copy(2, "two"));
     const auto mark = mark_that_keeps_config_db(directory_.path());
     ASSERT_TRUE(mark && *mark);
-    EXPECT_THAT(names_in(directory_.path()), ElementsAre("config.db", "config.db.imported"));
+    EXPECT_THAT(names_in(directory_.path()),
+                ElementsAre("config-db.written", "config.db", "config.db.imported"));
     write_file(directory_.file((*mark)->first), (*mark)->second);
     ASSERT_TRUE(write_copy(3, "three"));
     EXPECT_EQ(read(file_).head.version, Version(3));

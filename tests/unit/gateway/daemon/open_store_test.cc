@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "gateway/daemon/startup/database_choice.h"
+#include "gateway/daemon/startup/open_store.h"
 
 #include <filesystem>
 #include <fstream>
@@ -7,9 +7,13 @@
 
 #include <gtest/gtest.h>
 
+#include "gateway/daemon/startup/database.h"
+#include "gateway/daemon/startup/inspection.h"
 #include "store/base/files.h"
 #include "store/config_db/config_db.h"
 #include "store/config_db/known_config_db.h"
+#include "store/config_db/record.h"
+#include "store/files/notices.h"
 #include "store/files/state_file.h"
 #include "store/history/history.h"
 #include "tests/support/temp_directory.h"
@@ -25,7 +29,18 @@ void write_text(const std::string& path, const std::string& text) {
 
 class DatabaseChoiceTest : public ::testing::Test {
 protected:
-    DatabaseChoiceTest() { database.store.directory = directory.path(); }
+    DatabaseChoiceTest() {
+        database.store.directory = directory.path();
+        database.corosync_conf = directory.file("corosync.conf");
+    }
+
+    void configure_corosync() const { write_text(database.corosync_conf, "totem {\n}\n"); }
+    std::string notice_kinds() const {
+        const auto notices = store::list_notices(directory.path()).value();
+        std::string kinds;
+        for (const store::Notice& notice : notices) kinds += notice.kind;
+        return kinds;
+    }
 
     void write_config_db(std::uint64_t version) {
         fs::remove(config_db);
@@ -39,16 +54,15 @@ protected:
     /// refused, with the reason in `refused`.
     std::uint64_t start(DatabaseChoice choice = DatabaseChoice::Ask) {
         database.choice = choice;
-        auto opened = open_database(database, null_logger());
+        auto opened = open_planned_store(database, null_logger());
         if (!opened) {
             refused = opened.error();
             return 0;
         }
         refused = {};
-        copied = opened->copied.has_value();
-        const std::uint64_t version = opened->store->read().value()->head().version.value();
-        if (while_open) while_open(*opened->store);
-        EXPECT_TRUE(opened->store->close());
+        const std::uint64_t version = (*opened)->read().value()->head().version.value();
+        if (while_open) while_open(**opened);
+        EXPECT_TRUE((*opened)->close());
         return version;
     }
     std::size_t folders() const {
@@ -61,10 +75,9 @@ protected:
 
     test::TempDirectory directory;
     std::string config_db = directory.file("config.db");
-    DatabaseOptions database;
+    StartupOptions database;
     std::function<void(store::Store&)> while_open;
     Error refused{};
-    bool copied = false;  ///< config.db was found to hold the tree
 };
 
 TEST_F(DatabaseChoiceTest, AnEmptyDirectoryGetsANewStore) { EXPECT_EQ(start(), 1U); }
@@ -121,6 +134,7 @@ TEST_F(DatabaseChoiceTest, ChoosingTheConfigDbKeepsTheOldStoreAside) {
     write_config_db(80);
     EXPECT_EQ(start(DatabaseChoice::ConfigDb), 80U);
     EXPECT_EQ(folders(), 1U);
+    EXPECT_EQ(notice_kinds(), "store-replaced");
     EXPECT_EQ(start(), 80U);
 }
 
@@ -174,15 +188,8 @@ protected:
     }
     /// As a daemon leaves it that has stopped cleanly.
     void leave_copy() {
-        auto opened = open_database(database, null_logger()).value();
-        const auto view = opened.store->read().value();
-        ASSERT_TRUE(store::write_config_db_copy(
-            directory.path(), view->head(),
-            [&](const store::RowSink& sink) { return view->for_each(sink); }, "now"));
-        ASSERT_TRUE(opened.store->close());
-        auto state = store::read_state_file(directory.path()).value();
-        state.has_copy = true;
-        ASSERT_TRUE(store::write_state_file(directory.path(), state));
+        const auto opened = Database::open(database, null_logger(), null_logger()).value();
+        ASSERT_TRUE(opened->close([](const char*) {}));
     }
     std::string snapshots() const {
         const auto found = store::list_snapshots(directory.path()).value();
@@ -212,9 +219,8 @@ TEST_F(KeptConfigDbTest, ACopyOfTheTreeIsNothingNew) {
     make_store();
     leave_copy();
     EXPECT_EQ(start(), 3U);
-    EXPECT_TRUE(copied);
     EXPECT_EQ(start(), 3U);
-    EXPECT_FALSE(copied) << "nobody has said that the last stop has left one";
+    EXPECT_EQ(notice_kinds(), "");
     EXPECT_EQ(snapshots(), "");
 }
 
@@ -223,7 +229,7 @@ TEST_F(KeptConfigDbTest, AnotherConfigDbIsTakenOverAndTheTreeOfBeforeIsKept) {
     leave_copy();
     write_config_db(80);
     EXPECT_EQ(start(), 80U);
-    EXPECT_TRUE(copied);
+    EXPECT_EQ(notice_kinds(), "state-replaced");
     EXPECT_EQ(content_before("ours"), "content");
     EXPECT_EQ(start(), 80U) << "taken over once";
     write_config_db(2);
@@ -269,7 +275,7 @@ TEST_F(KeptConfigDbTest, ADamagedStoreMakesRoomForAConfigDbThatIsPutThere) {
 TEST_F(KeptConfigDbTest, RemovingTheCopyOfACleanStopBeginsAnew) {
     make_store();
     leave_copy();
-    database.joins_cluster = true;
+    configure_corosync();
     fs::remove(config_db);
     EXPECT_EQ(start(), 1U);
     EXPECT_EQ(content_before("ours"), "content");
@@ -279,32 +285,33 @@ TEST_F(KeptConfigDbTest, ABeginningThatWasInterruptedGoesOn) {
     make_store();
     leave_copy();
     fs::remove(config_db);
-    ASSERT_TRUE(store::remember_new_beginning(directory.path()));
+    write_text(directory.file("config.db.imported"), "begin anew\n");
     auto state = store::read_state_file(directory.path()).value();
     state.has_copy = false;
     ASSERT_TRUE(store::write_state_file(directory.path(), state));
     EXPECT_EQ(start(), 1U);
-    EXPECT_FALSE(store::is_new_beginning(directory.path()).value());
+    EXPECT_FALSE(store::read_config_db_record(directory.path()).value().is_joining);
 }
 
-TEST_F(KeptConfigDbTest, AMissingConfigDbIsElseAMissingFile) {
+TEST_F(KeptConfigDbTest, AMissingConfigDbStartsEmptyOnlyIfItWasWritten) {
     make_store();
     EXPECT_EQ(start(), 3U) << "there never was one";
     leave_copy();
     fs::remove(config_db);
-    EXPECT_EQ(start(), 3U) << "no cluster to join";
+    EXPECT_EQ(start(), 1U);
+    EXPECT_EQ(start(), 1U);
+    EXPECT_EQ(folders(), 1U);
+    EXPECT_EQ(notice_kinds(), "started-empty");
 }
 
-TEST_F(KeptConfigDbTest, WithoutACopyOfTheLastStopNobodyKnowsWhetherItJoins) {
+TEST_F(KeptConfigDbTest, WithoutAWrittenCopyNobodyKnowsWhetherItJoins) {
     make_store();
-    leave_copy();
-    EXPECT_EQ(start(), 3U) << "leaves none";
-    fs::remove(config_db);
-    database.joins_cluster = true;
+    configure_corosync();
     for (int attempt = 0; attempt < 2; ++attempt) {
         EXPECT_EQ(start(), 0U) << "it would be in the ring with a tree of its own";
         EXPECT_EQ(refused.code, Errno::Busy);
-        for (const char* part : {"--use=store", "--use=config.db"}) {
+        for (const char* part :
+             {"--use=store", "--use=config.db", "choose empty", "choose store"}) {
             EXPECT_NE(refused.detail.find(part), std::string::npos) << part;
         }
     }
@@ -316,18 +323,31 @@ TEST_F(KeptConfigDbTest, WhoSaysThatTheStoreCountsIsNotAskedAgain) {
     make_store();
     leave_copy();
     fs::remove(config_db);
-    database.joins_cluster = true;
+    configure_corosync();
     EXPECT_EQ(start(DatabaseChoice::Store), 3U);
     EXPECT_EQ(start(), 3U);
 }
 
 TEST_F(KeptConfigDbTest, AMemberIsNotAsked) {
     make_store("corosync.conf");
-    database.joins_cluster = true;
+    configure_corosync();
     EXPECT_EQ(start(), 3U);
     EXPECT_EQ(start(DatabaseChoice::ConfigDb), 0U) << "an option that was left in a unit file";
     EXPECT_EQ(refused.code, Errno::NotFound);
     EXPECT_EQ(start(), 3U);
+}
+
+TEST_F(KeptConfigDbTest, ARecordedChoiceAppliesOnceAndOnlyToTheSameFile) {
+    make_store();
+    write_config_db(70);
+    ASSERT_TRUE(store::record_choice(directory.path(), store::StartupChoice::Store));
+    write_config_db(80);
+    EXPECT_EQ(start(), 80U);
+    write_config_db(90);
+    ASSERT_TRUE(store::record_choice(directory.path(), store::StartupChoice::Store));
+    EXPECT_EQ(start(), 80U);
+    write_config_db(90);
+    EXPECT_EQ(start(), 90U);
 }
 
 TEST(HasClusterConfigurationTest, CorosyncsExampleIsNone) {

@@ -1,0 +1,156 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "gateway/daemon/startup/replace_tree.h"
+
+#include <cstdint>
+#include <ctime>
+#include <utility>
+#include <vector>
+
+#include "store/base/files.h"
+#include "store/config_db/known_config_db.h"
+#include "store/files/exchange.h"
+#include "store/files/layout.h"
+#include "store/files/new_store.h"
+#include "store/files/notices.h"
+#include "store/files/state_file.h"
+#include "store/live/create.h"
+#include "store/model/digest.h"
+#include "store/model/index.h"
+
+namespace cfsgate::gateway::daemon {
+namespace {
+
+using store::ConfigDb;
+using store::Store;
+
+Inode root_of(const TreeHead& head) {
+    Inode root;
+    root.type = EntryType::Directory;
+    root.version = head.version;
+    root.writer = head.writer;
+    root.mtime = head.mtime;
+    return root;
+}
+
+std::string encoded_index_of(const ConfigDb& tree) {
+    Index index;
+    index.head = tree.head;
+    index.entries.push_back({kRootInode, index_digest(root_of(tree.head), {})});
+    for (const Entry& entry : tree.entries) {
+        index.entries.push_back({entry.inode.number, index_digest(entry.inode, entry.content)});
+    }
+    index.last_inode = index.entries.back().inode;
+    return encode_index(index);
+}
+
+Result<std::vector<InodeNumber>> all_inodes(const Store& store) {
+    std::vector<InodeNumber> numbers;
+    const auto view = CFSGATE_TRY(store.read());
+    CFSGATE_TRY(view->for_each_header([&](const Inode& inode) -> Status {
+        if (inode.number != kRootInode) numbers.push_back(inode.number);
+        return {};
+    }));
+    return numbers;
+}
+
+/// NFS handles name an inode, which may be another file in the new tree.
+Status begin_new_file_system(const std::string& directory) {
+    store::StateFile state = CFSGATE_TRY(store::read_state_file(directory));
+    state.ids.file_system = store::random_id();
+    state.former.clear();
+    return store::write_state_file(directory, state);
+}
+
+/// Returns the snapshot's name, which no other has.
+Result<std::string> keep_as_snapshot(Store& store) {
+    const std::string first = "before-config-db-" + store::folder_time(std::time(nullptr));
+    std::string name = first;
+    for (int i = 2;; ++i) {
+        const Status made = store.past().create_snapshot(name);
+        if (made) return name;
+        if (made.error().code != Errno::Exists) return tl::unexpected(made.error());
+        name = first + "-" + std::to_string(i);
+    }
+}
+
+/// The same for every attempt to replace the same data, so a crash leaves one notice.
+std::string replacement_id(const std::string& directory, const std::string& position) {
+    constexpr std::size_t kDigits = 8;
+    const auto state = store::read_state_file(directory);
+    const std::string owner =
+        state ? std::to_string(state->ids.store) : store::folder_time(std::time(nullptr));
+    return to_hex(Sha256::of(owner + " " + position)).substr(0, kDigits);
+}
+
+}  // namespace
+
+Status replace_store(const store::StoreOptions& options, const Replacement& replacement,
+                     const Logger& log) {
+    const std::string& directory = options.directory;
+    store::StoreContent content;
+    content.head = replacement.tree.head;
+    content.entries = replacement.tree.entries;
+    // The record arrives with the new store, so a crash leaves both or neither.
+    content.files.push_back(CFSGATE_TRY(store::mark_of_config_db(directory)));
+    if (!Store::exists(directory)) {
+        CFSGATE_TRY(store::create_store(options, content));
+        return {};
+    }
+    const std::time_t now = std::time(nullptr);
+    const std::string aside =
+        CFSGATE_TRY(store::free_name(directory, "store-" + store::folder_time(now)));
+    const store::Notice notice{.id = "store-" + replacement_id(directory, {}),
+                               .kind = replacement.kind,
+                               .time = now,
+                               .location = directory + "/" + aside,
+                               .message = replacement.message};
+    CFSGATE_TRY(store::post_notice(directory, notice));
+    const auto folder = store::create_store(options, content, aside);
+    if (folder) {
+        log->warn("previous store moved from {} to {}; it contains secrets", directory, *folder);
+        return {};
+    }
+    // A store that is still in place was not set aside; a started exchange finishes at the next start.
+    if (!store::exchange_is_under_way(directory) && !exists(notice.location)) {
+        CFSGATE_TRY(store::acknowledge_notice(directory, notice.id));
+    }
+    return tl::unexpected(folder.error());
+}
+
+Result<std::unique_ptr<Store>> replace_tree(std::unique_ptr<Store> store,
+                                            const store::StoreOptions& options,
+                                            Replacement replacement, const Logger& log) {
+    store::Takeover takeover;
+    takeover.from = replacement.source;
+    takeover.index = encoded_index_of(replacement.tree);
+    if (CFSGATE_TRY(store->encoded_index()) == takeover.index) {
+        log->info("import skipped: {} has the same content as the store", replacement.source);
+        return store;
+    }
+    CFSGATE_TRY(store->close());
+    store.reset();
+    CFSGATE_TRY(begin_new_file_system(options.directory));
+    store = CFSGATE_TRY(Store::open(options, log));
+
+    const Version old_version = CFSGATE_TRY(store->read())->head().version;
+    const std::string position = std::to_string(store->journal_status().appended.value());
+    const std::string before = CFSGATE_TRY(keep_as_snapshot(*store));
+    CFSGATE_TRY(store::post_notice(options.directory,
+                                   {.id = "state-" + replacement_id(options.directory, position),
+                                    .kind = replacement.kind,
+                                    .time = std::time(nullptr),
+                                    .location = "@" + before,
+                                    .message = replacement.message}));
+    takeover.removed = CFSGATE_TRY(all_inodes(*store));
+    takeover.entries = std::move(replacement.tree.entries);
+    takeover.entries.push_back({root_of(replacement.tree.head), {}});
+    CFSGATE_TRY(store->sync(CFSGATE_TRY(store->take_over(takeover)).sequence));
+    log->warn(
+        "state replaced by {} (version {}); the previous state (version {}) is saved as snapshot "
+        "{}. Compare with cfsgate diff @{}; restore files with cfsgate restore PATH@{}",
+        replacement.source, replacement.tree.head.version.value(), old_version.value(), before,
+        before, before);
+    return store;
+}
+
+}  // namespace cfsgate::gateway::daemon

@@ -1,0 +1,155 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "store/config_db/copy_writer.h"
+
+#include <utility>
+
+#include "store/config_db/edits.h"
+#include "store/config_db/generation.h"
+#include "store/config_db/tree_table.h"
+
+namespace cfsgate::store {
+namespace {
+
+constexpr int kWriterPatienceMs = 100;
+constexpr int kCheckpointPauseMs = 20;
+
+std::int64_t as_sql_integer(std::uint64_t value) { return static_cast<std::int64_t>(value); }
+
+/// Writes each row to both tables. The root's digest is the tree's version.
+Status put_copy_rows(sqlite3* database, const TreeHead& head, const RowSource& entries,
+                     const std::string& what) {
+    const auto tree = CFSGATE_TRY(sqlite::prepare(
+        database,
+        "REPLACE INTO tree (inode, parent, version, writer, mtime, type, name, data)"
+        " VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8)",
+        what));
+    const auto base = CFSGATE_TRY(
+        sqlite::prepare(database, "REPLACE INTO cfsgate_base VALUES (?1, ?2, ?3, ?4, ?5)", what));
+    const auto put = [&](const Inode& inode, std::string_view content,
+                         std::uint64_t digest) -> Status {
+        CFSGATE_TRY(insert_row(tree.get(), inode, content, what));
+        sqlite3_bind_int64(base.get(), 1, as_sql_integer(inode.number.value()));
+        sqlite3_bind_int64(base.get(), 2, as_sql_integer(inode.parent.value()));
+        sqlite3_bind_int64(base.get(), 3, static_cast<std::int64_t>(inode.type));
+        sqlite3_bind_text64(base.get(), 4, inode.name.data(), inode.name.size(), SQLITE_STATIC,
+                            SQLITE_UTF8);
+        sqlite3_bind_int64(base.get(), 5, as_sql_integer(digest));
+        CFSGATE_TRY(sqlite::step(base.get(), what));
+        sqlite3_reset(base.get());
+        return {};
+    };
+    CFSGATE_TRY(put(header_row(head), {}, head.version.value()));
+    return entries([&](const Inode& inode, std::string_view content) {
+        return inode.number == kRootInode ? Status() : put(inode, content, short_digest(content));
+    });
+}
+
+std::string generation_pragmas(std::uint32_t generation, std::uint32_t predecessor) {
+    return "PRAGMA user_version = " + std::to_string(generation) +
+           "; PRAGMA application_id = " + std::to_string(predecessor);
+}
+
+}  // namespace
+
+Status write_whole_copy(const std::string& file, const TreeHead& head, const RowSource& entries,
+                        std::uint32_t generation) {
+    const std::string what = "cannot write " + file;
+    const auto database = CFSGATE_TRY(sqlite::open(file, SQLITE_OPEN_READWRITE, what));
+    const auto run = [&](const std::string& sql) {
+        return sqlite::execute(database.get(), sql.c_str(), what);
+    };
+    CFSGATE_TRY(run("PRAGMA journal_mode = OFF; PRAGMA synchronous = OFF; BEGIN"));
+    CFSGATE_TRY(create_tree_table(database.get(), what));
+    CFSGATE_TRY(
+        run("CREATE TABLE cfsgate_base (inode INTEGER PRIMARY KEY NOT NULL, parent INTEGER NOT "
+            "NULL, type INTEGER NOT NULL, name TEXT NOT NULL, digest INTEGER NOT NULL)"));
+    CFSGATE_TRY(put_copy_rows(database.get(), head, entries, what));
+    CFSGATE_TRY(run(generation_pragmas(generation, random_generation())));
+    return run("COMMIT; PRAGMA journal_mode = WAL");
+}
+
+CopyWriter::CopyWriter(std::string file, sqlite::Database database)
+    : file_(std::move(file)), what_("cannot write " + file_), database_(std::move(database)) {}
+
+Result<CopyWriter> CopyWriter::open(const std::string& file) {
+    auto database = CFSGATE_TRY(sqlite::open(file, SQLITE_OPEN_READWRITE, "cannot open " + file));
+    // This also leaves the WAL and its index in place, so no file vanishes while tar runs.
+    sqlite3_db_config(database.get(), SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, 1, nullptr);
+    sqlite3_db_config(database.get(), SQLITE_DBCONFIG_ENABLE_TRIGGER, 0, nullptr);
+    sqlite3_wal_autocheckpoint(database.get(), 0);
+    sqlite3_busy_timeout(database.get(), kWriterPatienceMs);
+    return CopyWriter(file, std::move(database));
+}
+
+/// With synchronous = NORMAL the write lock is not held across a flush of the commit, so an
+/// administrator's sqlite3, which does not wait for locks, rarely meets it.
+Status CopyWriter::begin() {
+    return execute(
+        "PRAGMA journal_mode = WAL; PRAGMA synchronous = NORMAL; PRAGMA secure_delete = ON;"
+        "PRAGMA temp_store = MEMORY; BEGIN IMMEDIATE");
+}
+
+Status CopyWriter::write_rows(const TreeHead& head, const std::vector<Entry>& changed,
+                              const std::vector<InodeNumber>& removed) {
+    for (const char* sql :
+         {"DELETE FROM tree WHERE inode = ?1", "DELETE FROM cfsgate_base WHERE inode = ?1"}) {
+        const auto statement = CFSGATE_TRY(sqlite::prepare(database_.get(), sql, what_));
+        for (const InodeNumber number : removed) {
+            sqlite3_bind_int64(statement.get(), 1, as_sql_integer(number.value()));
+            CFSGATE_TRY(sqlite::step(statement.get(), what_));
+            sqlite3_reset(statement.get());
+        }
+    }
+    const auto entries = [&](const RowSink& sink) -> Status {
+        for (const Entry& entry : changed) CFSGATE_TRY(sink(entry.inode, entry.content));
+        return {};
+    };
+    return put_copy_rows(database_.get(), head, entries, what_);
+}
+
+Status CopyWriter::set_generation(std::uint32_t generation, std::uint32_t predecessor) {
+    return execute(generation_pragmas(generation, predecessor).c_str());
+}
+
+Status CopyWriter::validate() {
+    CFSGATE_TRY(read_tree_table(database_.get(), file_, RowNumbers::Any));
+    return {};
+}
+
+Status CopyWriter::commit() { return execute("COMMIT"); }
+
+Status CopyWriter::vacuum() { return execute("VACUUM"); }
+
+/// The passive checkpoint does the writing and flushing, because it takes no write lock.
+Status CopyWriter::checkpoint() {
+    const auto run = [this](int mode) -> Result<bool> {
+        int frames = 0;
+        int moved = 0;
+        const int code = sqlite3_wal_checkpoint_v2(database_.get(), "main", mode, &frames, &moved);
+        if (code == SQLITE_BUSY) return false;
+        if (code != SQLITE_OK) return sqlite::fail_last(database_.get(), what_);
+        return frames == moved;
+    };
+    for (int waited = 0; waited < kWriterPatienceMs; waited += kCheckpointPauseMs) {
+        if (CFSGATE_TRY(run(SQLITE_CHECKPOINT_PASSIVE))) {
+            if (CFSGATE_TRY(run(SQLITE_CHECKPOINT_TRUNCATE))) return {};
+            break;
+        }
+        sqlite3_sleep(kCheckpointPauseMs);
+    }
+    return fail(Errno::Busy, file_ + ": a reader in another program has an open transaction");
+}
+
+Result<std::int64_t> CopyWriter::data_version() {
+    const auto pragma = CFSGATE_TRY(sqlite::prepare(database_.get(), "PRAGMA data_version", what_));
+    CFSGATE_TRY(sqlite::step(pragma.get(), what_));
+    return sqlite3_column_int64(pragma.get(), 0);
+}
+
+Status CopyWriter::delete_wal_on_close() {
+    CFSGATE_TRY(data_version());  // opens the WAL
+    sqlite3_db_config(database_.get(), SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, 0, nullptr);
+    return {};
+}
+
+}  // namespace cfsgate::store

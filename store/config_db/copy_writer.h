@@ -1,0 +1,51 @@
+// SPDX-License-Identifier: Apache-2.0
+// The SQL that writes the daemon's copy, for this directory only.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "store/config_db/config_db.h"
+#include "store/config_db/sqlite.h"
+
+namespace cfsgate::store {
+
+/// Fills the empty file with a complete copy in WAL mode. Does not sync it.
+Status write_whole_copy(const std::string& file, const TreeHead& head, const RowSource& entries,
+                        std::uint32_t generation);
+
+/// A connection for one update. No connection exists between updates, so no cached page or lock of
+/// the daemon can affect a file that replaces the copy. Errors of all methods: Busy, NoSpace,
+/// Corrupt, InputOutput.
+class CopyWriter {
+public:
+    /// Reads nothing yet. Closing rolls back an open transaction and never checkpoints.
+    static Result<CopyWriter> open(const std::string& file);
+
+    Status begin();
+    Status write_rows(const TreeHead& head, const std::vector<Entry>& changed,
+                      const std::vector<InodeNumber>& removed);
+    Status set_generation(std::uint32_t generation, std::uint32_t predecessor);
+    /// Corrupt if the table `tree` is no valid tree.
+    Status validate();
+    Status commit();
+    /// Rewrites every page, so that no deleted content remains.
+    Status vacuum();
+    /// Moves the WAL into the file, durably, and empties it. Waits only briefly for readers.
+    Status checkpoint();
+    /// Changes when another connection commits.
+    Result<std::int64_t> data_version();
+    /// Makes closing delete the WAL, unless another connection has the database open.
+    Status delete_wal_on_close();
+
+private:
+    CopyWriter(std::string file, sqlite::Database database);
+    Status execute(const char* sql) { return sqlite::execute(database_.get(), sql, what_); }
+
+    std::string file_;
+    std::string what_;
+    sqlite::Database database_;
+};
+
+}  // namespace cfsgate::store

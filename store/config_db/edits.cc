@@ -1,0 +1,184 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "store/config_db/edits.h"
+
+#include <algorithm>
+#include <map>
+#include <unordered_map>
+#include <utility>
+
+#include "store/config_db/new_database.h"
+#include "store/config_db/tree_table.h"
+#include "store/model/digest.h"
+#include "store/model/path.h"
+
+namespace cfsgate::store {
+namespace {
+
+using InodeTable = std::unordered_map<InodeNumber, const Inode*>;
+
+template <class Rows>
+InodeTable table_of_inodes(const Rows& rows) {
+    InodeTable table;
+    for (const auto& row : rows) table.emplace(row.inode.number, &row.inode);
+    return table;
+}
+
+/// Empty if the parents do not lead to the root.
+std::string path_in_table(const InodeTable& table, const Inode& inode) {
+    std::string path = inode.name;
+    std::size_t depth = 0;
+    for (InodeNumber parent = inode.parent; parent != kRootInode; ++depth) {
+        const auto found = table.find(parent);
+        if (found == table.end() || depth == table.size()) return {};
+        path = join_path(found->second->name, path);
+        parent = found->second->parent;
+    }
+    return path;
+}
+
+Status read_base_table(sqlite3* database, const std::string& file, CopyContents& copy) {
+    const auto unusable = fail(Errno::NotSupported, file + ": table 'cfsgate_base' was modified");
+    const auto select = sqlite::prepare(
+        database, "SELECT inode, parent, type, name, digest FROM cfsgate_base", file);
+    if (!select && sqlite3_errcode(database) == SQLITE_ERROR) return unusable;
+    if (!select) return tl::unexpected(select.error());
+    sqlite3_stmt* const statement = select->get();
+    const auto number = [&](int column) {
+        return static_cast<std::uint64_t>(sqlite3_column_int64(statement, column));
+    };
+    while (CFSGATE_TRY(sqlite::step(statement, file))) {
+        BaseRow row;
+        row.inode.number = InodeNumber(number(0));
+        row.inode.parent = InodeNumber(number(1));
+        const bool is_directory = number(2) == static_cast<std::uint64_t>(EntryType::Directory);
+        row.inode.type = is_directory ? EntryType::Directory : EntryType::File;
+        row.inode.name = sqlite::text_of(statement, 3);
+        row.digest = number(4);
+        if (row.inode.number == kRootInode) {
+            copy.base_version = Version(row.digest);
+        } else {
+            copy.base.push_back(std::move(row));
+        }
+    }
+    if (copy.base_version == Version(0)) return unusable;
+    std::ranges::sort(copy.base, {}, [](const BaseRow& row) { return row.inode.number.value(); });
+    const InodeTable table = table_of_inodes(copy.base);
+    for (BaseRow& row : copy.base) {
+        row.path = path_in_table(table, row.inode);
+        if (row.path.empty()) return unusable;
+    }
+    return {};
+}
+
+std::set<InodeNumber> edited_inodes(const CopyContents& copy) {
+    std::unordered_map<InodeNumber, const BaseRow*> unmatched;
+    for (const BaseRow& row : copy.base) unmatched.emplace(row.inode.number, &row);
+    std::set<InodeNumber> edited;
+    for (const auto& [inode, content] : copy.tree.entries) {
+        const auto node = unmatched.extract(inode.number);
+        const BaseRow* const base = node ? node.mapped() : nullptr;
+        if (base == nullptr || base->inode.parent != inode.parent ||
+            base->inode.name != inode.name || base->inode.type != inode.type ||
+            base->digest != short_digest(content)) {
+            edited.insert(inode.number);
+        }
+    }
+    for (const auto& [number, row] : unmatched) edited.insert(number);
+    return edited;
+}
+
+using BaseByPath = std::map<std::string, const BaseRow*>;
+using EntriesByPath = std::map<std::string, const Entry*>;
+
+/// Afterwards `before` has each moved file at its new path. A file that replaces another one, or
+/// whose old path is in use again, is written instead of moved.
+void add_moves(BaseByPath& before, const EntriesByPath& after, std::vector<PathEdit>& edits) {
+    std::unordered_map<InodeNumber, const BaseRow*> vanished;
+    for (const auto& [path, row] : before) {
+        if (!row->inode.is_directory() && !after.contains(path)) {
+            vanished.emplace(row->inode.number, row);
+        }
+    }
+    for (const auto& [path, entry] : after) {
+        const auto moved = vanished.find(entry->inode.number);
+        if (moved == vanished.end() || entry->inode.is_directory() || before.contains(path)) {
+            continue;
+        }
+        edits.push_back(
+            {.kind = PathEdit::Kind::Move, .path = path, .source = moved->second->path});
+        before.erase(moved->second->path);
+        before.emplace(path, moved->second);
+    }
+}
+
+}  // namespace
+
+std::uint64_t short_digest(std::string_view content) {
+    const Digest digest = Sha256::of(content);
+    std::uint64_t value = 0;
+    for (std::size_t i = 0; i < sizeof value; ++i) value = (value << 8U) | digest.at(i);
+    return value;
+}
+
+Result<CopyContents> read_copy(const std::string& file, Wal wal) {
+    CopyContents copy;
+    CFSGATE_TRY(read_database(file, wal, [&](sqlite3* database) -> Status {
+        CFSGATE_TRY(sqlite::execute(database, "BEGIN", file));
+        copy.tree = CFSGATE_TRY(read_tree_table(database, file, RowNumbers::Any));
+        return read_base_table(database, file, copy);
+    }));
+    copy.edited = edited_inodes(copy);
+    return copy;
+}
+
+std::vector<PathEdit> path_edits(const CopyContents& copy) {
+    using Kind = PathEdit::Kind;
+    BaseByPath before;
+    for (const BaseRow& row : copy.base) before.emplace(row.path, &row);
+    EntriesByPath after;
+    const InodeTable table = table_of_inodes(copy.tree.entries);
+    for (const Entry& entry : copy.tree.entries) {
+        after.emplace(path_in_table(table, entry.inode), &entry);
+    }
+    std::vector<PathEdit> edits;
+    add_moves(before, after, edits);
+    for (auto at = before.rbegin(); at != before.rend(); ++at) {  // children before their parents
+        const auto& [path, row] = *at;
+        const auto kept = after.find(path);
+        if (kept != after.end() && kept->second->inode.type == row->inode.type) continue;
+        edits.push_back(
+            {.kind = row->inode.is_directory() ? Kind::RemoveDirectory : Kind::RemoveFile,
+             .path = path,
+             .base = row->digest});
+    }
+    for (const auto& [path, entry] : after) {
+        const auto old = before.find(path);
+        std::optional<std::uint64_t> base;
+        if (old != before.end() && old->second->inode.type == entry->inode.type) {
+            base = old->second->digest;
+        }
+        if (base == short_digest(entry->content)) continue;
+        edits.push_back({.kind = entry->inode.is_directory() ? Kind::MakeDirectory : Kind::Write,
+                         .path = path,
+                         .base = base,
+                         .content = entry->content});
+    }
+    std::ranges::stable_sort(edits, {}, &PathEdit::kind);
+    return edits;
+}
+
+Status save_copy(const std::string& file, const std::string& target) {
+    NewDatabase saved(file + ".new");
+    CFSGATE_TRY(saved.create());
+    CFSGATE_TRY(read_database(file, Wal::Apply, [&](sqlite3* database) -> Status {
+        const std::string what = "cannot write " + saved.path();
+        const auto vacuum = CFSGATE_TRY(sqlite::prepare(database, "VACUUM INTO ?1", what));
+        sqlite3_bind_text(vacuum.get(), 1, saved.path().c_str(), -1, SQLITE_STATIC);
+        CFSGATE_TRY(sqlite::step(vacuum.get(), what));
+        return {};
+    }));
+    CFSGATE_TRY(saved.sync());
+    return saved.rename_to(target);
+}
+
+}  // namespace cfsgate::store

@@ -1,0 +1,36 @@
+// SPDX-License-Identifier: Apache-2.0
+// SQLite-level access to the table `tree`, for this directory only.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <string>
+#include <string_view>
+
+#include "store/config_db/config_db.h"
+#include "store/config_db/sqlite.h"
+
+namespace cfsgate::store {
+
+Status create_tree_table(sqlite3* database, const std::string& what);
+
+/// Binds the eight columns in table order, then runs and resets the statement.
+Status insert_row(sqlite3_stmt* insert, const Inode& inode, std::string_view content,
+                  const std::string& what);
+
+/// The row `__version__`.
+Inode header_row(const TreeHead& head);
+
+enum class RowNumbers : std::uint8_t {
+    UpToHead,  ///< no inode or version may exceed the version in the header row
+    Any,       ///< rows inserted by hand often do
+};
+
+/// Reads and validates the table, with the errors of read_config_db().
+Result<ConfigDb> read_tree_table(sqlite3* database, const std::string& file, RowNumbers numbers);
+
+/// Calls `read` on a read-only connection to `file`. Fails if the file changed meanwhile in a way
+/// that SQLite's locks did not cover.
+Status read_database(const std::string& file, Wal wal, const std::function<Status(sqlite3*)>& read);
+
+}  // namespace cfsgate::store
