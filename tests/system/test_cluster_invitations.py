@@ -13,7 +13,7 @@ pytestmark = [pytest.mark.needs(machines.why_not), pytest.mark.lane("cluster")]
 
 PORT = 8010
 NOT_CONNECTED = 7  # of curl
-HALF_WAY = "begin with an empty store"
+HALF_WAY = "move the local store aside"
 
 
 def listens(node):
@@ -68,7 +68,7 @@ def test_an_invitation_is_good_for_one_host_and_one_join():
             assert "join token rejected" in done.stdout
         refusals = {changed(line, node="n3"): "is for n3",
                     changed(line, secret="wrong"): "join token rejected",
-                    changed(line, until=1): "time of the invitation is over",
+                    changed(line, until=1): "join token has expired",
                     changed(line, pin="sha256//wrong"): "not a member of lab",
                     changed(line, version=1): "incompatible version",
                     line[:200]: "incomplete"}

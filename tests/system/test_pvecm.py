@@ -52,7 +52,7 @@ def test_a_host_joins_by_the_web_api():
         other = fingerprint[:-2] + ("00" if fingerprint[-2:] != "00" else "11")
         for refused, text in (
                 (join("n1", "--fingerprint", other), "does not match the expected one"),
-                (join("n1", "--web"), f"if that is right: --fingerprint {fingerprint}"),
+                (join("n1", "--web"), f"if it is correct, add --fingerprint {fingerprint}"),
                 (join(information, password="wrong"), "authentication failed for root@pam on 10.77.0.1"),
                 (join(information, password=PASSWORD + "!"), "second factor"),
                 (join(information, "--link1", "10.77.0.2"), "needs an address on each link")):
@@ -88,7 +88,7 @@ def test_pvecm_add_asks_at_the_terminal():
                               stderr=subprocess.STDOUT)
         with adding.popen.stdout as output:
             said = b""
-            for question, answer in ((b"(yes/no) ", b"yes\n"), (b"root on n1: ", PASSWORD.encode() + b"\n")):
+            for question, answer in ((b"(yes/no) ", b"yes\n"), (b"password for n1: ", PASSWORD.encode() + b"\n")):
                 while not said.endswith(question):
                     letter = os.read(output.fileno(), 1)
                     assert letter, said

@@ -52,12 +52,6 @@ std::string corosync_conf_of_web(const json& information, const json& device) {
     return to_text(ConfSection{"", {}, {totem, nodes, quorum}});
 }
 
-std::string vmlist_of_web(const json& guests) {
-    json ids = json::object();
-    for (const json& guest : guests) ids[text_field(guest, {"vmid"})] = json::object();
-    return json{{"ids", std::move(ids)}}.dump();
-}
-
 std::string storages_of_web(const json& storages) {
     std::string text;
     for (const json& storage : storages) {

@@ -13,8 +13,6 @@ namespace cfsgate::clients {
 
 /// `information`: of `cluster/config/join`; `device`: of `cluster/config/qdevice`, empty where there is none.
 std::string corosync_conf_of_web(const nlohmann::json& information, const nlohmann::json& device);
-/// `.vmlist`, of `cluster/resources`.
-std::string vmlist_of_web(const nlohmann::json& guests);
 /// `storage.cfg`, of `storage`.
 std::string storages_of_web(const nlohmann::json& storages);
 /// `datacenter.cfg`, of `cluster/options`.
