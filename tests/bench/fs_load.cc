@@ -233,11 +233,11 @@ Options parse(const std::vector<std::string>& arguments) {
             words.push_back(word);
         }
     }
-    if (words.size() < 2) die("a directory and a workload, please; see --help");
+    if (words.size() < 2) die("expected a directory and a workload; see --help");
     options.directory = words.front();
     options.workloads.assign(words.begin() + 1, words.end());
     for (const std::string& name : options.workloads) {
-        if (!workloads().contains(name)) die("there is no workload '" + name + "'; see --help");
+        if (!workloads().contains(name)) die("unknown workload '" + name + "'; see --help");
     }
     return options;
 }

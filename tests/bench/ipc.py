@@ -1,10 +1,8 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: Apache-2.0
-"""The IPC service of cfsgate beside the original's, asked by the client library that both have in
-common, with the configurations of 5000 guests.
+"""Measure the IPC service against that of pmxcfs, through libqb, with 5000 guests.
 
-In each round both are asked for one case right after the other, so that a ratio is one of the same
-moment. Writes a report. Needs root; everything runs in namespaces of its own.
+Within a round, both servers run each workload in turn. Writes a report. Needs root; everything runs in namespaces of its own.
 
 Build first: cmake --build BUILD --target cfsgated cfsgate ipc_load
 """
@@ -111,9 +109,9 @@ def main():
         results = measure(options, subjects)
         names = [subject.name for subject in subjects]
     text.raw["ipc"] = report.with_text_keys(results)
-    text.add("Requests a second (microseconds of the median / of 99 in 100), medians of the rounds.\n")
+    text.add("Requests per second (median / 99th percentile latency in µs), medians of the rounds.\n")
     text.add(report.rates(results, names))
-    text.add("Processor time of the daemon, microseconds for each request.\n")
+    text.add("Daemon CPU time per request, in µs.\n")
     text.add(report.processor_times(results, names))
     if ORIGINAL in names:
         text.add(report.comparison(results, DURABLE, ORIGINAL, AIMS))

@@ -30,7 +30,7 @@ PORT = 20490
 def arguments():
     parser = argparse.ArgumentParser(description=__doc__.split("\n\n")[0])
     parser.add_argument("--build", default="build/release", help="the build to measure")
-    parser.add_argument("--directory", default="/var/tmp", help="where the stores lie: a real disk")
+    parser.add_argument("--directory", default="/var/tmp", help="directory for the stores, on a real disk")
     parser.add_argument("--rounds", type=int, default=3)
     parser.add_argument("--seconds", type=float, default=2.0, help="of each measurement")
     parser.add_argument("--depths", default="1,16,64", help="calls in flight")
@@ -60,7 +60,7 @@ def wait_for_port(port, process, seconds=20):
     end = time.monotonic() + seconds
     while time.monotonic() < end:
         if process.poll() is not None:
-            raise RuntimeError(f"the server ended with code {process.returncode}")
+            raise RuntimeError(f"the server exited with code {process.returncode}")
         with socket.socket() as probe:
             if probe.connect_ex(("127.0.0.1", port)) == 0:
                 return

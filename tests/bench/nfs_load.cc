@@ -79,7 +79,7 @@ public:
         while (in_flight_ > 0) {
             pollfd events{rpc_get_fd(target.rpc), 0, 0};
             events.events = static_cast<short>(rpc_which_events(target.rpc));
-            if (::poll(&events, 1, 30000) <= 0) die(operation_ + ": no answer for 30 s");
+            if (::poll(&events, 1, 30000) <= 0) die(operation_ + ": no response for 30 s");
             if (rpc_service(target.rpc, events.revents) != 0) die(rpc_get_error(target.rpc));
         }
         return static_cast<double>(done_) /
@@ -259,7 +259,7 @@ void wait_for(rpc_context* rpc, const bool& done) {
     while (!done) {
         pollfd events{rpc_get_fd(rpc), 0, 0};
         events.events = static_cast<short>(rpc_which_events(rpc));
-        if (::poll(&events, 1, 30000) <= 0) die("no answer for 30 s");
+        if (::poll(&events, 1, 30000) <= 0) die("no response for 30 s");
         if (rpc_service(rpc, events.revents) != 0) die(rpc_get_error(rpc));
     }
 }

@@ -1,11 +1,10 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: Apache-2.0
-"""One node: cfsgate, durable and relaxed, beside the original as it is, on the same disk.
+"""Measure one cfsgate node, durable and relaxed, against pmxcfs on the same disk.
 
-Rounds are interleaved: every server is asked for one case right after the other, so that a ratio is
-one of the same moment. Beside them the floors: a FUSE file system that does nothing (empty_fuse), the same
-with a journal, and the disk alone (one fdatasync for each change). Writes a report with plots. Needs root; everything runs
-in namespaces of its own.
+Within a round, every server runs each workload in turn. The baselines are an empty FUSE file system
+(empty_fuse), the same with a journal, and the disk alone (one fdatasync per change). Writes a report
+with plots. Requires root; everything runs in its own namespaces.
 
 Build first: cmake --build BUILD --target cfsgated cfsgate fs_load empty_fuse
 """
@@ -71,7 +70,7 @@ def arguments():
     options = parser.parse_args()
     unknown = set(options.parts.split(",")) - set(PARTS)
     if unknown:
-        parser.error(f"no such part: {', '.join(unknown)}")
+        parser.error(f"unknown part: {', '.join(unknown)}")
     return options
 
 
@@ -94,25 +93,25 @@ def speed(options, text):
 
 def show_speed(text, results):
     text.raw["speed"] = report.with_text_keys(results)
-    text.add("## Speed\n\nOperations a second (microseconds of the median / of 99 in 100), medians of "
+    text.add("## Speed\n\nOperations per second (median / 99th percentile latency in µs), medians of "
              "the rounds.\n")
     names = [name for name in (DURABLE, RELAXED, ORIGINAL, EMPTY, EMPTY_DURABLE, DISK)
              if any(name in found for found in results.values())]
     text.add(report.rates(results, names))
-    text.add("Processor time of the daemon, microseconds for each operation.\n")
+    text.add("Daemon CPU time per operation, in µs.\n")
     text.add(report.processor_times(results, [name for name in names if name != DISK]))
-    text.plot("speed", "Operations a second", report.bars(results, names), (12, 5.5))
+    text.plot("speed", "Operations per second", report.bars(results, names), (12, 5.5))
     for ours, theirs, aims in ((DURABLE, ORIGINAL, AIMS), (RELAXED, ORIGINAL, RELAXED_AIMS),
                                (DURABLE, EMPTY, EMPTY_AIMS), (DURABLE, EMPTY_DURABLE, CHANGES),
                                (EMPTY_DURABLE, ORIGINAL, CHANGES)):
         if theirs in names:
             text.add(report.comparison(results, ours, theirs, aims))
     if ORIGINAL in names:
-        text.plot("ratios", "cfsgate, durable, against the original as it is",
+        text.plot("ratios", "cfsgate, durable, relative to pmxcfs",
                   report.ratio_bars(results, DURABLE, ORIGINAL, AIMS), (9, 6))
     for case in (("create", 1), ("create", 8), ("overwrite-4k", 1), ("read", 1)):
         if case in results:
-            text.plot(f"latency-{case[0]}-{case[1]}", f"How long it takes: {report.case_name(case)}",
+            text.plot(f"latency-{case[0]}-{case[1]}", f"Latency: {report.case_name(case)}",
                       report.distributions(results, case, names), (7, 4))
 
 
@@ -149,7 +148,7 @@ def grep(subject):
     done = subprocess.run(["grep", "-r", "needle", "."], cwd=subject.directory, check=False,
                           stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
     if done.returncode == 0:
-        raise RuntimeError("grep found what is not there")
+        raise RuntimeError("grep found an unexpected match")
     return time.monotonic() - begin
 
 
@@ -187,11 +186,10 @@ def start(options, text):
 
 def show_start(text, results, files):
     text.raw["start"] = results
-    text.add(f"## Start and memory\n\n{files} files of 2 KiB, {files * TREE_SIZE >> 20} MiB. From the "
-             "start of the program (some 5 ms of which are the namespaces') to the first answer of "
-             "the mount; `grep -r` over all of it, by the program; memory of the process after that. "
-             "*Private* is what the process alone has; what it maps of `tree.mdb` is the kernel's "
-             "cache and is in *resident*.\n")
+    text.add(f"## Start and memory\n\n{files} files of 2 KiB, {files * TREE_SIZE >> 20} MiB. Startup "
+             "is the time from process start (including about 5 ms for the namespaces) to the first "
+             "response of the mount. Memory is measured after `grep -r` has read every file. "
+             "*Private* excludes the page cache of `tree.mdb`, and *resident* includes it.\n")
 
     def middle(name, key, index=None):
         values = results.get(name, {}).get(key, [])
@@ -200,8 +198,8 @@ def show_start(text, results, files):
 
     rows = []
     for what, key, index, unit, most, ratio in (
-            ("first answer", "start", None, 1000, 50, 20),
-            ("first answer after SIGKILL", "start after SIGKILL", None, 1000, None, None),
+            ("first response", "start", None, 1000, 50, 20),
+            ("first response after SIGKILL", "start after SIGKILL", None, 1000, None, None),
             ("grep -r, the first time", "grep -r, first", None, 1000, None, 1.5),
             ("grep -r, again", "grep -r, again", None, 1000, None, 1.5),
             ("private memory", "memory", 0, 1, 24, 5),
@@ -218,7 +216,7 @@ def show_start(text, results, files):
                      f"{report.number(theirs * unit)} {suffix}" if theirs else "–",
                      f"{theirs / ours:.2f}×" if theirs else "–", ", ".join(aims),
                      ("yes" if all(met) else "**no**") if met else ""])
-    text.add(report.table(["", "cfsgate", "original", "better by", "aim", "met"], rows))
+    text.add(report.table(["", "cfsgate", "pmxcfs", "better by", "target", "met"], rows))
 
 
 # --- Bytes ---
@@ -284,11 +282,11 @@ def show_bytes(text, results, names):
              f"≤ {size(most)}" if most else "",
              report.verdict(results[what][DURABLE], most, at_most=True)]
             for what, _, _, most in WRITTEN]
-    rows.append(["nothing, for 30 s", *(size(results["idle"][name]) for name in names), "0",
+    rows.append(["idle for 30 s", *(size(results["idle"][name]) for name in names), "0",
                  report.verdict(results["idle"][DURABLE], 0, at_most=True)])
-    text.add("## Bytes to the block device for each operation\n\nAn ext4 of its own for each, all that "
-             "waits in the kernel's cache included.\n")
-    text.add(report.table(["", *(report.NAMES[name] for name in names), "aim", "met"], rows))
+    text.add("## Bytes written per operation\n\nEach server has its own ext4 device, which is "
+             "flushed before counting.\n")
+    text.add(report.table(["", *(report.NAMES[name] for name in names), "target", "met"], rows))
 
 
 def main():

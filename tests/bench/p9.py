@@ -32,7 +32,7 @@ DURABLE, RELAXED, DIOD = "durable", "relaxed", "diod"
 def arguments():
     parser = argparse.ArgumentParser(description=__doc__.split("\n\n")[0])
     parser.add_argument("--build", default="build/release", help="the build to measure")
-    parser.add_argument("--directory", default="/var/tmp", help="where the stores lie: a real disk")
+    parser.add_argument("--directory", default="/var/tmp", help="directory for the stores, on a real disk")
     parser.add_argument("--rounds", type=int, default=7)
     parser.add_argument("--seconds", type=float, default=0.5, help="of each measurement")
     parser.add_argument("--depths", default="1,16", help="operations in flight")
@@ -44,7 +44,7 @@ def wait_for_path(path, process, seconds=20):
     end = time.monotonic() + seconds
     while time.monotonic() < end:
         if process.poll() is not None:
-            raise RuntimeError(f"the server ended with code {process.returncode}")
+            raise RuntimeError(f"the server exited with code {process.returncode}")
         if os.path.exists(path):
             return
         time.sleep(0.05)

@@ -178,7 +178,7 @@ bool next_read(Chain& chain, std::string_view answer, Request& out) {
             out = {kRead, fields(chain.fid, std::uint64_t{0}, std::uint32_t{4096})};
             return true;
         case 3:
-            if (answer.size() != 4 + 4096) die("a read of another size");
+            if (answer.size() != 4 + 4096) die("unexpected read size");
             out = {kClunk, fields(chain.fid)};
             return true;
         default: return false;

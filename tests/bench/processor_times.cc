@@ -24,7 +24,7 @@ double seconds_of(pid_t process) {
     clockid_t clock = 0;
     timespec time{};
     if (::clock_getcpuclockid(process, &clock) != 0 || ::clock_gettime(clock, &time) != 0) {
-        throw std::runtime_error("there is no process " + std::to_string(process));
+        throw std::runtime_error("no such process: " + std::to_string(process));
     }
     return static_cast<double>(time.tv_sec) + static_cast<double>(time.tv_nsec) / 1e9;
 }

@@ -19,8 +19,8 @@ try:
 except ImportError:
     plt = None
 
-NAMES = {"durable": "cfsgate, durable", "relaxed": "cfsgate, relaxed", "original": "original",
-         "empty": "empty FUSE", "empty-durable": "empty FUSE, durable", "disk": "the disk alone", "ring": "the ring alone"}
+NAMES = {"durable": "cfsgate, durable", "relaxed": "cfsgate, relaxed", "original": "pmxcfs",
+         "empty": "empty FUSE", "empty-durable": "minimal durable baseline", "disk": "disk alone", "ring": "corosync alone"}
 COLOURS = {"durable": "#1b6ca8", "relaxed": "#7fb3d5", "original": "#d9822b", "empty": "#bbbbbb",
            "empty-durable": "#777777",
            "disk": "#444444"}
@@ -84,7 +84,7 @@ def rates(results, names):
             row.append(f"{number(median(mine))} ({number(median(mine, 'p50_us'))} / "
                        f"{number(median(mine, 'p99_us'))})" if mine else "–")
         rows.append(row)
-    return table(["what, threads"] + [NAMES[name] for name in names], rows)
+    return table(["workload, threads"] + [NAMES[name] for name in names], rows)
 
 
 def processor_times(results, names):
@@ -96,7 +96,7 @@ def processor_times(results, names):
 
     rows = [[case_name(case), *(cell(found[name]) if name in found else "–" for name in names)]
             for case, found in results.items() if any(name in found for name in names)]
-    return table(["what, threads"] + [NAMES[name] for name in names], rows)
+    return table(["workload, threads"] + [NAMES[name] for name in names], rows)
 
 
 def comparison(results, ours, theirs, aims):
@@ -110,7 +110,7 @@ def comparison(results, ours, theirs, aims):
         what = case_name(case) + ("" if key == "per_second" else f", {key[:3]}")
         rows.append([what, ratio_text(by_round), f"≥ {aim}" if aim else "",
                      verdict(statistics.median(by_round) if by_round else None, aim)])
-    return table(["what, threads", f"{NAMES[ours]} : {NAMES[theirs]}", "aim", "met"], rows)
+    return table(["workload, threads", f"{NAMES[ours]} : {NAMES[theirs]}", "target", "met"], rows)
 
 
 # --- The machine ---
@@ -146,7 +146,7 @@ class Report:
         self.parts = [f"# {title}\n"]
         self.raw = {"before": machine(options)}
         if plt is None:
-            self.parts.append("Without plots: python3-matplotlib is not installed.\n")
+            self.parts.append("No plots: python3-matplotlib is not installed.\n")
 
     def add(self, text):
         self.parts.append(text)
@@ -201,7 +201,7 @@ def bars(results, names):
                      [median(found) for _, found in there], width, label=NAMES[name],
                      color=COLOURS[name])
         axes.set_yscale("log")
-        axes.set_ylabel("operations a second")
+        axes.set_ylabel("operations per second")
         axes.set_xticks(range(len(cases)), [case_name(case) for case in cases], rotation=60,
                         ha="right", fontsize=8)
         axes.legend(fontsize=8, ncols=len(names))
@@ -237,7 +237,7 @@ def ratio_bars(results, ours, theirs, aims):
         axes.set_xticks([], minor=True)
         axes.axvline(1, color="black", lw=0.8)
         axes.set_yticks(range(len(found)), [name for name, _, _ in found], fontsize=8)
-        axes.set_xlabel(f"{NAMES[ours]} : {NAMES[theirs]}; thick mark: the aim; red: missed; grey: without one")
+        axes.set_xlabel(f"{NAMES[ours]} : {NAMES[theirs]}; thick mark: target; red: missed; gray: no target")
         axes.grid(axis="x", alpha=0.3)
     return draw
 
@@ -263,7 +263,7 @@ def distributions(results, case, names):
         axes.set_xscale("log")
         axes.set_yscale("log")
         axes.set_xlabel("microseconds")
-        axes.set_ylabel("share of operations that take longer")
+        axes.set_ylabel("fraction of slower operations")
         axes.set_title(case_name(case), fontsize=10)
         axes.grid(alpha=0.3, which="both")
         axes.legend(fontsize=8)

@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: Apache-2.0
-"""A cluster: cfsgate, durable, beside the original as it is.
+"""Measure a cluster of cfsgate nodes against a pmxcfs cluster.
 
 Rings of the same kind run at once, knet with encryption, each node in namespaces of its own with
 real corosync; rounds are interleaved, as in node.py. Then joins, partitions, and what grows with the
@@ -50,7 +50,7 @@ def arguments():
     servers.add_options(parser)
     parser.add_argument("--parts", default=",".join(PARTS), help=f"of {', '.join(PARTS)}")
     parser.add_argument("--transport", choices=("knet", "udpu"), default="knet",
-                        help="udpu is without encryption")
+                        help="udpu is unencrypted")
     options = parser.parse_args()
     unknown = set(options.parts.split(",")) - set(PARTS)
     if unknown:
@@ -225,23 +225,23 @@ def speed(options, text):
 def show_speed(options, text, results):
     text.raw["speed"] = report.with_text_keys(results)
     names = kinds(options)
-    text.add("## Three nodes\n\nOperations a second (microseconds of the median / of 99 in 100), medians "
-             "of the rounds. Propagation: from the start of a write on node 1 to the moment at which a "
-             "reader on node 3 gets it. The empty FUSE file system sends each change to all nodes and "
-             "writes it to their disks, and does nothing else.\n")
+    text.add("## Three nodes\n\nOperations per second (median / 99th percentile latency in µs), "
+             "medians of the rounds. Propagation is the time from the start of a write on node 1 until "
+             "a reader on node 3 sees it. The baseline only sends each change to all nodes and writes "
+             "it to their disks.\n")
     alone = {case: found for case, found in results.items() if case[0] == "message"}
     rates = {case: found for case, found in results.items()
              if case != PROPAGATION and case not in alone}
     text.add(report.rates({**rates, PROPAGATION: results[PROPAGATION], **alone},
                           [*names, EMPTY_DURABLE, RING]))
-    text.add("The ring alone: messages of 600 bytes through corosync and back, so many at once. A "
-             "creation takes two of them, one after the other, so no more than:\n")
+    text.add("corosync alone: round trips of concurrent 600-byte messages. A create needs two in "
+             "sequence. The table shows the fraction of that limit that each server reaches:\n")
     text.add(report.table(["creations, threads", *(f"share: {report.NAMES[name]}" for name in names)], [
         [str(window), *(report.ratio_text([2 * one["per_second"] / other["per_second"] for one, other
                                            in zip(results[("create", window)][name], found[RING])])
                         for name in names)]
         for (_, window), found in alone.items()]))
-    text.add("Processor time of all daemons and corosyncs, microseconds for each operation.\n")
+    text.add("CPU time of all daemons and corosync processes per operation, in µs.\n")
     text.add(report.processor_times({case: results[case] for case in CASES}, [*names, EMPTY_DURABLE]))
     text.add(report.comparison(rates, DURABLE, EMPTY_DURABLE, CHANGES))
     text.plot("ring-speed", "Operations a second, three nodes", report.bars(rates, names), (10, 5))
@@ -256,18 +256,18 @@ def show_speed(options, text, results):
         middle = statistics.median(shares)
         rows.append([f"propagation, {key[:3]}", report.ratio_text(shares), f"≤ {most}",
                      report.verdict(middle, most, at_most=True)])
-    text.add(report.table(["time", "cfsgate, durable : original", "aim", "met"], rows))
-    text.plot("ring-ratios", "cfsgate, durable, against the original as it is, three nodes",
+    text.add(report.table(["time", "cfsgate, durable : pmxcfs", "target", "met"], rows))
+    text.plot("ring-ratios", "cfsgate, durable, relative to pmxcfs, three nodes",
               report.ratio_bars(rates, DURABLE, ORIGINAL, AIMS), (9, 4.5))
     for case in (("create", 8), PROPAGATION):
-        text.plot(f"ring-latency-{case[0]}", f"How long it takes, three nodes: {report.case_name(case)}",
+        text.plot(f"ring-latency-{case[0]}", f"Latency, three nodes: {report.case_name(case)}",
                   report.distributions(results, case, names), (7, 4))
 
 
 # --- Joins ---
 
 def join_once(options, made, canary):
-    """An empty node 3 joins, while 8 write on node 1. (seconds, longest wait of a writer)"""
+    """An empty node 3 joins, while 8 write on node 1. (seconds, longest write stall)"""
     state = made[3].disk()
     for name in os.listdir(state):
         path = os.path.join(state, name)
@@ -306,10 +306,10 @@ def join(options, text):
                     say(f"join, round {number + 1}: {name}: {found['join']:.3f} s, "
                         f"longest wait {found['stall']:.3f} s {found['first_error']}")
     text.raw["join"] = results
-    text.add(f"## Join\n\nNode 3 starts with nothing and gets {files} files, {files * size >> 20} MiB, "
-             "while 8 threads on node 1 create 300 files a second. From the start of the program until "
-             "node 3 shows the tree; the longest that a writer waited.\n")
-    text.add(seconds_table(results, (("whole tree there", "join", 1), ("longest wait of a writer",
+    text.add(f"## Join\n\nNode 3 starts empty and receives {files} files, {files * size >> 20} MiB, "
+             "while 8 threads on node 1 create 300 files per second. The time is measured from process "
+             "start until node 3 serves the files.\n")
+    text.add(seconds_table(results, (("time until synced", "join", 1), ("longest write stall",
                                                                        "stall", 0.3))))
 
 
@@ -324,7 +324,7 @@ def seconds_table(results, lines):
         ours = statistics.median(found[key] for found in results[DURABLE])
         rows.append([what, *cells, f"≤ {most} s" if most else "",
                      report.verdict(ours, most, at_most=True)])
-    return report.table(["", "cfsgate, durable", "original", "aim", "met"], rows)
+    return report.table(["", "cfsgate, durable", "pmxcfs", "target", "met"], rows)
 
 
 # --- Partitions ---
@@ -383,9 +383,9 @@ def partition(options, text):
                     say(f"partition, round {number + 1}: {name}: ring {found['ring']:.3f} s, "
                         f"sync {found['sync']:.3f} s")
     text.raw["partition"] = results
-    text.add(f"## After a partition\n\nNode 1 is cut off, {files} files are changed on the others, the "
-             "network is whole again. The ring: from there to the moment at which the last corosync "
-             "says that it has three members. The sync: from there until node 1 shows the last change.\n")
+    text.add(f"## After a partition\n\nNode 1 is isolated while {files} files are changed on the "
+             "others. Ring: from the end of the partition until every corosync reports three members. "
+             "Sync: from then until node 1 shows the last change.\n")
     text.add(seconds_table(results, (("ring", "ring", None), ("sync", "sync", 0.3))))
 
 
@@ -455,8 +455,8 @@ def entries(options, text):
         ["join of an empty node", *(f"{count} entries" for count in counts)],
         [[f"{report.NAMES[name]}: {label}", *(f"{found[count][key]:.2f} s" for count in counts)]
          for name, found in joins.items()
-         for key, label in (("join", "whole tree there"), ("stall", "longest wait of a writer"))]))
-    text.plot("growth-entries-join", "How long an empty node takes to have the tree", report.curves(
+         for key, label in (("join", "time until synced"), ("stall", "longest write stall"))]))
+    text.plot("growth-entries-join", "Time for an empty node to sync", report.curves(
         {name: (counts, [found[count]["join"] for count in counts]) for name, found in joins.items()},
         "entries", "seconds", log_x=True), (7, 4))
 

@@ -112,7 +112,7 @@ public:
             wait(true);
         }
         while (members_ < options_.members) {
-            if (Clock::now() > give_up) die("the others have not come");
+            if (Clock::now() > give_up) die("the other members did not join");
             wait(true);
             dispatch();
         }
@@ -127,7 +127,7 @@ public:
         const auto begin = Clock::now();
         const auto end = begin + std::chrono::duration<double>(options_.seconds);
         while (Clock::now() < end || !sent_.empty()) {
-            if (Clock::now() > end + kPatience) die("messages have not come back");
+            if (Clock::now() > end + kPatience) die("messages were not delivered");
             while (Clock::now() < end && sent_.size() < options_.window) {
                 const auto now = Clock::now();
                 const Status sent = group_->multicast(message);

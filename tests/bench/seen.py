@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: Apache-2.0
-"""What it costs to be seen: changes a second with a watcher beside it and without one, in turns; how long the
-watcher needs to have told the last of them; and the daemon's processor time for a scrape of its metrics.
+"""Measure the overhead of monitoring: the change rate with and without a watcher, the watcher's lag,
+and the daemon's CPU time for a metrics scrape.
 
 Build first: cmake --build BUILD --target cfsgated cfsgate fs_load
 """
@@ -88,7 +88,7 @@ def measure(options):
         each = (processor_time(daemon.pid) - before) / SCRAPES
     ratio = statistics.median(one / other for one, other in zip(watched, alone))
     print(f"watched : alone {ratio:.2f}; the last change is told after {statistics.median(lags) * 1000:.0f} ms")
-    print(f"a scrape takes {each * 1000:.2f} ms of the daemon's processor time: {100 * each / EVERY:.3f} % at one "
+    print(f"a scrape takes {each * 1000:.2f} ms of the daemon's CPU time: {100 * each / EVERY:.3f} % at one "
           f"each {EVERY} s")
 
 
@@ -97,7 +97,7 @@ def main():
     parser.add_argument("--build", default="build/release", help="the build to measure")
     parser.add_argument("--rounds", type=int, default=5)
     parser.add_argument("--seconds", type=float, default=2.0, help="of each measurement")
-    parser.add_argument("--quick", action="store_true", help="see that it works: no figures to keep")
+    parser.add_argument("--quick", action="store_true", help="smoke test; the results are not meaningful")
     parser.add_argument("--report", help="not used: there are no plots")
     options = parser.parse_args()
     if options.quick:

@@ -33,28 +33,27 @@ EMPTY, EMPTY_DURABLE = "empty", "empty-durable"
 def add_options(parser):
     """Those that every benchmark of mounts has."""
     parser.add_argument("--build", default="build/release", help="the build to measure")
-    parser.add_argument("--directory", help="where the stores lie: on a real disk, and not below "
+    parser.add_argument("--directory", help="directory for the stores: on a real disk, not below "
                                             "/var or /etc (default: the build directory)")
     parser.add_argument("--peer", default=os.environ.get("CFSGATE_PEER", ""),
-                        help="the original's program (default: $CFSGATE_PEER); without it there is "
-                             "no reference")
+                        help="the pmxcfs binary to compare with (default: $CFSGATE_PEER)")
     parser.add_argument("--rounds", type=int, default=5)
-    parser.add_argument("--seconds", type=float, default=1.0, help="of each measurement")
+    parser.add_argument("--seconds", type=float, default=1.0, help="duration of each measurement")
     parser.add_argument("--real-time", action="store_true",
-                        help="load and servers alike go before all other work of the machine, which "
-                             "nearly stops: only where it cannot be made quiet")
+                        help="run the load and the servers at real-time priority, which nearly "
+                             "stops all other work; use it only on a busy machine")
     parser.add_argument("--report", help="a directory for the report (default: a new one in /tmp)")
     parser.add_argument("--quick", action="store_true",
-                        help="a look at whether all of it works: short, few, no figures to keep")
+                        help="smoke test; the results are not meaningful")
 
 
 def check_options(options):
     if os.geteuid() != 0:
-        sys.exit("this needs root, for namespaces and mounts")
+        sys.exit("root is required, for namespaces and mounts")
     options.build = os.path.abspath(options.build)
     options.directory = os.path.realpath(options.directory or options.build)
     if options.directory.startswith(("/var/", "/etc/")):
-        sys.exit("--directory: a node has its own /var and /etc, and would not find what is there")
+        sys.exit("invalid --directory: each node has its own /var and /etc")
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))  # so that everything is cleaned up
     if options.real_time:
         os.sched_setscheduler(0, os.SCHED_RR, os.sched_param(1))  # children inherit it
@@ -64,9 +63,9 @@ def check_options(options):
     if options.quick:
         options.rounds, options.seconds = 1, 0.2
     if not options.peer:
-        say("CFSGATE_PEER names no program of the original's: cfsgate is measured alone")
+        say("CFSGATE_PEER is not set: measuring without pmxcfs")
     elif not os.access(options.peer, os.X_OK):
-        sys.exit(f"{options.peer} cannot be run")
+        sys.exit(f"{options.peer} is not executable")
 
 
 def say(text):
@@ -131,7 +130,7 @@ def stop(node):
     try:
         node.daemon.end(signal.SIGTERM, 20)
     except cluster_lab.LabError:
-        say("SIGTERM did not end it in 20 s: killed")
+        say("the daemon did not exit within 20 s of SIGTERM; killing it")
         node.kill_daemon()
     node.daemon = None
 

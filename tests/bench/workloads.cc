@@ -428,7 +428,7 @@ class Propagation final : public Workload {
 public:
     explicit Propagation(std::string reader) : reader_path_(std::move(reader)) {}
     void begin(int threads) override {
-        if (threads != 1) die("propagation has one thread");
+        if (threads != 1) die("propagation requires one thread");
         if (reader_path_.empty()) die("propagation needs --reader");
         reader_root_ = ::open(reader_path_.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
         if (reader_root_ < 0) die("open " + reader_path_ + ": " + std::strerror(errno));
