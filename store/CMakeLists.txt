@@ -96,7 +96,7 @@ add_library(cfsgate_store STATIC
   lmdb/environment.cc
   lmdb/memory_layers.cc
   lmdb/memtable.cc
-  lmdb/open_once.cc
+  lmdb/open_file.cc
   lmdb/readers.cc
   lmdb/scrub.cc
   lmdb/transaction.cc

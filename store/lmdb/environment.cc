@@ -15,7 +15,7 @@
 #include "store/base/contain.h"
 #include "store/base/unique_fd.h"
 #include "store/lmdb/handle.h"
-#include "store/lmdb/open_once.h"
+#include "store/lmdb/open_file.h"
 
 namespace cfsgate::store::lmdb {
 namespace {
@@ -88,7 +88,7 @@ Environment::Handle::Handle(const EnvironmentOptions& options)
 
 Environment::Handle::~Handle() {
     for (MDB_txn* txn : idle_readers) mdb_txn_abort(txn);
-    if (env != nullptr) close_once(env);
+    if (env != nullptr) mdb_env_close(env);
 }
 
 Result<std::shared_ptr<Environment::Handle>> Environment::Handle::open(
@@ -103,12 +103,11 @@ Result<std::shared_ptr<Environment::Handle>> Environment::Handle::open(
     CFSGATE_TRY(step(mdb_env_set_maxdbs(env, kTables)));
     CFSGATE_TRY(step(mdb_env_set_maxreaders(env, kReadersMax)));
     CFSGATE_TRY(step(mdb_env_set_mapsize(env, options.map_bytes)));
-    const unsigned flags = MDB_NOSUBDIR | MDB_NOTLS | MDB_NOSYNC |
+    // A reader's lock keeps writers out, so it needs no reader table.
+    const unsigned flags = MDB_NOTLS | MDB_NOSYNC |
                            (options.read_only ? unsigned{MDB_RDONLY} : 0U) |
-                           (options.alone ? unsigned{MDB_NOLOCK} : 0U);
-    const int opened = open_once(env, options.file.c_str(), flags);
-    if (opened == EBUSY) return fail(Errno::Busy, options.file + ": already open in this process");
-    CFSGATE_TRY(step(opened));
+                           (options.read_only || options.alone ? unsigned{MDB_NOLOCK} : 0U);
+    CFSGATE_TRY(step(open_with_private_readers(env, options.file, flags)));
     struct stat status {};
     if (::fstat(handle->descriptor(), &status) != 0) return fail_posix(errno, options.file);
     handle->inode = status.st_ino;
@@ -246,10 +245,17 @@ void Environment::Handle::tell_damage(const std::string& what) {
 Result<std::unique_ptr<Environment>> Environment::open(const EnvironmentOptions& options) {
     std::unique_ptr<Environment> environment(new Environment);
     environment->options_ = options;
+    CFSGATE_TRY(environment->lock_file());
     auto handle = CFSGATE_TRY(Handle::open(options));
     const MutexLock lock(environment->mutex_);
     environment->handle_ = std::move(handle);
     return environment;
+}
+
+Status Environment::lock_file() {
+    if (options_.alone || file_lock_.is_on(options_.file)) return {};
+    file_lock_ = CFSGATE_TRY(DataFileLock::acquire(options_.file, options_.read_only));
+    return {};
 }
 
 /// A read transaction may last longer.
@@ -284,9 +290,7 @@ Status Environment::wait_for_retired() {
 }
 
 Result<std::shared_ptr<Environment::Handle>> Environment::open_anew(bool keeps_memory) {
-    // With the old one it would be open twice (open_once.h).
-    const std::string locks = options_.file + "-lock";
-    if (::unlink(locks.c_str()) != 0 && errno != ENOENT) return fail_posix(errno, locks);
+    CFSGATE_TRY(lock_file());
     auto fresh = CFSGATE_TRY(Handle::open(options_));
     if (keeps_memory) {
         const auto before = handle();

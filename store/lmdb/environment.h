@@ -15,6 +15,7 @@
 #include "store/base/mutex.h"
 #include "store/base/result.h"
 #include "store/lmdb/memory_layers.h"
+#include "store/lmdb/open_file.h"
 #include "store/lmdb/readers.h"
 #include "store/lmdb/table.h"
 
@@ -31,7 +32,7 @@ struct EnvironmentOptions {
     std::string file;
     std::uint64_t map_bytes = 0;
     bool read_only = false;
-    bool alone = false;  ///< nobody else has the file: needs no file with locks beside it
+    bool alone = false;  ///< nobody else has the file: takes no locks
 };
 
 /// One environment, opened once per process. Commits are not flushed: the journal is what makes a
@@ -41,7 +42,7 @@ struct EnvironmentOptions {
 /// checkpoint() brings what has gathered: so many small changes write a page once.
 class Environment {
 public:
-    /// Errors: Busy where this process has the file open already, which LMDB does not allow; Corrupt
+    /// Errors: Busy if the file is open already, unless both environments are read-only; Corrupt
     /// where it is no LMDB file of ours or is cut short; else what the system says.
     static Result<std::unique_ptr<Environment>> open(const EnvironmentOptions& options);
     ~Environment();
@@ -89,6 +90,8 @@ private:
     Result<MDB_txn*> begin_read(std::shared_ptr<Handle>& handle);
     void wait_for_another(const std::shared_ptr<Handle>& stuck) const;
     tl::unexpected<Error> fail_to_write(int code, const char* what) const;
+    /// Locks the file that is now at the path.
+    Status lock_file();
     Status wait_for_retired();
     Status open_if_stuck() CFSGATE_REQUIRES(checkpoint_mutex_);
     /// Whether the file can take what may lie in memory, and so many records and bytes more.
@@ -100,6 +103,7 @@ private:
     Status write_to_file(const Memtable& memtable);
 
     EnvironmentOptions options_;
+    DataFileLock file_lock_;
     Mutex checkpoint_mutex_;  ///< held while one is under way, or the file is opened anew
     mutable Mutex mutex_;
     std::shared_ptr<Handle> handle_ CFSGATE_GUARDED_BY(mutex_);
