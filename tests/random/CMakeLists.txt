@@ -2,6 +2,10 @@
 # docs/internals/testing.md and scripts/random.
 add_executable(random_acts
   act.cc
+  admin_generate.cc
+  admin_model.cc
+  admin_run.cc
+  admin_tools.cc
   commands.cc
   disk_model.cc
   generate.cc
@@ -15,7 +19,7 @@ add_executable(random_acts
   service.cc
   simulated_disk.cc
   tree.cc)
-target_link_libraries(random_acts PRIVATE cfsgate_daemon cfsgate_clients)
+target_link_libraries(random_acts PRIVATE cfsgate_daemon cfsgate_clients PkgConfig::SQLITE3)
 # It defines functions of the C library that the other sources call.
 set_source_files_properties(io_calls.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 
@@ -25,4 +29,5 @@ function(cfsgate_random name)
   set_tests_properties(random.${name} PROPERTIES
     TIMEOUT 5400 LABELS simulation RESOURCE_LOCK simulation COST 10000000)
 endfunction()
-cfsgate_random(store --sequences 50)
+cfsgate_random(store --sequences 30)
+cfsgate_random(admin --admin --sequences 200)

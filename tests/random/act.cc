@@ -11,7 +11,7 @@ namespace {
 
 using Kind = Act::Kind;
 
-constexpr std::array<std::pair<Kind, std::string_view>, 29> kKinds{{
+constexpr std::array<std::pair<Kind, std::string_view>, 42> kKinds{{
     {Kind::Write, "write"},
     {Kind::Append, "append"},
     {Kind::WriteAt, "write-at"},
@@ -41,6 +41,19 @@ constexpr std::array<std::pair<Kind, std::string_view>, 29> kKinds{{
     {Kind::Lose, "lose"},
     {Kind::Cut, "cut"},
     {Kind::Spoil, "spoil"},
+    {Kind::KeepConfigDb, "keep-config-db"},
+    {Kind::Save, "save"},
+    {Kind::UpdateCopy, "update-copy"},
+    {Kind::CopyDatabase, "copy-database"},
+    {Kind::PutBack, "put-back"},
+    {Kind::SetRow, "set-row"},
+    {Kind::DeleteRow, "delete-row"},
+    {Kind::Vacuum, "vacuum"},
+    {Kind::DeleteDatabase, "delete-database"},
+    {Kind::Archive, "archive"},
+    {Kind::Unpack, "unpack"},
+    {Kind::Choose, "choose"},
+    {Kind::Acknowledge, "acknowledge"},
 }};
 
 constexpr std::array<std::string_view, 6> kFaultNames{"kill",   "power-cut",   "EIO",
@@ -52,7 +65,8 @@ std::string text_of(const std::string& word) { return word == "-" ? "" : word; }
 }  // namespace
 
 bool needs_daemon(Kind kind) {
-    return kind <= Kind::Heal || kind == Kind::Stop || kind == Kind::Kill;
+    return kind <= Kind::Heal || kind == Kind::Stop || kind == Kind::Kill || kind == Kind::Save ||
+           kind == Kind::UpdateCopy;
 }
 
 std::string_view name_of(Fault::Kind kind) {

@@ -49,6 +49,20 @@ struct Act {
         Lose,
         Cut,
         Spoil,  ///< overwrites some bytes
+        // With `config-db = keep` (admin_run.h).
+        KeepConfigDb,  ///< the first action of such a sequence
+        Save,          ///< writes a temporary file and renames it, as Proxmox VE does
+        UpdateCopy,    ///< the daemon brings config.db up to date
+        CopyDatabase,  ///< `number`: 0 cp, 1 .backup
+        PutBack,       ///< `number`: 0 cp, 1 rm and cp, 2 .restore
+        SetRow,        ///< UPDATE or INSERT
+        DeleteRow,
+        Vacuum,
+        DeleteDatabase,  ///< `number`: 1 also deletes the WAL
+        Archive,
+        Unpack,  ///< the first `offset` thousandths; `size`: 1 cuts a file; `number`: 0 tar, 1 cp
+        Choose,  ///< does what the last refusal suggests
+        Acknowledge,
     };
 
     Kind kind = Kind::Write;
@@ -75,5 +89,7 @@ std::optional<Act> parse_act(std::string_view line);
 
 /// The same seed gives the same acts. With an odd one files of the store are lost and damaged, too.
 std::vector<Act> generate(std::uint64_t seed);
+/// A sequence with `config-db = keep`.
+std::vector<Act> generate_admin(std::uint64_t seed);
 
 }  // namespace cfsgate::sequences

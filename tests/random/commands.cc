@@ -54,12 +54,37 @@ std::string command_of(const Act& act) {
         case Kind::Repair: return "cfsgate repair" + dry;
         case Kind::Recover: return "cfsgate recover --replace " + file;
         case Kind::Import: return import_command(file, act.number);
-        case Kind::Mark:
-        case Kind::Lose:
-        case Kind::Cut:
-        case Kind::Spoil: return "";  // what they are depends on the moment
+        case Kind::Save: return text_command(act) + " >$M/save.tmp.1; mv $M/save.tmp.1 " + path;
+        case Kind::UpdateCopy: return "sleep 2";
+        case Kind::CopyDatabase:
+            return act.number == 0 ? "cp $S/config.db " + file
+                                   : "sqlite3 $S/config.db \".backup " + file + "\"";
+        case Kind::PutBack:
+            if (act.number == 2) return "sqlite3 $S/config.db \".restore " + file + "\"";
+            return (act.number == 1 ? "rm $S/config.db; cp " : "cp ") + file + " $S/config.db";
+        case Kind::DeleteDatabase:
+            return act.number == 1 ? "rm $S/config.db{,-wal,-shm}" : "rm $S/config.db";
+        case Kind::Archive: return "tar -C $S -cf " + file + " .";
+        case Kind::Unpack:
+            return std::string("tar -C $S ") + (act.number == 1 ? "--overwrite " : "") + "-xf " +
+                   file;
+        case Kind::Acknowledge: return "cfsgate acknowledge";
+        default: return "";  // the command depends on the state
     }
-    return "";
+}
+
+std::string row_text(std::uint64_t number) { return "edit-" + std::to_string(number) + "."; }
+
+/// A new row needs an inode number, and pmxcfs takes those from the version counter.
+std::string sql_of(const Act& act, bool row_exists) {
+    const std::string row = " WHERE name = '" + act.path + "'";
+    const std::string text = "'" + row_text(act.number) + "'";
+    if (act.kind == Kind::Vacuum) return "VACUUM";
+    if (act.kind == Kind::DeleteRow) return "DELETE FROM tree" + row;
+    if (row_exists) return "UPDATE tree SET data = " + text + row;
+    return "BEGIN; UPDATE tree SET version = version + 1 WHERE inode = 0; INSERT INTO tree SELECT "
+           "version, 0, version, 0, mtime, 8, '" +
+           act.path + "', " + text + " FROM tree WHERE inode = 0; COMMIT";
 }
 
 nlohmann::json request_of(const Act& act) {
@@ -80,6 +105,7 @@ nlohmann::json request_of(const Act& act) {
         case Kind::Rename: return {{"command", "mv"}, {"path", act.path}, {"target", act.target}};
         case Kind::Touch:
             return {{"command", "mount-touch"}, {"path", act.path}, {"time", act.number}};
+        case Kind::UpdateCopy: return {{"command", "update-copy"}};
         case Kind::Snapshot: return {{"command", "snapshot"}};
         case Kind::CreateSnapshot: return {{"command", "snapshot-create"}, {"name", act.target}};
         case Kind::DeleteSnapshot: return {{"command", "snapshot-delete"}, {"name", act.target}};

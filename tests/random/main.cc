@@ -8,6 +8,7 @@
 #include <string>
 #include <string_view>
 
+#include "tests/random/admin_run.h"
 #include "tests/random/reduce.h"
 #include "tests/random/run.h"
 #include "tests/support/jobs.h"
@@ -19,6 +20,7 @@ using namespace cfsgate::sequences;  // NOLINT(google-build-using-namespace): th
 constexpr const char* kHelp =
     "Usage: random_acts [OPTION...] [FILE...]\n"
     "Replay the sequences in the files, or run random sequences.\n"
+    "  --admin        sequences with config-db = keep, sqlite3 edits and archives\n"
     "  --sequences N  number of sequences (default 1000)\n"
     "  --seconds N    time limit\n"
     "  --from S       first seed (default 1); `now` derives it from the clock\n"
@@ -35,6 +37,7 @@ struct Command {
     std::uint64_t from = 1;
     std::uint64_t jobs = 1;
     std::uint64_t failures = 1;
+    bool admin = false;
     bool well = false;
     bool reduce = true;
     bool show = false;
@@ -53,7 +56,11 @@ struct Failure {
 std::optional<Failure> run(const std::vector<Act>& acts, bool show = false) {
     Host host;
     try {
-        Run(host).perform(acts);
+        if (!acts.empty() && acts[0].kind == Act::Kind::KeepConfigDb) {
+            AdminRun(host).perform(acts);
+        } else {
+            Run(host).perform(acts);
+        }
         if (show) {
             for (const std::string& line : host.transcript()) std::printf("  %s\n", line.c_str());
         }
@@ -105,7 +112,8 @@ int run_share(const Command& command, std::uint64_t job) {
          i += command.jobs) {
         if (static_cast<std::uint64_t>(seconds()) >= command.seconds) break;
         const std::uint64_t seed = command.well ? (command.from / 2 + i) * 2 : command.from + i;
-        if (!check(generate(seed), command, "seed " + std::to_string(seed))) {
+        if (!check(command.admin ? generate_admin(seed) : generate(seed), command,
+                   "seed " + std::to_string(seed))) {
             ++failures;
         }
         ++done;
@@ -170,6 +178,8 @@ Command read_command(int argc, char** argv) {
             command.jobs = number();
         } else if (option == "--failures") {
             command.failures = number();
+        } else if (option == "--admin") {
+            command.admin = true;
         } else if (option == "--well") {
             command.well = true;
         } else if (option == "--as-it-is") {

@@ -91,6 +91,7 @@ void Run::dispatch(const Act& act) {
         case Kind::Lose:
         case Kind::Cut:
         case Kind::Spoil: return harm(act);
+        default: return;
     }
 }
 

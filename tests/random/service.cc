@@ -12,7 +12,7 @@
 #include "gateway/control/purge_worker.h"
 #include "gateway/control/server.h"
 #include "gateway/daemon/crash_guard.h"
-#include "gateway/daemon/startup/open_store.h"
+#include "gateway/daemon/startup/database.h"
 #include "gateway/file_system/await.h"
 #include "gateway/file_system/file_system.h"
 #include "gateway/nfs/service.h"
@@ -34,6 +34,7 @@ namespace part = gateway::daemon;
 using gateway::FileSystem;
 
 constexpr std::chrono::seconds kDeadline{30};
+constexpr std::uint64_t kAdminSegmentBytes = 16U << 10U;
 const gateway::Caller kRoot{};
 
 json to_json(const store::ReadView& view, const store::Purged* purged, Sequence at) {
@@ -68,9 +69,15 @@ public:
                 return UniqueFd(::open(file.c_str(), O_RDONLY | O_CLOEXEC));
             };
         }
-        part::StartupOptions database;
-        database.store = options;
-        store_ = CFSGATE_TRY(part::open_planned_store(database, log_));
+        part::StartupOptions startup;
+        startup.local = true;
+        if (options_.keeps_config_db) {
+            startup.use = part::ConfigDbUse::Keep;
+            options.segment_bytes = kAdminSegmentBytes;
+        }
+        startup.store = options;
+        database_ = CFSGATE_TRY(part::Database::open(startup, log_, log_));
+        store_ = &database_->store();
         purges_ = std::make_unique<part::PurgeWorker>(*store_, log_);
         sequencer_ = replication::make_local_sequencer(*store_, options.clock);
         gateway::FileSystemOptions files;
@@ -105,8 +112,8 @@ public:
         sequencer_.reset();
         purges_.reset();
         Status closed;
-        if (store_) closed = store_->close();
-        store_.reset();
+        if (store_) closed = database_->close([](const char*) {});
+        database_.reset();
         lock_.reset();
         return closed;
     }
@@ -121,6 +128,15 @@ private:
             return to_json(*CFSGATE_TRY(store_->read()), nullptr, Sequence());
         }
         if (command == "heal") return heal();
+        if (command == "update-copy") {
+            CFSGATE_TRY(database_->update_copy());
+            return json::object();
+        }
+        if (command == "database-status") {
+            responses::Status status;
+            database_->report(status);
+            return responses::encode(status);
+        }
         if (command == "past-tree") return past_tree(request);
         if (command == "backup" || command == "export") {
             return write_tree(request.value("file", ""), command == "export");
@@ -212,7 +228,8 @@ private:
     const ServiceOptions options_;
     Logger log_;
     std::optional<store::DirectoryLock> lock_;
-    std::unique_ptr<store::Store> store_;
+    std::unique_ptr<part::Database> database_;
+    store::Store* store_ = nullptr;
     std::unique_ptr<part::PurgeWorker> purges_;
     std::unique_ptr<replication::Sequencer> sequencer_;
     std::unique_ptr<FileSystem> files_;

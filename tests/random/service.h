@@ -30,6 +30,7 @@ store::StoreOptions store_options(const Places& places, const Clock& clock);
 struct ServiceOptions {
     bool tree_is_kept = false;  ///< as if systemd had held tree.mdb open since the previous daemon
     bool writes_tree_at_once = false;  ///< no checkpoints
+    bool keeps_config_db = false;
 };
 
 /// Starts, writes "ready" or the reason for a refusal to `report`, serves until `orders` is closed,
