@@ -171,10 +171,10 @@ private:
 };
 
 Result<std::unique_ptr<Store::Batch>> StoreImpl::begin() {
-    if (const auto why = failure()) return fail(Errno::ReadOnly, *why);
+    CFSGATE_TRY(health_.check_writable());
     std::unique_lock<Mutex> lock(batch_mutex_);
     // Service may have ended while this change waited.
-    if (const auto why = failure()) return fail(Errno::ReadOnly, *why);
+    CFSGATE_TRY(health_.check_writable());
     CFSGATE_TRY(need_whole_tree());
     const bool tight = map_is_tight(options_.map_bytes, tree_.environment());
     auto tree = tree_.write_small();
@@ -217,7 +217,7 @@ Status StoreImpl::write_and_commit(std::unique_ptr<TreeWriter> tree, Sequence la
         }
         consider(committed.error());
         if (const auto undone = journal_->undo_write(); !undone) {
-            fail_store(undone.error().detail);
+            fail_store(undone.error().detail, undone.error().code);
         }
         return committed;
     }
@@ -231,7 +231,7 @@ Status StoreImpl::write_and_commit(std::unique_ptr<TreeWriter> tree, Sequence la
 }
 
 Result<TakeoverReport> StoreImpl::take_over(const Takeover& takeover) {
-    if (const auto why = failure()) return fail(Errno::ReadOnly, *why);
+    CFSGATE_TRY(health_.check_writable());
     const MutexLock batch(batch_mutex_);
     CFSGATE_TRY(need_whole_tree());
     auto report = contain("applying a state transfer", [&] { return perform(takeover); });
@@ -331,7 +331,8 @@ Status StoreImpl::start() {
     if (fresh) CFSGATE_TRY(create_store(options_, {}));
     directory_ = CFSGATE_TRY(open_file(options_.directory, O_RDONLY | O_DIRECTORY));
     directory_id_ = CFSGATE_TRY(file_identity(directory_.get(), options_.directory));
-    Start start(options_, state_, tree_, log_);
+    start_ = std::make_unique<Start>(options_, state_, tree_, log_);
+    Start& start = *start_;
     const Status looked = start.look();
     if (!looked && is_damage(looked.error())) {
         return fail(looked.error().code, looked.error().detail +
@@ -339,8 +340,9 @@ Status StoreImpl::start() {
                                              "to see what can be recovered");
     }
     CFSGATE_TRY(looked);
-    CFSGATE_TRY(start.take_into_use());
-    CFSGATE_TRY(tree_.begin_watch([this](const std::string& what) {
+    const Status used = start.take_into_use();
+    if (!used && (used.error().code != Errno::NoSpace || !start.can_serve_reads())) return used;
+    CFSGATE_TRY(tree_.begin_watch(!start.tree_is_in_memory(), [this](const std::string& what) {
         log_->error("checking tree.mdb for corruption after an error: {}", what);
         maintenance_.wake();
     }));
@@ -350,12 +352,20 @@ Status StoreImpl::start() {
     journal_ = start.take_journal();
     checkpoints_.start(journal_->appended(), [this] { return mend_checkpoint(); });
     CFSGATE_TRY(past_.begin(*journal_, start.needs_snapshot()));
+    is_started_ = used.has_value();
+    if (used) {
+        start_.reset();
+    } else {
+        consider(used.error());
+        fail_store(used.error().detail, Errno::NoSpace);
+    }
     maintenance_.start("maintenance", "maintaining the store", [this] { maintain(); });
     maintenance_.wake();
     return {};
 }
 
 Status StoreImpl::leave_clean() {
+    if (!is_started_) return {};  // the next start finds the files as this one did
     if (const auto why = failure()) return fail(Errno::InputOutput, *why);
     CFSGATE_TRY(journal_->sync());
     CFSGATE_TRY(checkpoints_.write());
@@ -401,6 +411,7 @@ Result<std::unique_ptr<Store>> Store::open(StoreOptions options, Logger log) {
 // --- Behind the callers ---
 
 void StoreImpl::maintain() {
+    if (!is_started_) return;
     if (journal_->flush_wanted()) {
         if (const auto flushed = journal_->sync(); !flushed) consider(flushed.error());
     }
@@ -433,7 +444,7 @@ Result<PurgeReport> StoreImpl::purge_history(const std::string& path) {
     if (path_components(path).empty()) {
         return fail(Errno::Invalid, "cannot purge the entire history; specify a path");
     }
-    if (const auto why = failure()) return fail(Errno::ReadOnly, *why);
+    CFSGATE_TRY(health_.check_writable());
     std::unique_ptr<TreeReader> tree;
     Sequence last;
     {

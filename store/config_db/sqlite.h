@@ -9,6 +9,7 @@
 #include <sqlite3.h>
 
 #include "store/base/result.h"
+#include "store/config_db/shared_index.h"
 
 namespace cfsgate::store::sqlite {
 
@@ -35,6 +36,7 @@ inline tl::unexpected<Error> fail_last(sqlite3* database, const std::string& wha
 }
 
 inline Result<Database> open(const std::string& name, int flags, const std::string& what) {
+    reserve_space_for_mappings();
     sqlite3* raw = nullptr;
     const int code = sqlite3_open_v2(name.c_str(), &raw, flags, nullptr);
     Database database(raw);

@@ -363,7 +363,7 @@ tl::unexpected<Error> Journal::give_up_locked(const Error& error) {
 Status Journal::not_failed() const {
     if (!failed_) return {};
     const MutexLock lock(mutex_);
-    return fail(Errno::InputOutput,
+    return fail(failure_.code == Errno::NoSpace ? Errno::NoSpace : Errno::InputOutput,
                 "the journal is unavailable after an earlier failure: " + failure_.detail);
 }
 

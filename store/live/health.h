@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "store/base/mutex.h"
+#include "store/base/result.h"
 
 namespace cfsgate::store {
 
@@ -16,10 +17,11 @@ namespace cfsgate::store {
 class Health {
 public:
     /// False: changes are refused already.
-    bool fail(std::string why) CFSGATE_EXCLUDES(mutex_) {
+    bool fail(std::string why, Errno cause) CFSGATE_EXCLUDES(mutex_) {
         const MutexLock lock(mutex_);
         if (failure_) return false;
         failure_ = std::move(why);
+        refusal_ = cause == Errno::NoSpace ? Errno::NoSpace : Errno::ReadOnly;
         return true;
     }
     void recover() CFSGATE_EXCLUDES(mutex_) {
@@ -29,6 +31,12 @@ public:
     std::optional<std::string> failure() const CFSGATE_EXCLUDES(mutex_) {
         const MutexLock lock(mutex_);
         return failure_;
+    }
+    /// The error for a change after a failure: NoSpace if a full disk caused it, else ReadOnly.
+    Status check_writable() const CFSGATE_EXCLUDES(mutex_) {
+        const MutexLock lock(mutex_);
+        if (failure_) return cfsgate::fail(refusal_, *failure_);
+        return {};
     }
 
     /// False: the change before could not be stored either.
@@ -52,6 +60,7 @@ public:
 private:
     mutable Mutex mutex_;
     std::optional<std::string> failure_ CFSGATE_GUARDED_BY(mutex_);
+    Errno refusal_ CFSGATE_GUARDED_BY(mutex_) = Errno::ReadOnly;
     std::optional<std::string> trouble_ CFSGATE_GUARDED_BY(mutex_);
     std::atomic<bool> in_trouble_{false};
 };

@@ -25,11 +25,11 @@ Status LiveTree::open(const std::string& file, bool alone) {
     return {};
 }
 
-Status LiveTree::begin_watch(std::function<void(const std::string&)> on_damage) {
+Status LiveTree::begin_watch(bool has_file, std::function<void(const std::string&)> on_damage) {
     environment_->observe_damage([this, on_damage = std::move(on_damage)](const std::string& what) {
         if (watch_.suspect()) on_damage(what);
     });
-    return watch_.begin(file_);
+    return has_file ? watch_.begin(file_) : Status();
 }
 
 Result<std::unique_ptr<TreeReader>> LiveTree::read() const {
@@ -71,7 +71,7 @@ Status LiveTree::learn() {
 
 Status LiveTree::replace(PastTree& with) {
     CFSGATE_TRY(with.move_to(file_));
-    CFSGATE_TRY(environment_->change_file());
+    CFSGATE_TRY(environment_->change_file(file_));
     digests_.forget();
     CFSGATE_TRY(learn());
     return watch_.begin(file_);

@@ -31,7 +31,7 @@ public:
     void close() { environment_.reset(); }
     /// tree.mdb is open, and about to be used: damage is seen from now on. `on_damage`: as
     /// Environment::observe_damage(), once until settle().
-    Status begin_watch(std::function<void(const std::string&)> on_damage);
+    Status begin_watch(bool has_file, std::function<void(const std::string&)> on_damage);
 
     Result<std::unique_ptr<TreeReader>> read() const;
     /// A change of the file, however large. What is in memory is brought there first.

@@ -28,11 +28,11 @@ void StoreImpl::consider(const Error& error) {
     if (error.code == Errno::NoSpace) short_of_space_ = true;
     if (health_.begin_trouble(why)) log_->error("cannot store a change: {}", why);
     if (error.code == Errno::Corrupt) return condemn_tree(why);
-    if (journal_->failed() || tree_.environment().is_stuck()) fail_store(why);
+    if (journal_->failed() || tree_.environment().is_stuck()) fail_store(why, error.code);
 }
 
-void StoreImpl::fail_store(const std::string& why) {
-    if (!health_.fail(why)) return;
+void StoreImpl::fail_store(const std::string& why, Errno cause) {
+    if (!health_.fail(why, cause)) return;
     log_->critical("store is read-only until the fault is cleared: {}", why);
     recovery_.wake();
 }
@@ -99,6 +99,12 @@ Status StoreImpl::try_recover() {
                                             "move the original back, or stop the daemon");
     }
     CFSGATE_TRY(probe_flush(options_.directory));
+    if (start_) {
+        CFSGATE_TRY(start_->resume([this] { return past_.remake_tree(journal_->appended()); }));
+        start_.reset();
+        is_started_ = true;
+        maintenance_.wake();
+    }
     if (!need_whole_tree()) {
         const Sequence last = journal_->appended();
         CFSGATE_TRY(past_.remake_tree(last));

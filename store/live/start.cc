@@ -61,6 +61,11 @@ Status Start::look() {
     return looked;
 }
 
+void Start::adopt(std::unique_ptr<Journal> journal) {
+    owned_journal_ = std::move(journal);
+    journal_ = owned_journal_.get();
+}
+
 StartKind Start::judge() const {
     if (state_.found().clean()) return StartKind::Clean;
     const bool proven = state_.is_of_this_boot() && is_proven(tree_.watch(), tree_.file(), log_);
@@ -78,7 +83,7 @@ Status Start::look_for_tree() {
         tree_.close();
     }
     tree_is_ahead_ = false;
-    journal_ = CFSGATE_TRY(Journal::look(journal_options(), log_));
+    adopt(CFSGATE_TRY(Journal::look(journal_options(), log_)));
     // The state file of an earlier version does not say that there was one.
     if (journal_->segment_count() == 0 && CFSGATE_TRY(store_files(options_.directory)).size() > 1) {
         return fail(Errno::Corrupt, options_.directory + ": the journal is missing");
@@ -160,7 +165,7 @@ Status Start::look_at_trusted_tree() {
     options.known.last = std::max(options.known.last, tree.at);
     auto journal = Journal::look(options, log_);
     if (!journal && !can_do_without(journal.error())) return tl::unexpected(journal.error());
-    if (journal) journal_ = std::move(*journal);
+    if (journal) adopt(std::move(*journal));
     // After a crash, the tree needs every record that is still readable.
     const bool scans = !journal && kind_ != StartKind::Clean;
     Survey survey =
@@ -173,7 +178,7 @@ Status Start::look_at_trusted_tree() {
         return fail(Errno::Corrupt, "the journal does not continue from tree.mdb");
     }
     if (!journal) {
-        journal_ = CFSGATE_TRY(Journal::look_behind(std::move(options), plan.route.upto, log_));
+        adopt(CFSGATE_TRY(Journal::look_behind(std::move(options), plan.route.upto, log_)));
         tree_is_ahead_ = true;
     }
     CFSGATE_TRY(replay(survey, plan, Replay::Commits::Once));
@@ -207,7 +212,8 @@ Status Start::make_tree(const std::string& file) {
 }
 
 /// Beside the old file, which stays until the new one is whole. Where there is no room for both, the old
-/// one makes room, once it is certain that the tree can be had without it.
+/// one makes room, once it is certain that the tree can be had without it. If that is not enough, the
+/// tree stays in memory.
 Status Start::rebuild_tree() {
     const std::string file = new_tree_file(options_.directory);
     CFSGATE_TRY(remove_file(file));
@@ -215,15 +221,22 @@ Status Start::rebuild_tree() {
     if (made || made.error().code != Errno::NoSpace) return made;
     tree_.close();
     CFSGATE_TRY(remove_file(file));
-    {
-        const UniqueFd memory(::memfd_create("cfsgate", MFD_CLOEXEC));
-        if (!memory.valid()) return made;
-        if (!make_tree(descriptor_path(memory.get()))) return made;
-        tree_.close();
-    }
+    if (!make_tree_in_memory()) return made;
+    tree_.close();
+    memory_.reset();
     CFSGATE_TRY(remove_file(tree_.file()));
     CFSGATE_TRY(remove_file(damaged_tree_file(options_.directory)));
-    return make_tree(file);
+    const Status remade = make_tree(file);
+    if (remade || remade.error().code != Errno::NoSpace) return remade;
+    tree_.close();
+    CFSGATE_TRY(remove_file(file));
+    return make_tree_in_memory();
+}
+
+Status Start::make_tree_in_memory() {
+    memory_.reset(::memfd_create("cfsgate", MFD_CLOEXEC));
+    if (!memory_.valid()) return fail_posix(errno, "memfd_create");
+    return make_tree(descriptor_path(memory_.get()));
 }
 
 /// Applies the records that the tree lacks.
@@ -271,22 +284,42 @@ Status Start::begin_journal() {
 }
 
 Status Start::write_journal_on() {
-    CFSGATE_TRY(journal_->begin_writing());
+    if (!journal_is_begun_) CFSGATE_TRY(journal_->begin_writing());
+    journal_is_begun_ = true;
     // The process before may have left what it has answered in the kernel's cache alone.
     return journal_->prove_end();
 }
 
-Status Start::take_into_use() {
-    if (kind_ == StartKind::Rebuilt) {
+/// tree_is_placed_ stays false if the tree has been closed and could not be opened again.
+Status Start::place_tree() {
+    if (kind_ == StartKind::Rebuilt && !tree_is_in_memory()) {
         tree_.close();
         const std::string from = new_tree_file(options_.directory);
         if (std::rename(from.c_str(), tree_.file().c_str()) != 0) return fail_posix(errno, from);
         CFSGATE_TRY(remove_file(damaged_tree_file(options_.directory)));
         CFSGATE_TRY(tree_.open(tree_.file()));
     }
+    tree_is_placed_ = true;
+    return {};
+}
+
+/// A journal that has to be replaced has no open segment, which the running store relies on.
+bool Start::can_serve_reads() const {
+    return tree_is_placed_ && !tree_is_ahead_ && journal_->segment_count() > 0;
+}
+
+Status Start::resume(const std::function<Status()>& store_tree) {
+    if (tree_is_in_memory()) CFSGATE_TRY(store_tree());
+    memory_.reset();
+    return take_into_use();
+}
+
+Status Start::take_into_use() {
+    if (!tree_is_placed_) CFSGATE_TRY(place_tree());
+    if (tree_is_in_memory()) return fail_posix(ENOSPC, tree_.file());
     // They would count as some of those that are kept. A new one takes their place soon, perhaps under the same name.
-    for (const std::string& name : bad_snapshots_) {
-        CFSGATE_TRY(set_aside(options_.directory, name));
+    for (; snapshots_set_aside_ < bad_snapshots_.size(); ++snapshots_set_aside_) {
+        CFSGATE_TRY(set_aside(options_.directory, bad_snapshots_[snapshots_set_aside_]));
     }
     CFSGATE_TRY(begin_journal());
     CFSGATE_TRY(delete_temporary_files(options_.directory));

@@ -19,6 +19,7 @@
 #include "store/live/live_state.h"
 #include "store/live/live_tree.h"
 #include "store/live/past.h"
+#include "store/live/start.h"
 #include "store/store.h"
 
 namespace cfsgate::store {
@@ -86,7 +87,7 @@ private:
 
     /// A change could not be stored; the store may have to refuse more of them.
     void consider(const Error& error);
-    void fail_store(const std::string& why);
+    void fail_store(const std::string& why, Errno cause = Errno::InputOutput);
     /// After an error the way back has begun.
     Status need_whole_tree();
     void examine_tree();
@@ -104,6 +105,9 @@ private:
     PastImpl past_;
     RemovalObserver removal_observer_;
     std::atomic<bool> short_of_space_{false};
+    /// The start, as long as a full disk keeps it from finishing. Used under batch_mutex_.
+    std::unique_ptr<Start> start_;
+    std::atomic<bool> is_started_{false};
 
     /// The directory that was opened at the start.
     UniqueFd directory_;

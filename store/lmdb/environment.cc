@@ -245,16 +245,16 @@ void Environment::Handle::tell_damage(const std::string& what) {
 Result<std::unique_ptr<Environment>> Environment::open(const EnvironmentOptions& options) {
     std::unique_ptr<Environment> environment(new Environment);
     environment->options_ = options;
-    CFSGATE_TRY(environment->lock_file());
+    CFSGATE_TRY(environment->lock_file(options));
     auto handle = CFSGATE_TRY(Handle::open(options));
     const MutexLock lock(environment->mutex_);
     environment->handle_ = std::move(handle);
     return environment;
 }
 
-Status Environment::lock_file() {
-    if (options_.alone || file_lock_.is_on(options_.file)) return {};
-    file_lock_ = CFSGATE_TRY(DataFileLock::acquire(options_.file, options_.read_only));
+Status Environment::lock_file(const EnvironmentOptions& options) {
+    if (options.alone || file_lock_.is_on(options.file)) return {};
+    file_lock_ = CFSGATE_TRY(DataFileLock::acquire(options.file, options.read_only));
     return {};
 }
 
@@ -281,7 +281,7 @@ Status Environment::wait_for_retired() {
     while (retired_ != nullptr && retired_.use_count() > 1) {
         if (std::chrono::steady_clock::now() > deadline) {
             return fail(Errno::Busy,
-                        options_.file + ": read transactions on the old file are still open");
+                        handle()->file + ": read transactions on the old file are still open");
         }
         std::this_thread::sleep_for(std::chrono::milliseconds(1));
     }
@@ -289,13 +289,17 @@ Status Environment::wait_for_retired() {
     return {};
 }
 
-Result<std::shared_ptr<Environment::Handle>> Environment::open_anew(bool keeps_memory) {
-    CFSGATE_TRY(lock_file());
-    auto fresh = CFSGATE_TRY(Handle::open(options_));
+Result<std::shared_ptr<Environment::Handle>> Environment::open_anew(const std::string& file,
+                                                                    bool keeps_memory) {
+    EnvironmentOptions options = options_;
+    options.alone = options_.alone && file == options_.file;
+    options.file = file;
+    CFSGATE_TRY(lock_file(options));
+    auto fresh = CFSGATE_TRY(Handle::open(options));
     if (keeps_memory) {
         const auto before = handle();
         if (fresh->inode != before->inode) {
-            return fail(Errno::Corrupt, options_.file + ": was replaced by another file");
+            return fail(Errno::Corrupt, handle()->file + ": was replaced by another file");
         }
         fresh->memory = before->memory;
     }
@@ -313,7 +317,7 @@ Status Environment::open_if_stuck() {
     if (!stuck_) return {};
     const Status opened = [&]() -> Status {
         if (retired_ == nullptr) {
-            retired_ = CFSGATE_TRY(open_anew(true));
+            retired_ = CFSGATE_TRY(open_anew(handle()->file, true));
             retired_since_ = std::chrono::steady_clock::now();
         }
         return wait_for_retired();
@@ -334,7 +338,7 @@ Status Environment::renew() {
     // Once the file is opened anew, nothing can be written to it until those who read now have ended.
     const auto reader = oldest_reader();
     if (!stuck_ && reader && reader->age > kShortRead) {
-        return fail(Errno::Busy, options_.file + ": read transaction held for " +
+        return fail(Errno::Busy, handle()->file + ": read transaction held for " +
                                      std::to_string(reader->age.count()) + " ms by " +
                                      reader->purpose);
     }
@@ -342,11 +346,11 @@ Status Environment::renew() {
     return open_if_stuck();
 }
 
-Status Environment::change_file() {
+Status Environment::change_file(const std::string& file) {
     const MutexLock checkpoint(checkpoint_mutex_);
     stuck_ = true;
     cannot_open_ = true;
-    const auto before = CFSGATE_TRY(open_anew(false));
+    const auto before = CFSGATE_TRY(open_anew(file, false));
     checkpoint_failed_ = false;
     cannot_open_ = false;
     retired_.reset();  // is of the file of before as well
@@ -422,8 +426,8 @@ std::optional<OldestReader> Environment::oldest_reader() const {
 }
 
 tl::unexpected<Error> Environment::fail_to_write(int code, const char* what) const {
-    if (code == EIO && disk_is_full(options_.file)) code = ENOSPC;
-    return fail_lmdb(code, options_.file + ": " + what);
+    if (code == EIO && disk_is_full(handle()->file)) code = ENOSPC;
+    return fail_lmdb(code, handle()->file + ": " + what);
 }
 
 /// After a commit that failed at its very end the file is opened anew at once, and reading goes on.
@@ -444,7 +448,7 @@ Result<MDB_txn*> Environment::begin_read(std::shared_ptr<Handle>& handle) {
         if (code == 0) return txn;
         if (is_known) mdb_txn_abort(txn);
         if (code != MDB_PANIC || !is_first) {
-            return fail_lmdb(code, options_.file + ": read transaction");
+            return fail_lmdb(code, handle->file + ": read transaction");
         }
         wait_for_another(handle);
     }

@@ -77,10 +77,10 @@ public:
     /// where it could come into the file again. As unstick(). Errors: Busy while somebody reads for long; changes
     /// are possible meanwhile, and it can be called again. After another error it is stuck.
     Status renew() CFSGATE_EXCLUDES(checkpoint_mutex_);
-    /// Another file has come to this path: whoever begins to read reads that one. Readers of before end
+    /// Another file takes over, at this or another path: whoever begins to read reads that one. Readers of before end
     /// as they began, and nobody waits for them. What was committed to memory is dropped: the new file has it. A write
     /// transaction must not be open. After an error it is stuck.
-    Status change_file() CFSGATE_EXCLUDES(mutex_, checkpoint_mutex_);
+    Status change_file(const std::string& file) CFSGATE_EXCLUDES(mutex_, checkpoint_mutex_);
 
 private:
     friend class Transaction;
@@ -91,7 +91,7 @@ private:
     void wait_for_another(const std::shared_ptr<Handle>& stuck) const;
     tl::unexpected<Error> fail_to_write(int code, const char* what) const;
     /// Locks the file that is now at the path.
-    Status lock_file();
+    Status lock_file(const EnvironmentOptions& options);
     Status wait_for_retired();
     Status open_if_stuck() CFSGATE_REQUIRES(checkpoint_mutex_);
     /// Whether the file can take what may lie in memory, and so many records and bytes more.
@@ -99,10 +99,11 @@ private:
     /// The same for a layer that has become larger than one should.
     bool has_room_beyond(const Memtable& layer) const;
     /// Returns the one of before, where nobody begins to read any more.
-    Result<std::shared_ptr<Handle>> open_anew(bool keeps_memory) CFSGATE_EXCLUDES(mutex_);
+    Result<std::shared_ptr<Handle>> open_anew(const std::string& file, bool keeps_memory)
+        CFSGATE_EXCLUDES(mutex_);
     Status write_to_file(const Memtable& memtable);
 
-    EnvironmentOptions options_;
+    EnvironmentOptions options_;  ///< the handle has the current file name
     DataFileLock file_lock_;
     Mutex checkpoint_mutex_;  ///< held while one is under way, or the file is opened anew
     mutable Mutex mutex_;

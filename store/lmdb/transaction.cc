@@ -64,13 +64,13 @@ Result<std::unique_ptr<Transaction>> Transaction::write_to_memory(Environment& e
 
 Result<std::unique_ptr<Transaction>> Transaction::write(Environment& environment) {
     if (environment.stuck_) {
-        return fail(Errno::InputOutput, environment.options_.file + ": must be reopened");
+        return fail(Errno::InputOutput, environment.handle()->file + ": must be reopened");
     }
     std::unique_ptr<Transaction> transaction(new Transaction(environment, Kind::WriteFile));
     transaction->handle_ = environment.handle();
     MDB_txn* txn = nullptr;
     if (const int code = mdb_txn_begin(transaction->handle_->env, nullptr, 0, &txn)) {
-        return fail_lmdb(code, environment.options_.file + ": write transaction");
+        return fail_lmdb(code, environment.handle()->file + ": write transaction");
     }
     transaction->txn_ = txn;
     return transaction;
@@ -176,7 +176,7 @@ Status Transaction::put(Table table, std::string_view key, std::string_view valu
 
 Status Transaction::erase(Table table, std::string_view key) {
     const auto fail_missing = [this] {
-        return fail(Errno::Corrupt, environment_.options_.file + ": a key is missing");
+        return fail(Errno::Corrupt, handle_->file + ": a key is missing");
     };
     if (kind_ == Kind::WriteMemory) {
         if (!CFSGATE_TRY(get(table, key))) return fail_missing();

@@ -116,3 +116,20 @@ def test_offline_commands_read_a_full_disk(node):
         node.daemon.client("export", f"{other}/config.db")
         with contextlib.closing(sqlite3.connect(f"{other}/config.db")) as database:
             assert dict(database.execute("SELECT name, data FROM tree"))["before"] == b"before"
+
+
+def test_a_reader_of_config_db_does_not_expose_its_shared_index(node):
+    """While a reader holds config.db-shm, SQLite maps the existing file and writes to it. That
+    must end in an error, not in SIGBUS."""
+    database = f"{node.daemon.state}/config.db"
+    with contextlib.closing(sqlite3.connect(database, isolation_level=None)) as reader:
+        reader.execute("BEGIN")
+        reader.execute("SELECT count(*) FROM tree").fetchall()
+        node.save("during", b"during")
+        cfs.wait_for(lambda: os.path.getsize(f"{database}-wal") > 0, "the update is in the WAL")
+        node.daemon.kill()
+        node.fill()
+        assert cfs.run(*node.daemon.command(), "--check-start").returncode == 255
+        btrfs.empty(node.disk)
+        node.daemon.start()
+    node.assert_intact_after_restart()

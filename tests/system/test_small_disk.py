@@ -112,7 +112,12 @@ def test_check_start_refuses_a_store_that_cannot_be_written(make_daemon, fault, 
             cfs.run("mount", "-o", "remount,ro", disk, check=True)
         done = check_start(daemon)
         assert done.returncode == 255 and reason in done.stderr, done.stderr
-        assert daemon.spawn().process.wait(30) == 255, "the start does fail"
+        if fault == "read-only":
+            assert daemon.spawn().process.wait(30) == 255, "the start does fail"
+            return
+        daemon.start()
+        assert cfs.errno_of(cfs.write, daemon.path("new"), b"new") == "ENOSPC"
+        daemon.stop()
 
 
 def test_check_start_counts_the_space_reserved_for_root(make_daemon):

@@ -47,6 +47,7 @@ cfsgate_test(gateway_daemon_test
     gateway/control/responses_test.cc
     gateway/control/server_test.cc
     gateway/daemon/config_db_keeper_test.cc
+    gateway/daemon/crash_guard_test.cc
     gateway/daemon/directories_test.cc
     gateway/daemon/handover/failed_starts_test.cc
     gateway/daemon/handover/machine_orders_test.cc
