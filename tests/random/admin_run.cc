@@ -144,12 +144,14 @@ void AdminRun::update_copy(const Act& act) {
     heal();
     host_.say(command_of(act));
     const std::string before = foreign_file_ ? fingerprint_of(database_) : "";
-    ask(request_of(act), act.fault);
+    const auto answer = ask(request_of(act), act.fault);
     const bool faulted = host_.faulted();
+    // Edits that conflict with later changes may suspend the updates, which status reports.
+    const bool suspended = answer && !is_ok(*answer) && model_.has_edits();
     if (foreign_file_ && fingerprint_of(database_) != before) {
         throw Broken("a replaced config.db receives no updates", "it was modified");
     }
-    if (!faulted && !model_.database_displaced()) check_copy(served());
+    if (!faulted && !suspended && !model_.database_displaced()) check_copy(served());
 }
 
 void AdminRun::check_copy(const Files& expected) const {
@@ -251,7 +253,7 @@ void AdminRun::stop(const Act& act) {
     }
     if (host_.faulted()) return;
     if (ending.code != 0) throw Broken("shutdown is clean", ending.text());
-    if (!model_.database_displaced()) check_copy(files);
+    if (!model_.database_displaced() && !model_.has_edits()) check_copy(files);
 }
 
 // --- The administrator ---
