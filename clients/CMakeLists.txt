@@ -73,15 +73,12 @@ add_library(cfsgate_clients STATIC
   cluster/formats/corosync_lint.cc
   cluster/formats/corosync_output.cc
   cluster/formats/corosync_schema.cc
-  cluster/formats/datacenter.cc
   cluster/formats/device_state.cc
   cluster/formats/guests.cc
   cluster/formats/invitation.cc
   cluster/formats/join_text.cc
   cluster/formats/links.cc
-  cluster/formats/node_names.cc
   cluster/formats/reload_rules.cc
-  cluster/formats/section_text.cc
   cluster/formats/ssh_keys.cc
   cluster/formats/witness.cc
   cluster/join_server/join_routes.cc
@@ -132,6 +129,7 @@ add_library(cfsgate_clients STATIC
   cluster/plans/mend.cc
   cluster/plans/node_setup.cc
   cluster/plans/qdevice.cc
+  cluster/plans/reference_checks.cc
   cluster/plans/rekey.cc
   cluster/plans/remove.cc
   cluster/plans/rename_node.cc

@@ -64,6 +64,10 @@ private:
             return report(resource, is_disk, "is on a storage that is not defined");
         }
         const Storage& storage = found->second;
+        if (storage.is_unclear) {
+            return report(resource, is_disk,
+                          "is on a storage whose definition does not end with an empty line");
+        }
         const auto base = storages_.find(storage.base_storage());
         if (!storage.is_available_on(target_) ||
             (base != storages_.end() && !base->second.is_available_on(target_))) {

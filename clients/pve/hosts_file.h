@@ -8,6 +8,8 @@
 
 namespace cfsgate::pve {
 
+inline constexpr const char* kHostsFile = "/etc/hosts";
+
 struct HostsEntry {
     std::string_view address;
     std::vector<std::string_view> names;

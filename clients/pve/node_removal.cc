@@ -138,12 +138,6 @@ NodeRemoval plan_node_removal(const NameSet& nodes, const Files& files,
         if (path != kStorageFile) apply_edit(path, {Object::Storage, storages}, removal);
     }
     apply_edit(kStorageFile, of_storages, removal);
-    for (const auto& [name, storage] : parse_storages(text_of(files, kStorageFile))) {
-        if (!storages.contains(name)) continue;
-        for (std::string& path : storage.credential_files()) {
-            removal.credentials.push_back(std::move(path));
-        }
-    }
     return removal;
 }
 

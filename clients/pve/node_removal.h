@@ -28,7 +28,6 @@ struct NodeRemoval {
     std::vector<std::string> deleted;         ///< "PATH: ENTRY", for entries deleted as a whole
     std::vector<std::string> remaining;       ///< "PATH: ENTRY", for references that stay
     std::vector<std::string> errors;          ///< about files that cannot be edited
-    std::vector<std::string> credentials;     ///< files that deleted storages may leave behind
 };
 
 /// Removes the references to the nodes, to their guests, and to the storages and HA groups that had

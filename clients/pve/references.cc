@@ -150,6 +150,11 @@ private:
     }
 
     tl::unexpected<Error> missing_empty_line(const Section& section) const {
+        if (section.stray_header.ends_with("\r\n")) {
+            return unclear(section.stray_header,
+                           "Proxmox VE reads this header as part of the previous section; convert "
+                           "the file's CRLF line endings to LF");
+        }
         return unclear(section.stray_header,
                        "Proxmox VE reads this header as part of the previous section; insert an "
                        "empty line before it");

@@ -74,6 +74,7 @@ Storage storage_of_section(const Section& section) {
     storage.type = section.type;
     storage.is_shared = section.is_set("shared");
     storage.is_disabled = section.is_set("disable");
+    storage.is_unclear = !section.stray_header.empty();
     storage.nodes = list_as_set(section.value("nodes"));
     storage.content = list_as_set(section.value("content"));
     for (const StorageType& type : kStorageTypes) {

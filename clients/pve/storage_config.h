@@ -21,6 +21,8 @@ struct Storage {
     /// By its type or its flag. A storage of an unknown type is shared only if it has the flag.
     bool is_shared = false;
     bool is_disabled = false;
+    /// Its section runs into the next one, so some properties may be meant for another storage.
+    bool is_unclear = false;
     std::set<std::string> nodes;    ///< empty: all
     std::set<std::string> content;  ///< with the default of its type applied
     /// The other properties, normalized so that equivalent spellings compare equal.

@@ -223,9 +223,8 @@ def test_rename_a_node(lab):
     assert "alpha" in json.loads(n1("cat /etc/pve/.members"))["nodelist"]
 
 
-@outcomes.known_defect("rename-node does not restart idle HA services, which keep the old name")
 def test_ha_services_use_the_new_name(proxmox):
     _, _, n3 = rename(proxmox)
     started = int(n3.unit("pve-ha-lrm", "ActiveEnterTimestampMonotonic"))
     daemon_restarted = int(n3.unit("pve-cluster", "InactiveExitTimestampMonotonic"))
-    outcomes.expect_fixed(started > daemon_restarted)
+    assert started > daemon_restarted

@@ -249,7 +249,6 @@ cfsgate_test(clients_test
     clients/cluster/changes_test.cc
     clients/cluster/configuration_test.cc
     clients/cluster/corosync_lint_test.cc
-    clients/cluster/datacenter_test.cc
     clients/cluster/invitation_test.cc
     clients/cluster/high_availability_test.cc
     clients/cluster/guest_safety_test.cc
@@ -257,7 +256,6 @@ cfsgate_test(clients_test
     clients/cluster/plans_test.cc
     clients/cluster/pvecm_arguments_test.cc
     clients/cluster/qdevice_rules_test.cc
-    clients/cluster/section_text_test.cc
     clients/cluster/ssh_test.cc
     clients/cluster/preflight_test.cc
     clients/cluster/without_quorum_test.cc

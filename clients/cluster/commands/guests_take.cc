@@ -6,9 +6,12 @@
 #include "clients/cluster/commands/cluster_commands.h"
 #include "clients/cluster/commands/options.h"
 #include "clients/cluster/commands/run.h"
+#include "clients/cluster/formats/lists.h"
 #include "clients/cluster/node/guest_files.h"
 #include "clients/cluster/plans/checks.h"
+#include "clients/cluster/plans/reference_checks.h"
 #include "clients/commands.h"
+#include "clients/text/output.h"
 
 namespace cfsgate::clients {
 namespace {
@@ -17,7 +20,7 @@ constexpr Option kTo{.name = "to", .value = "NODE", .help = "target node (defaul
 constexpr Option kGuest{
     .name = "guest", .value = "VMID", .help = "move only this guest", .repeats = true};
 
-/// Those that were asked for. Errors: NotFound.
+/// Keeps only the guests in `ids`, unless that is empty. Errors: NotFound.
 Status keep_wanted(const std::vector<std::string>& ids, std::vector<Guest>& guests) {
     if (ids.empty()) return {};
     for (const std::string& id : ids) {
@@ -35,19 +38,22 @@ Status keep_wanted(const std::vector<std::string>& ids, std::vector<Guest>& gues
 
 int run_guests_take(const Arguments& arguments, Environment& environment) {
     const std::string& node = arguments.operands[0];
+    if (!is_name(node)) return refuse(arguments, node + " is not a valid node name");
     const TreeFiles tree = environment.local().tree();
     auto guests = look_at_guests(tree, node);
     if (!guests) return refuse(arguments, guests.error().detail, kFailed);
     const Status wanted = keep_wanted(arguments.texts(kGuest), *guests);
     if (!wanted) return refuse(arguments, wanted.error().detail, kFailed);
-    const auto storages = tree.read("storage.cfg");
-    if (!storages) return refuse(arguments, storages.error().detail, kFailed);
+    const auto known = directory_names_in(tree, "nodes");
+    if (!known) return refuse(arguments, known.error().detail, kFailed);
     return run_change(arguments, environment, [&](const ClusterState& state) {
+        if (!contains(*known, node) && find_member(state.members(), node) == nullptr) {
+            return refusal("unknown node '" + node + "'", "specify one of: " + joined(*known));
+        }
         const std::string to = arguments.has(kTo) ? arguments.text(kTo) : state.local.name;
-        const auto resources = tree.read("ha/resources.cfg");
-        if (resources) return plan_guests_take(state, node, to, *guests, *storages, *resources);
-        return refusal("cannot read ha/resources.cfg: " + resources.error().detail,
-                       "see 'cfsgate status'");
+        const auto files = read_referring_files(tree, to);
+        if (!files) return failure_to_read(state, files.error());
+        return plan_guests_take(state, node, to, *guests, *files);
     });
 }
 
@@ -58,8 +64,9 @@ const Command kGuestsTakeCommand{
     .summary = "Move the guests of a failed node to another node",
     .description =
         "First verify that NODE is powered off: a guest that runs on two nodes corrupts its disks. "
-        "Moves only configuration files, and does not start the guests. Guests with local disks "
-        "and HA-managed guests are not moved.",
+        "Moves only configuration files, and does not start the guests. HA-managed guests are not "
+        "moved, nor are guests that need a disk, path or device that the target node lacks. A "
+        "replica on the target node replaces a local disk.",
     .examples = {"cfsgate guests recover n3 --allow unfenced-node --dry-run",
                  "cfsgate guests recover n3 --allow unfenced-node --guest 100 --to n2"},
     .options = change_options({kTo, kGuest}),

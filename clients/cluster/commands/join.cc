@@ -13,19 +13,19 @@
 #include "clients/cluster/executor/procedures.h"
 #include "clients/cluster/formats/cluster_facts.h"
 #include "clients/cluster/formats/join_text.h"
-#include "clients/cluster/formats/section_text.h"
 #include "clients/cluster/node/guest_files.h"
 #include "clients/cluster/node/ssh.h"
 #include "clients/cluster/plans/steps.h"
 #include "clients/commands.h"
 #include "clients/pasted_token.h"
+#include "clients/pve/storage_config.h"
 
 namespace cfsgate::clients {
 namespace {
 
 constexpr Option kKeepGuests{
     .name = "keep-guests",
-    .help = "copy this node's guest configurations and their storage definitions into the cluster"};
+    .help = "import this node's guests with their storages, credentials and backup jobs"};
 constexpr Option kRenumber{
     .name = "renumber",
     .help = "assign new VMIDs to guests without volumes if the cluster already uses theirs"};
@@ -105,10 +105,13 @@ Result<Joining> inspect_joining_host(Environment& environment) {
 Result<OwnGuests> look_at_own_guests(LocalNode& local, const Joining& joining) {
     const std::string& node = joining.state.local.name;
     if (joining.tree) {
-        return OwnGuests{guests_in(*joining.tree, node), text_in(*joining.tree, kStorageFile)};
+        return with_dependencies(guests_in(*joining.tree, node), [&](const std::string& path) {
+            return text_in(*joining.tree, path);
+        });
     }
     const TreeFiles tree = local.tree();
-    return OwnGuests{CFSGATE_TRY(look_at_guests(tree, node)), CFSGATE_TRY(tree.read(kStorageFile))};
+    return with_dependencies(CFSGATE_TRY(look_at_guests(tree, node)),
+                             [&](const std::string& path) { return tree.read(path); });
 }
 
 /// Those of this host, or of a join that was interrupted when its tree was gone already.
@@ -129,10 +132,10 @@ Result<std::optional<OwnGuests>> guests_to_keep(const Arguments& arguments, Loca
 
 std::map<std::string, std::string> ways_to_storages(LocalNode& local, const std::string& storages) {
     std::map<std::string, std::string> ways;
-    for (const TextSection& storage : read_sections(storages)) {
-        const std::string server = storage.value("server");
+    for (const auto& [name, storage] : pve::parse_storages(storages)) {
+        const std::string server = storage.setting("server");
         if (server.empty()) continue;
-        if (const auto address = local.source_address(server)) ways[storage.name] = *address;
+        if (const auto address = local.source_address(server)) ways[name] = *address;
     }
     return ways;
 }

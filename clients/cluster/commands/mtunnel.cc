@@ -11,11 +11,11 @@
 #include <memory>
 
 #include "clients/cluster/commands/run.h"
-#include "clients/cluster/formats/datacenter.h"
 #include "clients/cluster/node/tree_files.h"
 #include "clients/commands.h"
 #include "clients/control_client.h"
 #include "clients/host_names.h"
+#include "clients/pve/datacenter.h"
 #include "clients/status_client.h"
 #include "store/base/unique_fd.h"
 
@@ -46,7 +46,7 @@ Result<std::string> migration_address(const Arguments& arguments) {
     std::string network = arguments.text(kNetwork);
     if (network.empty()) {
         const std::string text = CFSGATE_TRY(TreeFiles(arguments.control).read("datacenter.cfg"));
-        network = datacenter_value(text, "migration", "network");
+        network = pve::datacenter_setting(text, "migration", "network");
     }
     if (network.empty()) return std::string();
     return address_in(network, interface_addresses());

@@ -5,11 +5,10 @@
 #include <string_view>
 
 #include "clients/cluster/commands/run.h"
-#include "clients/cluster/formats/datacenter.h"
-#include "clients/cluster/formats/guests.h"
 #include "clients/cluster/node/tree_files.h"
 #include "clients/commands.h"
 #include "clients/control_client.h"
+#include "clients/pve/datacenter.h"
 #include "clients/text/json_fields.h"
 #include "clients/text/output.h"
 #include "store/base/base64.h"
@@ -19,24 +18,6 @@
 namespace cfsgate::clients {
 
 using nlohmann::json;
-
-IdRange id_range_in(std::string_view datacenter) {
-    IdRange range;
-    const auto read = [&](std::string_view name, std::uint64_t& bound) {
-        if (const auto number = parse_number(datacenter_value(datacenter, "next-id", name)))
-            bound = *number;
-    };
-    read("lower", range.lower);
-    read("upper", range.upper);
-    return range;
-}
-
-std::optional<std::uint64_t> next_free_id(const std::set<std::uint64_t>& taken, IdRange range) {
-    for (std::uint64_t id = range.lower; id < range.upper; ++id) {
-        if (!taken.contains(id)) return id;
-    }
-    return {};
-}
 
 namespace {
 
@@ -53,8 +34,8 @@ int run_guests_next_id(const Arguments& arguments) {
     for (const auto& [id, guest] : field(list, {"ids"}).items()) {
         if (const auto number = parse_number(id)) taken.insert(*number);
     }
-    const IdRange range = id_range_in(*datacenter);
-    const auto id = next_free_id(taken, range);
+    const pve::VmidRange range = pve::vmid_range(*datacenter);
+    const auto id = pve::next_free_vmid(taken, range);
     if (!id) {
         return refuse(arguments,
                       "no VMID from " + std::to_string(range.lower) + " to " +

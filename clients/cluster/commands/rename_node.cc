@@ -9,25 +9,53 @@
 #include "clients/cluster/commands/own_names.h"
 #include "clients/cluster/commands/run.h"
 #include "clients/cluster/formats/lists.h"
-#include "clients/cluster/formats/node_names.h"
 #include "clients/cluster/node/guest_files.h"
 #include "clients/cluster/node/tree_key_files.h"
-#include "clients/cluster/plans/checks.h"
+#include "clients/cluster/plans/reference_checks.h"
 #include "clients/commands.h"
 #include "clients/host_names.h"
+#include "clients/pve/hosts_file.h"
 
 namespace cfsgate::clients {
 namespace {
 
-/// Whether the name leads to this host, or will do so when /etc/hosts has it in the place of the old one.
-bool will_resolve(LocalNode& local, const ClusterState& state, const std::string& from,
-                  const std::string& to) {
-    const auto hosts = local.read_file("/etc/hosts");
-    if (hosts && is_in_hosts(*hosts, from) && !state.local.addresses.empty()) return true;
-    const auto addresses = local.resolve_name(to);
-    return addresses && std::any_of(addresses->begin(), addresses->end(), [&](const auto& one) {
-               return !is_loopback(one) && contains(state.own_facts().interfaces, one);
-           });
+/// The addresses of a name that belong to this host, except loopback addresses.
+std::vector<std::string> local_addresses_of(LocalNode& local, const ClusterState& state,
+                                            const std::string& name) {
+    auto addresses = local.resolve_name(name).value_or(std::vector<std::string>());
+    std::erase_if(addresses, [&](const std::string& address) {
+        return is_loopback(address) || !contains(state.own_facts().interfaces, address);
+    });
+    return addresses;
+}
+
+Result<bool> will_resolve(LocalNode& local, const ClusterState& state, const Renaming& wanted) {
+    const std::vector<std::string>& own = state.own_facts().interfaces;
+    const std::string hosts = CFSGATE_TRY(local.read_file(pve::kHostsFile));
+    bool is_listed = false;
+    for (const pve::HostsEntry& entry : pve::parse_hosts(hosts)) {
+        const std::string address(entry.address);
+        const bool is_own = contains(own, address) || contains(state.local.addresses, address);
+        if (entry.has_name(wanted.to) && !is_own && !is_loopback(address)) return false;
+        is_listed = is_listed || entry.has_name(wanted.from) || entry.has_name(wanted.to);
+    }
+    if (is_listed && (!state.member || !state.local.addresses.empty())) return true;
+    return !local_addresses_of(local, state, wanted.to).empty();
+}
+
+Result<std::vector<std::string>> conflicting_files(const TreeFiles& tree, const Renaming& wanted) {
+    const std::vector<std::string> generated{"pve-ssl.key", "pve-ssl.pem", "ssh_known_hosts",
+                                             "ssh_root_keys", "lrm_status"};
+    const std::string from = "nodes/" + wanted.from + "/";
+    const std::string to = "nodes/" + wanted.to + "/";
+    const auto existing = CFSGATE_TRY(file_names_in(tree, "nodes/" + wanted.to));
+    std::vector<std::string> conflicts;
+    for (const std::string& name : CFSGATE_TRY(file_names_in(tree, "nodes/" + wanted.from))) {
+        if (!contains(existing, name) || contains(generated, name)) continue;
+        const std::string text = CFSGATE_TRY(tree.read(from + name));
+        if (text != CFSGATE_TRY(tree.read(to + name))) conflicts.push_back(name);
+    }
+    return conflicts;
 }
 
 Result<Renaming> look_at_names(Environment& environment, const ClusterState& state,
@@ -39,15 +67,21 @@ Result<Renaming> look_at_names(Environment& environment, const ClusterState& sta
     found.to = to;
     found.saved_name = CFSGATE_TRY(local.read_file(kHostNameFile));
     found.saved_name.erase(std::min(found.saved_name.find('\n'), found.saved_name.size()));
-    found.resolves = will_resolve(local, state, from, to);
-    found.has_old_directory = tree.list("nodes/" + from).has_value();
-    found.has_new_directory = tree.list("nodes/" + to).has_value();
-    for (const std::string& path : files_calling(from))
-        found.files[path] = CFSGATE_TRY(tree.read(path));
-    found.has_ceph = has_word(CFSGATE_TRY(tree.read("ceph.conf")), from);
-    for (Guest& guest : CFSGATE_TRY(look_at_guests(tree, from))) {
-        if (local.is_running(guest)) found.running.push_back(std::move(guest));
+    found.resolves = CFSGATE_TRY(will_resolve(local, state, found));
+    for (const ListedNode& member : state.members()) {
+        for (const auto& [link, name] : member.addresses) {
+            if (member.name != from || !pve::is_name_of_node(name, from)) continue;
+            found.link_names[name] = local_addresses_of(local, state, name);
+        }
     }
+    const auto directories = CFSGATE_TRY(directory_names_in(tree, "nodes"));
+    found.has_old_directory = contains(directories, from);
+    found.has_new_directory = contains(directories, to);
+    found.files = CFSGATE_TRY(read_referring_files(tree, from));
+    found.old_guests = CFSGATE_TRY(look_at_guests(tree, from));
+    found.new_guests = CFSGATE_TRY(look_at_guests(tree, to));
+    for (Guest& guest : found.old_guests) guest.runs = local.is_running(guest);
+    found.conflicts = CFSGATE_TRY(conflicting_files(tree, found));
     ClusterState renamed = state;
     renamed.local.name = to;
     const auto keys = CFSGATE_TRY(TreeKeyFiles(tree).look(to));
@@ -66,9 +100,10 @@ int run_cluster_rename_node(const Arguments& arguments, Environment& environment
     }
     if (from == to) return refuse(arguments, "the old and the new name are the same");
     return run_change(arguments, environment, [&](const ClusterState& state) {
-        const auto wanted = look_at_names(environment, state, from, to);
-        if (wanted) return plan_rename_node(state, *wanted);
-        return refusal(wanted.error().detail, "see 'cfsgate status'");
+        auto wanted = look_at_names(environment, state, from, to);
+        if (!wanted) return failure_to_read(state, wanted.error());
+        wanted->may_stop_ha = arguments.has(kRestHa);
+        return plan_rename_node(state, *wanted);
     });
 }
 
@@ -77,9 +112,11 @@ const Command kClusterRenameNodeCommand{
     .operands = "OLD NEW",
     .summary = "Rename this node",
     .description =
-        "Updates corosync.conf, the node's directory and certificate, /etc/hosts on all nodes, and "
-        "the configuration that refers to the node. Stop or migrate its guests first. The other "
-        "nodes keep running, and the previous state is saved as a snapshot.",
+        "Updates the host name, corosync.conf, the node's directory, certificate and RRD files, "
+        "/etc/hosts on all nodes, and the configuration that refers to the node. Stop or migrate "
+        "its guests first. The other nodes keep running, and the previous state is saved as a "
+        "snapshot. On a standalone host whose name was already changed to NEW, it moves the guests "
+        "and settings of OLD.",
     .examples = {"cfsgate cluster rename-node n3 alpha"},
     .options = restart_options(),
     .run = on_this_host<run_cluster_rename_node>,

@@ -176,11 +176,14 @@ Result<std::string> with_votes(std::string_view text, const std::string& name,
     return next_version(std::move(conf));
 }
 
-Result<std::string> with_name(std::string_view text, const std::string& from,
-                              const std::string& to) {
+Result<std::string> with_name(std::string_view text, const std::string& from, const std::string& to,
+                              const std::map<unsigned, std::string>& addresses) {
     ConfText conf = CFSGATE_TRY(ConfText::read(text));
     if (node_of(conf, to)) return fail(Errno::Exists, to + " is already a member");
     CFSGATE_TRY(conf.set(*CFSGATE_TRY(node_of(conf, from)), "name", to));
+    for (const auto& [link, address] : addresses) {
+        CFSGATE_TRY(conf.set(*CFSGATE_TRY(node_of(conf, to)), address_key(link), address));
+    }
     return next_version(std::move(conf));
 }
 

@@ -52,9 +52,9 @@ Result<std::string> without_members(std::string text, const std::vector<std::str
 /// node has one vote, corosync would switch it off, and the whole cluster would lose quorum.
 Result<std::string> with_votes(std::string_view text, const std::string& name, std::uint32_t votes);
 
-/// Errors: NotFound; Exists.
-Result<std::string> with_name(std::string_view text, const std::string& from,
-                              const std::string& to);
+/// Also sets the node's `addresses`, by link. Errors: NotFound; Exists.
+Result<std::string> with_name(std::string_view text, const std::string& from, const std::string& to,
+                              const std::map<unsigned, std::string>& addresses = {});
 
 // --- Links ---
 

@@ -102,12 +102,19 @@ Phrase phrase(const RemoveTreeDirectory& remove) {
     return "delete the directory " + in_tree(remove.path);
 }
 Phrase phrase(const KeepSnapshot& keep) { return "save the snapshot " + keep.name; }
-Phrase phrase(const ForgetNode& forget) { return "remove " + forget.node + " from " + forget.path; }
-Phrase phrase(const RenameInFile& rename) {
-    return "rename " + rename.from + " to " + rename.to + " in " + rename.path;
+Phrase phrase(const EditReferences& change) {
+    const pve::ReferenceEdit& edit = change.edit;
+    const Phrase kind = edit.object == pve::Object::Guest     ? "guest "
+                        : edit.object == pve::Object::Storage ? "storage "
+                        : edit.object == pve::Object::HaGroup ? "HA group "
+                                                              : "";
+    const Phrase names = kind + joined({edit.names.begin(), edit.names.end()});
+    if (edit.is_removal()) return "remove " + names + " from " + change.path;
+    return "rename " + names + " to " + edit.new_name + " in " + change.path;
 }
-Phrase phrase(const ShareStorages& share) {
-    return "add this node's storages to storage.cfg: " + joined(share.names);
+Phrase phrase(const ImportEntries& entries) { return "import from this host's " + entries.path; }
+Phrase phrase(const RenameRrdFiles& rename) {
+    return "rename the RRD files of " + rename.from + " to " + rename.to;
 }
 Phrase phrase(const AuthorizeSshKey&) { return "authorize root's SSH key in the cluster"; }
 Phrase phrase(const RevokeSharedSshKey& revoke) {

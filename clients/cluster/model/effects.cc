@@ -6,6 +6,7 @@
 
 #include "clients/cluster/model/qdevice_rules.h"
 #include "clients/cluster/model/quorum.h"
+#include "clients/pve/ha_config.h"
 
 namespace cfsgate::clients {
 namespace {
@@ -143,10 +144,12 @@ std::set<std::string> nodes_at_risk(const ClusterState& state, const Action& act
     if (const auto* const expel = action.as<ExpelNode>()) return {expel->name};
     if (const auto* const delist = action.as<DelistNode>()) return {delist->node};
     const auto* const change = action.as<ChangeConfiguration>();
-    if (change == nullptr ||
-        totem_settings(state.configuration.value_or("")) == totem_settings(change->text)) {
-        return {};
-    }
+    const bool may_partition =
+        change != nullptr &&
+        totem_settings(state.configuration.value_or("")) != totem_settings(change->text);
+    // Any running CRM can become the manager, and would overwrite the edit.
+    const auto* const edit = action.as<EditReferences>();
+    if (!may_partition && (edit == nullptr || edit->path != pve::kHaManagerFile)) return {};
     std::set<std::string> all;
     for (const auto& [name, node] : state.nodes) all.insert(name);
     return all;

@@ -3,7 +3,7 @@
 
 #include <algorithm>
 
-#include "clients/cluster/formats/section_text.h"
+#include "clients/pve/section_config.h"
 #include "clients/text/json_fields.h"
 
 namespace cfsgate::clients {
@@ -36,27 +36,12 @@ std::map<std::string, HaState> ha_states_in(const HaFiles& files, Moment now) {
         states[node] = {is_lrm_armed(json::parse(text, nullptr, false), now), node == master};
     }
     // A stopped manager leaves its last services in manager_status.
-    if (std::ranges::all_of(read_sections(files.resources),
-                            [](const TextSection& one) { return one.type.empty(); })) {
-        return states;
-    }
+    if (pve::parse_section_config(files.resources).sections.empty()) return states;
     for (const auto& [service, status] : field(manager, {"service_status"}).items()) {
         const auto state = states.find(text_field(status, {"node"}));
         if (state != states.end()) state->second.services.push_back(service);
     }
     return states;
-}
-
-std::string ha_resource_of(const std::string& vmid, const std::string& resources) {
-    std::map<std::string, std::string> states;  // by type; the last section of a resource counts
-    for (const TextSection& section : read_sections(resources)) {
-        if (section.name == vmid) states[section.type] = section.value("state");
-    }
-    for (const char* const type : {"vm", "ct"}) {
-        const auto state = states.find(type);
-        if (state != states.end() && state->second != "ignored") return state->first + ":" + vmid;
-    }
-    return "";
 }
 
 }  // namespace cfsgate::clients

@@ -28,8 +28,4 @@ struct HaFiles {
 /// only the status files decide whether it is.
 std::map<std::string, HaState> ha_states_in(const HaFiles& files, Moment now);
 
-/// The HA resource ID of a guest, such as "vm:100"; empty if it has none or its state is `ignored`.
-/// `resources`: the text of ha/resources.cfg.
-std::string ha_resource_of(const std::string& vmid, const std::string& resources);
-
 }  // namespace cfsgate::clients

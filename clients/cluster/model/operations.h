@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "clients/cluster/formats/certificates.h"
+#include "clients/pve/references.h"
 
 namespace cfsgate::clients {
 
@@ -57,7 +58,14 @@ struct RemoveFile {
 struct SetHostName {
     std::string name;
 };
+/// See pve::rename_in_hosts().
 struct RenameInHostsFile {
+    std::string from;
+    std::string to;
+    std::vector<std::string> addresses = {};  ///< of the renamed node
+};
+/// Moves the metrics of a node and its storages. Never replaces files of the new name.
+struct RenameRrdFiles {
     std::string from;
     std::string to;
 };
@@ -225,22 +233,16 @@ struct RemoveTreeDirectory {
 struct KeepSnapshot {
     std::string name;
 };
-/// Removes the references to a node from the file's current content, under the file's lock.
-struct ForgetNode {
+/// Applies pve::edit_references() to the file's current content, under the file's lock.
+struct EditReferences {
     std::string path;
-    std::string node;
+    pve::ReferenceEdit edit;
 };
-/// Renames a node in the file's current content, under the file's lock.
-struct RenameInFile {
+/// Applies pve::merge_addition() to the file's current content, under the file's lock.
+struct ImportEntries {
     std::string path;
-    std::string from;
-    std::string to;
-};
-/// Adds storage definitions of this host to the cluster's storage.cfg, under its lock.
-struct ShareStorages {
+    std::string text;  ///< may be a credential
     std::string node;
-    std::string own;  ///< the host's own storage.cfg
-    std::vector<std::string> names;
 };
 /// Adds a public key to priv/authorized_keys unless it is there.
 struct AuthorizeSshKey {
@@ -280,7 +282,7 @@ using NodeOperation = std::variant<
     ForceQuorum, EndForcedQuorum, EmptyStore, SeparateStore, RestoreStore, ForgetStore,
     StoreConfiguration, DropConfiguration, MakeTreeDirectory, WriteTreeFile, RemoveTreeFile,
     MoveTreeFile, MoveTreeDirectory, RemoveTreeDirectory, KeepSnapshot,
-    ForgetNode, RenameInFile, ShareStorages,
+    EditReferences, ImportEntries, RenameRrdFiles,
     AuthorizeSshKey, RevokeSharedSshKey,
     MakeTreeKey, PublishTreeKey, RotateTicketKey, SignAuthority, SignNode>;
 // clang-format on

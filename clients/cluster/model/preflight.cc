@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "clients/cluster/model/preflight.h"
 
-#include "clients/cluster/formats/datacenter.h"
 #include "clients/corosync_settings.h"
 #include "clients/doctor_checks.h"
 #include "clients/host_names.h"
+#include "clients/pve/datacenter.h"
 
 namespace cfsgate::clients {
 namespace {
@@ -39,7 +39,8 @@ std::vector<Problem> problems_after_join(const ClusterState& state, const std::s
 
 std::vector<std::string> notes_on_shared_links(const JoinContact& peer, const Links& links) {
     std::vector<std::string> notes;
-    const std::string migration = datacenter_value(peer.info.datacenter, "migration", "network");
+    const std::string migration =
+        pve::datacenter_setting(peer.info.datacenter, "migration", "network");
     for (const auto& [number, link] : links) {
         if (!migration.empty() && address_in(migration, {link.address})) {
             notes.push_back(shared_link(number, "migrations"));

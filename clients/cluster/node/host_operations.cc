@@ -8,8 +8,9 @@
 
 #include "clients/cluster/formats/corosync_output.h"
 #include "clients/cluster/formats/lists.h"
-#include "clients/cluster/formats/node_names.h"
 #include "clients/cluster/formats/ssh_keys.h"
+#include "clients/pve/hosts_file.h"
+#include "clients/pve/text.h"
 
 namespace cfsgate::clients {
 namespace {
@@ -78,8 +79,12 @@ public:
     Product operator()(const RemoveFile& file) const { return call({"rm", "-f", "--", file.path}); }
     Product operator()(const SetHostName& set) const { return call({"hostname", set.name}); }
     Product operator()(const RenameInHostsFile& rename) const {
-        return call(rename_in_hosts(rename.from, rename.to));
+        const std::string before = CFSGATE_TRY(host_.read(pve::kHostsFile));
+        const std::string after =
+            pve::rename_in_hosts(before, rename.from, rename.to, rename.addresses);
+        return after == before ? Product() : write(pve::kHostsFile, after, 0644);
     }
+    Product operator()(const RenameRrdFiles& rename) const;
     Product operator()(const RevokeSshKey& revoke) const;
 
     Product operator()(const InstallKey& install) const {
@@ -136,8 +141,8 @@ public:
         return call({"cfsgate", "cluster", "delnode", delist.node, "--allow", "ha"});
     }
     Product operator()(const PurgeNode& purge) const {
-        return call(
-            {"cfsgate", "cluster", "remove", purge.node, "--allow", "guests", "--allow", "absent"});
+        return call({"cfsgate", "cluster", "remove", purge.node, "--allow", "guests", "--allow",
+                     "absent", "--allow", "ha"});
     }
     Product operator()(const RevokeJoinToken& revoke) const {
         return call({"cfsgate", "cluster", "invite", revoke.node, "--revoke"});
@@ -230,6 +235,24 @@ private:
 
     HostAccess& host_;
 };
+
+HostSteps::Product HostSteps::operator()(const RenameRrdFiles& rename) const {
+    std::vector<std::string> words{"ls", "-d", "--"};
+    const std::size_t first_path = words.size();
+    for (const char* const kind :
+         {"pve-node-9.0", "pve-storage-9.0", "pve2-node", "pve2-storage"}) {
+        const std::string directory = std::string("/var/lib/rrdcached/db/") + kind + "/";
+        words.insert(words.end(), {directory + rename.from, directory + rename.to});
+    }
+    // The exit code only says that some of the paths are missing.
+    const std::string listing = CFSGATE_TRY(host_.run(words)).output;
+    const auto existing = pve::split_words(listing);
+    for (std::size_t i = first_path; i < words.size(); i += 2) {
+        if (!contains(existing, words[i]) || contains(existing, words[i + 1])) continue;
+        CFSGATE_TRY(call({"mv", "-T", "--", words[i], words[i + 1]}));
+    }
+    return {};
+}
 
 HostSteps::Product HostSteps::operator()(const RevokeSshKey& revoke) const {
     constexpr int kHomeField = 6;

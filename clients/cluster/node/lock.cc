@@ -159,18 +159,28 @@ void start_unsignalled(Worker& worker, std::function<void()> work) {
     ::pthread_sigmask(SIG_SETMASK, &before, nullptr);
 }
 
-}  // namespace
+struct FileLock final : HeldLock {
+    UniqueFd file;
+};
 
-std::string lock_of_file(std::string path) {
-    std::replace_if(
-        path.begin(), path.end(), [](char letter) { return letter == '.' || letter == '/'; }, '_');
-    return "file-" + path;
+/// Proxmox VE creates the directory. Any user could put a symbolic link in its place on a host
+/// without Proxmox VE, where there is nothing to lock against.
+Result<std::unique_ptr<HeldLock>> lock_guest(const std::string& path) {
+    auto lock = std::make_unique<FileLock>();
+    struct stat directory {};
+    if (::lstat(path.substr(0, path.rfind('/')).c_str(), &directory) == 0 &&
+        S_ISDIR(directory.st_mode) && directory.st_uid == ::geteuid()) {
+        lock->file = CFSGATE_TRY(open_lock(path.c_str()));
+        CFSGATE_TRY(
+            wait_for([&] { return ::flock(lock->file.get(), LOCK_EX | LOCK_NB) == 0 ? 0 : errno; },
+                     EWOULDBLOCK, path, [&] { return "the Proxmox VE task that holds " + path; }));
+    }
+    return std::unique_ptr<HeldLock>(std::move(lock));
 }
 
+}  // namespace
+
 Result<std::unique_ptr<HeldLock>> lock_membership() {
-    struct FileLock final : HeldLock {
-        UniqueFd file;
-    };
     CFSGATE_TRY(make_directory(kRunDirectory, 0750));
     auto lock = std::make_unique<FileLock>();
     lock->file = CFSGATE_TRY(lock_file(kMembershipLock, kForMembership));
@@ -209,6 +219,7 @@ Result<ClusterLock> ClusterLock::take(const std::string& control, const std::str
 Result<std::unique_ptr<HeldLock>> ClusterLock::hold(const std::string& control,
                                                     const std::string& mount,
                                                     const std::string& name) {
+    if (name.starts_with('/')) return lock_guest(name);
     return std::unique_ptr<HeldLock>(
         std::make_unique<ClusterLock>(CFSGATE_TRY(take(control, mount, name))));
 }

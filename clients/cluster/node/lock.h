@@ -19,8 +19,6 @@ public:
 
 /// Held by all that change corosync.conf, also by the original's tools.
 inline constexpr const char* kConfigurationLock = "file-corosync_conf";
-/// The same for any other file of the tree.
-std::string lock_of_file(std::string path);
 
 /// Held by commands that make this host a member of a cluster, or take it out, from their first look to their end.
 /// Another lock than kConfigurationLock, which such a command leaves to those that it starts. Waits for others, and says
@@ -35,6 +33,7 @@ public:
     /// knows the holder. Errors: TimedOut, and what the system says.
     static Result<ClusterLock> take(const std::string& control, const std::string& mount,
                                     const std::string& name);
+    /// Also accepts the absolute path of a guest's lock file (pve::Lock::local) as `name`.
     static Result<std::unique_ptr<HeldLock>> hold(const std::string& control,
                                                   const std::string& mount,
                                                   const std::string& name);

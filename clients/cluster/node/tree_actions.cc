@@ -3,12 +3,12 @@
 
 #include <utility>
 
-#include "clients/cluster/formats/node_names.h"
 #include "clients/cluster/formats/ssh_keys.h"
 #include "clients/cluster/model/root_ssh.h"
+#include "clients/cluster/node/guest_files.h"
 #include "clients/cluster/node/lock.h"
-#include "clients/cluster/plans/keep_guests.h"
-#include "clients/cluster/plans/remove.h"
+#include "clients/pve/guest_import.h"
+#include "clients/pve/references.h"
 
 namespace cfsgate::clients {
 
@@ -50,7 +50,25 @@ Status TreeActions::operator()(const MoveTreeFile& move) const {
 }
 
 Status TreeActions::operator()(const MoveTreeDirectory& move) const {
-    return tree_.move_all(move.from, move.to);
+    // A task that holds a guest's lock would save its configuration under the old path.
+    for (const char* const folder : {pve::kVmDirectory, pve::kContainerDirectory}) {
+        const std::string from = move.from + "/" + folder + "/";
+        const std::string to = move.to + "/" + folder + "/";
+        for (const std::string& name :
+             CFSGATE_TRY(file_names_in(tree_, move.from + "/" + folder))) {
+            if (pve::lock_of(from + name).local.empty()) continue;
+            const auto lock = CFSGATE_TRY(lock_for(from + name));
+            CFSGATE_TRY(tree_.make_parents(move.to + "/" + folder));
+            CFSGATE_TRY(tree_.move(from + name, to + name));
+        }
+    }
+    // An idle LRM saves its status in the node's directory every five seconds.
+    constexpr int kAttempts = 3;
+    Status moved = tree_.move_all(move.from, move.to);
+    for (int attempt = 1; !moved && attempt < kAttempts; ++attempt) {
+        moved = tree_.move_all(move.from, move.to);
+    }
+    return moved;
 }
 
 Status TreeActions::operator()(const RemoveTreeDirectory& remove) const {
@@ -61,21 +79,15 @@ Status TreeActions::operator()(const KeepSnapshot& keep) const {
     return tree_.keep_snapshot(keep.name);
 }
 
-Status TreeActions::operator()(const ForgetNode& forget) const {
-    return change_file(forget.path, [&](const std::string& text) -> Result<std::string> {
-        return without_node(forget.path, text, forget.node);
+Status TreeActions::operator()(const EditReferences& change) const {
+    return change_file(change.path, [&](const std::string& text) -> Result<std::string> {
+        return CFSGATE_TRY(pve::edit_references(change.path, text, change.edit)).text;
     });
 }
 
-Status TreeActions::operator()(const RenameInFile& rename) const {
-    return change_file(rename.path, [&](const std::string& text) -> Result<std::string> {
-        return with_node_renamed(rename.path, text, rename.from, rename.to);
-    });
-}
-
-Status TreeActions::operator()(const ShareStorages& share) const {
-    return change_file(kStorageFile, [&](const std::string& text) {
-        return with_storages(share.node, share.own, text, share.names);
+Status TreeActions::operator()(const ImportEntries& entries) const {
+    return change_file(entries.path, [&](const std::string& text) {
+        return pve::merge_addition({entries.path, entries.text}, entries.node, text);
     });
 }
 
@@ -102,10 +114,15 @@ Status TreeActions::operator()(const PublishTreeKey& publish) const {
 Status TreeActions::operator()(const SignAuthority&) const { return keys_.sign_authority(); }
 Status TreeActions::operator()(const SignNode& sign) const { return keys_.sign_node(sign.names); }
 
+Result<std::unique_ptr<HeldLock>> TreeActions::lock_for(const std::string& path) const {
+    const pve::Lock lock = pve::lock_of(path);
+    return take_lock_(lock.local.empty() ? lock.cluster : lock.local);
+}
+
 Status TreeActions::change_file(
     const std::string& path,
     const std::function<Result<std::string>(const std::string&)>& change) const {
-    const auto lock = CFSGATE_TRY(take_lock_(lock_of_file(path)));
+    const auto lock = CFSGATE_TRY(lock_for(path));
     const std::string before = CFSGATE_TRY(tree_.read(path));
     const std::string after = CFSGATE_TRY(change(before));
     if (after == before) return {};

@@ -31,9 +31,8 @@ public:
     Status operator()(const MoveTreeDirectory&) const;
     Status operator()(const RemoveTreeDirectory&) const;
     Status operator()(const KeepSnapshot&) const;
-    Status operator()(const ForgetNode&) const;
-    Status operator()(const RenameInFile&) const;
-    Status operator()(const ShareStorages&) const;
+    Status operator()(const EditReferences&) const;
+    Status operator()(const ImportEntries&) const;
     Status operator()(const AuthorizeSshKey&) const;
     Status operator()(const RevokeSharedSshKey&) const;
     Status operator()(const MakeTreeKey&) const;
@@ -42,6 +41,8 @@ public:
     Status operator()(const SignNode&) const;
 
 private:
+    /// The lock under which Proxmox VE changes this file.
+    Result<std::unique_ptr<HeldLock>> lock_for(const std::string& path) const;
     /// Nobody else changes the file between reading and writing it, neither here nor on other nodes.
     Status change_file(const std::string& path,
                        const std::function<Result<std::string>(const std::string&)>& change) const;

@@ -45,7 +45,7 @@ public:
     Result<std::vector<Item>> list(const std::string& directory) const;
     /// Empty if the file is missing. A file that cannot be read now is never taken for a missing one.
     Result<std::string> read(const std::string& path) const;
-    /// A file that the daemon computes, such as .vmlist.
+    /// A file that is known to exist, or one that the daemon computes, such as .vmlist.
     Result<std::string> read_virtual(const std::string& name) const { return access_->get(name); }
 
     /// Makes the directories that it is in, where they are missing.
@@ -61,10 +61,10 @@ public:
     /// Keeps the tree as it is now under this name. One that is there stays: with a time in its name it is that of a
     /// call that was killed within the same second.
     Status keep_snapshot(const std::string& name) const;
-
-private:
+    /// Creates the directory and its parents, if they are missing.
     Status make_parents(const std::string& directory) const;
 
+private:
     std::shared_ptr<TreeAccess> access_;
 };
 

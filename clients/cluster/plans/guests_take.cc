@@ -1,82 +1,101 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "clients/cluster/plans/guests_take.h"
 
+#include <optional>
+#include <utility>
+
 #include "clients/cluster/plans/checks.h"
+#include "clients/cluster/plans/steps.h"
+#include "clients/pve/guest_recovery.h"
+#include "clients/pve/ha_config.h"
 #include "clients/text/output.h"
 
 namespace cfsgate::clients {
 namespace {
 
-Problem left_to_ha(const Guest& guest, const std::string& resource) {
-    return {"", "guest " + guest.id + " is managed by HA and is not moved",
-            "let HA recover it, or run 'ha-manager set " + resource +
-                " --state ignored' and repeat this command"};
+std::vector<Problem> problems_of_recovery(const ClusterState& state, const std::string& node,
+                                          const std::string& to) {
+    std::vector<Problem> problems = problems_of_change(state);
+    if (state.has_daemon() && !state.member && !state.configuration) {
+        problems.at(0).cure = "if " + node + " is its former name: cfsgate cluster rename-node " +
+                              node + " " + state.local.name;
+    }
+    if (node == state.local.name) {
+        problems.push_back(
+            {"", "cannot recover guests from this node itself", "specify the failed node"});
+    }
+    if (to != state.local.name && !state.is_online(to)) {
+        problems.push_back({"", to + " is not an online member", "choose another node"});
+    }
+    return problems;
+}
+
+Problem problem_of_fencing(const ClusterState& state, const std::string& node) {
+    if (state.is_online(node)) {
+        return {"", node + " is online, and may be running its guests",
+                "migrate them, or power " + node + " off"};
+    }
+    if (state.is_connected(node)) {
+        return {"", "corosync on " + node + " is still connected, so its guests may be running",
+                "power it off, and wait a few seconds until its links are down"};
+    }
+    return {"power",
+            "cannot verify that " + node +
+                " is powered off; a guest that runs on two nodes corrupts its disks",
+            "power it off, or disconnect it from all networks and storage"};
+}
+
+/// Adds the step that moves the guest, or returns why it is not moved.
+std::optional<Problem> recover_guest(const Guest& guest, const MoveTreeFile& move,
+                                     const std::string& to, const pve::Files& files, Plan& plan) {
+    const std::string subject = "guest " + guest.id;
+    const std::string resource =
+        pve::ha_resource_of(guest.id, pve::text_of(files, pve::kHaResourcesFile));
+    // The HA manager fails in every round if a configuration is not on the node that it expects.
+    if (!resource.empty()) {
+        return Problem{"", subject + " is managed by HA and is not moved",
+                       "let HA recover it, or run 'ha-manager set " + resource +
+                           " --state ignored' and repeat this command"};
+    }
+    const pve::RecoveryCheck check = pve::check_recovery(guest, to, files);
+    if (check.obstacles.empty()) {
+        plan.steps.push_back(committed(move));
+        if (!check.warnings.empty()) {
+            plan.warnings.push_back(subject + ": " + joined(check.warnings, "; "));
+        }
+        return {};
+    }
+    std::string cure = "restore it from a backup, or move it with 'cfsgate mv " + move.from + " " +
+                       move.to + "' and correct its configuration";
+    if (!check.other_replicas.empty()) {
+        cure =
+            "use --to for a node with its replica (" + joined(check.other_replicas) + "), " + cure;
+    }
+    return Problem{"", subject + " is not moved: " + joined(check.obstacles), cure};
 }
 
 }  // namespace
 
 Plan plan_guests_take(const ClusterState& state, const std::string& node, const std::string& to,
-                      const std::vector<Guest>& guests, const std::string& storages,
-                      const std::string& ha_resources) {
+                      const std::vector<Guest>& guests, const pve::Files& files) {
     Plan plan;
     plan.done = (to == state.local.name ? "this node" : to) + " has the guests of " + node;
-    plan.problems = problems_of_change(state);
-    if (node == state.local.name) {
-        plan.problems.push_back(
-            {"", "cannot recover guests from this node itself", "specify the failed node"});
-    }
-    if (to != state.local.name && !state.is_online(to)) {
-        plan.problems.push_back({"", to + " is not an online member", "choose another node"});
-    }
+    plan.problems = problems_of_recovery(state, node, to);
     if (!plan.problems.empty() || guests.empty()) return plan;
-    if (state.is_online(node)) {
-        plan.problems.push_back({"", node + " is online, and may be running its guests",
-                                 "migrate them, or power " + node + " off"});
-        return plan;
-    }
-    if (state.is_connected(node)) {
-        plan.problems.push_back(
-            {"", "corosync on " + node + " is still connected, so its guests may be running",
-             "power it off, and wait a few seconds until its links are down"});
-        return plan;
-    }
-    // A guest that runs twice destroys its disks.
-    plan.problems.push_back(
-        {"power",
-         "cannot verify that " + node +
-             " is powered off; a guest that runs on two nodes corrupts its disks",
-         "power it off, or disconnect it from all networks and storage"});
-    std::vector<Problem> managed;
-    std::vector<Guest> unmanaged;
+    plan.problems = {problem_of_fencing(state, node)};
+    if (plan.problems[0].name.empty()) return plan;
+    std::vector<Problem> reasons;
+    std::vector<Guest> left;
     for (const Guest& guest : guests) {
-        // The HA manager fails in every round if a configuration is not on the node that it expects.
-        if (const std::string resource = ha_resource_of(guest.id, ha_resources);
-            !resource.empty()) {
-            managed.push_back(left_to_ha(guest, resource));
-            plan.notes.push_back(managed.back().text + "; " + managed.back().cure);
-            continue;
-        }
-        unmanaged.push_back(guest);
-        const std::string name = guest.folder + "/" + guest.id + ".conf";
-        const auto local = local_storages_of(guest, storages);
-        if (!local.empty()) {
-            plan.notes.push_back(
-                "guest " + guest.id + " is not moved: it has local disks on " + node + " (" +
-                joined(local, ", ") +
-                "); use a replicated copy where there is one, or restore it from a backup");
-            continue;
-        }
-        const std::string from = "nodes/" + node + "/" + name;
-        plan.steps.push_back({MoveTreeFile{from, "nodes/" + to + "/" + name}, {}, true});
+        auto reason =
+            recover_guest(guest, {guest.path_on(node), guest.path_on(to)}, to, files, plan);
+        if (!reason) continue;
+        plan.notes.push_back(reason->text + "; " + reason->cure);
+        reasons.push_back(std::move(*reason));
+        left.push_back(guest);
     }
-    if (!managed.empty()) plan.done += ", except those that HA manages";
-    if (!plan.steps.empty()) return plan;
-    plan.problems = managed;
-    if (!unmanaged.empty()) {
-        const std::string which = managed.empty() ? "all guests of " : "all other guests of ";
-        plan.problems.push_back({"", which + node + " have local disks: " + ids_of(unmanaged),
-                                 "restore them from backups"});
-    }
+    if (!left.empty()) plan.done += ", except " + ids_of(left);
+    if (plan.steps.empty()) plan.problems = std::move(reasons);
     return plan;
 }
 

@@ -8,12 +8,12 @@
 #include "clients/cluster/formats/guests.h"
 #include "clients/cluster/model/cluster_state.h"
 #include "clients/cluster/model/plan.h"
+#include "clients/pve/file_table.h"
 
 namespace cfsgate::clients {
 
-/// `to`: the member that gets the guests. `ha_resources`: the text of ha/resources.cfg.
+/// `to`: the member that gets the guests. `files`: those of pve::referring_files().
 Plan plan_guests_take(const ClusterState& state, const std::string& node, const std::string& to,
-                      const std::vector<Guest>& guests, const std::string& storages,
-                      const std::string& ha_resources = "");
+                      const std::vector<Guest>& guests, const pve::Files& files);
 
 }  // namespace cfsgate::clients

@@ -252,6 +252,7 @@ Plan plan_join(const ClusterState& state, const JoinContact& peer, const NewMemb
     if (guests) {
         for (const Action& action : guests->actions) plan.steps.push_back({action, {}, true});
         plan.steps.push_back({RemoveFile{kSavedGuests}, {}, true});
+        append(plan.warnings, guests->warnings);
         append(plan.notes, guests->notes);
     }
     return plan;

@@ -3,9 +3,15 @@
 
 #include <algorithm>
 #include <optional>
+#include <utility>
 
 #include "clients/cluster/formats/lists.h"
-#include "clients/cluster/formats/section_text.h"
+#include "clients/pve/datacenter.h"
+#include "clients/pve/firewall.h"
+#include "clients/pve/guest_import.h"
+#include "clients/pve/guest_resources.h"
+#include "clients/pve/storage_config.h"
+#include "clients/pve/vzdump_cron.h"
 #include "clients/text/json_fields.h"
 #include "clients/text/output.h"
 #include "store/base/base64.h"
@@ -17,45 +23,100 @@ namespace {
 
 using nlohmann::json;
 
-constexpr std::string_view kNodesKey = "nodes";
-
-/// Of two sections with one name, Proxmox VE uses the last.
-TextSection* find_storage(std::vector<TextSection>& sections, const std::string& name) {
-    const auto found =
-        std::find_if(sections.rbegin(), sections.rend(),
-                     [&](const TextSection& one) { return !one.type.empty() && one.name == name; });
-    return found == sections.rend() ? nullptr : &*found;
-}
-
-/// Without comments, and without the nodes for which it is.
-std::set<std::string> meaning_of(const TextSection& section) {
-    std::set<std::string> meaning{section.type};
-    for (const std::string& line : section.lines) {
-        if (line.empty()) break;
-        const KeyValue pair = key_value_in(line);
-        if (!pair.key.empty() && pair.key != kNodesKey) meaning.insert(pair.key + " " + pair.value);
-    }
-    return meaning;
-}
-
-void limit_to(TextSection& section, const std::string& nodes) {
-    std::erase_if(section.lines,
-                  [](const std::string& line) { return key_value_in(line).key == kNodesKey; });
-    section.lines.insert(section.lines.begin() + 1, "\tnodes " + nodes);
-}
-
 /// The VMID in a volume's name is its owner: destroying the cluster's guest could delete it.
 Problem cannot_renumber(const Guest& guest, const std::vector<std::string>& volumes) {
-    const std::string restore = guest.folder == "lxc" ? "pct restore" : "qmrestore";
+    const std::string restore = guest.is_container() ? "pct restore" : "qmrestore";
     return {"",
             "the cluster already uses VMID " + guest.id + ", and --renumber cannot change the " +
                 "VMID of a guest that has volumes: " + joined(volumes),
             "back up the guest (vzdump), restore it under a VMID that is free here and in the "
             "cluster (" +
-                restore + "), destroy the original, then join again"};
+                restore + "), destroy the old guest, then join again"};
+}
+
+/// The VMID of each guest that can be imported, by its current one.
+std::map<std::string, std::string> assign_vmids(const OwnGuests& own, const GuestWorld& cluster,
+                                                TakenIds taken, KeptGuests& kept) {
+    std::map<std::string, std::string> vmids;
+    std::set<std::uint64_t> used = cluster.ids;
+    for (const Guest& guest : own.guests) used.insert(parse_number(guest.id).value_or(0));
+    std::vector<std::string> conflicts;
+    for (const Guest& guest : own.guests) {
+        if (!cluster.ids.contains(parse_number(guest.id).value_or(0))) {
+            vmids[guest.id] = guest.id;
+            continue;
+        }
+        if (const auto volumes = pve::owned_volumes(guest); !volumes.empty()) {
+            kept.problems.push_back(cannot_renumber(guest, volumes));
+            continue;
+        }
+        const auto free = pve::next_free_vmid(used, pve::vmid_range(cluster.datacenter));
+        if (taken == TakenIds::Refuse || !free) {
+            conflicts.push_back(guest.id);
+            continue;
+        }
+        used.insert(*free);
+        const std::string& vmid = vmids[guest.id] = std::to_string(*free);
+        kept.notes.push_back("guest " + guest.id + " now has VMID " + vmid);
+        if (!guest.runs) continue;
+        kept.problems.push_back({"running",
+                                 "guest " + guest.id + " is running; as VMID " + vmid +
+                                     " it would appear stopped and could be started twice",
+                                 "shut it down first"});
+    }
+    if (!conflicts.empty()) {
+        kept.problems.push_back({"", "the cluster already uses these VMIDs: " + joined(conflicts),
+                                 taken == TakenIds::Refuse
+                                     ? "assign new VMIDs to this host's guests: --renumber"
+                                     : "extend the next-id range in the cluster's datacenter.cfg"});
+    }
+    return vmids;
+}
+
+void import_dependencies(const std::string& node, pve::GuestImport import, KeptGuests& kept) {
+    for (pve::Addition& addition : import.additions) {
+        kept.actions.emplace_back(
+            ImportEntries{std::move(addition.path), std::move(addition.text), node});
+    }
+    for (const std::string& conflict : import.conflicts) {
+        kept.problems.push_back({"", conflict,
+                                 "correct storage.cfg so that both definitions match, or rename "
+                                 "the storage on this host, in storage.cfg and in its guests"});
+    }
+    if (!import.missing.empty()) {
+        kept.problems.push_back({"dependencies",
+                                 "joining discards definitions that this host's guests need: " +
+                                     joined(import.missing, "; "),
+                                 "create them in the cluster first, then override this check"});
+    }
+    append(kept.warnings, std::move(import.warnings));
+}
+
+json encode_texts(const auto& texts) {
+    json encoded = json::object();
+    for (const auto& [key, text] : texts) encoded[key] = encode_base64(text);
+    return encoded;
+}
+
+Status decode_texts(const json& encoded, auto& texts) {
+    for (const auto& [key, value] : encoded.items()) {
+        texts[key] = CFSGATE_TRY(decode_base64(text_field(encoded, {key.c_str()})));
+    }
+    return {};
 }
 
 }  // namespace
+
+Result<OwnGuests> with_dependencies(
+    std::vector<Guest> guests, const std::function<Result<std::string>(const std::string&)>& read) {
+    OwnGuests own{std::move(guests), ""};
+    own.storages = CFSGATE_TRY(read(pve::kStorageFile));
+    for (const std::string& path : pve::files_for_import(own.storages)) {
+        std::string text = CFSGATE_TRY(read(path));
+        if (!text.empty()) own.files[path] = std::move(text);
+    }
+    return own;
+}
 
 std::string saved_text(const OwnGuests& own) {
     json guests = json::array();
@@ -65,17 +126,18 @@ std::string saved_text(const OwnGuests& own) {
                           {"configuration", encode_base64(guest.configuration)},
                           {"firewall", encode_base64(guest.firewall)}});
     }
-    json rules = json::object();
-    for (const auto& [id, text] : own.rules) rules[id] = encode_base64(text);
     return json{{"guests", std::move(guests)},
                 {"storages", encode_base64(own.storages)},
-                {"rules", std::move(rules)}}
-        .dump();
+                {"rules", encode_texts(own.rules)},
+                {"files", encode_texts(own.files)}}
+        .dump(-1, ' ', false, json::error_handler_t::replace);
 }
 
 Result<OwnGuests> read_own_guests(std::string_view text) {
     const json saved = json::parse(text, nullptr, false);
-    if (!saved.is_object()) return fail(Errno::Invalid, "no guests of an interrupted join");
+    if (!saved.is_object()) {
+        return fail(Errno::Invalid, "cannot parse the guests saved by an interrupted join");
+    }
     OwnGuests own;
     own.storages = CFSGATE_TRY(decode_base64(text_field(saved, {"storages"})));
     for (const json& one : list_field(saved, {"guests"})) {
@@ -86,118 +148,50 @@ Result<OwnGuests> read_own_guests(std::string_view text) {
         guest.firewall = CFSGATE_TRY(decode_base64(text_field(one, {"firewall"})));
         own.guests.push_back(std::move(guest));
     }
-    const json& rules = field(saved, {"rules"});
-    for (const auto& [id, encoded] : rules.items())
-        own.rules[id] = CFSGATE_TRY(decode_base64(text_field(rules, {id.c_str()})));
+    CFSGATE_TRY(decode_texts(field(saved, {"rules"}), own.rules));
+    CFSGATE_TRY(decode_texts(field(saved, {"files"}), own.files));
     return own;
 }
 
 void leave_missing(OwnGuests& own, const std::vector<Guest>& there) {
-    std::erase_if(own.guests, [&](const Guest& one) {
-        auto found = std::find_if(there.begin(), there.end(),
-                                  [&](const Guest& other) { return other.id == one.id; });
-        if (found == there.end()) {  // it may have got another id
-            found = std::find_if(there.begin(), there.end(), [&](const Guest& other) {
-                return other.configuration == one.configuration;
-            });
+    const auto imported = std::erase_if(own.guests, [&](const Guest& one) {
+        auto found = std::ranges::find(there, one.id, &Guest::id);
+        // It may have been renumbered.
+        if (found == there.end()) {
+            found = std::ranges::find(there, one.configuration, &Guest::configuration);
         }
         if (found == there.end()) return false;
-        // Rules that are there may have been changed since.
+        // Existing rules may have been changed since.
         if (found->firewall.empty() && !one.firewall.empty()) own.rules[found->id] = one.firewall;
         return true;
     });
-}
-
-Result<std::string> with_storages(const std::string& node, const std::string& own,
-                                  const std::string& cluster,
-                                  const std::vector<std::string>& names) {
-    std::vector<TextSection> ours = read_sections(own);
-    std::vector<TextSection> theirs = read_sections(cluster);
-    bool is_changed = false;
-    for (const std::string& name : names) {
-        TextSection* const here = find_storage(ours, name);
-        if (here == nullptr) continue;  // such as `local`, which needs no section
-        TextSection* const there = find_storage(theirs, name);
-        if (there == nullptr) {
-            limit_to(*here, node);
-            here->lines.resize(here->end());
-            end_last_section(theirs);
-            theirs.push_back(*here);
-            end_last_section(theirs);
-            is_changed = true;
-            continue;
-        }
-        if (meaning_of(*here) != meaning_of(*there)) {
-            return fail(Errno::Exists, "the storage " + name + " is another one in the cluster");
-        }
-        const std::string nodes = there->value(kNodesKey);
-        if (nodes.empty() || contains(list_items(nodes), node)) continue;
-        limit_to(*there, nodes + "," + node);
-        is_changed = true;
-    }
-    return is_changed ? to_text(theirs) : cluster;
+    // Backup jobs are imported before the first guest.
+    if (imported == 0) return;
+    own.files.erase(pve::kJobsFile);
+    own.files.erase(pve::kCronFile);
 }
 
 KeptGuests keep_guests(const std::string& node, const OwnGuests& own, const GuestWorld& cluster,
                        TakenIds taken) {
     KeptGuests kept;
     kept.own = saved_text(own);
-    std::set<std::uint64_t> ids = cluster.ids;
-    for (const Guest& guest : own.guests) ids.insert(parse_number(guest.id).value_or(0));
-    std::set<std::string> storages;
-    std::string in_the_way;
-    for (const auto& [id, rules] : own.rules)
-        kept.actions.emplace_back(WriteTreeFile{firewall_file_of(id), rules});
-    for (const Guest& guest : own.guests) {
-        std::string id = guest.id;
-        if (cluster.ids.contains(parse_number(id).value_or(0))) {
-            if (const auto volumes = volumes_of(guest); !volumes.empty()) {
-                kept.problems.push_back(cannot_renumber(guest, volumes));
-                continue;
-            }
-            const auto free = next_free_id(ids, id_range_in(cluster.datacenter));
-            if (taken == TakenIds::Refuse || !free) {
-                in_the_way += (in_the_way.empty() ? "" : ", ") + id;
-                continue;
-            }
-            ids.insert(*free);
-            id = std::to_string(*free);
-            kept.notes.push_back("guest " + guest.id + " is guest " + id + " now");
-            if (guest.runs) {
-                kept.problems.push_back(
-                    {"running",
-                     "guest " + guest.id + " runs, and would be guest " + id +
-                         ", which seems to be off: started once more it destroys its disks",
-                     "stop it before"});
-            }
-        }
-        // This is refused if a guest of another node has got the id meanwhile. So it comes before the rules: those
-        // would replace the other guest's.
-        kept.actions.emplace_back(WriteTreeFile{
-            "nodes/" + node + "/" + guest.folder + "/" + id + ".conf", guest.configuration});
-        if (!guest.firewall.empty())
-            kept.actions.emplace_back(WriteTreeFile{firewall_file_of(id), guest.firewall});
-        for (std::string& name : storages_of(guest)) storages.insert(std::move(name));
+    const auto vmids = assign_vmids(own, cluster, taken, kept);
+    std::vector<Guest> guests = own.guests;
+    std::erase_if(guests, [&](const Guest& guest) { return !vmids.contains(guest.id); });
+    pve::Files files = own.files;
+    files[pve::kStorageFile] = own.storages;
+    import_dependencies(node, pve::plan_guest_import(node, guests, vmids, files, cluster.storages),
+                        kept);
+    for (const auto& [vmid, rules] : own.rules) {
+        kept.actions.emplace_back(WriteTreeFile{pve::firewall_file_of(vmid), rules});
     }
-    if (!in_the_way.empty()) {
-        kept.problems.push_back({"", "the cluster has guests with these ids already: " + in_the_way,
-                                 "give those of this host new ids: --renumber"});
-    }
-    const bool has_rules = std::any_of(own.guests.begin(), own.guests.end(),
-                                       [](const Guest& guest) { return !guest.firewall.empty(); });
-    if (has_rules) {
-        kept.notes.emplace_back(
-            "groups and aliases of this host's firewall/cluster.fw stay behind; rules of its "
-            "guests may need them");
-    }
-    const std::vector<std::string> names(storages.begin(), storages.end());
-    const auto shared = with_storages(node, own.storages, cluster.storages, names);
-    if (!shared) {
-        kept.problems.push_back(
-            {"", shared.error().detail,
-             "give it another name on this host, in storage.cfg and in its guests"});
-    } else if (*shared != cluster.storages) {
-        kept.actions.emplace_back(ShareStorages{node, own.storages, names});
+    for (Guest& guest : guests) {
+        guest.id = vmids.at(guest.id);
+        // This fails if another node has taken the VMID in the meantime, so it precedes the
+        // firewall rules, which would replace those of the other guest.
+        kept.actions.emplace_back(WriteTreeFile{guest.path_on(node), guest.configuration});
+        if (guest.firewall.empty()) continue;
+        kept.actions.emplace_back(WriteTreeFile{pve::firewall_file_of(guest.id), guest.firewall});
     }
     return kept;
 }

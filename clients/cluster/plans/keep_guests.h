@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-// The guests of a host that joins a cluster, and the storages with their disks. No I/O.
+// Plans how the guests of a joining host get into the cluster, with what they need. No I/O.
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <set>
 #include <string>
@@ -11,6 +12,7 @@
 
 #include "clients/cluster/formats/guests.h"
 #include "clients/cluster/model/plan.h"
+#include "clients/pve/file_table.h"
 #include "store/base/result.h"
 
 namespace cfsgate::clients {
@@ -28,31 +30,30 @@ enum class TakenIds : std::uint8_t { Refuse, Renumber };
 struct OwnGuests {
     std::vector<Guest> guests;
     std::string storages;  ///< the text of its storage.cfg
-    /// Firewall rules of guests that an interrupted join has brought without them, by their ids in the cluster.
+    /// Firewall rules that an interrupted join has not written, by the VMIDs in the cluster.
     std::map<std::string, std::string> rules = {};
+    pve::Files files = {};  ///< those of pve::files_for_import(), including credentials
 };
-/// Leaves of what an interrupted join has saved only what the cluster lacks. `there`: the guests of this node in the
-/// cluster's tree.
+
+/// Adds the files that the guests depend on. `read` returns an empty text for a missing file.
+Result<OwnGuests> with_dependencies(
+    std::vector<Guest> guests, const std::function<Result<std::string>(const std::string&)>& read);
+/// Drops what an interrupted join has already imported. `there`: this node's guests in the cluster.
 void leave_missing(OwnGuests& own, const std::vector<Guest>& there);
-/// For a file that outlives an interrupted join, when the host's own tree is gone already.
+/// For a file that outlives an interrupted join, which may have replaced the host's own store.
 std::string saved_text(const OwnGuests& own);
 /// Errors: Invalid.
 Result<OwnGuests> read_own_guests(std::string_view text);
 
 struct KeptGuests {
-    std::vector<Action> actions;  ///< once this node has the cluster's tree
+    std::vector<Action> actions;  ///< to run once this node is in sync with the cluster
     std::vector<Problem> problems;
+    std::vector<std::string> warnings;
     std::vector<std::string> notes;
-    std::string own;  ///< saved_text() of what they come from
+    std::string own;  ///< saved_text() of the host's guests
 };
 
-/// The storages that its guests use come along, for this node alone, unless the cluster has the same ones.
 KeptGuests keep_guests(const std::string& node, const OwnGuests& own, const GuestWorld& cluster,
                        TakenIds taken);
-/// The cluster's storage.cfg with these storages of the host. `own`: the host's storage.cfg. Errors: Exists, where
-/// the cluster has another one of the same name.
-Result<std::string> with_storages(const std::string& node, const std::string& own,
-                                  const std::string& cluster,
-                                  const std::vector<std::string>& names);
 
 }  // namespace cfsgate::clients

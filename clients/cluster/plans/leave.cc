@@ -3,13 +3,13 @@
 
 #include <vector>
 
-#include "clients/cluster/formats/guests.h"
 #include "clients/cluster/formats/lists.h"
 #include "clients/cluster/model/qdevice_rules.h"
 #include "clients/cluster/plans/checks.h"
 #include "clients/cluster/plans/rekey.h"
 #include "clients/cluster/plans/steps.h"
 #include "clients/corosync_settings.h"
+#include "clients/pve/storage_config.h"
 #include "store/base/default_paths.h"
 
 namespace cfsgate::clients {
@@ -31,7 +31,7 @@ const char* const kSecretsNote =
 /// Locks on a shared storage do not reach from one cluster to another.
 std::vector<Problem> problems_of_storages(const ClusterState& state, const std::string& storages) {
     std::vector<Problem> problems;
-    for (const std::string& name : shared_storages_of(state.local.name, storages)) {
+    for (const std::string& name : pve::shared_storages_of(state.local.name, storages)) {
         problems.push_back(
             {"storage:" + name,
              "the storage " + name +

@@ -2,117 +2,23 @@
 #include "clients/cluster/plans/remove.h"
 
 #include <algorithm>
-#include <array>
-#include <span>
 #include <utility>
 
 #include "clients/cluster/formats/lists.h"
-#include "clients/cluster/formats/section_text.h"
 #include "clients/cluster/model/effects.h"
 #include "clients/cluster/plans/checks.h"
 #include "clients/cluster/plans/qdevice.h"
+#include "clients/cluster/plans/reference_checks.h"
 #include "clients/cluster/plans/rekey.h"
 #include "clients/cluster/plans/steps.h"
+#include "clients/pve/ha_config.h"
 #include "clients/text/output.h"
 
 namespace cfsgate::clients {
 namespace {
 
-/// A snapshot's name has 64 letters at most.
+/// A snapshot's name has at most 64 characters.
 constexpr std::size_t kNodesInSnapshotMax = 37;
-constexpr const char* kAuthorizedKeys = "priv/authorized_keys";
-/// Files of sections that can name a node, and by which key. A list loses the node; a section that is left
-/// without any, or is about this node alone, goes.
-struct NamingFile {
-    const char* path;
-    std::array<const char*, 2> keys;
-};
-constexpr std::array kNamingFiles{
-    NamingFile{"storage.cfg", {"nodes"}},
-    NamingFile{"ha/groups.cfg", {"nodes"}},
-    NamingFile{"ha/rules.cfg", {"nodes"}},
-    NamingFile{"jobs.cfg", {"node"}},
-    NamingFile{"replication.cfg", {"target", "source"}},
-};
-
-/// Items of a list can have a priority behind a colon.
-std::string without_item(const std::string& list, std::string_view node) {
-    std::vector<std::string> items = list_items(list);
-    const auto removed = std::erase_if(
-        items, [&](const std::string& item) { return item.substr(0, item.find(':')) == node; });
-    return removed == 0 ? list : joined(items, ",");
-}
-
-/// Nothing if the section is about this node alone.
-std::optional<TextSection> without_node(TextSection section, const NamingFile& file,
-                                        const std::string& node) {
-    for (std::string& line : section.lines) {
-        if (line.empty()) break;
-        const KeyValue pair = key_value_in(line);
-        const bool names = std::any_of(file.keys.begin(), file.keys.end(), [&](const char* key) {
-            return key != nullptr && pair.key == key;
-        });
-        if (!names) continue;
-        const std::string left = without_item(pair.value, node);
-        if (left == pair.value) continue;
-        if (left.empty()) return {};
-        line = "\t" + pair.key + " " + left;
-    }
-    return section;
-}
-
-std::string sections_without_node(const std::string& text, const NamingFile& file,
-                                  const std::string& node) {
-    const std::vector<TextSection> sections = split_at_headers(text);
-    // The first holds the lines before any header.
-    std::vector<TextSection> left{sections.front()};
-    for (const TextSection& section : std::span(sections).subspan(1)) {
-        if (auto kept = without_node(section, file, node)) {
-            left.push_back(std::move(*kept));
-            continue;
-        }
-        // Its empty line may also end the previous section, and comments after that line describe
-        // the next one.
-        if (section.end() == section.lines.size()) continue;
-        end_last_section(left);
-        for (const std::string& line : std::span(section.lines).subspan(section.end())) {
-            if (!line.empty()) left.back().lines.push_back(line);
-        }
-    }
-    const std::string result = to_text(left);
-    return result == to_text(sections) ? text : result;
-}
-
-std::string without_key_of(const std::string& text, const std::string& node) {
-    std::string left;
-    for (std::size_t at = 0; at < text.size();) {
-        const std::size_t end = std::min(text.find('\n', at), text.size() - 1) + 1;
-        const std::string line = text.substr(at, end - at);
-        at = end;
-        const std::string_view words(line.data(), line.find_last_not_of(" \n") + 1);
-        if (!words.ends_with(" root@" + node)) left += line;
-    }
-    return left;
-}
-
-}  // namespace
-
-std::vector<std::string> files_that_name_nodes() {
-    std::vector<std::string> paths{kAuthorizedKeys};
-    for (const NamingFile& file : kNamingFiles) paths.emplace_back(file.path);
-    return paths;
-}
-
-std::string without_node(const std::string& path, const std::string& text,
-                         const std::string& node) {
-    if (path == kAuthorizedKeys) return without_key_of(text, node);
-    for (const NamingFile& file : kNamingFiles) {
-        if (path == file.path) return sections_without_node(text, file, node);
-    }
-    return text;
-}
-
-namespace {
 
 std::vector<Problem> problems_of_removal(const ClusterState& state,
                                          const std::vector<std::string>& nodes) {
@@ -130,25 +36,57 @@ std::vector<Problem> problems_of_removal(const ClusterState& state,
     return problems;
 }
 
-std::vector<Problem> problems_of_guests(const Traces& traces) {
+std::vector<Problem> problems_of_guests(const std::string& node, const Traces& traces) {
     std::vector<Problem> problems;
-    for (const auto& [node, guests] : traces.guests) {
-        if (guests.empty()) continue;
+    const auto guests = traces.guests.find(node);
+    if (guests != traces.guests.end() && !guests->second.empty()) {
         problems.push_back({"guests",
                             "the configurations of these guests of " + node +
-                                " would be deleted: " + ids_of(guests),
+                                " would be deleted: " + ids_of(guests->second),
                             "move them first: cfsgate guests recover " + node});
+    }
+    const auto services =
+        pve::ha_services_on(node, pve::text_of(traces.files, pve::kHaManagerFile));
+    if (!services) {
+        problems.push_back({"ha", services.error().detail, "check 'ha-manager status'"});
+    } else if (!services->empty()) {
+        problems.push_back(
+            {"ha", "the HA manager still has services on " + node + ": " + joined(*services),
+             "wait until HA has recovered them, or run 'ha-manager remove SERVICE'"});
     }
     return problems;
 }
 
-std::vector<Step> steps_to_forget(const std::vector<std::string>& nodes, const Traces& traces) {
+/// Adds the problems and warnings to the plan, and returns the steps.
+std::vector<Step> steps_to_forget(const std::vector<std::string>& nodes, const Traces& traces,
+                                  Plan& plan) {
+    pve::Files files = traces.files;
+    // Keys are revoked by value, because cloned hosts share them.
+    files.erase(pve::kAuthorizedKeysFile);
+    const pve::NodeRemoval removal =
+        pve::plan_node_removal({nodes.begin(), nodes.end()}, files, traces.guests);
     std::vector<Step> steps;
-    for (const auto& [path, text] : traces.files) {
-        for (const std::string& node : nodes) {
-            if (clients::without_node(path, text, node) == text) continue;
-            steps.push_back({ForgetNode{path, node}, {}, true});
-        }
+    for (const std::string& path : removal.obsolete_files) {
+        steps.push_back(committed(RemoveTreeFile{path}));
+    }
+    for (const pve::FileEdit& edit : removal.edits) {
+        steps.push_back(committed(EditReferences{edit.path, edit.edit}));
+    }
+    for (const std::string& error : removal.errors) {
+        plan.problems.push_back(problem_of_unclear_file(error));
+    }
+    append(plan.problems, problems_of_sdn_lock(files, steps));
+    if (!removal.deleted.empty()) {
+        plan.warnings.push_back("these entries are deleted: " + joined(removal.deleted, "; "));
+    }
+    if (!removal.remaining.empty()) {
+        plan.warnings.push_back(
+            "these references are still in use or cannot be edited, and are left for you to "
+            "remove: " +
+            joined(removal.remaining, "; "));
+    }
+    if (!removal.remaining.empty() || !removal.errors.empty()) {
+        plan.done += ", but some references remain";
     }
     return steps;
 }
@@ -191,7 +129,7 @@ Plan plan_remove(const ClusterState& state, const std::vector<std::string>& node
     plan.done = "the cluster no longer contains " + joined(nodes);
     plan.problems = problems_of_removal(state, nodes);
     if (!plan.problems.empty()) return plan;
-    plan.problems = problems_of_guests(traces);
+    for (const std::string& node : nodes) append(plan.problems, problems_of_guests(node, traces));
     std::vector<std::string> listed;
     for (const ListedNode& member : state.members()) {
         const bool goes = std::find(nodes.begin(), nodes.end(), member.name) != nodes.end();
@@ -202,7 +140,7 @@ Plan plan_remove(const ClusterState& state, const std::vector<std::string>& node
         plan.problems.push_back({"", text.error().detail, "cfsgate cluster nodes"});
         return plan;
     }
-    std::vector<Step> forget = steps_to_forget(nodes, traces);
+    std::vector<Step> forget = steps_to_forget(nodes, traces, plan);
     if (listed.empty() && forget.empty() && traces.directories.empty()) return plan;
     const std::string snapshot =
         timestamped(state, "removal-of-" + joined(nodes, "-").substr(0, kNodesInSnapshotMax) + "-");
@@ -212,12 +150,12 @@ Plan plan_remove(const ClusterState& state, const std::vector<std::string>& node
     append(plan.steps, std::move(forget));
     if (new_key) {
         append(plan.problems, problems_of_rekey(state, nodes));
-        plan.warnings = {kWarningOfNewKeys};
+        plan.warnings.emplace_back(kWarningOfNewKeys);
         plan.without_ssh =
             "remove the node with --keep-keys, and run 'cfsgate cluster rekey' later";
         append(plan.steps, steps_to_new_keys(state, nodes, *new_key));
     }
-    // Last, since they say to the next call that this one was not done.
+    // Last, because they show a later call that this one was interrupted.
     for (const std::string& node : traces.directories) {
         plan.steps.push_back({RemoveTreeDirectory{"nodes/" + node}, {}, true});
     }

@@ -5,8 +5,9 @@
 #include <set>
 #include <vector>
 
+#include "clients/cluster/formats/guests.h"
 #include "clients/cluster/model/tree_keys.h"
-#include "clients/cluster/plans/remove.h"
+#include "clients/pve/node_removal.h"
 
 namespace cfsgate::clients {
 namespace {
@@ -34,26 +35,49 @@ Entry* entry_at(store::SavedTree& tree, const std::string& path) {
     return found == tree.entries.end() ? nullptr : &*found;
 }
 
-/// The names of the other nodes, whose directories go.
-std::vector<std::string> remove_others(store::SavedTree& tree, const std::string& node) {
+std::vector<std::string> node_directories(const store::SavedTree& tree) {
     std::vector<std::string> names;
     const auto nodes = store::resolve(tree, "nodes");
     if (!nodes) return names;
-    std::vector<InodeNumber> others;
-    for (const Entry* entry : store::children_of(tree, *nodes)) {
-        if (entry->inode.name == node) continue;
-        names.push_back(entry->inode.name);
-        others.push_back(entry->inode.number);
-    }
-    for (const InodeNumber other : others) remove_entry(tree, other);
+    for (const Entry* entry : store::children_of(tree, *nodes)) names.push_back(entry->inode.name);
     return names;
+}
+
+void remove_path(store::SavedTree& tree, const std::string& path) {
+    if (const Entry* entry = entry_at(tree, path)) remove_entry(tree, entry->inode.number);
+}
+
+void remove_others(store::SavedTree& tree, const std::string& node) {
+    for (const std::string& name : node_directories(tree)) {
+        if (name != node) remove_path(tree, "nodes/" + name);
+    }
+}
+
+void remove_references(store::SavedTree& tree, const std::string& node) {
+    pve::NameSet others;
+    pve::GuestsByNode guests;
+    for (const std::string& name : node_directories(tree)) {
+        guests[name] = guests_in(tree, name);
+        if (name != node) others.insert(name);
+    }
+    pve::Files files;
+    for (const std::string& path : pve::referring_files(node)) files[path] = text_in(tree, path);
+    const pve::NodeRemoval removal = pve::plan_node_removal(others, files, guests);
+    for (const pve::FileEdit& edit : removal.edits) {
+        Entry* const entry = entry_at(tree, edit.path);
+        entry->content = removal.result.at(edit.path);
+        entry->inode.size = static_cast<std::uint32_t>(entry->content.size());
+        entry->inode.version = tree.head.version;
+    }
+    for (const std::string& path : removal.obsolete_files) remove_path(tree, path);
 }
 
 }  // namespace
 
 void separate_tree(store::SavedTree& tree, const std::string& node) {
     tree.head.version = Version(tree.head.version.value() + 1);
-    const std::vector<std::string> others = remove_others(tree, node);
+    remove_references(tree, node);
+    remove_others(tree, node);
     for (const std::string& path :
          {std::string("corosync.conf"), std::string("cluster-id"), std::string("priv/lock"),
           std::string("ha/manager_status"), std::string("authkey.pub.old"),
@@ -61,17 +85,7 @@ void separate_tree(store::SavedTree& tree, const std::string& node) {
           std::string(tree_keys::kWebSecret), std::string(tree_keys::kAuthorityKey),
           std::string(tree_keys::kAuthority), std::string(tree_keys::kSerial),
           tree_keys::node_key(node), tree_keys::node_certificate(node)}) {
-        if (const Entry* entry = entry_at(tree, path)) remove_entry(tree, entry->inode.number);
-    }
-    for (const std::string& path : files_that_name_nodes()) {
-        Entry* const entry = entry_at(tree, path);
-        if (entry == nullptr || entry->inode.is_directory()) continue;
-        std::string text = entry->content;
-        for (const std::string& other : others) text = without_node(path, text, other);
-        if (text == entry->content) continue;
-        entry->inode.size = static_cast<std::uint32_t>(text.size());
-        entry->inode.version = tree.head.version;
-        entry->content = std::move(text);
+        remove_path(tree, path);
     }
 }
 

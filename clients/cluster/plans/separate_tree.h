@@ -8,9 +8,9 @@
 
 namespace cfsgate::clients {
 
-/// Leaves what the node needs alone: its guests, storages, users and settings. The other nodes' directories, the
-/// keys and certificates of the cluster and its corosync.conf go, and so do the names of other nodes in the files that
-/// list some.
+/// Keeps the node's guests, storages, users and settings. Deletes the other nodes' directories, the
+/// references to them and their guests, and the cluster's keys, certificates and corosync.conf. A
+/// file that cannot be edited safely keeps its references, which are harmless on a standalone host.
 void separate_tree(store::SavedTree& tree, const std::string& node);
 
 }  // namespace cfsgate::clients

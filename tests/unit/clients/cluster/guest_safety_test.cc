@@ -17,8 +17,8 @@ using testing::HasSubstr;
 /// Takes VM 100 and container 101 from node3.
 Plan take_with_ha(const std::string& resources) {
     const std::vector<Guest> guests{{"100", "qemu-server", ""}, {"101", "lxc", ""}};
-    return plan_guests_take(member(make_configuration(cluster())), "node3", "node1", guests, "",
-                            resources);
+    return plan_guests_take(member(make_configuration(cluster())), "node3", "node1", guests,
+                            {{"ha/resources.cfg", resources}});
 }
 
 TEST(GuestsTakeWithHa, LeavesAManagedGuestAndSaysSo) {

@@ -17,6 +17,8 @@
 #include "clients/cluster/plans/rotate_ca.h"
 #include "clients/cluster/plans/separate_tree.h"
 #include "clients/cluster/plans/updatecerts.h"
+#include "clients/pve/datacenter.h"
+#include "clients/pve/storage_config.h"
 #include "store/base/base64.h"
 #include "tests/unit/clients/cluster/hosts.h"
 #include "tests/unit/clients/recorded.h"
@@ -285,46 +287,43 @@ constexpr const char* kStorages =
     "p\n\ndir: nas\n\tpath /mnt/nas\n\tshared 1\n";
 
 TEST(PlanGuestsTake, GuestsWithDisksOnTheDeadNodeStay) {
-    Plan plan =
-        plan_guests_take(survivor(), "node3", "node1", {kOnSharedDisk, kOnOwnDisk}, kStorages);
+    Plan plan = plan_guests_take(survivor(), "node3", "node1", {kOnSharedDisk, kOnOwnDisk},
+                                 {{"storage.cfg", kStorages}});
     EXPECT_EQ(problems(plan), Texts{"power"});
     plan.problems.clear();
     EXPECT_EQ(steps(plan),
               Texts{"move nodes/node3/qemu-server/100.conf to nodes/node1/qemu-server/100.conf"});
     ASSERT_EQ(plan.notes.size(), 1U);
-    EXPECT_NE(plan.notes[0].find("guest 101 is not moved: it has local disks on node3 (local-lvm)"),
-              std::string::npos);
+    EXPECT_NE(
+        plan.notes[0].find("guest 101 is not moved: rootfs (local-lvm:vm-101-disk-0) is on local"),
+        std::string::npos);
 }
 
 TEST(PlanGuestsTake, ANodeThatIsThereKeepsItsGuests) {
-    const Plan plan = plan_guests_take(survivor(), "node2", "node1", {kOnSharedDisk}, kStorages);
+    const Plan plan = plan_guests_take(survivor(), "node2", "node1", {kOnSharedDisk},
+                                       {{"storage.cfg", kStorages}});
     EXPECT_EQ(problems(plan), Texts{"node2 is online, and may be running its guests"});
     EXPECT_TRUE(plan.steps.empty());
-    EXPECT_TRUE(steps(plan_guests_take(survivor(), "node3", "node1", {}, kStorages)).empty());
+    EXPECT_TRUE(
+        steps(plan_guests_take(survivor(), "node3", "node1", {}, {{"storage.cfg", kStorages}}))
+            .empty());
     ClusterState only_daemon_off = survivor();
     only_daemon_off.nodes["node3"].corosync = Health::Up;
-    EXPECT_EQ(
-        problems(plan_guests_take(only_daemon_off, "node3", "node1", {kOnSharedDisk}, kStorages)),
-        Texts{"corosync on node3 is still connected, so its guests may be running"});
+    EXPECT_EQ(problems(plan_guests_take(only_daemon_off, "node3", "node1", {kOnSharedDisk},
+                                        {{"storage.cfg", kStorages}})),
+              Texts{"corosync on node3 is still connected, so its guests may be running"});
 }
 
 TEST(PlanGuestsTake, AnotherMemberCanGetThemIfItIsThere) {
-    Plan plan = plan_guests_take(survivor(), "node3", "node2", {kOnSharedDisk}, kStorages);
+    Plan plan = plan_guests_take(survivor(), "node3", "node2", {kOnSharedDisk},
+                                 {{"storage.cfg", kStorages}});
     EXPECT_EQ(problems(plan), Texts{"power"});
     plan.problems.clear();
     EXPECT_EQ(steps(plan),
               Texts{"move nodes/node3/qemu-server/100.conf to nodes/node2/qemu-server/100.conf"});
-    EXPECT_EQ(problems(plan_guests_take(survivor(), "node3", "node4", {kOnSharedDisk}, kStorages)),
+    EXPECT_EQ(problems(plan_guests_take(survivor(), "node3", "node4", {kOnSharedDisk},
+                                        {{"storage.cfg", kStorages}})),
               Texts{"node4 is not an online member"});
-}
-
-TEST(Guests, OwnStoragesAreThoseThatNobodyElseReaches) {
-    Guest guest = kOnSharedDisk;
-    EXPECT_TRUE(local_storages_of(guest, kStorages).empty());
-    guest.configuration =
-        "ide2: local:iso/a.iso,media=cdrom\nscsi1: nas:1/a.qcow2\nefidisk0: local:1/b\nscsihw: "
-        "local:x\n";
-    EXPECT_EQ(local_storages_of(guest, kStorages), Texts{"local"});
 }
 
 TEST(PlanRemove, TakesTheNodeOutOfTheListAndOfAllFiles) {
@@ -440,17 +439,17 @@ TEST(Guests, SharedStoragesAreThoseThatOthersReachToo) {
     const std::string storages =
         std::string(kStorages) +
         "\nnfs: theirs\n\tnodes node2,node3\n\nnfs: mine\n\tnodes node1\n\nnfs: off\n\tdisable 1\n";
-    EXPECT_EQ(shared_storages_of("node1", storages), (Texts{"ceph", "nas"}));
-    EXPECT_EQ(shared_storages_of("node2", storages), (Texts{"ceph", "nas", "theirs"}));
+    EXPECT_EQ(pve::shared_storages_of("node1", storages), (Texts{"ceph", "nas"}));
+    EXPECT_EQ(pve::shared_storages_of("node2", storages), (Texts{"ceph", "nas", "theirs"}));
 }
 
 TEST(Guests, TheNextIdIsTheLowestFreeOneOfTheRange) {
-    EXPECT_EQ(next_free_id({}, id_range_in("keyboard: de\n")), 100U);
-    EXPECT_EQ(next_free_id({100, 101, 103}, {}), 102U);
-    const IdRange range = id_range_in("next-id: lower=200,upper=202\n");
-    EXPECT_EQ(next_free_id({100, 200}, range), 201U);
-    EXPECT_EQ(next_free_id({200, 201}, range), std::nullopt);
-    EXPECT_EQ(id_range_in("next-id: upper=500").lower, 100U);
+    EXPECT_EQ(pve::next_free_vmid({}, pve::vmid_range("keyboard: de\n")), 100U);
+    EXPECT_EQ(pve::next_free_vmid({100, 101, 103}, {}), 102U);
+    const pve::VmidRange range = pve::vmid_range("next-id: lower=200,upper=202\n");
+    EXPECT_EQ(pve::next_free_vmid({100, 200}, range), 201U);
+    EXPECT_EQ(pve::next_free_vmid({200, 201}, range), std::nullopt);
+    EXPECT_EQ(pve::vmid_range("next-id: upper=500").lower, 100U);
 }
 
 /// A directory, if `content` is null.
@@ -520,28 +519,6 @@ TEST(SeparateTree, LeavesTheNodeWhatIsItsOwn) {
     EXPECT_FALSE(store::resolve(tree, "nodes/n2"));
 }
 
-TEST(WithoutNode, EachFileInItsOwnWay) {
-    EXPECT_EQ(
-        without_node("storage.cfg",
-                     "# mine\nnfs: a\n\tnodes n1,n2\n\tserver s\n\ndir: b\n\tnodes n2\n\nrbd: c\n",
-                     "n2"),
-        "# mine\nnfs: a\n\tnodes n1\n\tserver s\n\nrbd: c\n");
-    EXPECT_EQ(without_node("ha/groups.cfg", "group: g\n\tnodes n2:2,n1:1,n20\n", "n2"),
-              "group: g\n\tnodes n1:1,n20\n");
-    EXPECT_EQ(
-        without_node("replication.cfg",
-                     "local: 100-0\n\ttarget n2\n\tsource n1\n\nlocal: 101-0\n\ttarget n1\n", "n2"),
-        "local: 101-0\n\ttarget n1\n");
-    EXPECT_EQ(
-        without_node("priv/authorized_keys",
-                     "ssh-rsa AAA root@n1\nssh-rsa BBB root@n2\nssh-rsa CCC root@xn2\nend", "n2"),
-        "ssh-rsa AAA root@n1\nssh-rsa CCC root@xn2\nend");
-    const std::string other = "pool: x\n\tcomment n2\n";
-    for (const std::string& path : files_that_name_nodes()) {
-        EXPECT_EQ(without_node(path, other, "n2"), other) << path;
-    }
-}
-
 TEST(JoinText, IsThatOfTheWebPage) {
     const auto text =
         make_join_text(recorded("after-addnode.conf"), "node1", "10.0.0.1", "AB:CD").value();
@@ -576,12 +553,12 @@ TEST(KeepGuests, TheyComeWithTheStoragesOfTheirDisks) {
                     "[RULES]\n"};
     KeptGuests kept = keep_guests("node2", {{one}, own}, cluster, TakenIds::Refuse);
     EXPECT_TRUE(kept.problems.empty());
-    EXPECT_EQ(actions(kept), (Texts{"write /etc/pve/nodes/node2/qemu-server/101.conf",
-                                    "write /etc/pve/firewall/101.fw",
-                                    "add this node's storages to storage.cfg: fast, nas"}));
-    EXPECT_EQ(with_storages("node2", own, cluster.storages, {"fast", "nas"}).value(),
-              "nfs: nas\n\tnodes node1,node2\n\tserver s\n\nlvmthin: fast\n\tnodes node2\n\tvgname "
-              "pve\n\n");
+    EXPECT_EQ(actions(kept), (Texts{"import from this host's storage.cfg",
+                                    "write /etc/pve/nodes/node2/qemu-server/101.conf",
+                                    "write /etc/pve/firewall/101.fw"}));
+    EXPECT_EQ(
+        kept.actions.at(0).as<ImportEntries>()->text,
+        "lvmthin: fast\n\tnodes node2\n\tvgname pve\n\nnfs: nas\n\tnodes node2\n\tserver s\n\n");
 
     Guest taken{"100", "lxc", "arch: amd64\n"};
     kept = keep_guests("node2", {{taken, one}, own}, cluster, TakenIds::Refuse);
@@ -589,8 +566,8 @@ TEST(KeepGuests, TheyComeWithTheStoragesOfTheirDisks) {
     EXPECT_NE(kept.problems[0].cure.find("--renumber"), std::string::npos);
     kept = keep_guests("node2", {{taken, one}, own}, cluster, TakenIds::Renumber);
     EXPECT_TRUE(kept.problems.empty());
-    EXPECT_EQ(actions(kept)[0], "write /etc/pve/nodes/node2/lxc/200.conf");
-    EXPECT_EQ(kept.notes.size(), 2U);
+    EXPECT_EQ(actions(kept)[1], "write /etc/pve/nodes/node2/lxc/200.conf");
+    EXPECT_EQ(kept.notes, Texts{"guest 100 now has VMID 200"});
     taken.runs = true;
     kept = keep_guests("node2", {{taken, one}, own}, cluster, TakenIds::Renumber);
     ASSERT_EQ(kept.problems.size(), 1U);
@@ -601,12 +578,16 @@ TEST(KeepGuests, TheyComeWithTheStoragesOfTheirDisks) {
 }
 
 TEST(KeepGuests, TheirTextsOutliveAnInterruptedJoin) {
-    const OwnGuests own{{{"101", "lxc", "a: \xff\n", "[RULES]\n"}}, "dir: local\n"};
+    const OwnGuests own{{{"101", "lxc", "a: \xff\n", "[RULES]\n"}},
+                        "dir: local\n",
+                        {},
+                        {{"priv/storage/a.pw", "\xfe"}}};
     const OwnGuests read = read_own_guests(saved_text(own)).value();
     ASSERT_EQ(read.guests.size(), 1U);
     EXPECT_EQ(read.guests[0].id + read.guests[0].folder, "101lxc");
     EXPECT_EQ(read.guests[0].configuration + read.guests[0].firewall, "a: \xff\n[RULES]\n");
     EXPECT_EQ(read.storages, own.storages);
+    EXPECT_EQ(read.files, own.files);
     EXPECT_FALSE(read_own_guests("{\"guests\":"));
 
     const KeptGuests kept = keep_guests("node2", own, {}, TakenIds::Refuse);

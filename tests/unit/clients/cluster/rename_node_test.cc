@@ -6,7 +6,6 @@
 
 #include <gtest/gtest.h>
 
-#include "clients/cluster/formats/node_names.h"
 #include "tests/unit/clients/cluster/hosts.h"
 #include "tests/unit/clients/recorded.h"
 
@@ -22,43 +21,20 @@ Renaming as_it_is() {
     return wanted;
 }
 
-TEST(NodeNames, ChangeWhereANodeIsMeant) {
-    const auto renamed = [](const std::string& path, const std::string& text) {
-        return with_node_renamed(path, text, "n1", "alpha");
-    };
-    EXPECT_EQ(renamed("storage.cfg", "dir: n1\n\tpath /n1\n\tnodes n11,n1,x-n1\n"),
-              "dir: n1\n\tpath /n1\n\tnodes n11,alpha,x-n1\n");
-    EXPECT_EQ(renamed("ha/groups.cfg", "group: g\n\tnodes n1:2,n2"),
-              "group: g\n\tnodes alpha:2,n2");
-    EXPECT_EQ(renamed("mapping/pci.cfg", "gpu\n\tmap id=1:2,node=n1,path=0:1\n"),
-              "gpu\n\tmap id=1:2,node=alpha,path=0:1\n");
-    EXPECT_EQ(renamed("user.cfg", "acl:1:/nodes/n1:a@pam:Admin:\nacl:1:/nodes/n11:a@pam:Admin:\n"),
-              "acl:1:/nodes/alpha:a@pam:Admin:\nacl:1:/nodes/n11:a@pam:Admin:\n");
-    EXPECT_EQ(renamed("priv/authorized_keys", "ssh-rsa AAAA root@n1\nssh-rsa BBBB root@n11\n"),
-              "ssh-rsa AAAA root@alpha\nssh-rsa BBBB root@n11\n");
-    EXPECT_EQ(renamed("nodes/n1/ssh_known_hosts", "n1 ssh-rsa AAAA"), "alpha ssh-rsa AAAA");
-}
-
-TEST(NodeNames, AreFoundAsWholeWords) {
-    EXPECT_TRUE(is_in_hosts("::1 localhost\n10.0.0.1\tn1.lab n1\n", "n1"));
-    EXPECT_FALSE(is_in_hosts("10.0.0.1 n1-ilo n11 # n1\n", "n1"));
-    EXPECT_TRUE(has_word("[mon.n1]\n", "n1"));
-    EXPECT_FALSE(has_word("[mon.n1-a]\nhost = n11\n", "n1"));
-}
-
 TEST(PlanRenameNode, TheDaemonRestartsWhenAllElseHasTheName) {
     const ClusterState host = member(recorded("after-addnode.conf"));
     const Plan plan = plan_rename_node(host, as_it_is());
-    const Texts made = steps(plan);
     EXPECT_EQ(
-        Texts(made.begin(), made.end() - 2),
+        steps(plan),
         (Texts{
-            snapshot_step("rename-node-"), "rename node1 to alpha in /etc/hosts on node2",
-            "rename node1 to alpha in storage.cfg", "apply corosync.conf version 3 on all members",
+            snapshot_step("rename-node-"), "apply corosync.conf version 3 on all members",
+            "rename node1 to alpha in /etc/hosts on node2", "rename node1 to alpha in storage.cfg",
             "move the directory nodes/node1 to nodes/alpha", "rename node1 to alpha in /etc/hosts",
             "write /etc/hostname", "set the host name to alpha", "restart cfsgated",
-            "wait until this node has quorum and is in sync"}));
-    EXPECT_EQ(made.back(), "update the node's keys and certificates");
+            "wait until this node has quorum and is in sync",
+            "rename the RRD files of node1 to alpha",
+            "rename the RRD files of node1 to alpha on node2", "restart the running HA services",
+            "update the node's keys and certificates", "restart the Proxmox VE services"}));
 }
 
 TEST(PlanRenameNode, GoesOnWhereItWasInterrupted) {
@@ -74,23 +50,24 @@ TEST(PlanRenameNode, GoesOnWhereItWasInterrupted) {
               0);
     host.local.name = "alpha";
     set_online(host, {"alpha", "node2"});
-    EXPECT_EQ(steps(plan_rename_node(host, wanted)).back(),
-              "update the node's keys and certificates");
+    EXPECT_EQ(steps(plan_rename_node(host, wanted)).back(), "restart the Proxmox VE services");
     wanted.has_certificate = true;
     EXPECT_TRUE(steps(plan_rename_node(host, wanted)).empty());
 }
 
 TEST(PlanRenameNode, NamesWhatStandsInTheWay) {
     ClusterState host = member(recorded("after-addnode.conf"));
-    host.nodes["node1"].ha = HaState{true, false, {"vm:100"}};
     Renaming wanted = as_it_is();
     wanted.resolves = false;
-    wanted.has_ceph = wanted.has_new_directory = true;
-    wanted.running = {{"100", "qemu-server", ""}};
-    EXPECT_EQ(
-        problems(plan_rename_node(host, wanted)),
-        (Texts{"/etc/pve/nodes/alpha exists already",
-               "alpha does not resolve to an address of this host", "running", "ceph", "ha"}));
+    wanted.has_new_directory = true;
+    wanted.files = {{"ceph.conf", "[mon.node1]\n"},
+                    {"sdn/.lock", "token"},
+                    {"sdn/zones.cfg", "simple: z\n\tnodes node1\n"},
+                    {"storage.cfg", "dir: a\n\n\tnodes node1\n"}};
+    wanted.old_guests = {{"100", "qemu-server", "", "", true}};
+    EXPECT_EQ(problems(plan_rename_node(host, wanted)),
+              (Texts{"alpha does not resolve to an address of this host", "running", "ceph",
+                     "references", "/etc/pve/nodes/alpha exists already", "sdn-lock"}));
     wanted.to = "node2";
     EXPECT_EQ(problems(plan_rename_node(host, wanted)),
               Texts{"node2 is the name of another member"});
@@ -100,6 +77,49 @@ TEST(PlanRenameNode, NamesWhatStandsInTheWay) {
     wanted.from = "node9";
     EXPECT_EQ(problems(plan_rename_node(host, wanted)),
               Texts{"node9 is not a member of the cluster"});
+}
+
+TEST(PlanRenameNode, HaGuestsMoveOnlyWhileHaIsStoppedOnEveryNode) {
+    ClusterState host = member(recorded("after-addnode.conf"));
+    host.nodes["node1"].ha = HaState{true, false, {"vm:100"}};
+    host.nodes["node2"].ha = HaState{};
+    Renaming wanted = as_it_is();
+    wanted.old_guests = {{"100", "qemu-server", ""}};
+    wanted.files["ha/resources.cfg"] = "vm: 100\n";
+    EXPECT_EQ(problems(plan_rename_node(host, wanted)),
+              Texts{"HA manages guests on this node: vm:100"});
+    wanted.may_stop_ha = true;
+    const Texts all = steps(validated(host, with_ha_stopped(host, plan_rename_node(host, wanted))));
+    EXPECT_EQ(Texts(all.begin(), all.begin() + 6),
+              (Texts{"stop pve-ha-lrm", "stop pve-ha-lrm on node2", "stop pve-ha-crm",
+                     "stop pve-ha-crm on node2", snapshot_step("rename-node-"),
+                     "rename node1 to alpha in ha/manager_status"}));
+    wanted.may_stop_ha = false;
+    wanted.files["ha/resources.cfg"] = "vm: 100\n\tstate ignored\n";
+    EXPECT_EQ(problems(plan_rename_node(host, wanted)), Texts{});
+}
+
+TEST(PlanRenameNode, ALinkThatUsesTheOldNameGetsItsAddress) {
+    const ClusterState host =
+        member(replaced(recorded("after-addnode.conf"), "10.0.0.1", "node1.lab"));
+    Renaming wanted = as_it_is();
+    EXPECT_EQ(problems(plan_rename_node(host, wanted)).size(), 1U);
+    wanted.link_names = {{"node1.lab", {"fd00::1", "10.0.0.1"}}};
+    const Plan plan = plan_rename_node(host, wanted);
+    ASSERT_NE(final_configuration(plan), nullptr);
+    EXPECT_EQ(*final_configuration(plan),
+              with_name(recorded("after-addnode.conf"), "node1", "alpha").value());
+}
+
+TEST(PlanRenameNode, AStandaloneHostMergesDirectoriesOnlyWithoutLoss) {
+    Renaming wanted = as_it_is();
+    wanted.has_new_directory = true;
+    wanted.new_guests = {{"100", "lxc", ""}};
+    EXPECT_EQ(problems(plan_rename_node(host_alone(), wanted)), Texts{"guests"});
+    EXPECT_EQ(problems(plan_rename_node(host_alone("alpha"), wanted)), Texts{});
+    wanted.conflicts = {"host.fw"};
+    EXPECT_EQ(problems(plan_rename_node(host_alone("alpha"), wanted)),
+              Texts{"these files differ between nodes/node1 and nodes/alpha: host.fw"});
 }
 
 }  // namespace

@@ -4,8 +4,8 @@
 #include <gtest/gtest.h>
 
 #include "clients/cluster/formats/configuration.h"
-#include "clients/cluster/formats/datacenter.h"
-#include "clients/cluster/formats/section_text.h"
+#include "clients/pve/datacenter.h"
+#include "clients/pve/section_config.h"
 
 namespace cfsgate::clients {
 namespace {
@@ -46,13 +46,14 @@ TEST(WebTexts, AQuorumDeviceHasItsOwnVotesOnlyIfItSplits) {
 TEST(WebTexts, StoragesAndTheRangeOfIdsAreAsInTheirFiles) {
     const json storages = json::parse(
         R"([{"storage": "nas", "type": "nfs", "server": "s", "shared": 1, "digest": "0"}])");
-    const auto sections = read_sections(storages_of_web(storages));
-    const TextSection& nas = sections.back();
-    EXPECT_EQ(nas.type + " " + nas.name, "nfs nas");
-    EXPECT_EQ(nas.value("server") + nas.value("shared"), "s1");
+    const std::string text = storages_of_web(storages);
+    const pve::Section nas = pve::parse_section_config(text).sections.at(0);
+    EXPECT_EQ(nas.header, "nfs: nas\n");
+    EXPECT_EQ(nas.value("server"), "s");
+    EXPECT_EQ(nas.value("shared"), "1");
     EXPECT_EQ(nas.value("digest"), "");
     const std::string options = datacenter_of_web({{"next-id", {{"lower", "200"}}}});
-    EXPECT_EQ(datacenter_value(options, "next-id", "lower"), "200");
+    EXPECT_EQ(pve::datacenter_setting(options, "next-id", "lower"), "200");
     EXPECT_EQ(datacenter_of_web({{"keyboard", "de"}}), "");
 }
 

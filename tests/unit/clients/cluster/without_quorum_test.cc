@@ -132,7 +132,7 @@ TEST(PlanRemove, AllThatAreGoneGoTogether) {
     const Plan plan = plan_remove(forced_alone(), {"node2", "node3"}, traces, std::nullopt);
     EXPECT_EQ(steps(plan), (Texts{snapshot_step("removal-of-node2-node3-"),
                                   "apply corosync.conf version 5 on all members",
-                                  "remove node2 from storage.cfg", "remove node3 from storage.cfg",
+                                  "remove node2, node3 from storage.cfg",
                                   "delete the directory /etc/pve/nodes/node2",
                                   "delete the directory /etc/pve/nodes/node3"}));
     const auto left = parse_corosync_conf(plan.steps[1].action.as<ChangeConfiguration>()->text);

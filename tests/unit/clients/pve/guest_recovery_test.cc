@@ -17,7 +17,8 @@ RecoveryCheck recover_on_n2(const std::string& configuration, const std::string&
     const Files files{
         {"storage.cfg",
          "zfspool: tank\n\nlvm: san\n\tshared\n\nnfs: nas\n\nnfs: own\n\tnodes n1\n\nnfs: off\n"
-         "\tdisable\n\nplugin: other\n\nlvm: above\n\tshared 1\n\tbase own:0\n"},
+         "\tdisable\n\nplugin: other\n\nlvm: above\n\tshared 1\n\tbase own:0\n\n"
+         "dir: joined\nlvm: next\n\tshared\n"},
         {"mapping/pci.cfg", "gpu\n\tmap node=n1\n\nnic\n\tmap node=n1\n\tmap id=1:2,node=n2\n"},
         {"replication.cfg", replication}};
     const bool is_container = configuration.starts_with("arch:");
@@ -35,6 +36,7 @@ TEST(GuestRecovery, WhatIsNotKnownToBeOnTheTargetIsAnObstacle) {
                                             "scsi0: other:a",
                                             "scsi0: own:a",
                                             "scsi0: off:a",
+                                            "scsi0: joined:a",
                                             "scsi0: above:a",
                                             "vmstate: tank:a",
                                             "efidisk0: local:100/a.raw",

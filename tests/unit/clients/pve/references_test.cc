@@ -81,7 +81,7 @@ TEST(References, TheHaManagerFollowsARename) {
 TEST(References, WhatIsUnclearIsRefusedWithItsLine) {
     for (const auto& [text, message] : Files{
              {"dir: a\ndir: b\n\tnodes n1\n", "storage.cfg: line 2: Proxmox VE reads this header"},
-             {"dir: a\r\n\tnodes n1\r\n\r\ndir: b\r\n", "line 4"},
+             {"dir: a\r\n\tnodes n1\r\n\r\ndir: b\r\n", "CRLF"},
              {"dir: a\n\tnodes n1\n\tnodes n2\n", "line 3: duplicate key 'nodes'"},
              {"dir: a\n\ndir: a\n\tnodes n1\n", "line 3: 'a' is defined twice"}}) {
         const auto edited = edit_references("storage.cfg", text, {Object::Node, {"n1"}});

@@ -1,0 +1,155 @@
+# SPDX-License-Identifier: Apache-2.0
+"""What remove, rename-node, guests recover and join do to Proxmox VE's files."""
+import fcntl
+import os
+
+import pytest
+
+import cluster
+import machines
+from harness import proxmox_files
+from harness.proxmox_files import read, referring_to, write
+
+pytestmark = [pytest.mark.needs(machines.why_not), pytest.mark.lane("cluster"),
+              pytest.mark.seconds(400)]
+
+RRD = "/var/lib/rrdcached/db"
+
+
+@pytest.fixture(name="node", scope="module")
+def _node():
+    """A cluster of one node. Each test uses a failed node of its own."""
+    with machines.Machines(1) as hosts:
+        hosts[1].cfsgate("cluster", "create", "lab")
+        yield hosts[1]
+
+
+def refusal(node, *words):
+    done = node.cfsgate(*words, check=False)
+    assert done.returncode == 1, done.stdout
+    return done.stdout
+
+
+def test_remove_cleans_every_reference(node):
+    files = referring_to("dead")
+    write(node, {**files, "nodes/dead/qemu-server/100.conf": "scsi0: tank:vm-100-disk-0\n",
+                 "firewall/100.fw": "[RULES]\n"})
+    done = node.cfsgate("cluster", "remove", "dead", "--keep-keys", "--allow", "guests")
+    assert read(node, files) == referring_to(None)
+    assert not os.path.exists(node.tree + "/firewall/100.fw")
+    assert "jobs.cfg: vzdump: own" in done.stdout
+
+
+def test_remove_keeps_a_storage_in_use_and_names_what_stays(node):
+    files = {"storage.cfg": "zfspool: tank\n\tpool tank\n\tnodes lost\n",
+             "ceph.conf": "[mon.lost]\n"}
+    write(node, {**files, "nodes/n1/lxc/200.conf": "unused0: tank:subvol-200-disk-0\n",
+                 "nodes/lost/config": ""})
+    printed = node.cfsgate("cluster", "remove", "lost", "--keep-keys").stdout
+    assert read(node, files) == files
+    assert "storage.cfg: zfspool: tank" in printed and "ceph.conf: [mon.lost]" in printed
+
+
+def test_remove_refuses_ha_services_and_unclear_files(node):
+    remove = ("cluster", "remove", "failed", "--keep-keys")
+    write(node, {"ha/manager_status": '{"service_status":{"vm:7":{"node":"failed"}}}',
+                 "nodes/failed/config": ""})
+    assert "vm:7" in refusal(node, *remove)
+    write(node, {"ha/manager_status": "{}", "storage.cfg": "dir: a\ndir: b\n\tnodes failed\n"})
+    assert "storage.cfg: line 2" in refusal(node, *remove)
+    assert os.path.exists(node.tree + "/nodes/failed")
+
+
+def test_remove_waits_for_the_lock_of_ha(node):
+    files = {"ha/groups.cfg": "group: g\n\tnodes n1,busy\n", "storage.cfg": ""}
+    write(node, files)
+    lock = node.tree + "/priv/lock/domain-ha"
+    os.makedirs(lock)
+
+    def release(process):
+        assert b"waiting for" in process.popen.stdout.readline()
+        assert read(node, files) == files
+        os.rmdir(lock)
+
+    machines.run_with(node, release, "ha/groups.cfg", "cluster", "remove", "busy", "--keep-keys")
+    assert read(node, files)["ha/groups.cfg"] == "group: g\n\tnodes n1\n"
+
+
+def test_recover_moves_the_guests_that_can_run_here(node):
+    moved = {500: "scsi0: san:a", 501: "scsi0: san:a\nunused0: tank:b", 502: "scsi0: tank:a"}
+    left = {510: "scsi0: tank:a", 511: "scsi0: /dev/sdb", 512: "hostpci0: 0000:01:00.0",
+            513: "scsi0: own:a", 514: "vmstate: tank:a", 515: "scsi0: undefined:a"}
+    write(node, {"storage.cfg": "zfspool: tank\n\nlvm: san\n\tshared\n\nnfs: own\n\tnodes off\n",
+                 "replication.cfg": "local: 502-0\n\ttarget n1\n",
+                 **{f"nodes/off/qemu-server/{vmid}.conf": text
+                    for vmid, text in {**moved, **left}.items()}})
+    assert "unknown node 'of'" in refusal(node, "guests", "recover", "of", "--allow", "power")
+    printed = node.cfsgate("guests", "recover", "off", "--allow", "unfenced-node").stdout
+    assert sorted(os.listdir(node.tree + "/nodes/off/qemu-server")) == [
+        f"{vmid}.conf" for vmid in left]
+    assert "since the last replication" in printed
+    assert all(f"guest {vmid} is not moved" in printed for vmid in left)
+
+
+def test_rename_a_standalone_host():
+    with machines.Machines(1) as hosts:
+        node = hosts[1]
+        files = referring_to("n1")
+        write(node, {**files, "nodes/n1/qemu-server/100.conf": "memory: 1\n"})
+        node.exec("sh", "-ec", f"""
+            echo '192.0.2.9 n1.example.org' >>/etc/hosts
+            mkdir -p {RRD}/pve-node-9.0 {RRD}/pve-storage-9.0/n1 /var/lock/qemu-server
+            echo node >{RRD}/pve-node-9.0/n1
+            echo storage >{RRD}/pve-storage-9.0/n1/local""", check=True)
+        lock_path = node.root + "/run/lock/qemu-server/lock-100.conf"
+        with open(lock_path, "w", encoding="ascii") as lock:
+            fcntl.flock(lock, fcntl.LOCK_EX)
+
+            def release(process):
+                assert b"waiting for" in process.popen.stdout.readline()
+                assert os.path.exists(node.tree + "/nodes/n1/qemu-server/100.conf")
+                fcntl.flock(lock, fcntl.LOCK_UN)
+
+            machines.run_with(node, release, "nodes/n1 to", "cluster", "rename-node", "n1", "alpha")
+        assert read(node, files) == referring_to("alpha")
+        assert os.listdir(node.tree + "/qemu-server") == ["100.conf"]
+        assert b"192.0.2.9 n1.example.org\n" in machines.file_of(node, "/etc/hosts")
+        assert machines.file_of(node, RRD + "/pve-node-9.0/alpha") == b"node\n"
+        assert machines.file_of(node, RRD + "/pve-storage-9.0/alpha/local") == b"storage\n"
+
+        # The host name is changed by hand, and the guests are left under the former one.
+        node.exec("sh", "-ec", "sed -i s/alpha/beta/g /etc/hosts /etc/hostname; hostname beta;"
+                  "systemctl restart cfsgated; cfsgate cluster updatecerts", check=True)
+        node.cfsgate("cluster", "rename-node", "alpha", "beta")
+        assert read(node, files) == referring_to("beta")
+        assert os.listdir(node.tree + "/nodes") == ["beta"]
+        assert os.listdir(node.tree + "/qemu-server") == ["100.conf"]
+        node.exec("openssl", "verify", "-verify_hostname", "beta", "-CAfile",
+                  "/etc/pve/pve-root-ca.pem", "/etc/pve/local/pve-ssl.pem", check=True)
+        assert "Nothing to do" in node.cfsgate("cluster", "rename-node", "alpha", "beta").stdout
+
+
+def test_join_brings_what_guests_need_and_rename_replaces_a_name_as_address():
+    with machines.Machines(2) as hosts:
+        first, second = hosts.nodes
+        first.cfsgate("cluster", "create", "lab")
+        write(first, proxmox_files.CLUSTER_BEFORE_JOIN)
+        write(second, {**proxmox_files.JOINING_HOST, **proxmox_files.JOINING_GUEST,
+                       "firewall/300.fw": "[RULES]\nGROUP web\n"})
+        join = ("cluster", "join", "n1", "--keep-guests", "--allow", "latency", "--allow", "loss")
+        assert "security group web" in refusal(second, *join)
+        write(second, proxmox_files.JOINING_GUEST)
+        second.cfsgate(*join)
+        expected = {**proxmox_files.CLUSTER_AFTER_JOIN, **proxmox_files.JOINING_GUEST}
+        assert read(second, expected) == expected
+
+        # Clusters from older releases of Proxmox VE have host names as link addresses.
+        version = machines.status(first)["config_version"]
+        text = read(first, ["corosync.conf"])["corosync.conf"].replace(second.address, "n2")
+        write(first, {"corosync.conf": text.replace(f"config_version: {version}",
+                                                    f"config_version: {version + 1}")})
+        cluster.wait_for(lambda: machines.running_versions(first, ["n1", "n2"])
+                         == {str(version + 1)}, 60, "both nodes have reloaded")
+        second.cfsgate("cluster", "rename-node", "n2", "beta")
+        second.exec("systemctl", "restart", "corosync", check=True)
+        machines.agree(hosts.nodes, {"n1": 1, "beta": 1})
