@@ -64,6 +64,7 @@ add_library(cfsgate_clients STATIC
   cluster/commands/votes.cc
   cluster/executor/executor.cc
   cluster/executor/inspection.cc
+  cluster/executor/operation_log.cc
   cluster/executor/procedures.cc
   cluster/executor/reconfiguration.cc
   cluster/executor/system_environment.cc
@@ -79,6 +80,7 @@ add_library(cfsgate_clients STATIC
   cluster/formats/join_text.cc
   cluster/formats/links.cc
   cluster/formats/reload_rules.cc
+  cluster/formats/saved_qdevice.cc
   cluster/formats/ssh_keys.cc
   cluster/formats/witness.cc
   cluster/join_server/join_routes.cc
@@ -129,6 +131,7 @@ add_library(cfsgate_clients STATIC
   cluster/plans/mend.cc
   cluster/plans/node_setup.cc
   cluster/plans/qdevice.cc
+  cluster/plans/qdevice_suspension.cc
   cluster/plans/reference_checks.cc
   cluster/plans/rekey.cc
   cluster/plans/remove.cc

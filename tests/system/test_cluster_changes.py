@@ -152,9 +152,8 @@ def test_a_quorum_device_decides_for_two():
         machines.agree(hosts.nodes[:2], {"n1": 1, "n2": 1})
         assert all(node.ring() == (True, 2) for node in (first, second))
         before = conf_of(first)
-        for node, *words in ((witness, "join", "n1"), (second, "leave"), (first, "votes", "n1", "2")):
-            refused = node.cfsgate("cluster", *words, check=False)
-            assert refused.returncode == 1 and "cfsgate cluster qdevice-remove" in refused.stdout
+        refused = first.cfsgate("cluster", "votes", "n1", "2", check=False)
+        assert refused.returncode == 1 and "cfsgate cluster qdevice-remove" in refused.stdout
         assert conf_of(first) == before
         second.kill()
         cluster.wait_for(lambda: not machines.nodes(first)["n2"][1], 60, "n2 is gone")

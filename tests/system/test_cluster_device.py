@@ -107,12 +107,9 @@ def test_one_witness_serves_clusters_that_change():
         start_witness(witness)
         await_vote(hosts.nodes[:4], True)
 
-        # A third member, as the commands say it.
-        refused = fifth.cfsgate("cluster", "join", "n1", check=False)
-        assert refused.returncode == 1 and "cfsgate cluster qdevice-remove" in refused.stdout
-        await_vote([first, second], True)
-        first.cfsgate("cluster", "qdevice-remove")
+        # A third member suspends the QDevice.
         fifth.cfsgate("cluster", "join", "n1")
+        assert "device" not in conf_of(first)
         machines.agree([first, second, fifth], {"n1": 1, "n2": 1, "n5": 1})
         assert "odd number" in first.cfsgate(*setup, check=False).stdout
         first.cfsgate(*setup, "--allow", "odd")

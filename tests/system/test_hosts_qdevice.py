@@ -80,8 +80,6 @@ def test_changes_that_would_kill_the_qdevice_are_refused(debian):
     add_qdevice(debian, [n1, n2])
     prepare_third_host(debian, [n1, n2])
 
-    assert is_refused(n3, "join 192.0.2.1", [n1, n2])
-    assert is_refused(n2, "leave", [n1, n2])
     assert is_refused(n1, "votes n1 2", [n1, n2])
     # From here on, n1 is writable only because of the QDevice's vote.
     lose_second_node(n1, n2)
@@ -127,32 +125,29 @@ def test_replace_a_dead_node(lab):
 
 
 @pytest.mark.package
-@outcomes.known_defect("join is refused while the cluster has a QDevice")
 def test_join_with_a_qdevice(lab):
     nodes = start(lab)
     n3 = prepare_third_host(lab, nodes)
-    outcomes.expect_fixed(not is_refused(n3, "join 192.0.2.1", nodes))
+    assert not is_refused(n3, "join 192.0.2.1", nodes)
     outcomes.await_cluster([*nodes, n3])
     await_votes([*nodes, n3], 3, 3)
 
 
 @pytest.mark.package
-@outcomes.known_defect("leave is refused while the cluster has a QDevice")
 def test_leave_with_a_qdevice(lab):
     n1, n2 = start(lab)
-    outcomes.expect_fixed(not is_refused(n2, "leave", [n1, n2]))
+    assert not is_refused(n2, "leave", [n1, n2])
     outcomes.await_cluster([n1])
     outcomes.assert_standalone(n2)
 
 
 @pytest.mark.package
-@outcomes.known_defect("a replacement cannot join until the QDevice is removed manually")
 def test_replace_a_dead_node_without_removing_the_qdevice(lab):
     n1, n2 = start(lab)
     lose_second_node(n1, n2)
     n1("cfsgate cluster remove n2")
     outcomes.await_cluster([n1])
     n3 = prepare_third_host(lab, [n1])
-    outcomes.expect_fixed(not is_refused(n3, "join 192.0.2.1", [n1]))
+    assert not is_refused(n3, "join 192.0.2.1", [n1])
     outcomes.await_cluster([n1, n3])
     await_votes([n1, n3], 3, 3)

@@ -256,6 +256,7 @@ cfsgate_test(clients_test
     clients/cluster/plans_test.cc
     clients/cluster/pvecm_arguments_test.cc
     clients/cluster/qdevice_rules_test.cc
+    clients/cluster/qdevice_suspension_test.cc
     clients/cluster/ssh_test.cc
     clients/cluster/preflight_test.cc
     clients/cluster/without_quorum_test.cc

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "clients/cluster/commands/run.h"
 
+#include <algorithm>
 #include <cstdio>
 #include <utility>
 #include <vector>
@@ -74,36 +75,59 @@ int print_done(const Arguments& arguments, const Plan& plan) {
     return kOk;
 }
 
-}  // namespace
-
-int run_plan(const Arguments& arguments, Environment& environment, const ClusterState& state,
-             Plan plan, JoinEndpoint* endpoint) {
+/// `due`: the final actions of a killed command.
+int run_logged(const Arguments& arguments, Environment& environment, const ClusterState& state,
+               Plan plan, JoinEndpoint* endpoint, OperationLog* log,
+               const std::vector<Action>& due) {
     if (arguments.has(kRestHa)) plan = with_ha_stopped(state, std::move(plan));
+    for (const Action& action : due) {
+        const auto is_same = [&](const Action& own) { return describe(own) == describe(action); };
+        // Services on a node that is offline start when it boots.
+        if (state.is_online(state.name_of(action.target)) &&
+            std::ranges::none_of(plan.afterwards, is_same))
+            plan.afterwards.push_back(action);
+    }
     append(plan.problems, preflight(environment, state, plan));
     const auto problems = remaining(plan.problems, allowed_problems(arguments));
     if (!problems.empty()) return print_problems(arguments, problems);
-    if (!arguments.has(kDryRun) && has_work(plan)) {
-        const Status done = execute(environment, plan, endpoint);
+    if (!arguments.has(kDryRun) && (has_work(plan) || log != nullptr)) {
+        const Status done = execute(environment, plan, endpoint, log);
         if (!done) return refuse(arguments, done.error().detail, kFailed);
     }
     return print_done(arguments, plan);
 }
 
+}  // namespace
+
+int run_plan(const Arguments& arguments, Environment& environment, const ClusterState& state,
+             Plan plan, JoinEndpoint* endpoint) {
+    return run_logged(arguments, environment, state, std::move(plan), endpoint, nullptr, {});
+}
+
 int run_change(const Arguments& arguments, Environment& environment, const Planner& planner) {
     ClusterState state = inspect_cluster(environment);
     std::unique_ptr<HeldLock> lock;
+    OperationLog log(environment, arguments.state);
+    std::vector<Action> due;
     // Without quorum there is no lock, and the plan says why nothing can be changed.
     if (!arguments.has(kDryRun) && problems_of_change(state).empty()) {
         auto taken = environment.lock_cluster(kConfigurationLock);
         if (!taken) return refuse(arguments, taken.error().detail, kFailed);
         lock = std::move(*taken);
+        auto recovered = log.recover();
+        if (!recovered) return refuse(arguments, recovered.error().detail, kFailed);
+        due = std::move(*recovered);
         // The previous holder of the lock may have changed the node list.
         state = inspect_cluster(environment);
         environment.reload_host_keys(state.local.file.value_or(""));
     }
+    // A suspended QDevice is restored only if every member can run it.
+    if (!state.saved_qdevice.value_or("").empty())
+        inspect_hosts(environment, state.others_online(), state);
     Plan plan = planner(state);
     note_offline_members(state, plan);
-    return run_plan(arguments, environment, state, std::move(plan));
+    return run_logged(arguments, environment, state, std::move(plan), nullptr,
+                      lock ? &log : nullptr, due);
 }
 
 int run_on_this_host(ClusterCommand command, const Arguments& arguments) {

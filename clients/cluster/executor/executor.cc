@@ -32,8 +32,8 @@ void test_on_members(Environment& environment, const std::string& text, ClusterS
 
 class Execution {
 public:
-    Execution(Environment& environment, const Plan& plan, JoinEndpoint* endpoint)
-        : environment_(environment), plan_(plan), runner_(environment, endpoint) {}
+    Execution(Environment& environment, const Plan& plan, JoinEndpoint* endpoint, OperationLog* log)
+        : environment_(environment), plan_(plan), runner_(environment, endpoint), log_(log) {}
 
     Status run() {
         for (const std::string& warning : plan_.warnings)
@@ -42,6 +42,9 @@ public:
         std::vector<std::string> failures;
         for (const Action& action : plan_.afterwards) {
             perform_reported("finally: ", action, failures);
+        }
+        if (const Status ended = log_ == nullptr ? Status() : log_->finish(); !ended) {
+            failures.push_back("delete the operation log (" + ended.error().detail + ")");
         }
         if (failures.empty()) return done;
         const std::string left = " These final steps failed: " + joined(failures, "; ");
@@ -55,9 +58,15 @@ private:
         for (std::size_t i = 0; i < count; ++i) {
             const std::string text = describe(plan_.steps[i].action);
             const std::string number = std::to_string(i + 1);
+            Status done = log_ == nullptr ? Status() : log_->record(plan_, i);
             environment_.report("[" + number + "/" + std::to_string(count) + "] " + text);
-            const Status done = runner_.perform(plan_.steps[i].action);
+            if (done) done = runner_.perform(plan_.steps[i].action);
             const std::string step = "step " + number + " (" + text + ")";
+            if (!done && plan_.steps[i].is_optional) {
+                environment_.report("Warning: optional " + step +
+                                    " failed: " + done.error().detail + ". " + roll_back(i));
+                return {};
+            }
             if (!done) {
                 return fail(done.error().code,
                             step + " failed: " + done.error().detail + ". " + roll_back(i));
@@ -81,7 +90,10 @@ private:
     std::string roll_back(std::size_t failed) {
         std::vector<std::string> failures;
         std::size_t left = failed + 1;
-        for (; left > 0 && !plan_.steps[left - 1].stays; --left) {
+        const auto is_undone = [&](const Step& step) {
+            return !step.stays && step.is_optional == plan_.steps[failed].is_optional;
+        };
+        for (; left > 0 && is_undone(plan_.steps[left - 1]); --left) {
             for (const Action& action : plan_.steps[left - 1].undo) {
                 if (!perform_reported("rolling back: ", action, failures)) break;
             }
@@ -97,6 +109,7 @@ private:
     Environment& environment_;
     const Plan& plan_;
     ActionRunner runner_;
+    OperationLog* log_;
 };
 
 }  // namespace
@@ -109,9 +122,10 @@ std::vector<Problem> preflight(Environment& environment, ClusterState state, con
     return validate(state, plan);
 }
 
-Status execute(Environment& environment, const Plan& plan, JoinEndpoint* endpoint) {
+Status execute(Environment& environment, const Plan& plan, JoinEndpoint* endpoint,
+               OperationLog* log) {
     environment.defer_signals();
-    return Execution(environment, plan, endpoint).run();
+    return Execution(environment, plan, endpoint, log).run();
 }
 
 }  // namespace cfsgate::clients

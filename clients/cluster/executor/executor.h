@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "clients/cluster/executor/environment.h"
+#include "clients/cluster/executor/operation_log.h"
 #include "clients/cluster/model/cluster_state.h"
 #include "clients/cluster/model/plan.h"
 #include "store/base/result.h"
@@ -17,6 +18,7 @@ std::vector<Problem> preflight(Environment& environment, ClusterState state, con
 /// Reports each step and performs it. After a failure or a signal, rolls back to the last commit
 /// point. `endpoint` serves the actions that are directed at the join endpoint, and may be null if
 /// there are none. Errors: name the step, the cause and the resulting state.
-Status execute(Environment& environment, const Plan& plan, JoinEndpoint* endpoint);
+Status execute(Environment& environment, const Plan& plan, JoinEndpoint* endpoint,
+               OperationLog* log = nullptr);
 
 }  // namespace cfsgate::clients

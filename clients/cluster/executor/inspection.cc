@@ -7,6 +7,7 @@
 
 #include "clients/cluster/executor/procedures.h"
 #include "clients/cluster/formats/lists.h"
+#include "clients/cluster/formats/saved_qdevice.h"
 #include "clients/host_names.h"
 #include "clients/text/json_fields.h"
 
@@ -33,6 +34,8 @@ Status read_cluster_files(const TreeFiles& tree, const std::vector<std::string>&
             if (!item.is_directory) state.files.push_back(item.name);
         }
     }
+    if (tree.list(saved_qdevice::kDirectory))
+        state.saved_qdevice = CFSGATE_TRY(tree.read(saved_qdevice::kConfiguration));
     HaFiles files;
     files.resources = CFSGATE_TRY(tree.read("ha/resources.cfg"));
     files.manager = CFSGATE_TRY(tree.read("ha/manager_status"));

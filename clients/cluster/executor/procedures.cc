@@ -5,6 +5,8 @@
 
 #include "clients/cluster/executor/reconfiguration.h"
 #include "clients/cluster/formats/lists.h"
+#include "clients/cluster/formats/saved_qdevice.h"
+#include "clients/cluster/model/qdevice_rules.h"
 #include "store/base/check.h"
 #include "store/base/default_paths.h"
 
@@ -20,6 +22,31 @@ Result<std::string> perform_on(Environment& environment, const Target& target,
     if (target.kind == Target::Kind::Ssh) return environment.remote(target)->perform(operation);
     CFSGATE_CHECK(target.kind == Target::Kind::Local);
     return environment.local().perform(operation);
+}
+
+Status install_saved_certificate(Environment& environment, const Target& target) {
+    const TreeFiles tree = environment.local().tree();
+    InstallQDeviceCertificate install;
+    install.authority = CFSGATE_TRY(tree.read(saved_qdevice::kAuthority));
+    install.keys = CFSGATE_TRY(tree.read(saved_qdevice::kKeys));
+    if (install.keys.empty()) return fail(Errno::NotFound, "no QDevice certificate is saved");
+    CFSGATE_TRY(perform_on(environment, target, install));
+    return {};
+}
+
+Status start_restored_qdevice(Environment& environment) {
+    LocalNode& local = environment.local();
+    if (!local.tree().list(saved_qdevice::kDirectory)) return {};
+    if (!has_qdevice(CFSGATE_TRY(local.tree().read("corosync.conf")))) {
+        environment.report(
+            "Note: the QDevice is suspended. It is restored when the node count is even, and all "
+            "nodes are online and have corosync-qdevice installed.");
+        return {};
+    }
+    if (CFSGATE_TRY(local.inspect()).runs_qdevice) return {};
+    CFSGATE_TRY(install_saved_certificate(environment, Target()));
+    CFSGATE_TRY(local.perform(RestartService{Service::QDevice}));
+    return {};
 }
 
 MemberIdentity identity_of(const NewMember& member) {
@@ -81,6 +108,18 @@ struct ActionRunner::Procedures {
         return {};
     }
 
+    Status operator()(const SaveQDevice& save) const {
+        const TreeFiles tree = local.tree();
+        CFSGATE_TRY(tree.write(saved_qdevice::kAuthority,
+                               CFSGATE_TRY(local.perform(ExportQDeviceAuthority{}))));
+        CFSGATE_TRY(
+            tree.write(saved_qdevice::kKeys, CFSGATE_TRY(local.perform(ExportQDeviceKeys{}))));
+        return tree.write(saved_qdevice::kConfiguration, save.configuration);
+    }
+    Status operator()(const InstallSavedQDeviceCertificate&) const {
+        return install_saved_certificate(environment, target);
+    }
+
     Status operator()(const AddMember& add) const {
         runner.grant_ = CFSGATE_TRY(endpoint().add_member(add.member, add.admission));
         return {};
@@ -89,7 +128,13 @@ struct ActionRunner::Procedures {
         return endpoint().remove_member(identity_of(remove.member));
     }
     Status operator()(const GrantVotes& grant) const {
-        return endpoint().set_votes(identity_of(grant.member), grant.member.votes);
+        CFSGATE_TRY(endpoint().set_votes(identity_of(grant.member), grant.member.votes));
+        // The node is a full member now, with or without the QDevice.
+        if (const Status started = start_restored_qdevice(environment); !started) {
+            environment.report("Warning: the QDevice does not vote for this node: " +
+                               started.error().detail + "; see 'cfsgate cluster qdevice-status'");
+        }
+        return {};
     }
     Status operator()(const InstallGrantedKey& install) const {
         CFSGATE_TRY(local.perform(WriteHostFile{install.path, grant().authkey, 0400}));

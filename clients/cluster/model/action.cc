@@ -146,6 +146,10 @@ Phrase phrase(const AwaitDevice&) { return "wait until the QDevice votes"; }
 Phrase phrase(const AwaitMember&) { return "wait until this node has quorum and is in sync"; }
 Phrase phrase(const IssueQDeviceCertificate&) { return "issue the QDevice certificate"; }
 Phrase phrase(const CopyQDeviceCertificate&) { return "install the QDevice certificate"; }
+Phrase phrase(const SaveQDevice&) { return "save the QDevice settings and certificate"; }
+Phrase phrase(const InstallSavedQDeviceCertificate&) {
+    return "install the saved QDevice certificate";
+}
 Phrase phrase(const AddMember& add) { return "add " + add.member.name + " to the node list"; }
 Phrase phrase(const RemoveMember& remove) {
     return "delete " + remove.member.name + " from the node list";

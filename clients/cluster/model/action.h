@@ -70,6 +70,12 @@ struct IssueQDeviceCertificate {
 };
 /// Copies this node's QDevice certificate to the target.
 struct CopyQDeviceCertificate {};
+/// Saves this node's QDevice certificate and this corosync.conf; see formats/saved_qdevice.h.
+struct SaveQDevice {
+    std::string configuration;
+};
+/// Installs the certificate of SaveQDevice on the target.
+struct InstallSavedQDeviceCertificate {};
 
 // The target of these is the join endpoint.
 
@@ -82,7 +88,8 @@ struct AddMember {
 struct RemoveMember {
     NewMember member;
 };
-/// Gives this node `member.votes` votes.
+/// Gives this node `member.votes` votes. If the member then restores a suspended QDevice but cannot
+/// reach this node over SSH, also starts corosync-qdevice here.
 struct GrantVotes {
     NewMember member;
 };
@@ -96,8 +103,8 @@ struct InstallGrantedConfiguration {};
 using Procedure =
     std::variant<ChangeConfiguration, MendConfiguration, RestoreConfiguration, AwaitRing,
                  AwaitLinks, AwaitDevice, AwaitMember, IssueQDeviceCertificate,
-                 CopyQDeviceCertificate, AddMember, RemoveMember, GrantVotes, InstallGrantedKey,
-                 InstallGrantedConfiguration>;
+                 CopyQDeviceCertificate, SaveQDevice, InstallSavedQDeviceCertificate, AddMember,
+                 RemoveMember, GrantVotes, InstallGrantedKey, InstallGrantedConfiguration>;
 
 template <class T, class Variant>
 inline constexpr bool kIsAlternative = false;

@@ -82,6 +82,8 @@ struct ClusterState {
     /// Every online member has loaded `configuration`. False after an interrupted change.
     bool config_applied = true;
     bool qdevice_votes = false;  ///< for this node
+    /// The saved corosync.conf of a suspended QDevice; empty if only its certificate is saved.
+    std::optional<std::string> saved_qdevice;
 
     std::vector<std::string> guests;  ///< the VMIDs in this node's cluster file system
     std::string guests_error;         ///< why `guests` is unknown; empty: it is known

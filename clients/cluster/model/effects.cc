@@ -42,7 +42,10 @@ struct Effect {
     void operator()(const RestoreConfiguration& restore) const { load(restore.text); }
 
     // Another command makes these changes, and makes none if the edit fails.
-    void operator()(const AddMember& add) const { edit(with_member(text(), add.member)); }
+    // It suspends the QDevice first; see plans/qdevice_suspension.h.
+    void operator()(const AddMember& add) const {
+        edit(with_member(without_device(text()).value_or(text()), add.member));
+    }
     void operator()(const RemoveMember& remove) const { delist(remove.member.name); }
     void operator()(const DelistNode& leaving) const { delist(leaving.node); }
     void operator()(const GrantVotes& grant) const {
@@ -78,6 +81,7 @@ private:
 
     void delist(const std::string& name) const {
         state.nodes[name].corosync = Health::Down;
+        if (!has_lms_qdevice(text())) edit(without_device(text()));
         edit(without_member(text(), name));
     }
 

@@ -16,6 +16,9 @@ struct Step {
     std::vector<Action> undo = {};
     /// A commit point: once this step has started, it and the earlier steps are never rolled back.
     bool stays = false;
+    /// Optional steps end a plan. If one fails, only they are rolled back, and the plan succeeds
+    /// with a warning.
+    bool is_optional = false;
 };
 
 /// A failed preflight check.

@@ -31,6 +31,11 @@ bool has_qdevice(const std::string& configuration) {
     return parsed && !qdevice_section(*parsed).name.empty();
 }
 
+bool has_lms_qdevice(const std::string& configuration) {
+    const auto parsed = parse_corosync_conf(configuration);
+    return parsed && qdevice_section(*parsed).section("net").value("algorithm") == "lms";
+}
+
 std::vector<Problem> problems_of_qdevice_membership(const std::string& configuration,
                                                     const std::string& operation,
                                                     ClusterTool tool) {

@@ -11,10 +11,13 @@
 namespace cfsgate::clients {
 
 bool has_qdevice(const std::string& configuration);
+/// Whether the QDevice uses lms, which works with any node count and any votes.
+bool has_lms_qdevice(const std::string& configuration);
 
 /// The tool that the advice names.
 enum class ClusterTool : std::uint8_t { Cfsgate, Pvecm };
 
+/// For a member that cannot suspend the QDevice: a pmxcfs node or an older cfsgate.
 /// Refuses to add a node or to take a running one out, whatever the algorithm: both pass through a
 /// configuration in which the node has no vote, and a new node has no QDevice certificate.
 /// `configuration`: the current corosync.conf. `operation` completes "cannot ...".

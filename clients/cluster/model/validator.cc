@@ -109,6 +109,8 @@ private:
         if (state.quorate || !needs_quorum_ || quorum_ || (is_rollback && is_forced_)) return;
         std::string when =
             (is_rollback ? "if a rollback has to " : "at the step: ") + describe(action);
+        if (start_.qdevice_votes && !has_qdevice(state.configuration.value_or("")))
+            when += " (this needs a configuration without the QDevice)";
         if (is_forced_) when += " (this ends forced quorum)";
         quorum_ = quorum_problem(start_, state, when);
     }

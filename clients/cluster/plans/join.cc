@@ -116,6 +116,7 @@ std::vector<Problem> problems_of_qdevice_join(const JoinContact& peer, const New
                                               const ListedNode* listed) {
     const std::string text = peer.info.configuration.value_or("");
     if (listed == nullptr) {
+        if (peer.info.suspends_qdevice && wanted.votes == 1) return {};
         const bool is_pvecm = peer.info.software == MemberSoftware::Pvecm;
         return problems_of_qdevice_membership(text, "add " + wanted.name,
                                               is_pvecm ? ClusterTool::Pvecm : ClusterTool::Cfsgate);
@@ -142,8 +143,10 @@ std::vector<Step> steps_to_member(const ClusterState& state, const JoinContact& 
     if (state.local.key && state.local.key_path == key)
         key_back = {WriteHostFile{key, *state.local.key, 0400}};
     const bool is_outdated = was_off(state, peer.info.configuration.value_or(""));
+    std::vector<Action> configuration_back{restore_own_configuration(state)};
     // This node was in another cluster, which needs it again.
-    if (state.member && !is_outdated) key_back.emplace_back(RestartService{Service::Corosync});
+    if (state.member && !is_outdated)
+        configuration_back.emplace_back(RestartService{Service::Corosync});
     std::vector<Step> steps;
     // With an outdated node list, corosync keeps the membership from stabilizing, which stalls all
     // writes in the cluster. So a rollback does not start it again.
@@ -153,9 +156,11 @@ std::vector<Step> steps_to_member(const ClusterState& state, const JoinContact& 
     const Admission admission = listed ? Admission::Rejoin : Admission::NewNode;
     append(steps, {
                       {{member, AddMember{voteless(wanted), admission}}, std::move(delist)},
-                      {InstallGrantedKey{key}, std::move(key_back)},
+
                       {StopService{Service::Daemon}, {StartService{Service::Daemon}}},
-                      {InstallGrantedConfiguration{}, {restore_own_configuration(state)}},
+                      // Before the key: a key without a configuration looks like a leftover.
+                      {InstallGrantedConfiguration{}, std::move(configuration_back)},
+                      {InstallGrantedKey{key}, std::move(key_back)},
                       {CheckConfiguration{}},
                       {EmptyStore{backup, state.files}, {RestoreStore{backup}}},
                       {RestartService{Service::Corosync}, {StopService{Service::Corosync}}},
@@ -230,7 +235,7 @@ Plan plan_join(const ClusterState& state, const JoinContact& peer, const NewMemb
         const std::string witness =
             cluster->section("quorum").section("device").section("net").value("host");
         // A host that was installed anew is on the list, and has no keys for the witness.
-        if (!state.own_facts().has_qdevice_certificate && !witness.empty()) {
+        if (listed != nullptr && !state.own_facts().has_qdevice_certificate && !witness.empty()) {
             plan.notes.push_back("the QDevice does not vote for this node yet; on " + peer.host +
                                  ": " + "cfsgate cluster qdevice-setup " + witness);
         }

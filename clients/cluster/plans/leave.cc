@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "clients/cluster/formats/lists.h"
+#include "clients/cluster/formats/saved_qdevice.h"
 #include "clients/cluster/model/qdevice_rules.h"
 #include "clients/cluster/plans/checks.h"
 #include "clients/cluster/plans/rekey.h"
@@ -27,6 +28,18 @@ NewMember member_as_it_is(const ListedNode& member) {
 
 const char* const kSecretsNote =
     "change the passwords of storages and other services that both this node and the cluster know";
+
+/// With the certificate, the node could still connect to the QNetd server as the cluster.
+std::vector<Step> steps_to_forget_qdevice(const ClusterState& state) {
+    std::vector<Step> steps;
+    if (state.own_facts().has_qdevice_certificate)
+        steps = {committed(StopService{Service::QDevice}), committed(DeleteQDeviceCertificate{})};
+    if (state.has_daemon() &&
+        (state.saved_qdevice || has_qdevice(state.configuration.value_or("")))) {
+        steps.push_back(committed(RemoveTreeDirectory{saved_qdevice::kDirectory}));
+    }
+    return steps;
+}
 
 /// Locks on a shared storage do not reach from one cluster to another.
 std::vector<Problem> problems_of_storages(const ClusterState& state, const std::string& storages) {
@@ -60,6 +73,7 @@ std::vector<Step> steps_to_alone(const ClusterState& state) {
 /// The store with the cluster's tree goes last: it says to the next call that this one was not done.
 void finish_leaving(const ClusterState& state, const JoinContact& peer, Plan& plan) {
     plan.steps.push_back({RemoveFile{kRingKey}, {}, true});
+    append(plan.steps, steps_to_forget_qdevice(state));
     plan.steps.push_back(make_certificates());
 
     if (peer.error.empty()) {
@@ -123,8 +137,10 @@ Plan plan_leave(const ClusterState& state, const JoinContact& peer, const std::s
     // Taking back the first step starts corosync here, with the list that has this node again.
     plan.steps.front().undo.clear();
     if (self != nullptr) {
-        append(plan.problems,
-               problems_of_qdevice_membership(*state.configuration, "remove " + state.local.name));
+        if (!peer.info.suspends_qdevice) {
+            append(plan.problems, problems_of_qdevice_membership(*state.configuration,
+                                                                 "remove " + state.local.name));
+        }
 
         append(plan.problems, problems_of_rekey(state, {state.local.name}));
         append(plan.problems, problems_of_services(state, state.local.name));
@@ -162,6 +178,7 @@ Plan plan_clean(const ClusterState& state, const std::string& storages) {
     }
     plan.steps = steps_to_alone(state);
     plan.steps.push_back({RemoveFile{kRingKey}, {}, true});
+    append(plan.steps, steps_to_forget_qdevice(state));
     if (state.configuration || state.local.is_leaving) {
         plan.steps.push_back(make_certificates());
         plan.steps.push_back({ForgetStore{}, {}, true});

@@ -5,8 +5,10 @@
 #include <utility>
 
 #include "clients/cluster/formats/lists.h"
+#include "clients/cluster/model/effects.h"
 #include "clients/cluster/model/qdevice_rules.h"
 #include "clients/cluster/plans/checks.h"
+#include "clients/cluster/plans/qdevice_suspension.h"
 #include "clients/cluster/plans/steps.h"
 #include "clients/text/output.h"
 
@@ -35,28 +37,32 @@ std::vector<ListedNode> listed_among(const ClusterState& state,
 
 /// Running nodes lose their votes before their corosync stops, so that the others never miss them.
 /// Offline nodes lose theirs at the same time, or they would count against the others meanwhile.
-Result<std::vector<Step>> steps_to_delist(const ClusterState& state,
-                                          const std::vector<ListedNode>& leaving) {
-    std::vector<Step> steps;
+/// Returns the state after the added steps.
+Result<ClusterState> delist_nodes(ClusterState state, const std::vector<ListedNode>& leaving,
+                                  Plan& plan) {
+    std::vector<std::string> names;
+    names.reserve(leaving.size());
+    for (const ListedNode& member : leaving) names.push_back(member.name);
     std::string text = state.configuration.value_or("");
     const auto is_voting = [&](const ListedNode& member) {
         return member.votes > 0 && state.is_online(member.name);
     };
     if (std::ranges::any_of(leaving, is_voting)) {
+        if (has_qdevice(text) && !has_lms_qdevice(text)) {
+            state = suspend_qdevice(state, text, names, plan);
+            text = state.configuration.value_or("");
+        }
         for (const ListedNode& member : leaving) {
             if (member.votes > 0) text = CFSGATE_TRY(with_votes(text, member.name, 0));
         }
-        steps.push_back(change_configuration(state, text));
+        plan.steps.push_back(change_configuration(state, text));
     }
-    std::vector<std::string> names;
     for (const ListedNode& member : leaving) {
-        names.push_back(member.name);
         // A stopped node must not get its vote back.
         if (state.is_online(member.name))
-            steps.push_back(committed(ExpelNode{member.name, member.id}));
+            plan.steps.push_back(committed(ExpelNode{member.name, member.id}));
     }
-    steps.push_back(committed(ChangeConfiguration{CFSGATE_TRY(without_members(text, names))}));
-    return steps;
+    return drop_offline_nodes(state, CFSGATE_TRY(without_members(text, names)), plan);
 }
 
 }  // namespace
@@ -73,10 +79,9 @@ Plan plan_addnode(const ClusterState& state, const NewMember& wanted) {
         plan.steps = steps_to_finish_change(state);
         return plan;
     }
-    if (listed == nullptr)
-        plan.problems = problems_of_qdevice_membership(current, "add " + wanted.name);
-    if (!plan.problems.empty()) return plan;
-    const auto text = with_member(current, wanted);
+    const ClusterState ready =
+        has_qdevice(current) ? suspend_qdevice(state, current, {}, plan) : state;
+    const auto text = with_member(ready.configuration.value_or(""), wanted);
     if (!text) {
         return refusal(
             text.error().detail,
@@ -84,7 +89,8 @@ Plan plan_addnode(const ClusterState& state, const NewMember& wanted) {
                 ? kSeeNodeList
                 : "if that node is permanently lost: cfsgate cluster delnode " + wanted.name);
     }
-    plan.steps.push_back(change_configuration(state, *text));
+    plan.steps.push_back(change_configuration(ready, *text));
+    restore_qdevice(apply(ready, plan.steps.back().action), plan);
     return plan;
 }
 
@@ -110,6 +116,7 @@ Plan plan_votes(const ClusterState& state, const std::string& node, std::uint32_
     const ListedNode* const member = find_member(members, node);
     if (member != nullptr && member->votes == votes) {
         plan.steps = steps_to_finish_change(state);
+        restore_qdevice(state, plan);
         return plan;
     }
     const auto has_other_vote = [&](const ListedNode& one) {
@@ -121,6 +128,7 @@ Plan plan_votes(const ClusterState& state, const std::string& node, std::uint32_
     const auto text = with_votes(state.configuration.value_or(""), node, votes);
     if (!text) return refusal(text.error().detail, kSeeNodeList);
     plan.steps.push_back(change_configuration(state, *text));
+    restore_qdevice(apply(state, plan.steps.back().action), plan);
     return plan;
 }
 
@@ -136,11 +144,12 @@ Plan plan_delnode(const ClusterState& state, const std::vector<std::string>& nod
     const std::vector<ListedNode> leaving = listed_among(state, nodes, address);
     if (leaving.empty()) {
         plan.steps = steps_to_finish_change(state);
+        restore_qdevice(state, plan);
         return plan;
     }
-    auto steps = steps_to_delist(state, leaving);
-    if (!steps) return refusal(steps.error().detail, kSeeNodeList);
-    plan.steps = std::move(*steps);
+    const auto after = delist_nodes(state, leaving, plan);
+    if (!after) return refusal(after.error().detail, kSeeNodeList);
+    restore_qdevice(*after, plan);
     for (const ListedNode& member : leaving) {
         append(plan.problems, problems_of_services(state, member.name));
         plan.notes.push_back("before " + member.name +

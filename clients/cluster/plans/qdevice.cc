@@ -6,6 +6,7 @@
 
 #include "clients/cluster/formats/lists.h"
 #include "clients/cluster/formats/reload_rules.h"
+#include "clients/cluster/formats/saved_qdevice.h"
 #include "clients/cluster/plans/checks.h"
 #include "clients/cluster/plans/steps.h"
 
@@ -139,6 +140,8 @@ Plan plan_qdevice_setup(const ClusterState& state, const std::string& server,
         plan.problems.push_back({"", "the token is for the cluster " + token->cluster,
                                  "on the QNetd server: cfsgate cluster qdevice-token " + cluster});
     }
+    if (state.saved_qdevice)
+        plan.steps.push_back(committed(RemoveTreeDirectory{saved_qdevice::kDirectory}));
     append(plan.steps, steps_to_certificates(state, server, cluster, token));
     if (!is_listed) plan.steps.push_back(change_configuration(state, *text));
     // A new QDevice is removed again if it never votes. An existing one may be voting for other nodes.
@@ -152,6 +155,8 @@ Plan plan_qdevice_setup(const ClusterState& state, const std::string& server,
 
 std::vector<Step> steps_to_end_device(const ClusterState& state) {
     std::vector<Step> steps;
+    if (state.saved_qdevice)
+        steps.push_back(committed(RemoveTreeDirectory{saved_qdevice::kDirectory}));
     for (const Target& node : all_online(state)) {
         steps.push_back(committed({node, StopService{Service::QDevice}}));
         steps.push_back(committed({node, DeleteQDeviceCertificate{}}));
@@ -167,7 +172,7 @@ Plan plan_qdevice_remove(const ClusterState& state) {
     const auto text = without_device(state.configuration.value_or(""));
     plan.steps =
         text ? std::vector{change_configuration(state, *text)} : steps_to_finish_change(state);
-    if (!text && !state.own_facts().has_qdevice_certificate) return plan;
+    if (!text && !state.own_facts().has_qdevice_certificate && !state.saved_qdevice) return plan;
     append(plan.steps, steps_to_end_device(state));
     for (const ListedNode& member : state.members()) {
         if (state.is_online(member.name)) continue;

@@ -8,6 +8,7 @@
 #include "clients/cluster/model/effects.h"
 #include "clients/cluster/plans/checks.h"
 #include "clients/cluster/plans/qdevice.h"
+#include "clients/cluster/plans/qdevice_suspension.h"
 #include "clients/cluster/plans/reference_checks.h"
 #include "clients/cluster/plans/rekey.h"
 #include "clients/cluster/plans/steps.h"
@@ -105,20 +106,24 @@ std::vector<std::string> notes_on_removal(const std::vector<std::string>& nodes,
 /// The reload ends forced quorum, so a dead QDevice counts against the remaining nodes again. It
 /// cannot be removed earlier, while the lost nodes are listed. If it would cost quorum, it is
 /// removed together with them.
-void change_members(const ClusterState& state, const std::string& text, Plan& plan) {
+/// Returns the state after the added steps.
+ClusterState change_members(const ClusterState& state, const std::string& text, Plan& plan) {
     const auto is_quorate_with = [&](const std::string& next) {
         return apply(state, ChangeConfiguration{next}).quorate;
     };
     const std::string bare = without_device(text).value_or(text);
     const bool ends_device =
         !state.qdevice_votes && !is_quorate_with(text) && is_quorate_with(bare);
-    const std::string& next = ends_device ? bare : text;
-    if (next != state.configuration) plan.steps.push_back(committed(ChangeConfiguration{next}));
-    if (!ends_device) return;
+    if (!ends_device)
+        return text == state.configuration ? state : drop_offline_nodes(state, text, plan);
+    plan.steps.push_back(committed(ChangeConfiguration{bare}));
     append(plan.steps, steps_to_end_device(state));
     plan.notes.emplace_back(
         "the QDevice was not voting and has been removed too; to add one: cfsgate cluster "
         "qdevice-setup SERVER");
+    ClusterState after = apply(state, ChangeConfiguration{bare});
+    after.saved_qdevice.reset();
+    return after;
 }
 
 }  // namespace
@@ -146,7 +151,8 @@ Plan plan_remove(const ClusterState& state, const std::vector<std::string>& node
         timestamped(state, "removal-of-" + joined(nodes, "-").substr(0, kNodesInSnapshotMax) + "-");
     plan.notes = notes_on_removal(nodes, snapshot);
     plan.steps.push_back({KeepSnapshot{snapshot}, {}, true});
-    if (!listed.empty() || new_key) change_members(state, *text, plan);
+    const ClusterState after =
+        !listed.empty() || new_key ? change_members(state, *text, plan) : state;
     append(plan.steps, std::move(forget));
     if (new_key) {
         append(plan.problems, problems_of_rekey(state, nodes));
@@ -159,6 +165,7 @@ Plan plan_remove(const ClusterState& state, const std::vector<std::string>& node
     for (const std::string& node : traces.directories) {
         plan.steps.push_back({RemoveTreeDirectory{"nodes/" + node}, {}, true});
     }
+    restore_qdevice(after, plan);
     return plan;
 }
 

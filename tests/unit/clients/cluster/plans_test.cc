@@ -85,8 +85,8 @@ TEST(PlanJoin, TheVoteComesLast) {
     const Plan plan = plan_join(host, peer(recorded("create-default.conf")), second());
     EXPECT_EQ(
         steps(plan),
-        (Texts{"add node2 to the node list via node1", "install the cluster's authkey",
-               "stop cfsgated", "install the cluster's corosync.conf",
+        (Texts{"add node2 to the node list via node1", "stop cfsgated",
+               "install the cluster's corosync.conf", "install the cluster's authkey",
                "check the corosync configuration", "move the local store aside", "restart corosync",
                "start cfsgated", "wait until this node has quorum and is in sync",
                "update the node's keys and certificates", "give node2 1 vote via node1"}));

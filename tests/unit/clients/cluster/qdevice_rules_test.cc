@@ -35,13 +35,13 @@ void expect_qdevice_refusal(const Plan& plan,
     EXPECT_THAT(plan.problems[0].cure, testing::HasSubstr(tool + "setup 10.0.0.9"));
 }
 
-TEST(QdeviceRules, RefuseMembershipChangesWithAnyAlgorithm) {
+TEST(QdeviceRules, RefuseMembershipChangesThroughAMemberThatCannotSuspendIt) {
     for (const char* const algorithm : {"ffsplit", "lms"}) {
         SCOPED_TRACE(algorithm);
         const ClusterState host = qdevice_member(algorithm);
         expect_qdevice_refusal(
             plan_join(host_alone("node3", "10.0.0.3"), qdevice_peer(host), node3_to_add()));
-        expect_qdevice_refusal(plan_addnode(host, node3_to_add()));
+
         expect_qdevice_refusal(plan_leave(host, qdevice_peer(host), ""));
     }
 }
@@ -62,7 +62,7 @@ TEST(QdeviceRules, RefuseVotesThatFfsplitRejects) {
     const ClusterState host = qdevice_member();
     expect_qdevice_refusal(validated(host, plan_votes(host, "node2", 0)));
     expect_qdevice_refusal(validated(host, plan_votes(host, "node2", 2)));
-    expect_qdevice_refusal(validated(host, plan_delnode(host, {"node2"})));
+
     expect_qdevice_refusal(validated(
         host, plan_edit(host, with_votes(host.configuration.value_or(""), "node2", 2).value())));
     NewMember heavy = second();

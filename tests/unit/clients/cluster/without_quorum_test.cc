@@ -155,7 +155,8 @@ TEST(PlanRemove, ADeadQuorumDeviceGoesWithTheDeadNodes) {
     EXPECT_TRUE(left->section("quorum").section("device").name.empty());
     host.qdevice_votes = true;
     EXPECT_EQ(steps(plan_remove(host, {"node2"}, {}, std::nullopt)),
-              (Texts{snapshot, "apply corosync.conf version 4 on all members"}));
+              (Texts{snapshot, "save the QDevice settings and certificate",
+                     "apply corosync.conf version 5 on all members", "stop corosync-qdevice"}));
 }
 
 TEST(PlanQdevice, IsRemovedWithoutNodesThatAreAway) {
