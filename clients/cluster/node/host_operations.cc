@@ -39,12 +39,62 @@ std::string as_one_line(const std::string& text) {
 
 std::string qdevice_file(const std::string& name) { return std::string(kDeviceKeys) + "/" + name; }
 
-/// The programs and files of each operation.
-class HostSteps {
+/// The building blocks of the operations.
+class HostTools {
 public:
     using Product = Result<std::string>;
 
-    explicit HostSteps(HostAccess& host) : host_(host) {}
+    explicit HostTools(HostAccess& host) : host_(host) {}
+
+protected:
+    Product call(const std::vector<std::string>& words) const {
+        return checked_output(words.front(), host_.run(words));
+    }
+    Product write(const std::string& path, std::string_view content, mode_t mode) const {
+        CFSGATE_TRY(host_.write(path, content, mode));
+        return {};
+    }
+    std::string unit_of(Service service) const {
+        return service == Service::Daemon ? host_.daemon_unit() : service_name(service);
+    }
+    Result<bool> is_active(const std::string& unit) const {
+        return CFSGATE_TRY(host_.run({"systemctl", "--quiet", "is-active", unit})).code == 0;
+    }
+    Product for_active(const char* verb, std::initializer_list<const char*> units) const {
+        for (const char* const unit : units) {
+            if (CFSGATE_TRY(is_active(unit))) CFSGATE_TRY(call({"systemctl", verb, unit}));
+        }
+        return {};
+    }
+    Product launch(const char* verb, Service service) const {
+        const std::string unit = unit_of(service);
+        if (service != Service::QDevice) return call({"systemctl", verb, unit});
+        // After repeated exits, systemd's start limit would keep it down. The exit code only says
+        // whether the unit was loaded.
+        CFSGATE_TRY(host_.run({"systemctl", "reset-failed", unit}));
+        CFSGATE_TRY(call({"systemctl", verb, unit}));
+        return call({"systemctl", "enable", unit});
+    }
+    /// Temporary files get names that DiscardPreviousKey recognizes.
+    Product replace_key(const std::string& path, const std::string& key) const {
+        CFSGATE_TRY(write(path + ".new", key, 0400));
+        CFSGATE_TRY(call({"mv", "-f", "--", path + ".new", path}));
+        return call({"sync", std::filesystem::path(path).parent_path()});
+    }
+    Product create_qdevice_database(const std::string& authority) const {
+        const std::string file = "/etc/corosync/qnetd-cacert.crt";
+        CFSGATE_TRY(write(file, authority, 0644));
+        CFSGATE_TRY(call({"rm", "-rf", kDeviceKeys}));
+        return call({kQDeviceCertutil, "-i", "-c", file});
+    }
+
+    HostAccess& host_;
+};
+
+/// The programs and files of each operation.
+class HostSteps : public HostTools {
+public:
+    using HostTools::HostTools;
 
     Product operator()(const auto&) const {
         return fail(Errno::NotSupported, "only the local node can perform this operation");
@@ -190,50 +240,6 @@ public:
     Product operator()(const DeleteQDeviceCertificate&) const {
         return call({"rm", "-rf", "/etc/corosync/qdevice"});
     }
-
-private:
-    Product call(const std::vector<std::string>& words) const {
-        return checked_output(words.front(), host_.run(words));
-    }
-    Product write(const std::string& path, std::string_view content, mode_t mode) const {
-        CFSGATE_TRY(host_.write(path, content, mode));
-        return {};
-    }
-    std::string unit_of(Service service) const {
-        return service == Service::Daemon ? host_.daemon_unit() : service_name(service);
-    }
-    Result<bool> is_active(const std::string& unit) const {
-        return CFSGATE_TRY(host_.run({"systemctl", "--quiet", "is-active", unit})).code == 0;
-    }
-    Product for_active(const char* verb, std::initializer_list<const char*> units) const {
-        for (const char* const unit : units) {
-            if (CFSGATE_TRY(is_active(unit))) CFSGATE_TRY(call({"systemctl", verb, unit}));
-        }
-        return {};
-    }
-    Product launch(const char* verb, Service service) const {
-        const std::string unit = unit_of(service);
-        if (service != Service::QDevice) return call({"systemctl", verb, unit});
-        // After repeated exits, systemd's start limit would keep it down. The exit code only says
-        // whether the unit was loaded.
-        CFSGATE_TRY(host_.run({"systemctl", "reset-failed", unit}));
-        CFSGATE_TRY(call({"systemctl", verb, unit}));
-        return call({"systemctl", "enable", unit});
-    }
-    /// Temporary files get names that DiscardPreviousKey recognizes.
-    Product replace_key(const std::string& path, const std::string& key) const {
-        CFSGATE_TRY(write(path + ".new", key, 0400));
-        CFSGATE_TRY(call({"mv", "-f", "--", path + ".new", path}));
-        return call({"sync", std::filesystem::path(path).parent_path()});
-    }
-    Product create_qdevice_database(const std::string& authority) const {
-        const std::string file = "/etc/corosync/qnetd-cacert.crt";
-        CFSGATE_TRY(write(file, authority, 0644));
-        CFSGATE_TRY(call({"rm", "-rf", kDeviceKeys}));
-        return call({kQDeviceCertutil, "-i", "-c", file});
-    }
-
-    HostAccess& host_;
 };
 
 HostSteps::Product HostSteps::operator()(const RenameRrdFiles& rename) const {

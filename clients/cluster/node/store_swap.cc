@@ -86,17 +86,15 @@ Result<store::SavedTree> read_own_tree(const Arguments& arguments) {
 
 Result<std::string> separate_store(const Arguments& arguments, const std::string& node,
                                    const std::string& aside) {
-    OfflineTree offline = read_state(arguments);
-    if (!offline.store) return fail(Errno::Busy, offline.error.text);
+    const auto held = CFSGATE_TRY(lock(arguments));
+    store::Salvage found = CFSGATE_TRY(read_locked_state(arguments, held));
     store::Backup backup;
     backup.header.node = node;
-    backup.header.file_system = offline.store->state.ids.file_system;
-    backup.header.former = offline.store->state.former;
-    backup.tree = std::move(offline.store->tree);
-    offline.lock.reset();
+    backup.header.file_system = found.state.ids.file_system;
+    backup.header.former = found.state.former;
+    backup.tree = std::move(found.tree);
     const std::time_t now = std::time(nullptr);
     separate_tree(backup.tree, node);
-    const auto held = CFSGATE_TRY(lock(arguments));
     store::RecoverOptions options;
     options.directory = arguments.state;
     options.aside = aside;
