@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Recovery from a dead node in a cluster with a QDevice, and from a killed key rotation."""
+"""Membership changes in a cluster with a QDevice, and recovery from a killed key rotation."""
 import signal
 
 import pytest
@@ -57,3 +57,25 @@ def test_the_next_change_undoes_a_killed_key_rotation():
         assert "was interrupted at step 2" in first.cfsgate("cluster", "votes", "n1", "2").stdout
         assert machines.file_of(first, KEY) == machines.file_of(second, KEY) == key
         assert first.exec("test", "-e", LOG).returncode == 1
+
+
+def test_a_running_node_leaves_and_joins_again_with_a_qdevice():
+    with machines.Machines(3) as hosts:
+        first, second, server = hosts.nodes
+        first.cfsgate("cluster", "create", "lab")
+        second.cfsgate("cluster", "join", "n1")
+        server.exec("mkdir", "-p", "/etc/corosync/qnetd", check=True)
+        server.exec("corosync-qnetd-certutil", "-i", check=True)
+        server.spawn("corosync-qnetd", "-f", log="qnetd")
+        first.cfsgate("cluster", "qdevice-setup", server.address)
+
+        second.cfsgate("cluster", "leave")
+        assert machines.nodes(first) == {"n1": (1, True)} and machines.status(first)["quorate"]
+        for path in ("/etc/corosync/qdevice", "/etc/pve/priv/qdevice"):
+            assert second.exec("test", "-e", path).returncode == 1
+
+        # The member cannot log in to the new node, which therefore starts corosync-qdevice itself.
+        second.exec("rm", "/etc/home/.ssh/authorized_keys", check=True)
+        second.cfsgate("cluster", "join", "n1")
+        cluster.wait_for(lambda: has_qdevice_vote(first) and has_qdevice_vote(second), 60,
+                         "the QDevice votes for both nodes", every=0.5)
