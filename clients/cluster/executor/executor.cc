@@ -65,8 +65,8 @@ private:
             if (!done && plan_.steps[i].is_optional) {
                 environment_.report("Warning: optional " + step +
                                     " failed: " + done.error().detail + ". " + roll_back(i));
-while (i + 1 < count && plan_.steps[i + 1].is_optional) ++i;
-continue;
+                while (i + 1 < count && plan_.steps[i + 1].is_optional) ++i;
+                continue;
             }
             if (!done) {
                 return fail(done.error().code,

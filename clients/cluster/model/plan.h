@@ -16,7 +16,7 @@ struct Step {
     std::vector<Action> undo = {};
     /// A commit point: once this step has started, it and the earlier steps are never rolled back.
     bool stays = false;
-    /// Optional steps end a plan. If one fails, only they are rolled back, and the plan succeeds
+    /// If one of a series of optional steps fails, only that series is rolled back, and the plan continues
     /// with a warning.
     bool is_optional = false;
 };
