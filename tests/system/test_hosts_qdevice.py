@@ -118,7 +118,6 @@ def test_replace_a_dead_node(lab):
     scenarios.prepare_join(lab, n3, [n1])
     follow(lab, "cluster.md#replace-a-dead-node-in-a-cluster-with-a-qdevice")
     scenarios.finish_join(lab, n3)
-    follow(lab, "cluster.md#add-a-qdevice", {"n2": "n3"})
     outcomes.await_cluster([n1, n3])
     await_votes([n1, n3], 3, 3)
     assert outcomes.guests(n3) == {102: "n1"}
