@@ -42,7 +42,10 @@ Plan with_ha_stopped(const ClusterState& state, Plan plan) {
     std::set<std::string> nodes;
     ClusterState next = state;
     for (const Step& step : plan.steps) {
-        nodes.merge(nodes_at_risk(next, step.action));
+        for (const std::string& name : nodes_at_risk(next, step.action)) {
+            // The services are stopped before the plan renames this node.
+            nodes.insert(name == next.local.name ? state.local.name : name);
+        }
         next = apply(std::move(next), step.action);
     }
     std::erase_if(nodes, [&](const std::string& name) { return !state.node(name).ha; });
