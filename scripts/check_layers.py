@@ -85,7 +85,7 @@ OURS = {
     **{f"clients/cluster/{layer}/": ["store/", "clients/", "gateway/control/requests.h",
                                      "gateway/control/responses.h"] for layer in CLUSTER_LAYERS},
     "clients/cluster/join_server/invite_main.cc": ["store/", "clients/", "gateway/http/"],
-    "clients/pve/": ["store/base/", "store/model/"],
+    "store/pve/": ["store/base/", "store/model/"],
     "clients/console/": ["store/", "clients/", "gateway/http/"],
     "tests/": ["store/", "replication/", "gateway/", "clients/", "tests/"],
 }
@@ -103,7 +103,7 @@ for directory in ("formats", "model", "plans"):
         "clients/status_client.h", "store/base/files.h"]
 
 # Headers of ours that cost much to compile: who may include them.
-COSTLY = {"store/base/json.h": ["store/base/json.cc", "store/base/json_bytes.",
+COSTLY = {"store/base/json.h": ["store/base/json.cc", "store/base/json_bytes.", "store/pve/",
                                 "gateway/control/", "gateway/daemon/", "gateway/membership/",
                                 "gateway/nfs/service.h", "clients/", "tests/"]}
 

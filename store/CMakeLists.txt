@@ -125,3 +125,26 @@ add_library(cfsgate_store STATIC
   tree/scan.cc
   tree/tables.cc)
 target_link_libraries(cfsgate_store PUBLIC cfsgate_model PRIVATE PkgConfig::LMDB)
+
+# Proxmox VE's file formats, guests and storages. No I/O.
+add_library(cfsgate_pve STATIC
+  pve/ceph_config.cc
+  pve/datacenter.cc
+  pve/file_table.cc
+  pve/firewall.cc
+  pve/guest_config.cc
+  pve/guest_import.cc
+  pve/guest_recovery.cc
+  pve/guest_resources.cc
+  pve/ha_config.cc
+  pve/hosts_file.cc
+  pve/json_references.cc
+  pve/node_removal.cc
+  pve/property_string.cc
+  pve/references.cc
+  pve/section_config.cc
+  pve/storage_config.cc
+  pve/text.cc
+  pve/user_config.cc
+  pve/vzdump_cron.cc)
+target_link_libraries(cfsgate_pve PUBLIC cfsgate_base PRIVATE nlohmann_json::nlohmann_json)

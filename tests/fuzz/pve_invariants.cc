@@ -5,19 +5,19 @@
 #include <initializer_list>
 #include <map>
 
-#include "clients/pve/ceph_config.h"
-#include "clients/pve/datacenter.h"
-#include "clients/pve/firewall.h"
-#include "clients/pve/guest_import.h"
-#include "clients/pve/guest_recovery.h"
-#include "clients/pve/guest_resources.h"
-#include "clients/pve/ha_config.h"
-#include "clients/pve/hosts_file.h"
-#include "clients/pve/node_removal.h"
-#include "clients/pve/property_string.h"
-#include "clients/pve/references.h"
-#include "clients/pve/section_config.h"
-#include "clients/pve/text.h"
+#include "store/pve/ceph_config.h"
+#include "store/pve/datacenter.h"
+#include "store/pve/firewall.h"
+#include "store/pve/guest_import.h"
+#include "store/pve/guest_recovery.h"
+#include "store/pve/guest_resources.h"
+#include "store/pve/ha_config.h"
+#include "store/pve/hosts_file.h"
+#include "store/pve/node_removal.h"
+#include "store/pve/property_string.h"
+#include "store/pve/references.h"
+#include "store/pve/section_config.h"
+#include "store/pve/text.h"
 
 namespace cfsgate::fuzz {
 namespace {

@@ -234,11 +234,11 @@ cfsgate_test(ipc_test
 
 cfsgate_test(pve_test
   SOURCES
-    clients/pve/formats_test.cc
-    clients/pve/guest_import_test.cc
-    clients/pve/guest_recovery_test.cc
-    clients/pve/properties_test.cc
-    clients/pve/references_test.cc
+    store/pve/formats_test.cc
+    store/pve/guest_import_test.cc
+    store/pve/guest_recovery_test.cc
+    store/pve/properties_test.cc
+    store/pve/references_test.cc
   LIBRARIES cfsgate_pve_invariants cfsgate_test_support)
 target_compile_definitions(pve_test PRIVATE CFSGATE_CORPUS="${PROJECT_SOURCE_DIR}/tests/fuzz/corpus")
 

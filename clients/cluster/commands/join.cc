@@ -18,7 +18,7 @@
 #include "clients/cluster/plans/steps.h"
 #include "clients/commands.h"
 #include "clients/pasted_token.h"
-#include "clients/pve/storage_config.h"
+#include "store/pve/storage_config.h"
 
 namespace cfsgate::clients {
 namespace {

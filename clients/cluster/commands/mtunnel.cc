@@ -15,9 +15,9 @@
 #include "clients/commands.h"
 #include "clients/control_client.h"
 #include "clients/host_names.h"
-#include "clients/pve/datacenter.h"
 #include "clients/status_client.h"
 #include "store/base/unique_fd.h"
+#include "store/pve/datacenter.h"
 
 namespace cfsgate::clients {
 namespace {

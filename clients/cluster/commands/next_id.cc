@@ -8,12 +8,12 @@
 #include "clients/cluster/node/tree_files.h"
 #include "clients/commands.h"
 #include "clients/control_client.h"
-#include "clients/pve/datacenter.h"
 #include "clients/text/json_fields.h"
 #include "clients/text/output.h"
 #include "store/base/base64.h"
 #include "store/base/json.h"
 #include "store/base/numbers.h"
+#include "store/pve/datacenter.h"
 
 namespace cfsgate::clients {
 

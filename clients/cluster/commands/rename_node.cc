@@ -14,7 +14,7 @@
 #include "clients/cluster/plans/reference_checks.h"
 #include "clients/commands.h"
 #include "clients/host_names.h"
-#include "clients/pve/hosts_file.h"
+#include "store/pve/hosts_file.h"
 
 namespace cfsgate::clients {
 namespace {

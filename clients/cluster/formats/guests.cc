@@ -3,7 +3,7 @@
 
 #include <string_view>
 
-#include "clients/pve/firewall.h"
+#include "store/pve/firewall.h"
 #include "store/rescue/saved_tree.h"
 
 namespace cfsgate::clients {

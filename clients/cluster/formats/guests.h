@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "clients/pve/guest_config.h"
+#include "store/pve/guest_config.h"
 
 namespace cfsgate::store {
 struct SavedTree;

@@ -6,7 +6,7 @@
 
 #include "clients/cluster/model/qdevice_rules.h"
 #include "clients/cluster/model/quorum.h"
-#include "clients/pve/ha_config.h"
+#include "store/pve/ha_config.h"
 
 namespace cfsgate::clients {
 namespace {

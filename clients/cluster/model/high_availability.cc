@@ -3,8 +3,8 @@
 
 #include <algorithm>
 
-#include "clients/pve/section_config.h"
 #include "clients/text/json_fields.h"
+#include "store/pve/section_config.h"
 
 namespace cfsgate::clients {
 namespace {

@@ -15,7 +15,7 @@
 #include <vector>
 
 #include "clients/cluster/formats/certificates.h"
-#include "clients/pve/references.h"
+#include "store/pve/references.h"
 
 namespace cfsgate::clients {
 

@@ -4,7 +4,7 @@
 #include "clients/corosync_settings.h"
 #include "clients/doctor_checks.h"
 #include "clients/host_names.h"
-#include "clients/pve/datacenter.h"
+#include "store/pve/datacenter.h"
 
 namespace cfsgate::clients {
 namespace {

@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "clients/cluster/formats/lists.h"
-#include "clients/pve/firewall.h"
+#include "store/pve/firewall.h"
 
 namespace cfsgate::clients {
 namespace {

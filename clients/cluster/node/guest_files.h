@@ -7,8 +7,8 @@
 
 #include "clients/cluster/formats/guests.h"
 #include "clients/cluster/node/tree_files.h"
-#include "clients/pve/file_table.h"
 #include "store/base/result.h"
+#include "store/pve/file_table.h"
 
 namespace cfsgate::clients {
 

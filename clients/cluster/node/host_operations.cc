@@ -9,8 +9,8 @@
 #include "clients/cluster/formats/corosync_output.h"
 #include "clients/cluster/formats/lists.h"
 #include "clients/cluster/formats/ssh_keys.h"
-#include "clients/pve/hosts_file.h"
-#include "clients/pve/text.h"
+#include "store/pve/hosts_file.h"
+#include "store/pve/text.h"
 
 namespace cfsgate::clients {
 namespace {

@@ -7,8 +7,8 @@
 #include "clients/cluster/model/root_ssh.h"
 #include "clients/cluster/node/guest_files.h"
 #include "clients/cluster/node/lock.h"
-#include "clients/pve/guest_import.h"
-#include "clients/pve/references.h"
+#include "store/pve/guest_import.h"
+#include "store/pve/references.h"
 
 namespace cfsgate::clients {
 

@@ -6,9 +6,9 @@
 
 #include "clients/cluster/plans/checks.h"
 #include "clients/cluster/plans/steps.h"
-#include "clients/pve/guest_recovery.h"
-#include "clients/pve/ha_config.h"
 #include "clients/text/output.h"
+#include "store/pve/guest_recovery.h"
+#include "store/pve/ha_config.h"
 
 namespace cfsgate::clients {
 namespace {

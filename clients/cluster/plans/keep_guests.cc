@@ -6,17 +6,17 @@
 #include <utility>
 
 #include "clients/cluster/formats/lists.h"
-#include "clients/pve/datacenter.h"
-#include "clients/pve/firewall.h"
-#include "clients/pve/guest_import.h"
-#include "clients/pve/guest_resources.h"
-#include "clients/pve/storage_config.h"
-#include "clients/pve/vzdump_cron.h"
 #include "clients/text/json_fields.h"
 #include "clients/text/output.h"
 #include "store/base/base64.h"
 #include "store/base/json.h"
 #include "store/base/numbers.h"
+#include "store/pve/datacenter.h"
+#include "store/pve/firewall.h"
+#include "store/pve/guest_import.h"
+#include "store/pve/guest_resources.h"
+#include "store/pve/storage_config.h"
+#include "store/pve/vzdump_cron.h"
 
 namespace cfsgate::clients {
 namespace {

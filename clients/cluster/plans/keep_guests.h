@@ -12,8 +12,8 @@
 
 #include "clients/cluster/formats/guests.h"
 #include "clients/cluster/model/plan.h"
-#include "clients/pve/file_table.h"
 #include "store/base/result.h"
+#include "store/pve/file_table.h"
 
 namespace cfsgate::clients {
 

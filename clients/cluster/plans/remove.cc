@@ -12,8 +12,8 @@
 #include "clients/cluster/plans/reference_checks.h"
 #include "clients/cluster/plans/rekey.h"
 #include "clients/cluster/plans/steps.h"
-#include "clients/pve/ha_config.h"
 #include "clients/text/output.h"
+#include "store/pve/ha_config.h"
 
 namespace cfsgate::clients {
 namespace {

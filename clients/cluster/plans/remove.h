@@ -10,7 +10,7 @@
 #include "clients/cluster/formats/guests.h"
 #include "clients/cluster/model/cluster_state.h"
 #include "clients/cluster/model/plan.h"
-#include "clients/pve/node_removal.h"
+#include "store/pve/node_removal.h"
 
 namespace cfsgate::clients {
 

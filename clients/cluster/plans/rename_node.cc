@@ -9,12 +9,12 @@
 #include "clients/cluster/plans/checks.h"
 #include "clients/cluster/plans/reference_checks.h"
 #include "clients/cluster/plans/steps.h"
-#include "clients/pve/ceph_config.h"
-#include "clients/pve/ha_config.h"
-#include "clients/pve/hosts_file.h"
-#include "clients/pve/references.h"
 #include "clients/text/output.h"
 #include "store/model/corosync_conf.h"
+#include "store/pve/ceph_config.h"
+#include "store/pve/ha_config.h"
+#include "store/pve/hosts_file.h"
+#include "store/pve/references.h"
 
 namespace cfsgate::clients {
 namespace {

@@ -9,7 +9,7 @@
 #include "clients/cluster/formats/guests.h"
 #include "clients/cluster/model/cluster_state.h"
 #include "clients/cluster/model/plan.h"
-#include "clients/pve/file_table.h"
+#include "store/pve/file_table.h"
 
 namespace cfsgate::clients {
 

@@ -7,7 +7,7 @@
 
 #include "clients/cluster/formats/guests.h"
 #include "clients/cluster/model/tree_keys.h"
-#include "clients/pve/node_removal.h"
+#include "store/pve/node_removal.h"
 
 namespace cfsgate::clients {
 namespace {

@@ -17,9 +17,9 @@
 #include "clients/cluster/plans/rotate_ca.h"
 #include "clients/cluster/plans/separate_tree.h"
 #include "clients/cluster/plans/updatecerts.h"
-#include "clients/pve/datacenter.h"
-#include "clients/pve/storage_config.h"
 #include "store/base/base64.h"
+#include "store/pve/datacenter.h"
+#include "store/pve/storage_config.h"
 #include "tests/unit/clients/cluster/hosts.h"
 #include "tests/unit/clients/recorded.h"
 

@@ -4,8 +4,8 @@
 #include <gtest/gtest.h>
 
 #include "clients/cluster/formats/configuration.h"
-#include "clients/pve/datacenter.h"
-#include "clients/pve/section_config.h"
+#include "store/pve/datacenter.h"
+#include "store/pve/section_config.h"
 
 namespace cfsgate::clients {
 namespace {

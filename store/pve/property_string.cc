@@ -1,0 +1,48 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "store/pve/property_string.h"
+
+#include <string>
+
+#include "store/pve/text.h"
+
+namespace cfsgate::pve {
+
+std::string_view PropertyString::value(std::string_view key) const {
+    for (const Item& item : items) {
+        if (item.key == key) return item.value;
+    }
+    return {};
+}
+
+std::optional<bool> PropertyString::boolean(std::string_view key) const {
+    return parse_boolean(value(key));
+}
+
+Result<PropertyString> parse_property_string(std::string_view text, std::string_view default_key) {
+    PropertyString parsed;
+    for (const std::string_view part : split_fields(text, ',')) {
+        if (trim(part).empty()) continue;
+        PropertyString::Item item{default_key, trim(part)};
+        if (const std::size_t equals = part.find('='); equals != std::string_view::npos) {
+            item = {trim(part.substr(0, equals)), trim(part.substr(equals + 1))};
+        }
+        if (item.key.empty() || item.value.empty()) {
+            return fail(Errno::Invalid,
+                        "invalid property '" + std::string(part) + "': expected KEY=VALUE");
+        }
+        if (!parsed.value(item.key).empty()) {
+            return fail(Errno::Invalid, "duplicate property '" + std::string(item.key) + "'");
+        }
+        parsed.items.push_back(item);
+    }
+    return parsed;
+}
+
+std::optional<bool> parse_boolean(std::string_view text) {
+    const std::string word = to_lower(text);
+    if (word == "1" || word == "on" || word == "yes" || word == "true") return true;
+    if (word == "0" || word == "off" || word == "no" || word == "false") return false;
+    return {};
+}
+
+}  // namespace cfsgate::pve

@@ -1,0 +1,126 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "store/pve/text.h"
+
+#include <algorithm>
+#include <cctype>
+
+#include "store/base/check.h"
+
+namespace cfsgate::pve {
+
+std::vector<std::string_view> split_lines(std::string_view text) {
+    std::vector<std::string_view> lines;
+    while (!text.empty()) {
+        const std::size_t length = std::min(text.find('\n'), text.size() - 1) + 1;
+        lines.push_back(text.substr(0, length));
+        text.remove_prefix(length);
+    }
+    return lines;
+}
+
+std::vector<std::string_view> split_fields(std::string_view text, char separator) {
+    std::vector<std::string_view> fields;
+    for (;;) {
+        const std::size_t end = text.find(separator);
+        fields.push_back(text.substr(0, end));
+        if (end == std::string_view::npos) return fields;
+        text.remove_prefix(end + 1);
+    }
+}
+
+std::vector<std::string_view> split_words(std::string_view text, std::string_view separators) {
+    std::vector<std::string_view> words;
+    for (;;) {
+        const std::size_t begin = text.find_first_not_of(separators);
+        if (begin == std::string_view::npos) return words;
+        text.remove_prefix(begin);
+        words.push_back(text.substr(0, text.find_first_of(separators)));
+        text.remove_prefix(words.back().size());
+    }
+}
+
+std::string_view trim(std::string_view text) {
+    text.remove_prefix(std::min(text.find_first_not_of(kWhitespace), text.size()));
+    return text.substr(0, text.find_last_not_of(kWhitespace) + 1);
+}
+
+std::string to_lower(std::string_view text) {
+    std::string lower(text);
+    for (char& letter : lower) {
+        if (letter >= 'A' && letter <= 'Z') letter = static_cast<char>(letter - 'A' + 'a');
+    }
+    return lower;
+}
+
+bool is_digits(std::string_view text) {
+    return !text.empty() && text.find_first_not_of("0123456789") == std::string_view::npos;
+}
+
+bool has_word(std::string_view text, std::string_view name) {
+    const auto continues_name = [&](std::size_t at) {
+        return at < text.size() &&
+               (std::isalnum(static_cast<unsigned char>(text[at])) != 0 || text[at] == '-');
+    };
+    for (auto at = text.find(name); at != std::string_view::npos; at = text.find(name, at + 1)) {
+        if ((at == 0 || !continues_name(at - 1)) && !continues_name(at + name.size())) return true;
+    }
+    return false;
+}
+
+std::string line_label(std::string_view text, std::string_view part) {
+    return "line " + std::to_string(std::count(text.data(), part.data(), '\n') + 1);
+}
+
+std::vector<std::string_view> split_list(std::string_view list) {
+    if (list.find('\0') != std::string_view::npos) return split_words(list, {"\0", 1});
+    return split_words(list, ",; \t\n\r\f\v");
+}
+
+std::string without_items(std::string_view list,
+                          const std::function<bool(std::string_view)>& matches) {
+    std::string rest;
+    const char* previous_end = list.data();
+    for (const std::string_view item : split_list(list)) {
+        if (!matches(item)) {
+            if (!rest.empty()) rest.append(previous_end, item.data());
+            rest += item;
+        }
+        previous_end = item.data() + item.size();
+    }
+    return rest;
+}
+
+void TextEditor::replace(std::string_view part, std::string_view replacement) {
+    const auto begin = static_cast<std::size_t>(part.data() - text_.data());
+    CFSGATE_CHECK(begin <= text_.size() && part.size() <= text_.size() - begin);
+    replacements_.push_back({begin, begin + part.size(), std::string(replacement)});
+}
+
+void TextEditor::insert_after(std::string_view part, std::string_view addition) {
+    replace(part.substr(part.size()), addition);
+}
+
+void TextEditor::insert_line_after(std::string_view line, std::string_view addition) {
+    insert_after(line, (line.ends_with('\n') ? "" : "\n") + std::string(addition));
+}
+
+std::string TextEditor::result() const {
+    std::vector<Replacement> ordered = replacements_;
+    // At one position, insertions come first, then the outermost part.
+    std::stable_sort(ordered.begin(), ordered.end(), [](const auto& a, const auto& b) {
+        if (a.begin != b.begin) return a.begin < b.begin;
+        const bool a_inserts = a.begin == a.end;
+        const bool b_inserts = b.begin == b.end;
+        return a_inserts != b_inserts ? a_inserts : a.end > b.end;
+    });
+    std::string edited;
+    std::size_t done = 0;
+    for (const Replacement& one : ordered) {
+        if (one.begin < done) continue;
+        edited.append(text_.substr(done, one.begin - done)).append(one.text);
+        done = one.end;
+    }
+    return edited.append(text_.substr(done));
+}
+
+}  // namespace cfsgate::pve
