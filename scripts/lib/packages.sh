@@ -35,8 +35,8 @@ missing_packages() {
 
 # ESLint, and axe-core for the accessibility checks of the console, into build/npm.
 install_npm_packages() {
-    cmp -s tests/support/npm/package-lock.json build/npm/installed && return
     command -v npm >/dev/null || install_packages npm
+    cmp -s tests/support/npm/package-lock.json build/npm/installed && return
     echo "installing: ESLint and axe-core"
     mkdir -p build/npm
     cp tests/support/npm/package.json tests/support/npm/package-lock.json build/npm
