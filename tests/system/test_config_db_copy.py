@@ -126,10 +126,10 @@ def test_a_renamed_node_directory_takes_its_guests_along(node):
     os.makedirs(node.path("nodes/old/lxc"))
     cfs.write(node.path("nodes/old/lxc/100.conf"), b"guest")
     node.stop()
-    node.sql("UPDATE tree SET name = 'new' WHERE name = 'old'")
+    node.sql("UPDATE tree SET name = 'pve1' WHERE name = 'old'")
     node.start()
-    assert os.listdir(node.path("nodes")) == ["new"]
-    assert json.loads(cfs.read(node.path(".vmlist")))["ids"]["100"]["node"] == "new"
+    assert os.listdir(node.path("nodes")) == ["pve1"]
+    assert json.loads(cfs.read(node.path(".vmlist")))["ids"]["100"]["node"] == "pve1"
     node.client("status")
 
 
