@@ -59,7 +59,9 @@ void add_startup_trouble(const responses::Status& status, std::vector<Trouble>& 
                         : ". That data is in " + notice.location;
             what += ", which contains secrets";
         }
-        found.push_back({what, "When you have reviewed this: cfsgate acknowledge " + notice.id});
+        const bool is_requested = notice.kind == "reset-for-join";
+        found.push_back(
+            {what, "When you have reviewed this: cfsgate acknowledge " + notice.id, is_requested});
     }
     if (status.config_db && status.config_db->edited) {
         found.push_back({"config.db was edited", "Restart the service to apply the edits"});

@@ -36,6 +36,10 @@ enum class Wal : std::uint8_t { Apply, Ignore };
 /// Other errors: NotFound, Busy, InputOutput.
 Result<ConfigDb> read_config_db(const std::string& file, Wal wal = Wal::Apply);
 
+/// Whether SQLite finds the file's structure corrupt, whatever its rows say. Errors: NotFound, Busy,
+/// InputOutput.
+Result<bool> has_corrupt_pages(const std::string& file, Wal wal);
+
 /// Takes one entry; an error ends the handing over.
 using RowSink = std::function<Status(const Inode&, std::string_view content)>;
 /// Hands over every entry of a tree, in any order; the root may be among them.

@@ -176,11 +176,34 @@ Result<ConfigDbCopy::Found> ConfigDbCopy::load() {
         if (code != Errno::Busy && record_->find(stamp) != nullptr) return Found::Obsolete;
         return tl::unexpected(copy.error());
     }
+    // While a reader keeps the WAL index alive, SQLite ignores a commit that never reached the index.
+    const CopyGenerations recorded = record_->generations.value();
+    if (recorded.contains(copy->generation)) generation_ = copy->generation;
+    if (record_->extracted != 0 && record_->extracted == digest_of_edits(*copy)) {
+        return load_extracted();
+    }
     rows_ = CopiedRows(*copy);
-    if (rows_.was_modified() || record_->find(stamp) == nullptr) CFSGATE_TRY(save_record(false));
+    // A generation in the WAL may not be durable. The record keeps both until checkpoint() flushes.
+    const bool is_ahead = recorded.current != generation_;
+    const bool is_outdated = is_ahead || rows_.was_modified() || record_->find(stamp) == nullptr;
+    if (is_outdated && !(is_ahead && has_wal())) {
+        CFSGATE_TRY(flush_generation());
+        CFSGATE_TRY(save_record(false));
+    }
     if (!is_noted_written_) CFSGATE_TRY(note_config_db_written(directory_, store_id_));
     is_noted_written_ = true;
     return Found::Reloaded;
+}
+
+/// A start has queued all edits in the file, so rewrite() may supersede it, even after a VACUUM.
+Result<ConfigDbCopy::Found> ConfigDbCopy::load_extracted() {
+    if (record_->find(stamp_.value()) == nullptr) {
+        ConfigDbRecord record = *record_;
+        record.known = CFSGATE_TRY(known_lines(file_, *stamp_));
+        if (record.known.empty()) return fail_changed(file_);
+        CFSGATE_TRY(save(std::move(record)));
+    }
+    return Found::Obsolete;
 }
 
 Status ConfigDbCopy::rewrite(const TreeHead& head, const RowSource& entries,
@@ -205,6 +228,11 @@ Status ConfigDbCopy::rewrite(const TreeHead& head, const RowSource& entries,
         is_disposable = known->is_copy;
         both.known.push_back({old->closed_fingerprint(), known->digest, is_disposable});
         both.known.push_back({old->fingerprint(), known->digest, is_disposable});
+        if (generation_ != 0) {
+            CFSGATE_TRY(flush_generation());
+            both.generations = CopyGenerations{generation_, record.generations->current};
+            both.extracted = record_->extracted;
+        }
     }
     CFSGATE_TRY(save(std::move(both)));
     if (CFSGATE_TRY(stamp_database(file_)) != old) return fail_changed(file_);
@@ -237,6 +265,7 @@ Status ConfigDbCopy::checkpoint() {
 Status ConfigDbCopy::write(const CopyUpdate& update, Scrub scrub) {
     if (rows_.overlaps_edits(update)) return fail_overlap(file_);
     if (!is_record_durable_ || record_->generations.value().current != generation_) {
+        CFSGATE_TRY(flush_generation());
         CFSGATE_TRY(save_record(false));
     }
     CFSGATE_TRY(check_untouched(true));
@@ -286,6 +315,14 @@ Status ConfigDbCopy::finish_write(CopyWriter writer, std::int64_t data_version) 
     }
     CFSGATE_TRY(save_record(!moved && moved.error().code == Errno::Busy));
     return moved;
+}
+
+/// Must precede a record that retires the previous generation, to which a power failure could
+/// otherwise return the file. Requires that no connection is open.
+Status ConfigDbCopy::flush_generation() const {
+    if (record_->generations.value().current == generation_) return {};
+    if (has_wal()) CFSGATE_TRY(sync_path(file_ + "-wal"));
+    return sync_path(file_);
 }
 
 Status ConfigDbCopy::save_record(bool is_blocked) {

@@ -50,11 +50,13 @@ public:
 private:
     Result<Found> examine(const DatabaseStamp& stamp);
     Result<Found> load();
+    Result<Found> load_extracted();
     Status forget_file();
     bool is_pinned_file() const;
     Status check_untouched(bool including_wal) const;
     Status commit(CopyWriter& writer, const CopyUpdate& update);
     Status finish_write(CopyWriter writer, std::int64_t data_version);
+    Status flush_generation() const;
     Status save_record(bool is_blocked);
     Status save(ConfigDbRecord record);
 

@@ -125,6 +125,9 @@ Result<CopyContents> read_copy(const std::string& file, Wal wal) {
     CFSGATE_TRY(read_database(file, wal, [&](sqlite3* database) -> Status {
         CFSGATE_TRY(sqlite::execute(database, "BEGIN", file));
         copy.tree = CFSGATE_TRY(read_tree_table(database, file, RowNumbers::Any));
+        const auto pragma = CFSGATE_TRY(sqlite::prepare(database, "PRAGMA user_version", file));
+        CFSGATE_TRY(sqlite::step(pragma.get(), file));
+        copy.generation = static_cast<std::uint32_t>(sqlite3_column_int(pragma.get(), 0));
         return read_base_table(database, file, copy);
     }));
     copy.edited = edited_inodes(copy);
@@ -165,6 +168,18 @@ std::vector<PathEdit> path_edits(const CopyContents& copy) {
     }
     std::ranges::stable_sort(edits, {}, &PathEdit::kind);
     return edits;
+}
+
+std::uint64_t digest_of_edits(const CopyContents& copy) {
+    std::string text =
+        std::to_string(copy.generation) + " " + std::to_string(copy.tree.head.version.value());
+    for (const PathEdit& edit : path_edits(copy)) {
+        for (const std::string& field : {std::to_string(static_cast<int>(edit.kind)), edit.path,
+                                         edit.source, std::to_string(short_digest(edit.content))}) {
+            text.append(1, '\0').append(field);
+        }
+    }
+    return short_digest(text) | 1U;
 }
 
 Status save_copy(const std::string& file, const std::string& target) {

@@ -28,6 +28,7 @@ struct CopyContents {
     ConfigDb tree;              ///< inodes and versions can exceed the head's version
     std::vector<BaseRow> base;  ///< ascending by inode, without the root
     Version base_version;
+    std::uint32_t generation = 0;  ///< as SQLite sees it
     std::set<InodeNumber> edited;  ///< inserted, deleted, moved, or with other content
 };
 
@@ -48,6 +49,9 @@ struct PathEdit {
 /// The edits as operations on paths, in a valid order. Only files move; a renamed directory becomes
 /// a new directory, a move of each file, and a removal.
 std::vector<PathEdit> path_edits(const CopyContents& copy);
+
+/// Identifies the generation and its edits, whichever pages hold them. Never 0.
+std::uint64_t digest_of_edits(const CopyContents& copy);
 
 /// Writes `file` and its WAL as one self-contained database `target`. Atomic and durable.
 Status save_copy(const std::string& file, const std::string& target);

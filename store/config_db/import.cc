@@ -285,6 +285,13 @@ Status read_database(const std::string& file, Wal wal,
     return done;
 }
 
+Result<bool> has_corrupt_pages(const std::string& file, Wal wal) {
+    const Status checked =
+        read_database(file, wal, [&](sqlite3* database) { return check_pages(database, file); });
+    if (!checked && checked.error().code != Errno::Corrupt) return tl::unexpected(checked.error());
+    return !checked;
+}
+
 Result<ConfigDb> read_config_db(const std::string& file, Wal wal) {
     ConfigDb tree;
     CFSGATE_TRY(read_database(file, wal, [&](sqlite3* database) -> Status {

@@ -30,11 +30,17 @@ Wal wal_use(const ConfigDbSurvey& survey) {
     return survey.has_stale_wal ? Wal::Ignore : Wal::Apply;
 }
 
-Result<ConfigDbChange> find_change_of_copy(const std::string& database, Wal wal) {
+Result<ConfigDbChange> find_change_of_copy(const std::string& database, Wal wal,
+                                           const ConfigDbRecord& record) {
     const auto copy = read_copy(database, wal);
-    if (!copy && copy.error().code == Errno::Corrupt) return ConfigDbChange::Edited;
+    if (!copy && copy.error().code == Errno::Corrupt) {
+        return CFSGATE_TRY(has_corrupt_pages(database, wal)) ? ConfigDbChange::Corrupt
+                                                             : ConfigDbChange::Edited;
+    }
     if (!copy && copy.error().code == Errno::NotSupported) return ConfigDbChange::Replaced;
     if (!copy) return tl::unexpected(copy.error());
+    if (record.extracted != 0 && record.extracted == digest_of_edits(*copy))
+        return ConfigDbChange::None;
     if (copy->tree.head.version != copy->base_version) return ConfigDbChange::Advanced;
     return copy->edited.empty() ? ConfigDbChange::None : ConfigDbChange::Edited;
 }
@@ -63,11 +69,12 @@ Result<ConfigDbSurvey> survey_config_db(const std::string& directory) {
     const CopyIdentity identity = CFSGATE_TRY(identify_copy(database, *stamp, record));
     ConfigDbSurvey survey{.change = ConfigDbChange::None,
                           .is_current_copy = identity.generation != 0,
+                          .was_extracted = record.extracted != 0,
                           .has_stale_wal = identity.has_stale_wal};
     if (!survey.is_current_copy) {
         if (!CFSGATE_TRY(record.find(*stamp, database))) survey.change = ConfigDbChange::Replaced;
     } else if (record.find(*stamp) == nullptr) {
-        survey.change = CFSGATE_TRY(find_change_of_copy(database, wal_use(survey)));
+        survey.change = CFSGATE_TRY(find_change_of_copy(database, wal_use(survey), record));
         survey.is_current_copy = survey.change != ConfigDbChange::Replaced;
     }
     return survey;
@@ -117,7 +124,9 @@ Status mark_as_known(const std::string& directory, const std::string& file) {
 
 Status extract_config_db_edits(const std::string& directory, const std::string& target) {
     // Taken first, so that it cannot cover an edit that `target` lacks.
-    const ConfigDbRecord record = CFSGATE_TRY(record_of_present_file(directory, true));
+    ConfigDbRecord record = CFSGATE_TRY(record_of_present_file(directory, true));
+    record.extracted = digest_of_edits(CFSGATE_TRY(read_copy(config_db_path(directory))));
+    record.generations = CFSGATE_TRY(read_config_db_record(directory)).generations;
     CFSGATE_TRY(save_copy(config_db_path(directory), target));
     return write_config_db_record(directory, record);
 }

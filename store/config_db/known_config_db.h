@@ -22,16 +22,18 @@ enum class ConfigDbChange : std::uint8_t {
     Edited,    ///< the daemon's current copy, modified in place
     Advanced,  ///< the same, including its version: pmxcfs has run on it, or it was raised by hand
     Replaced,  ///< any other file, including an older copy
+    Corrupt,   ///< the current copy with corrupt pages, as tar can capture it during an update
 };
 
 struct ConfigDbSurvey {
     ConfigDbChange change = ConfigDbChange::Missing;
     bool is_current_copy = false;
+    bool was_extracted = false;  ///< its edits were queued, and a new copy has yet to replace it
     bool has_stale_wal = false;  ///< ignore it, and call discard_wal() before SQLite opens the file
 };
 
 /// Writes nothing. Opens the database only if its size or time is not the recorded one. A current
-/// copy that is no longer valid counts as Edited.
+/// copy with invalid rows counts as Edited.
 Result<ConfigDbSurvey> survey_config_db(const std::string& directory);
 
 /// The tree in the surveyed file. Errors: those of read_config_db().
@@ -63,6 +65,7 @@ Result<std::optional<std::pair<std::string, std::string>>> mark_that_keeps_confi
 Status mark_as_known(const std::string& directory, const std::string& file);
 
 /// Saves the edited copy as `target`, then records config.db as a copy that may be overwritten.
+/// Until that happens it keeps its generation, so further edits do not make it a replacement.
 Status extract_config_db_edits(const std::string& directory, const std::string& target);
 
 /// The unused name `config.db.replaced-<time>`, with a number appended if necessary.

@@ -23,6 +23,7 @@ constexpr std::string_view kKnownWord = "config.db ";
 constexpr std::string_view kDigestWord = " sha256 ";
 constexpr std::string_view kCopyWord = " copy";
 constexpr std::string_view kGenerationsWord = "generations 1 ";
+constexpr std::string_view kExtractedWord = "extracted 1 ";
 constexpr std::size_t kRecordSectorBytes = 512;
 
 std::string size_and_time(const struct stat& status) {
@@ -119,6 +120,7 @@ std::string ConfigDbRecord::encode() const {
         text += '\n';
     }
     if (!generations) return text.empty() ? "unknown\n" : text;
+    if (extracted != 0) text.append(kExtractedWord).append(std::to_string(extracted)) += '\n';
     text.append(kGenerationsWord)
         .append(std::to_string(generations->current) + " " + std::to_string(generations->next))
         .append(" " + generations->blocked_wal + " " + generations->blocked_file);
@@ -159,6 +161,9 @@ Result<ConfigDbRecord> read_config_db_record(const std::string& directory) {
     for (std::string line; std::getline(lines, line);) {
         if (line.starts_with(kKnownWord)) record.known.push_back(parse_known_file(line));
         if (line.starts_with(kGenerationsWord)) record.generations = parse_generations(line);
+        if (line.starts_with(kExtractedWord)) {
+            std::istringstream(line.substr(kExtractedWord.size())) >> record.extracted;
+        }
     }
     return record;
 }

@@ -60,6 +60,8 @@ struct CopyGenerations {
 struct ConfigDbRecord {
     std::vector<KnownFile> known;
     std::optional<CopyGenerations> generations;
+    /// digest_of_edits() of a copy whose edits a start has queued for merging. Otherwise 0.
+    std::uint64_t extracted = 0;
     bool expects_none = false;  ///< the store was created or chosen while config.db was missing
     bool is_joining = false;    ///< a reset for a join has begun
 

@@ -46,6 +46,7 @@ cfsgate_test(gateway_daemon_test
     gateway/control/purge_worker_test.cc
     gateway/control/responses_test.cc
     gateway/control/server_test.cc
+    gateway/daemon/config_db_faults_test.cc
     gateway/daemon/config_db_keeper_test.cc
     gateway/daemon/crash_guard_test.cc
     gateway/daemon/directories_test.cc
@@ -65,7 +66,7 @@ cfsgate_test(gateway_daemon_test
     gateway/membership/forced_quorum_test.cc
     gateway/membership/invite_listener_test.cc
     gateway/rrd/metric_files_test.cc
-  LIBRARIES cfsgate_daemon cfsgate_test_support)
+  LIBRARIES cfsgate_daemon cfsgate_test_support PkgConfig::SQLITE3)
 
 cfsgate_test(nfs_test
   SOURCES
@@ -280,6 +281,7 @@ cfsgate_test(clients_test
     clients/text/diff_test.cc
     clients/text/moment_test.cc
     clients/text/output_test.cc
+    clients/text/status_notices_test.cc
     clients/text/status_test.cc
   LIBRARIES cfsgate_clients cfsgate_http cfsgate_test_support PkgConfig::CRYPTO)
 

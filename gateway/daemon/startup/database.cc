@@ -51,8 +51,8 @@ Result<bool> needs_quick_first_copy(const store::Store& store, const std::string
     constexpr std::uint64_t kQuickEntries = 20'000;
     const store::Usage usage = CFSGATE_TRY(store.read())->usage();
     if (usage.content_bytes > kQuickBytes || usage.entries > kQuickEntries) return false;
-    const auto survey = store::survey_config_db(directory);
-    return survey && !survey->is_current_copy;  // the keeper reports a failure
+    const auto survey = store::survey_config_db(directory);  // the keeper reports a failure
+    return survey && (!survey->is_current_copy || survey->was_extracted);
 }
 
 }  // namespace

@@ -90,6 +90,12 @@ Result<bool> is_stored_tree_standalone(const store::StoreOptions& options) {
            });
 }
 
+Result<bool> is_member_store(const store::Store& store) {
+    const auto found = CFSGATE_TRY(store.read())->resolve(kCorosyncConfFile);
+    if (!found && found.error().code != Errno::NotFound) return tl::unexpected(found.error());
+    return found.has_value();
+}
+
 bool has_cluster_configuration(const std::string& corosync_conf) {
     const auto text = read_small_file(corosync_conf, limits::kFileBytesMax);
     return text ? !is_example(*text) : text.error().code != Errno::NotFound;

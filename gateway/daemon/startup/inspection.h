@@ -30,6 +30,9 @@ Result<Inspection> inspect(const StartupOptions& options, const StandaloneProbe&
 /// The probe for a state directory that no daemon uses.
 Result<bool> is_stored_tree_standalone(const store::StoreOptions& options);
 
+/// Whether the tree has a corosync.conf.
+Result<bool> is_member_store(const store::Store& store);
+
 /// Whether corosync's file exists and is more than the example from its package.
 bool has_cluster_configuration(const std::string& corosync_conf);
 

@@ -69,6 +69,7 @@ private:
             plan.action == StartupAction::StartEmpty) {
             return plan;
         }
+        CFSGATE_TRY(record_intent(plan.action));
         const Status opened = open();
         if (opened) return plan;
         if (opened.error().code != Errno::Corrupt) return tl::unexpected(opened.error());
@@ -77,6 +78,18 @@ private:
         const StartupPlan other = plan_startup(found_.facts);
         if (other.action != StartupAction::Refuse) log_->error("{}", opened.error().detail);
         return other;
+    }
+
+    /// Opening the store clears `has_copy`. If the plan depends on it, a retry must not plan anew.
+    Status record_intent(StartupAction action) const {
+        StartupFacts retry = found_.facts;
+        retry.has_exact_copy = false;
+        if (plan_startup(retry).action == action) return {};
+        // The choice is tied to the size and time of the file and its WAL.
+        if (found_.survey.has_stale_wal) CFSGATE_TRY(store::discard_wal(file_));
+        return store::record_choice(found_.directory, action == StartupAction::Replace
+                                                          ? store::StartupChoice::ConfigDb
+                                                          : store::StartupChoice::Empty);
     }
 
     Status open() {
@@ -121,17 +134,20 @@ private:
         if (found_.facts.use == ConfigDbUse::Import) {
             log_->warn("using the store as chosen: ignoring {}", file_);
         } else if (found_.facts.config_db != store::ConfigDbChange::Missing) {
+            const bool is_corrupt = found_.facts.config_db == store::ConfigDbChange::Corrupt;
             const std::time_t now = std::time(nullptr);
             const std::string name =
                 store::config_db_aside_name(directory, store::folder_time(now));
             CFSGATE_TRY(store::post_notice(
                 directory, {.id = name,
-                            .kind = "config-db-set-aside",
+                            .kind = is_corrupt ? "config-db-corrupt" : "config-db-set-aside",
                             .time = now,
                             .location = directory + "/" + name,
-                            .message = "A changed config.db was set aside in favor of the store"}));
+                            .message = std::string(is_corrupt ? "A corrupt" : "A changed") +
+                                       " config.db was set aside in favor of the store"}));
             CFSGATE_TRY(store::put_config_db_aside(directory, name));
-            log_->warn("using the store as chosen: renamed {} to {}", file_, name);
+            log_->warn("using the store {}: renamed {} to {}",
+                       is_corrupt ? "because config.db is corrupt" : "as chosen", file_, name);
         }
         return store::remember_config_db(directory);
     }
@@ -170,6 +186,7 @@ private:
     }
 
     Status reset_for_join() {
+        const bool is_member = CFSGATE_TRY(is_member_store(*store_));
         store::ConfigDbRecord joining;
         joining.is_joining = true;
         CFSGATE_TRY(store::write_config_db_record(found_.directory, joining));
@@ -177,7 +194,7 @@ private:
                    file_);
         return take_over({.tree = {},
                           .source = "an empty database",
-                          .kind = "reset-for-join",
+                          .kind = is_member ? "reset-for-resync" : "reset-for-join",
                           .message = "config.db was deleted, so this node gave up its previous "
                                      "state to receive the cluster's"});
     }

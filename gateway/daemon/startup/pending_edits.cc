@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "gateway/daemon/startup/apply_edits.h"
+#include "gateway/daemon/startup/inspection.h"
 #include "store/config_db/edits.h"
 #include "store/config_db/known_config_db.h"
 #include "store/files/file_io.h"
@@ -57,12 +58,6 @@ std::string conflict_message(const std::vector<std::string>& paths) {
     }
     if (paths.size() > kListed) text += " and " + std::to_string(paths.size() - kListed) + " more";
     return text;
-}
-
-Result<bool> is_member_store(const store::Store& store) {
-    const auto found = CFSGATE_TRY(store.read())->resolve(kCorosyncConfFile);
-    if (!found && found.error().code != Errno::NotFound) return tl::unexpected(found.error());
-    return found.has_value();
 }
 
 /// False for a file that cannot be read; merging reports it.

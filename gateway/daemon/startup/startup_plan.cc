@@ -62,6 +62,7 @@ StartupPlan plan_with_unchanged_config_db(const StartupFacts& facts) {
 StartupPlan plan_with_changed_config_db(const StartupFacts& facts) {
     if (facts.choice == StartupChoice::ConfigDb) return plan_from_config_db(facts);
     if (facts.use == ConfigDbUse::Import) return plan_refusal(StartupRefusal::Conflict);
+    if (facts.config_db == ConfigDbChange::Corrupt) return plan_serving(facts, true);
     // If pmxcfs continued from an exact copy, its versions must stay: the other nodes have them too.
     const bool is_successor = facts.config_db == ConfigDbChange::Advanced && facts.has_exact_copy;
     const bool merges = facts.config_db != ConfigDbChange::Replaced && !is_successor &&

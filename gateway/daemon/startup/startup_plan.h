@@ -62,7 +62,8 @@ enum class StartupRefusal : std::uint8_t {
 struct StartupPlan {
     StartupAction action = StartupAction::Serve;
     StartupRefusal refusal = StartupRefusal::None;
-    /// With Serve: the administrator chose the store over a changed or missing config.db.
+    /// With Serve: config.db is a corrupt copy, or the administrator chose the store over a changed
+    /// or missing one.
     bool overrides_config_db = false;
 
     friend bool operator==(const StartupPlan&, const StartupPlan&) = default;

@@ -13,7 +13,7 @@ namespace {
 using store::ConfigDbChange;
 using store::StartupChoice;
 
-constexpr unsigned kFactCombinations = 2 * 4 * 4 * 5 * (1U << 9U);
+constexpr unsigned kFactCombinations = 2 * 4 * 4 * 6 * (1U << 9U);
 
 StartupFacts facts_numbered(unsigned number) {
     const auto digit = [&number](unsigned base) {
@@ -25,7 +25,7 @@ StartupFacts facts_numbered(unsigned number) {
     facts.use = static_cast<ConfigDbUse>(digit(2));
     facts.choice = static_cast<StartupChoice>(digit(4));
     facts.store = static_cast<StoreCondition>(digit(4));
-    facts.config_db = static_cast<ConfigDbChange>(digit(5));
+    facts.config_db = static_cast<ConfigDbChange>(digit(6));
     for (bool* flag :
          {&facts.is_choice_recorded, &facts.is_config_db_invalid, &facts.has_exact_copy,
           &facts.has_written_copy, &facts.expects_no_config_db, &facts.is_join_interrupted,
@@ -120,11 +120,21 @@ TEST(StartupPlanTest, WithKeepEditsMergeAndReplacementsReplace) {
         },
         [](const StartupFacts& f) {
             const StartupAction action = plan_startup(f).action;
-            if (f.config_db == ConfigDbChange::None) return action == StartupAction::Serve;
+            if (f.config_db == ConfigDbChange::None || f.config_db == ConfigDbChange::Corrupt) {
+                return action == StartupAction::Serve;
+            }
             const bool replaces = f.config_db == ConfigDbChange::Replaced ||
                                   (f.config_db == ConfigDbChange::Advanced && f.has_exact_copy);
             return action == (replaces ? StartupAction::Replace : StartupAction::Merge);
         });
+}
+
+TEST(StartupPlanTest, ACorruptCopyDoesNotKeepAnIntactStoreFromServing) {
+    expect_rule(
+        [](const StartupFacts& f) {
+            return is_plain_keep(f) && f.config_db == ConfigDbChange::Corrupt;
+        },
+        [](const StartupFacts& f) { return plan_startup(f).overrides_config_db; });
 }
 
 TEST(StartupPlanTest, WithImportAStoreChangesOnlyOnRequest) {
@@ -136,10 +146,12 @@ TEST(StartupPlanTest, WithImportAStoreChangesOnlyOnRequest) {
         plans({StartupAction::Serve, StartupAction::Refuse}));
 }
 
-TEST(StartupPlanTest, AChangedConfigDbIsIgnoredOnlyOnRequest) {
+TEST(StartupPlanTest, AChangedConfigDbIsIgnoredOnlyOnRequestOrIfCorrupt) {
     expect_rule(plans({StartupAction::Serve}), [](const StartupFacts& f) {
+        const bool may_override =
+            f.choice == StartupChoice::Store || f.config_db == ConfigDbChange::Corrupt;
         return f.config_db == ConfigDbChange::Missing || f.config_db == ConfigDbChange::None ||
-               (f.choice == StartupChoice::Store && plan_startup(f).overrides_config_db);
+               (may_override && plan_startup(f).overrides_config_db);
     });
 }
 
