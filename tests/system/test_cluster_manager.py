@@ -179,6 +179,8 @@ def test_a_join_that_loses_its_network_costs_nobody_anything():
         writer = machines.Writer(second)
         join = ("cluster", "join", "n1")
         steps = json.loads(third.cfsgate(*join, "--dry-run", "--json").stdout)["steps"]
+        # Only the first join lists the files that it moves aside.
+        steps = [step.partition(", including ")[0] for step in steps]
         chosen = [step for step in steps if cfs.LONG or step.startswith(RISKY)]
         assert chosen
 

@@ -53,7 +53,8 @@ def test_a_witness_that_nobody_logs_in_to():
         second.exec("systemctl", "stop", "corosync-qdevice", check=True)
         shown = first.cfsgate("cluster", "qdevice-status", check=False)
         assert shown.returncode == 1
-        assert "on n2: systemctl enable --now corosync-qdevice" in shown.stdout
+        assert ("on n2: systemctl reset-failed corosync-qdevice; "
+                "systemctl enable --now corosync-qdevice") in shown.stdout
         cluster.wait_for(lambda: "not registered" in first.cfsgate("cluster", "qdevice-status", check=False).stdout,
                          60, "the daemon of n2 has seen it", every=0.5)
         second.exec("systemctl", "start", "corosync-qdevice", check=True)

@@ -442,7 +442,8 @@ def test_a_ring_that_is_cut_and_healed_while_the_page_is_open(page):
             page.choose("Target node", "n2")
             page.press("Preview")
             page.sees("Preflight checks failed")
-            while "corosync on n3 answers" in page.text():  # its links tell of its end some seconds later
+            # Its links go down some seconds later.
+            while "corosync on n3 is still connected" in page.text():
                 page.press("Check again")
                 page.sees("Preflight checks failed")
             page.sees("cannot verify that n3 is powered off")
