@@ -152,7 +152,8 @@ def test_a_node_that_was_away_gets_the_change():
         first.cfsgate("cluster", "rekey", "--allow", "absent")
         hosts.restart(third)
         give_addresses([third], "10.88.0", "eth0")
-        third.cfsgate("cluster", "join", "n1")
+        # Its HA status from before the power failure is recent enough to count as armed.
+        third.cfsgate("cluster", "join", "n1", "--allow", "ha")
         whole(hosts, 0, 1)
 
         # Cut off when the change begins: it fails, and the node follows by itself when the network is back.
