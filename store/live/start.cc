@@ -7,11 +7,13 @@
 #include <algorithm>
 #include <cerrno>
 #include <cstdio>
+#include <ctime>
 
 #include "store/files/exchange.h"
 #include "store/files/file_io.h"
 #include "store/files/file_sum.h"
 #include "store/files/layout.h"
+#include "store/files/notices.h"
 #include "store/files/snapshot.h"
 #include "store/recovery/deletion.h"
 #include "store/recovery/rebuild.h"
@@ -32,6 +34,17 @@ std::string damaged_tree_file(const std::string& directory) {
 Error journal_gap(std::uint64_t first) {
     return {Errno::Corrupt, "journal records are missing or corrupt from record " +
                                 std::to_string(first) + ", and newer records follow"};
+}
+
+/// The ID is the same for every attempt, so an interrupted start leaves one notice.
+Notice possible_loss_notice(Sequence last) {
+    const std::string record = std::to_string(last.value());
+    return {.id = "journal-corrupt-" + record,
+            .kind = "changes-possibly-lost",
+            .time = std::time(nullptr),
+            .location = {},
+            .message = "The journal was corrupt after an unclean exit, so changes after record " +
+                       record + " may be lost; compare with another node or a backup"};
 }
 
 /// For a start on the same boot that follows no clean stop.
@@ -263,6 +276,10 @@ Status Start::write_snapshot(const TreeReader& tree) {
 Status Start::begin_journal() {
     const auto view = CFSGATE_TRY(tree_.read());
     if (tree_is_ahead_) {
+        // After a clean stop, tree.mdb has every change.
+        if (kind_ != StartKind::Clean) {
+            CFSGATE_TRY(post_notice(options_.directory, possible_loss_notice(view->journal())));
+        }
         CFSGATE_TRY(write_snapshot(*view));
     }
     const Status begun = write_journal_on();

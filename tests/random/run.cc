@@ -382,6 +382,10 @@ void Run::start(const Act& act) {
         if (damage_.unclean && damage_.past &&
             host_.log().find("may be lost", logged) != std::string::npos) {
             all_may_be_lost_ = true;
+            const auto status = host_.ask({{"command", "database-status"}});
+            if (status->dump().find("changes-possibly-lost") == std::string::npos) {
+                throw Broken("status reports a possible loss", status->dump());
+            }
         }
         return this->started();
     }
