@@ -45,6 +45,7 @@ add_library(cfsgate_config_db STATIC
   config_db/generation.cc
   config_db/import.cc
   config_db/known_config_db.cc
+  config_db/leftover_files.cc
   config_db/new_database.cc
   config_db/record.cc
   config_db/startup_choice.cc

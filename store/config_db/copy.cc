@@ -105,6 +105,8 @@ ConfigDbCopy::ConfigDbCopy(std::string directory, std::uint64_t store_id)
 
 Result<ConfigDbCopy::Found> ConfigDbCopy::refresh() {
     if (!record_) record_ = CFSGATE_TRY(read_config_db_record(directory_));
+    // Until then, an older copy that is put back would pass for the current one.
+    if (unsaved_record_) CFSGATE_TRY(save(*unsaved_record_));
     const auto stamp = CFSGATE_TRY(stamp_database(file_));
     if (!stamp) {
         const bool has_vanished = pinned_.valid();
@@ -336,6 +338,7 @@ Status ConfigDbCopy::save_record(bool is_blocked) {
         record.known = is_listed ? record_->known : CFSGATE_TRY(known_lines(file_, *stamp_));
     }
     if (is_record_durable_ && record.encode() == record_->encode()) return {};
+    unsaved_record_ = record;
     return save(std::move(record));
 }
 
@@ -345,6 +348,7 @@ Status ConfigDbCopy::save(ConfigDbRecord record) {
     is_record_durable_ = false;
     CFSGATE_TRY(write_config_db_record(directory_, record));
     record_ = std::move(record);
+    unsaved_record_.reset();
     is_record_durable_ = true;
     return {};
 }

@@ -65,7 +65,8 @@ private:
     const std::uint64_t store_id_;
     /// Keeps the inode number from being reused, so a replacement by rename is always noticed.
     UniqueFd pinned_;
-    std::optional<ConfigDbRecord> record_;  ///< empty until it is read
+    std::optional<ConfigDbRecord> record_;          ///< empty until it is read
+    std::optional<ConfigDbRecord> unsaved_record_;  ///< refresh() retries a failed save_record()
     bool is_record_durable_ = false;
     bool is_noted_written_ = false;
     std::optional<DatabaseStamp> stamp_;  ///< of the file that the members below describe

@@ -16,6 +16,7 @@
 
 #include "store/base/files.h"
 #include "store/base/unique_fd.h"
+#include "store/config_db/leftover_files.h"
 #include "store/model/digest.h"
 
 namespace cfsgate::store {
@@ -150,7 +151,7 @@ Result<CopyIdentity> read_identity(const std::string& database, const DatabaseSt
         parse_database_header(CFSGATE_TRY(read_small_file(database, kDatabaseHeaderBytes)));
     const auto wal = CFSGATE_TRY(headers_in_wal(database + "-wal"));
     CopyIdentity identity;
-    identity.has_stale_wal = is_stale_wal(wal, file, stamp, recorded);
+    identity.has_stale_wal = has_leftover_wal(database) || is_stale_wal(wal, file, stamp, recorded);
     const DatabaseHeader& visible = wal.empty() || identity.has_stale_wal ? file : wal.back();
     if (recorded.contains(visible.generation)) identity.generation = visible.generation;
     return identity;

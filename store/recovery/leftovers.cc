@@ -1,7 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "store/recovery/leftovers.h"
 
+#include <sys/stat.h>
+
 #include <algorithm>
+#include <cerrno>
+#include <cstdio>
 #include <ctime>
 #include <utility>
 
@@ -103,6 +107,20 @@ Result<std::string> resolve_leftovers(const std::string& directory, Keep keep,
     auto folder = move_leftovers(directory, std::move(state), plan.files, before_step);
     if (!folder && !exchange_is_under_way(directory)) drop_new_store(directory);
     return folder;
+}
+
+Status set_leftover_aside(const std::string& directory, const std::string& name) {
+    const std::string folder =
+        directory + "/" +
+        CFSGATE_TRY(free_name(directory, kLeftoverFolderPrefix + folder_time(std::time(nullptr))));
+    if (::mkdir(folder.c_str(), 0700) != 0) return fail_posix(errno, "cannot create " + folder);
+    CFSGATE_TRY(sync_directory(directory));
+    const std::string file = directory + "/" + name;
+    if (std::rename(file.c_str(), (folder + "/" + name).c_str()) != 0) {
+        return fail_posix(errno, "cannot move " + file + " to " + folder);
+    }
+    CFSGATE_TRY(sync_directory(folder));
+    return sync_directory(directory);
 }
 
 Result<std::vector<std::string>> leftover_folders(const std::string& directory) {

@@ -33,4 +33,7 @@ Result<std::string> resolve_leftovers(const std::string& directory, Keep keep,
 /// The names of the directories that resolve_leftovers() has created.
 Result<std::vector<std::string>> leftover_folders(const std::string& directory);
 
+/// Moves a leftover that is not a file of the store into a leftover folder of its own.
+Status set_leftover_aside(const std::string& directory, const std::string& name);
+
 }  // namespace cfsgate::store

@@ -11,7 +11,9 @@
 #include "gateway/daemon/startup/replace_tree.h"
 #include "store/base/files.h"
 #include "store/config_db/generation.h"
+#include "store/config_db/leftover_files.h"
 #include "store/config_db/record.h"
+#include "store/files/exchange.h"
 #include "store/files/layout.h"
 #include "store/files/notices.h"
 #include "store/live/create.h"
@@ -51,8 +53,9 @@ public:
     Result<std::unique_ptr<store::Store>> run() {
         const StartupPlan plan = CFSGATE_TRY(plan_and_open());
         if (plan.action == StartupAction::Refuse) return refuse(plan.refusal);
+        CFSGATE_TRY(remove_stale_wal());
+        CFSGATE_TRY(abandon_leftover_edits(found_.directory, log_));
         CFSGATE_TRY(report_leftovers(found_.directory));
-        if (found_.survey.has_stale_wal) CFSGATE_TRY(store::discard_wal(file_));
         CFSGATE_TRY(execute(plan));
         if (found_.facts.use == ConfigDbUse::Import) {
             CFSGATE_TRY(store::forget_config_db_written(found_.directory));
@@ -86,10 +89,18 @@ private:
         retry.has_exact_copy = false;
         if (plan_startup(retry).action == action) return {};
         // The choice is tied to the size and time of the file and its WAL.
-        if (found_.survey.has_stale_wal) CFSGATE_TRY(store::discard_wal(file_));
+        CFSGATE_TRY(remove_stale_wal());
         return store::record_choice(found_.directory, action == StartupAction::Replace
                                                           ? store::StartupChoice::ConfigDb
                                                           : store::StartupChoice::Empty);
+    }
+
+    Status remove_stale_wal() const {
+        if (!found_.survey.has_stale_wal) return {};
+        if (store::has_leftover_wal(file_)) {
+            CFSGATE_TRY(store::set_leftover_aside(found_.directory, "config.db-wal"));
+        }
+        return store::discard_wal(file_);
     }
 
     Status open() {
@@ -218,9 +229,19 @@ private:
 
 Result<std::unique_ptr<store::Store>> open_planned_store(const StartupOptions& options,
                                                          const Logger& log) {
-    CFSGATE_TRY(store::settle_directory(options.store.directory, log));
-    Inspection found =
-        CFSGATE_TRY(inspect(options, [&] { return is_stored_tree_standalone(options.store); }));
+    const std::string& directory = options.store.directory;
+    const auto is_standalone = [&] { return is_stored_tree_standalone(options.store); };
+    // A refusal must change no file, so it has to precede the move of an archive's leftovers.
+    if (!store::exchange_is_under_way(directory) &&
+        CFSGATE_TRY(store::inspect_leftovers(directory)).action ==
+            store::LeftoverAction::SetAside) {
+        Inspection unsettled = CFSGATE_TRY(inspect(options, is_standalone));
+        if (plan_startup(unsettled.facts).action == StartupAction::Refuse) {
+            return PlanExecutor(options, std::move(unsettled), log).run();
+        }
+    }
+    CFSGATE_TRY(store::settle_directory(directory, log));
+    Inspection found = CFSGATE_TRY(inspect(options, is_standalone));
     return PlanExecutor(options, std::move(found), log).run();
 }
 

@@ -13,6 +13,7 @@
 #include "gateway/daemon/startup/inspection.h"
 #include "store/config_db/edits.h"
 #include "store/config_db/known_config_db.h"
+#include "store/config_db/leftover_files.h"
 #include "store/files/file_io.h"
 #include "store/files/layout.h"
 #include "store/files/notices.h"
@@ -84,6 +85,17 @@ Status abandon_edits(const std::string& directory, Abandon which, const Logger& 
         CFSGATE_TRY(set_edits_aside(
             directory, name, "edits-abandoned",
             "Edits of config.db were not applied, because the state was replaced first", log));
+    }
+    return {};
+}
+
+Status abandon_leftover_edits(const std::string& directory, const Logger& log) {
+    const std::string prefix = directory + "/";
+    for (const std::string& name : CFSGATE_TRY(store::list_files(directory, kPendingPrefix))) {
+        if (!store::is_leftover_edits_file(prefix + name)) continue;
+        CFSGATE_TRY(set_edits_aside(
+            directory, name, "edits-abandoned",
+            "Edits of config.db were not applied, because an older archive was unpacked", log));
     }
     return {};
 }

@@ -24,6 +24,8 @@ Status queue_edits(const std::string& directory);
 enum class Abandon : std::uint8_t { All, OfOtherStores };
 /// Sets pending files aside with a notice, because the state that they modify is gone.
 Status abandon_edits(const std::string& directory, Abandon which, const Logger& log);
+/// The same for edits that are newer than an unpacked archive. Must precede a write of the record.
+Status abandon_leftover_edits(const std::string& directory, const Logger& log);
 
 /// Merges the pending files. Threads: obstacle() from any, the rest from the owner's.
 class EditMerger {
