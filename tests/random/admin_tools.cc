@@ -6,8 +6,10 @@
 #include <unistd.h>
 
 #include <array>
+#include <ctime>
 #include <filesystem>
 #include <stdexcept>
+#include <thread>
 #include <utility>
 
 #include <sqlite3.h>
@@ -43,6 +45,17 @@ private:
 void flush_path(const std::string& path) {
     const UniqueFd fd(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
     if (::fsync(fd.get()) != 0) throw std::runtime_error("cannot flush " + path);
+}
+
+/// File times advance in ticks of a few milliseconds. No administrator acts twice within one.
+void wait_for_later_file_time() {
+    const auto read_clock = [](clockid_t clock) {
+        timespec time{};
+        ::clock_gettime(clock, &time);
+        return std::pair(time.tv_sec, time.tv_nsec);
+    };
+    const auto now = read_clock(CLOCK_REALTIME);
+    while (read_clock(CLOCK_REALTIME_COARSE) <= now) std::this_thread::yield();
 }
 
 }  // namespace
@@ -115,6 +128,7 @@ Archive make_archive(const std::string& directory, std::uint64_t seed) {
 }
 
 void unpack_archive(const Archive& archive, const std::string& directory, bool in_place) {
+    wait_for_later_file_time();
     for (const ArchiveMember& member : archive) {
         const std::filesystem::path path = directory + member.path;
         std::filesystem::create_directories(member.directory ? path : path.parent_path());

@@ -145,6 +145,14 @@ void SimulatedDisk::restore(const DiskImage& present, DiskImage& wanted) const {
     }
     std::filesystem::remove_all(trace_.removed());
     std::filesystem::create_directory(trace_.removed());
+    // Relinking changes a file's ctime, which a power failure does not. For a WAL, that would look
+    // like an unpack (store/config_db/leftover_files.h).
+    for (const auto& [name, entry] : wanted) {
+        if (!name.ends_with("-wal") || has_same_entry(present, name, entry)) continue;
+        if (::utimensat(AT_FDCWD, (path() + name).c_str(), nullptr, 0) != 0) {
+            throw std::runtime_error("cannot set the time of " + name);
+        }
+    }
 }
 
 }  // namespace cfsgate::sequences
