@@ -24,7 +24,7 @@ using Clock = std::chrono::steady_clock;
 
 constexpr std::chrono::seconds kBetweenLooks{1};
 constexpr std::chrono::seconds kBeforeAnotherStart{2};
-constexpr std::chrono::seconds kToEnd{2};
+constexpr std::chrono::seconds kInviteStopTime{2};
 
 /// A file that is no invitation, such as one that is just being written, never holds.
 bool is_valid_invitation(std::string_view content, std::time_t now) {
@@ -138,8 +138,8 @@ Result<InviteListener::Process> InviteListener::spawn() const {
 /// Closes its input, and ends it by force if that is not enough.
 void InviteListener::stop() {
     process_->input.reset();
-    if (!process_->child.wait_for(kToEnd)) {
-        const auto killed = process_->child.kill(SIGKILL, kToEnd);
+    if (!process_->child.wait_for(kInviteStopTime)) {
+        const auto killed = process_->child.kill(SIGKILL, kInviteStopTime);
         if (!killed) log_->warn("cannot stop the join listener: {}", killed.error().detail);
     }
     const std::string said = read_whole(process_->errors);

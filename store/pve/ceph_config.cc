@@ -32,8 +32,8 @@ std::vector<std::string> logical_ceph_lines(std::string_view text) {
 
 }  // namespace
 
-CephConfig parse_ceph_config(std::string_view text) {
-    CephConfig config;
+CephSections parse_ceph_config(std::string_view text) {
+    CephSections config;
     std::map<std::string, std::string>* section = nullptr;
     for (const std::string& logical : logical_ceph_lines(text)) {
         const std::string_view line = trim(logical);
@@ -57,7 +57,7 @@ CephConfig parse_ceph_config(std::string_view text) {
     return config;
 }
 
-std::vector<std::string> ceph_references(const CephConfig& config, std::string_view node) {
+std::vector<std::string> ceph_references(const CephSections& config, std::string_view node) {
     const auto is_node = [&](std::string_view name) {
         return is_name_of_node(name.substr(0, name.find(':')), node);
     };

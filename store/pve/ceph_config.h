@@ -13,12 +13,12 @@ namespace cfsgate::pve {
 inline constexpr const char* kCephFile = "ceph.conf";
 
 /// Values by section and key. Spaces in keys are normalized to underscores.
-using CephConfig = std::map<std::string, std::map<std::string, std::string>>;
+using CephSections = std::map<std::string, std::map<std::string, std::string>>;
 
 /// Skips invalid lines, as Proxmox VE does.
-CephConfig parse_ceph_config(std::string_view text);
+CephSections parse_ceph_config(std::string_view text);
 
 /// The daemons and settings that refer to the node, such as "[mon.n1]".
-std::vector<std::string> ceph_references(const CephConfig& config, std::string_view node);
+std::vector<std::string> ceph_references(const CephSections& config, std::string_view node);
 
 }  // namespace cfsgate::pve

@@ -253,7 +253,7 @@ private:
 
     void report_ceph() {
         if (edit_.object != Object::Node) return;
-        const CephConfig config = parse_ceph_config(text_);
+        const CephSections config = parse_ceph_config(text_);
         for (const std::string& node : edit_.names) {
             for (std::string& place : ceph_references(config, node)) {
                 result_.remaining.push_back({"", std::move(place)});

@@ -39,7 +39,7 @@ Status restore_logged_key(Environment& environment, const json& entry) {
     Node& node = remote ? *remote : environment.local();
     // Otherwise the step never took effect, or a later rotation has replaced its key.
     if (CFSGATE_TRY(node.read_file(path)) != key) return {};
-    environment.report("rolling back: " + describe({target, RestoreKey{path, previous}}));
+    environment.report("rolling back: " + describe(Action{target, RestoreKey{path, previous}}));
     CFSGATE_TRY(node.perform(RestoreKey{path, previous}));
     return {};
 }
