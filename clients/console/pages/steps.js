@@ -111,6 +111,7 @@ function planParts(answer, call, out, again) {
   }
   if (!answer.ok) throw new Error(answer.error);
   if (answer.steps.length === 0) return make("p", { class: "state good" }, t("steps.nothing", { done: answer.done }));
+  const notes = [...answer.warnings, ...answer.notes];
   return [
     make("h3", {}, t("steps.plan")),
     make(
@@ -118,11 +119,11 @@ function planParts(answer, call, out, again) {
       {},
       answer.steps.map((step) => make("li", {}, step)),
     ),
-    answer.notes.length > 0 &&
+    notes.length > 0 &&
       make(
         "ul",
         {},
-        answer.notes.map((note) => make("li", {}, note)),
+        notes.map((note) => make("li", {}, note)),
       ),
     make("button", { type: "button", class: "main", onclick: () => perform(call, out) }, t("steps.do")),
   ];
