@@ -1,0 +1,39 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Diagnosis and recovery that depend on systemd and OpenSSH, on real hosts."""
+import pytest
+
+from harness import outcomes, scenarios
+from harness.lab import PREREQUISITES
+
+pytest_plugins = ["harness.lab_fixtures"]
+pytestmark = [pytest.mark.package, pytest.mark.lane("cluster"), pytest.mark.needs(*PREREQUISITES),
+              pytest.mark.seconds(900)]
+
+
+def test_broken_ssh_is_reported_and_does_not_delay_corosync(debian):
+    n1, n2 = scenarios.start(debian, scenarios.two_nodes, "n1", "n2")
+    assert "root can log in to all online members" in n1("cfsgate doctor", check=False)
+
+    n2("mv .ssh/authorized_keys .ssh/disabled")
+    assert "SSH to n2 fails" in n1("cfsgate doctor", check=False)
+    assert "SSH to n2 fails" in n1("cfsgate status")
+    attempts = "journalctl --sync; journalctl -u ssh | grep -c 'authenticating user root'"
+    before = int(n2(attempts))
+    assert "Permission denied" in n1("cfsgate cluster catch-up 2>&1", check=False)
+    assert int(n2(attempts)) - before <= 3, "catch-up retried a rejected login"
+
+    n2("mv .ssh/disabled .ssh/authorized_keys")
+    n1("cfsgate doctor", check=False)
+    assert "SSH" not in n1("cfsgate status")
+
+
+def test_a_node_that_was_off_during_a_join_returns(lab):
+    n1, n2 = scenarios.start(lab, scenarios.two_nodes, "n1", "n2")
+    n3, = lab.boot("n3")
+    scenarios.prepare_join(lab, n3, [n1, n2])
+    n1("cfsgate cluster votes n1 2")
+    n2.power_off()
+    outcomes.await_cluster([n1], offline=["n2"])
+    n3("cfsgate cluster join 192.0.2.1 --allow absent --allow latency --allow loss")
+    n2.boot()
+    outcomes.await_cluster([n1, n2, n3])
