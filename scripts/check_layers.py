@@ -127,7 +127,7 @@ LIBRARIES = {
     "curl/": ["clients/https.cc"],
     "microhttpd.h": ["gateway/http/server.cc"],
     "isa-l/": ["store/base/crc32c.cc"],
-    "zstd.h": ["replication/core/packing.cc"],
+    "zstd.h": ["replication/core/packing.cc", "store/history/saves/saves_file.cc"],
     "boost/": [],
     "systemd/": ["gateway/daemon/"],
     "gtest/": ["tests/"],

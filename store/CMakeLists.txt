@@ -79,15 +79,29 @@ add_library(cfsgate_store STATIC
   history/change_feed.cc
   history/history.cc
   history/notes.cc
+  history/past_state.cc
   history/past_tree.cc
   history/purge.cc
   history/purged.cc
   history/removal_guard.cc
+  history/replaced_file.cc
   history/restore_plan.cc
+  history/safe_restore.cc
+  history/saves/condense.cc
+  history/saves/edit_search.cc
+  history/saves/edits.cc
+  history/saves/purge_saves.cc
+  history/saves/save.cc
+  history/saves/save_log.cc
+  history/saves/save_tracker.cc
+  history/saves/saves_file.cc
   history/snapshots.cc
+  history/time_lookup.cc
+  history/time_search.cc
   history/undo_command.cc
   live/checkpoints.cc
   live/create.cc
+  live/live_saves.cc
   live/live_state.cc
   live/live_tree.cc
   live/past.cc
@@ -125,7 +139,7 @@ add_library(cfsgate_store STATIC
   tree/lock_leases.cc
   tree/scan.cc
   tree/tables.cc)
-target_link_libraries(cfsgate_store PUBLIC cfsgate_model PRIVATE PkgConfig::LMDB)
+target_link_libraries(cfsgate_store PUBLIC cfsgate_model PRIVATE PkgConfig::LMDB PkgConfig::ZSTD)
 
 # Proxmox VE's file formats, guests and storages. No I/O.
 add_library(cfsgate_pve STATIC

@@ -275,7 +275,7 @@ Result<TakeoverReport> StoreImpl::perform(const Takeover& takeover) {
         CFSGATE_TRY(observe_takeover(*before, plan, removal_observer_));
         report.sequence = journal_->add(std::move(record));
         CFSGATE_TRY(publish(std::move(tree), report.sequence, inodes));
-        if (past_.note_removals(std::move(published))) maintenance_.wake();
+        if (past_.note_removals(std::move(published)) || report.snapshot) maintenance_.wake();
     }
     log_->info(
         "state transfer from {} complete: version {}, {} entries changed, {} of them overwritten "

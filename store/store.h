@@ -23,6 +23,7 @@
 #include "store/change/apply.h"
 #include "store/change/takeover_types.h"
 #include "store/history/reports.h"
+#include "store/history/saves/save.h"
 #include "store/live/descriptor_keeper.h"
 #include "store/model/index.h"
 #include "store/model/inode.h"
@@ -49,6 +50,7 @@ struct StoreOptions {
     std::uint64_t journal_keep_bytes = 256ULL << 20;
     bool journal_keep_bytes_configured = false;  ///< so a small disk does not reduce it
     std::uint32_t journal_keep_seconds = 30U * 24 * 3600;
+    IgnoredPaths ignored;  ///< by the condensed history
     /// So long changes gather in memory, beside the journal, before they are written to tree.mdb. 0: each is written
     /// there at once.
     std::chrono::milliseconds checkpoint_after{50};
@@ -101,6 +103,10 @@ public:
     virtual Result<std::vector<Note>> notes(std::uint32_t since, std::size_t most) const = 0;
     /// The last time that many entries went in a short time.
     virtual std::optional<RemovalBurst> last_removal_burst() const = 0;
+
+    /// Does no I/O.
+    virtual HistoryReach reach() const = 0;
+    virtual const IgnoredPaths& ignored() const = 0;
 };
 
 class Store {

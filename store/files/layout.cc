@@ -15,6 +15,8 @@
 namespace cfsgate::store {
 namespace {
 
+constexpr std::size_t kSavesNameDigits = 20;
+
 template <std::size_t N>
 bool starts_with_any(std::string_view name, const std::array<std::string_view, N>& prefixes) {
     return std::any_of(prefixes.begin(), prefixes.end(),
@@ -36,16 +38,30 @@ bool is_unfinished(const std::string& name) {
     constexpr std::string_view kPrefix = "new.";
     if (!name.starts_with(kPrefix)) return false;
     const std::string target = name.substr(kPrefix.size());
-    return is_segment_or_snapshot(target) || target == kTreeFileName || target == "tree.mdb-lock";
+    return is_segment_or_snapshot(target) || is_saves_file_name(target) ||
+           target == kTreeFileName || target == "tree.mdb-lock";
 }
 
 }  // namespace
+
+std::string saves_file_name(Sequence start) {
+    const std::string digits = std::to_string(start.value());
+    return kSavesPrefix + std::string(kSavesNameDigits - digits.size(), '0') + digits;
+}
+
+bool is_saves_file_name(std::string_view name) {
+    if (!name.starts_with(kSavesPrefix)) return false;
+    name.remove_prefix(std::string_view(kSavesPrefix).size());
+    return name.size() == kSavesNameDigits &&
+           name.find_first_not_of("0123456789") == std::string_view::npos;
+}
 
 bool may_delete(Deleter who, const std::string& name) {
     const auto snapshot = parse_snapshot_file_name(name);
     const bool automatic = snapshot && snapshot->kind == SnapshotKind::Automatic;
     switch (who) {
-        case Deleter::Retention: return automatic || parse_segment_name(name);
+        case Deleter::Retention:
+            return automatic || parse_segment_name(name) || is_saves_file_name(name);
         case Deleter::Rotation:
             return snapshot && (snapshot->kind == SnapshotKind::Lost ||
                                 snapshot->name.starts_with(kGuardNamePrefix));
@@ -66,7 +82,7 @@ Result<std::vector<std::string>> history_files(const std::string& directory) {
 bool is_store_file(std::string_view name) {
     constexpr std::array<std::string_view, 3> kPrefixes{"tree.mdb", "spare.journal",
                                                         "new.snapshot."};
-    return holds_something(name) || starts_with_any(name, kPrefixes);
+    return holds_something(name) || is_saves_file_name(name) || starts_with_any(name, kPrefixes);
 }
 
 Result<std::vector<std::string>> store_files(const std::string& directory) {

@@ -9,6 +9,7 @@
 #include <string_view>
 #include <vector>
 
+#include "store/base/ids.h"
 #include "store/base/result.h"
 
 namespace cfsgate::store {
@@ -21,6 +22,11 @@ inline constexpr const char* kDamagedPrefix = "damaged.";
 inline constexpr const char* kDamagedTreeName = "damaged.tree.mdb";
 
 inline constexpr const char* kPurgedFileName = "purged";
+inline constexpr const char* kSavesPrefix = "saves.";
+
+/// The condensed history after the journal record `start`. Names sort by that record.
+std::string saves_file_name(Sequence start);
+bool is_saves_file_name(std::string_view name);
 
 enum class Deleter : std::uint8_t {
     Retention,      ///< expires history

@@ -7,9 +7,11 @@
 
 #include "store/base/numbers.h"
 #include "store/change/record.h"
+#include "store/files/file_io.h"
 #include "store/files/journal_reader.h"
 #include "store/files/snapshot.h"
 #include "store/files/state_file.h"
+#include "store/history/time_search.h"
 #include "store/model/path.h"
 
 namespace cfsgate::store {
@@ -173,6 +175,11 @@ std::string_view to_string(HistoryRecord::Kind kind) {
 }
 
 Result<Position> parse_position(std::string_view text) {
+    if (text.starts_with(kTimePositionPrefix)) {
+        const std::uint64_t time =
+            CFSGATE_TRY(need_number(text.substr(kTimePositionPrefix.size())));
+        return Position(At{static_cast<std::uint32_t>(std::min<std::uint64_t>(time, UINT32_MAX))});
+    }
     if (text.starts_with('#')) {
         return Position(Sequence(CFSGATE_TRY(need_number(text.substr(1)))));
     }
@@ -241,7 +248,7 @@ Result<Sequence> History::locate(const Position& position) const {
         if (const auto* version = std::get_if<Version>(&position)) return locate_version(*version);
         if (const auto* sequence = std::get_if<Sequence>(&position)) return *sequence;
         if (const auto* name = std::get_if<std::string>(&position)) return locate_snapshot(*name);
-        return locate_time(std::get<At>(position).time);
+        return locate_time(std::get<At>(position));
     });
 }
 
@@ -272,6 +279,17 @@ Result<Sequence> History::locate_version(Version version) const {
         const auto header = read_snapshot_header(source_.directory + "/" + snapshot.file);
         if (header) look(header->journal, header->head.version);
     }
+    if (!found) {
+        const SaveLog log = CFSGATE_TRY(SaveLog::open(source_));
+        CFSGATE_TRY(log.for_each_range([&](const HistoryPoint& first, const HistoryPoint& last) {
+            if (first.version <= version && version <= last.version) {
+                look(Sequence(first.sequence.value() + (version.value() - first.version.value())),
+                     version);
+            }
+            look(first.sequence, first.version);
+            return !found;
+        }));
+    }
     if (found && lower <= *found) return *found;
     if (found) {
         return fail(Errno::NotFound, "version " + std::to_string(version.value()) +
@@ -282,7 +300,7 @@ Result<Sequence> History::locate_version(Version version) const {
     if (version == TreeHead().version && source_.from_empty) return Sequence(0);
     return fail(Errno::NotFound,
                 "this node's history has no version " + std::to_string(version.value()) +
-                    "; list the available versions with cfsgate log or cfsgate snapshot list");
+                    "; list the available versions with cfsgate history or cfsgate snapshot list");
 }
 
 Result<Sequence> History::locate_snapshot(const std::string& name) const {
@@ -292,47 +310,20 @@ Result<Sequence> History::locate_snapshot(const std::string& name) const {
     return fail(Errno::NotFound, "'" + name + "': no such snapshot; see cfsgate snapshot list");
 }
 
-Result<Sequence> History::locate_time(std::uint32_t time) const {
+Result<Sequence> History::locate_time(const At& at) const {
     const JournalReader journal = CFSGATE_TRY(this->journal());
-    const auto& segments = journal.segments();
-    std::optional<Sequence> last;
-    std::optional<Sequence> later;
-    std::optional<Sequence> unreadable;  // right behind `last`
-    for (const JournalSegment& segment : segments) {
-        if (!last) last = Sequence(segment.first.value() - 1);
-        CFSGATE_TRY(
-            journal.read(segment, [&](Sequence sequence, std::string_view payload) -> Status {
-                if (later) return {};
-                if (CFSGATE_TRY(decode_record_head(payload)).time > time) {
-                    later = sequence;
-                } else {
-                    last = sequence;
-                    unreadable.reset();
-                }
-                return {};
-            }));
-        if (later) break;
-        const Sequence next(last->value() + 1);
-        if (!unreadable && segment.end != Sequence(UINT64_MAX) && next < segment.end) {
-            unreadable = next;
-        }
-    }
-    if (!last) return fail(Errno::NotFound, "the journal is missing");
-    if (unreadable) {
-        return fail(Errno::Corrupt,
-                    "journal record " + std::to_string(unreadable->value()) +
-                        " cannot be read, so the state at that time is unknown; list the available "
-                        "versions with cfsgate log or cfsgate snapshot list");
-    }
-    if (*last != Sequence(segments.front().first.value() - 1)) return *last;
-    const auto too_old =
-        fail(Errno::NotFound, "that time is before the start of this node's history");
-    if (*last == Sequence(0) && source_.from_empty) return too_old;
-    // All of the journal is later: what was there when it began is as old as it says.
-    const auto oldest = CFSGATE_TRY(tree_at(*last));
-    const TreeHead head = CFSGATE_TRY(oldest->read())->head();
-    if (head.mtime <= time) return *last;
-    return too_old;
+    if (journal.segments().empty()) return fail(Errno::NotFound, "the journal is missing");
+    return find_state_at_time(source_, journal, at.time, at.now);
+}
+
+Result<PastState> History::state_at(Sequence at) const {
+    auto tree = tree_at(at);
+    if (tree) return PastState{std::move(*tree), CFSGATE_TRY(purged())};
+    if (tree.error().code != Errno::NotFound && !is_damage(tree.error()))
+        return tl::unexpected(tree.error());
+    const SaveLog log = CFSGATE_TRY(SaveLog::open(source_));
+    if (!log.covers(at)) return tl::unexpected(tree.error());
+    return build_past_state(source_, CFSGATE_TRY(log.state_at(at)));
 }
 
 Result<std::unique_ptr<PastTree>> History::tree_at(Sequence at) const {

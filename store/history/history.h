@@ -12,6 +12,7 @@
 
 #include "store/base/result.h"
 #include "store/files/journal_reader.h"
+#include "store/history/past_state.h"
 #include "store/history/past_tree.h"
 #include "store/history/purged.h"
 #include "store/history/snapshots.h"
@@ -74,14 +75,16 @@ struct HistoryQuery {
 };
 
 /// A point in the past: a version of the tree, an exact journal record, a snapshot by its name, or
-/// a time. At a time the tree is as it was before the first record with a later stamp: clocks of
-/// nodes differ, and what is wrong then is rather too old.
+/// a time (time_lookup.h).
 struct At {
     std::uint32_t time = 0;
+    std::uint32_t now = UINT32_MAX;  ///< later timestamps are known to be wrong
 };
 using Position = std::variant<Version, Sequence, std::string, At>;
 
-/// "17" is a version, "#17" a journal record, anything else a snapshot. Errors: Invalid.
+inline constexpr std::string_view kTimePositionPrefix = "time:";
+/// "17" is a version, "#17" a journal record, "time:17" seconds since 1970, and anything else a
+/// snapshot. Errors: Invalid.
 Result<Position> parse_position(std::string_view text);
 
 /// Threads: any. Retention is deferred while one exists, so do not keep it between requests.
@@ -99,6 +102,9 @@ public:
     Result<Sequence> locate(const Position& position) const;
     /// Errors: NotFound where the past does not reach back so far.
     Result<std::unique_ptr<PastTree>> tree_at(Sequence at) const;
+    /// The same, and from the condensed history if the journal no longer has it.
+    Result<PastState> state_at(Sequence at) const;
+    const PastSource& source() const { return source_; }
     Result<std::vector<SnapshotFile>> snapshots() const {
         return list_snapshots(source_.directory);
     }
@@ -114,7 +120,7 @@ private:
     Result<std::vector<HistoryRecord>> try_find(const HistoryQuery& query,
                                                 std::vector<HistoryGap>& gaps) const;
     Result<Sequence> locate_version(Version version) const;
-    Result<Sequence> locate_time(std::uint32_t time) const;
+    Result<Sequence> locate_time(const At& at) const;
     Result<Sequence> locate_snapshot(const std::string& name) const;
 
     PastSource source_;

@@ -66,6 +66,20 @@ Result<std::unique_ptr<PastTree>> PastTree::rebuild(const PastSource& source, Se
     return past;
 }
 
+Result<std::unique_ptr<PastTree>> PastTree::from_entries(const PastSource& source,
+                                                         const TreeHead& head, Sequence at,
+                                                         const std::vector<Entry>& entries) {
+    auto past = CFSGATE_TRY(create(source, {}));
+    auto tree = CFSGATE_TRY(TreeWriter::make_new(
+        CFSGATE_TRY(lmdb::Transaction::write(*past->environment_)), source.ids, head));
+    for (const Entry& entry : entries) CFSGATE_TRY(tree->add(entry.inode, entry.content));
+    tree->set_head(head);
+    tree->set_journal(at);
+    CFSGATE_TRY(tree->commit());
+    past->at_ = at;
+    return past;
+}
+
 Status PastTree::advance(Sequence upto, const ReplayWatch& watch) {
     if (upto <= at_) return {};
     return replay(CFSGATE_TRY(survey_store(source_)).journal, upto, watch);

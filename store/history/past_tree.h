@@ -5,6 +5,7 @@
 #include <memory>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "store/base/ids.h"
 #include "store/base/result.h"
@@ -30,6 +31,11 @@ public:
     /// at, for move_to(); by default it has no name. Errors: NotFound if the history does not reach it.
     static Result<std::unique_ptr<PastTree>> rebuild(const PastSource& source, Sequence at,
                                                      const std::string& file = {});
+
+    /// A tree of these entries, parents first. It cannot advance.
+    static Result<std::unique_ptr<PastTree>> from_entries(const PastSource& source,
+                                                          const TreeHead& head, Sequence at,
+                                                          const std::vector<Entry>& entries);
 
     /// Goes on to the tree after the journal record `upto`. Errors: NotFound where records are
     /// missing; Corrupt.

@@ -17,43 +17,11 @@
 #include "store/files/layout.h"
 #include "store/files/snapshot.h"
 #include "store/history/purged.h"
+#include "store/history/replaced_file.h"
 #include "store/model/path.h"
 
 namespace cfsgate::store {
 namespace {
-
-/// A file that another one replaces under its name.
-class OldFile {
-public:
-    static Result<OldFile> open(const std::string& path) {
-        OldFile old;
-        old.path_ = path;
-        old.fd_ = CFSGATE_TRY(open_file(path, O_RDWR));
-        if (::fstat(old.fd_.get(), &old.before_) != 0) return fail_posix(errno, path);
-        return old;
-    }
-    /// Once the new one is there: it looks as old, and the bytes are overwritten unless the old file
-    /// has another name.
-    Status replaced() const {
-        const timespec times[] = {before_.st_atim, before_.st_mtim};
-        if (::utimensat(AT_FDCWD, path_.c_str(), times, 0) != 0) return fail_posix(errno, path_);
-        struct stat now {};
-        if (::fstat(fd_.get(), &now) != 0) return fail_posix(errno, path_);
-        if (now.st_nlink > 0) return {};
-        const std::string zeros(1 << 20, '\0');
-        const auto bytes = static_cast<std::uint64_t>(now.st_size);
-        for (std::uint64_t at = 0; at < bytes; at += zeros.size()) {
-            const auto count = std::min<std::uint64_t>(zeros.size(), bytes - at);
-            CFSGATE_TRY(write_all(fd_.get(), std::string_view(zeros).substr(0, count), at, path_));
-        }
-        return sync_data(fd_.get(), path_);
-    }
-
-private:
-    std::string path_;
-    UniqueFd fd_;
-    struct stat before_ {};
-};
 
 /// A part of the past in which an inode number means one entry. A number is the version that made the entry. So when
 /// another tree takes the place of the one here, it can mean another file from then on.
@@ -66,8 +34,9 @@ struct Stretch {
 
 class Purge {
 public:
-    Purge(const PastSource& source, const std::string& path, Sequence upto, const TreeReader& now)
-        : source_(source), path_(path_components(path)), upto_(upto), now_(now) {}
+    Purge(const PastSource& source, const std::string& path, Sequence upto, const TreeReader& now,
+          const NamedInodes& also)
+        : source_(source), path_(path_components(path)), upto_(upto), now_(now), also_(also) {}
 
     Result<PurgeReport> run() {
         snapshots_ = CFSGATE_TRY(list_snapshots(source_.directory));
@@ -155,6 +124,10 @@ private:
         if (goes_on) stretch.common = std::max(stretch.common, InodeNumber(newest_.value()));
         seen_ = std::move(seen);
         newest_ = tree.head().version;
+        for (const auto& [path, number] : also_) {
+            if (tree.resolve(path).value_or(kRootInode) == number)
+                stretch.entries.try_emplace(number);
+        }
         stretches_.push_back(std::move(stretch));
         return take_subtree(tree);
     }
@@ -292,7 +265,7 @@ private:
             return {};
         }
         if (!changes) return {};
-        const OldFile old = CFSGATE_TRY(OldFile::open(path));
+        const ReplacedFile old = CFSGATE_TRY(ReplacedFile::open(path));
         CFSGATE_TRY(write_snapshot_entries(
             source_.directory, snapshot.file, *header, [&](const EntryReader& sink) -> Status {
                 CFSGATE_TRY(read_snapshot_file(
@@ -318,7 +291,7 @@ private:
             return {};
         }
         if (!*bytes) return {};
-        const OldFile old = CFSGATE_TRY(OldFile::open(path));
+        const ReplacedFile old = CFSGATE_TRY(ReplacedFile::open(path));
         CFSGATE_TRY(write_new_file(
             source_.directory, segment_name(segment.number),
             [&](int fd, const std::string& name) { return write_all(fd, **bytes, 0, name); }));
@@ -370,6 +343,7 @@ private:
     std::vector<std::string_view> path_;
     Sequence upto_;
     const TreeReader& now_;
+    const NamedInodes& also_;
     std::vector<SnapshotFile> snapshots_;
     std::vector<Stretch> stretches_;               ///< oldest first
     std::unordered_map<InodeNumber, Inode> seen_;  ///< in the last stretch, as they were last
@@ -381,8 +355,8 @@ private:
 }  // namespace
 
 Result<PurgeReport> purge_past(const PastSource& source, const std::string& path, Sequence upto,
-                               const TreeReader& now) {
-    return Purge(source, path, upto, now).run();
+                               const TreeReader& now, const NamedInodes& also) {
+    return Purge(source, path, upto, now, also).run();
 }
 
 }  // namespace cfsgate::store

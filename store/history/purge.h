@@ -7,6 +7,7 @@
 #include "store/base/result.h"
 #include "store/history/past_tree.h"
 #include "store/history/reports.h"
+#include "store/history/saves/purge_saves.h"
 
 namespace cfsgate::store {
 
@@ -15,8 +16,9 @@ namespace cfsgate::store {
 /// (in `now`, the tree at `upto`) at the same place; the rest becomes zeros. So a replay gives the
 /// same tree as before, from wherever it starts. Each file is written beside and renamed, and the
 /// old one's bytes are overwritten: an interrupted purge leaves a good store, and can be repeated.
+/// `also`: files that were at `path` before the journal begins.
 /// Nobody may write snapshots, or to segments that have records up to `upto`, meanwhile.
 Result<PurgeReport> purge_past(const PastSource& source, const std::string& path, Sequence upto,
-                               const TreeReader& now);
+                               const TreeReader& now, const NamedInodes& also = {});
 
 }  // namespace cfsgate::store

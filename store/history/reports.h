@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -14,9 +15,19 @@ namespace cfsgate::store {
 struct PurgeReport {
     std::uint64_t records = 0;             ///< journal records that have lost content
     std::vector<std::string> snapshots;    ///< files that have
+    std::vector<std::string> saves;        ///< files of the condensed history that have
     std::vector<std::string> still_there;  ///< files that the tree has now, with their content
     /// Files that could not be read, and so may still hold what should go.
     std::vector<std::string> unreadable;
+};
+
+/// How far back the history reaches.
+struct HistoryReach {
+    std::optional<std::uint32_t> oldest;  ///< the time of the oldest state, if it is known
+    bool is_complete = true;              ///< it begins with the store's first state
+    std::uint32_t configured_seconds = 0;
+    std::uint64_t condensed_bytes = 0;
+    std::optional<std::string> failure;  ///< of the last attempt to condense the journal
 };
 
 /// From how many removals on the guard acts.

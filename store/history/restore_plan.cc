@@ -76,9 +76,10 @@ public:
         const bool was_there = path_.empty() || !wanted_.empty();
         find_files();
         CFSGATE_TRY(place_guests());
-        if (!was_there && wanted_.empty()) {
+        if (!was_there && wanted_.empty() && !request_.removes_absent) {
             return fail(Errno::NotFound, path_ + ": did not exist at that time");
         }
+        CFSGATE_TRY(keep_requested());
         keep_purged();
         keep_locks();
         settle_guest_moves();
@@ -196,6 +197,28 @@ private:
              entry != now_.end() && entry->first.starts_with(below); ++entry) {
             wanted_.insert_or_assign(entry->first, Wanted{entry->second, true});
         }
+    }
+
+    Status keep_requested() {
+        if (!request_.leave_alone) return {};
+        std::map<std::string, bool> is_file;
+        for (const auto& [path, wanted] : wanted_) is_file[path] = !wanted.inode.is_directory();
+        for (const auto& [path, inode] : now_)
+            is_file[path] = is_file[path] || !inode.is_directory();
+        is_file.erase(path_);
+        std::vector<std::string> kept;
+        for (const auto& [path, file] : is_file) {
+            const auto why = CFSGATE_TRY(request_.leave_alone(path, file));
+            if (!why) continue;
+            if (!why->empty()) leave(path, *why);
+            // What was below a directory that stays away cannot come back either.
+            const auto below = wanted_.lower_bound(path + "/");
+            wanted_.erase(below, wanted_.lower_bound(path + "0"));
+            wanted_.erase(path);
+            kept.push_back(path);
+        }
+        for (const std::string& path : kept) keep(path);
+        return {};
     }
 
     /// Content that is not known any more cannot come back, so what is at its path now stays, and so

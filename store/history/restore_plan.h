@@ -3,6 +3,7 @@
 #pragma once
 
 #include <functional>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -25,10 +26,16 @@ struct RestorePlan {
 struct RestoreRequest {
     std::string path;  ///< "" is the whole tree
     /// Whether the past does not know an entry's content any more.
-    std::function<bool(const Inode&)> is_purged;
+    std::function<bool(const Inode&)> is_purged = {};
     /// Whether guests go back to the nodes where they were. Nobody but the administrator can know that
     /// they do not run where they are now.
     bool move_guests = false;
+    /// If `path` did not exist then, it is removed instead of being an error.
+    bool removes_absent = false;
+    /// Asked for each entry below `path`, now or then. A reason keeps that path as it is now, and is
+    /// listed in the plan unless it is empty.
+    std::function<Result<std::optional<std::string>>(const std::string& path, bool is_file)>
+        leave_alone = {};
 };
 
 /// Afterwards the subtree has the entries, contents and times of `then`; versions and inodes go on.

@@ -95,6 +95,7 @@ PastImpl::PastImpl(const StoreOptions& options, LiveState& state, LiveTree& tree
       tree_(tree),
       check_tree_(std::move(check_tree)),
       log_(std::move(log)),
+      saves_(options, state, log_),
       guard_(options.guard) {}
 
 /// Counts what earlier processes have written since the last snapshot too: perhaps none of them has written enough by
@@ -107,6 +108,7 @@ Status PastImpl::begin(Journal& journal, bool needs_snapshot) {
     const std::uint64_t after = options_.snapshot_after_bytes;
     const std::uint64_t gathered = std::min(after, finished_bytes_behind(segments, newest));
     snapshot_at_bytes_ = needs_snapshot ? 0 : after - gathered;
+    saves_.begin(journal.appended());
     return {};
 }
 
@@ -125,12 +127,17 @@ Result<std::string> PastImpl::save(const TreeReader& tree, std::string name) {
 
 bool PastImpl::needs_snapshot() const { return journal_->bytes_written() >= snapshot_at_bytes_; }
 
-Result<std::string> PastImpl::write_snapshot() {
+Result<std::string> PastImpl::save_automatic() {
     // If it fails, the next attempt is not the next change.
     snapshot_at_bytes_ = journal_->bytes_written() + options_.segment_bytes;
-    const MutexLock lock(mutex_);
     std::string name = CFSGATE_TRY(save(*CFSGATE_TRY(tree_.read())));
     snapshot_at_bytes_ = journal_->bytes_written() + options_.snapshot_after_bytes;
+    return name;
+}
+
+Result<std::string> PastImpl::write_snapshot() {
+    const MutexLock lock(mutex_);
+    std::string name = CFSGATE_TRY(save_automatic());
     CFSGATE_TRY(drop_old());
     return name;
 }
@@ -162,11 +169,12 @@ void PastImpl::rotate(const std::string& prefix, std::size_t kept) {
 }
 
 Result<std::string> PastImpl::keep_tree(bool diverged) {
-    const std::string snapshot = CFSGATE_TRY(write_snapshot());
+    const MutexLock lock(mutex_);
+    const std::string snapshot = CFSGATE_TRY(save_automatic());
+    retention_deferred_ = true;  // the cluster waits for this call, so condense later
     const std::string prefix = diverged ? kLostTreePrefix : kOldTreePrefix;
     std::string name = prefix + snapshot;
     const std::string path = options_.directory + "/" + name;
-    const MutexLock lock(mutex_);
     if (file_identity(path)) CFSGATE_TRY(propose({.by = Deleter::Rotation, .snapshots = {name}}));
     CFSGATE_TRY(state_.announce_files({name}));
     if (::link((options_.directory + "/" + snapshot).c_str(), path.c_str()) != 0) {
@@ -196,31 +204,37 @@ Status PastImpl::drop_old() {
     retention_deferred_ = false;
     const std::int64_t now = options_.clock();
     auto automatic = CFSGATE_TRY(automatic_snapshots(options_.directory));
+    const bool may_expire = automatic.empty() || saves_.condense(automatic.back().journal);
+    saves_.measure();
+    if (!may_expire) return {};
     for (SnapshotFile& snapshot : automatic) {
         const std::string file = options_.directory + "/" + snapshot.file;
         snapshot.written = std::max(snapshot.written, last_change_in(file, now));
     }
     const auto segments = CFSGATE_TRY(journal_spans(options_.directory, state_.store_id()));
     RetentionPolicy policy;
-    policy.keep_bytes = options_.journal_keep_bytes;
     if (options_.boot_clock() >= kClockSettlesSeconds) {
         policy.oldest_time = now - std::int64_t{options_.journal_keep_seconds};
     }
+    const LiveSaves::Expiry expiry = CFSGATE_TRY(saves_.plan_expiry(policy.oldest_time, now));
+    policy.keep_bytes = options_.journal_keep_bytes - expiry.remaining_bytes;
     policy.spacing_bytes = options_.snapshot_after_bytes;
     const RetentionPlan plan =
         plan_retention(automatic, segments, state_.source().from_empty, policy);
-    DeletionProposal proposal{.by = Deleter::Retention, .snapshots = plan.drop};
+    DeletionProposal proposal{
+        .by = Deleter::Retention, .snapshots = plan.drop, .saves = expiry.files};
     for (const JournalSegment& segment : journal_->segments()) {
         if (segment.end.value() > plan.prune_upto.value() + 1) break;
         proposal.segments.push_back(segment.number);
     }
-    if (proposal.snapshots.empty() && proposal.segments.empty()) return {};
+    if (proposal.empty()) return {};
     if (!CFSGATE_TRY(is_good_beginning(plan.prune_upto))) return {};
     CFSGATE_TRY(tree_.environment().checkpoint());  // tree.mdb must not need what goes
     retention_deferred_ = CFSGATE_TRY(propose(proposal)) == DeletionResult::Deferred;
     if (!retention_deferred_ && !proposal.segments.empty()) {
         journal_->forget_segments(proposal.segments.back());
     }
+    saves_.measure();
     return {};
 }
 
@@ -268,7 +282,10 @@ Result<std::vector<Note>> PastImpl::notes(std::uint32_t since, std::size_t most)
 Result<PurgeReport> PastImpl::purge(const std::string& path, Sequence upto, const TreeReader& now) {
     const MutexLock lock(mutex_);
     CFSGATE_TRY(state_.announce_files({kPurgedFileName}));
-    return purge_past(state_.source(), path, upto, now);
+    const NamedInodes files = CFSGATE_TRY(files_ever_at(state_.source(), path, upto));
+    PurgeReport report = CFSGATE_TRY(purge_past(state_.source(), path, upto, now, files));
+    CFSGATE_TRY(purge_saves(state_.source(), files, report));
+    return report;
 }
 
 /// The new tree must be the one that everybody has seen: callers, caches and other nodes know what it has

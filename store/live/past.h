@@ -16,6 +16,7 @@
 #include "store/files/journal.h"
 #include "store/history/removal_guard.h"
 #include "store/history/reports.h"
+#include "store/live/live_saves.h"
 #include "store/live/live_state.h"
 #include "store/live/live_tree.h"
 #include "store/recovery/deletion.h"
@@ -43,13 +44,15 @@ public:
     Result<std::string> keep_tree(bool diverged) CFSGATE_EXCLUDES(mutex_);
     /// Enough was written since the last one.
     bool needs_snapshot() const;
-    /// Repeats a retention run that a reader has deferred.
+    /// Repeats a retention run that a reader or a state transfer has deferred.
     Status resume_retention() CFSGATE_EXCLUDES(mutex_);
 
     // --- The past itself ---
 
     Result<std::vector<Note>> notes(std::uint32_t since, std::size_t most) const override;
-    /// As purge_past().
+    HistoryReach reach() const override { return saves_.reach(); }
+    const IgnoredPaths& ignored() const override { return options_.ignored; }
+    /// As purge_past(), and in the condensed history.
     Result<PurgeReport> purge(const std::string& path, Sequence upto, const TreeReader& now)
         CFSGATE_EXCLUDES(mutex_);
     /// tree.mdb is damaged: makes it anew as it was after this record.
@@ -66,6 +69,7 @@ public:
 private:
     Result<std::string> save(const TreeReader& tree, std::string name = {})
         CFSGATE_REQUIRES(mutex_);
+    Result<std::string> save_automatic() CFSGATE_REQUIRES(mutex_);
     Result<bool> is_good_beginning(Sequence at) CFSGATE_REQUIRES(mutex_);
     Status drop_old() CFSGATE_REQUIRES(mutex_);
     Result<DeletionResult> propose(const DeletionProposal& proposal) CFSGATE_REQUIRES(mutex_);
@@ -82,6 +86,7 @@ private:
     Mutex mutex_;  ///< one snapshot at a time; nothing that is purged is read meanwhile
     std::atomic<std::uint64_t> snapshot_at_bytes_{0};
     std::atomic<bool> retention_deferred_{false};
+    LiveSaves saves_;
     RemovalGuard guard_;
     std::atomic<bool> burst_waiting_{false};
 };

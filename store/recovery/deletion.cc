@@ -38,6 +38,7 @@ Result<std::optional<std::vector<UniqueFd>>> exclude_pins(const std::string& dir
 Status approve_deletion(const PastSource& source, Sequence current,
                         const DeletionProposal& proposal) {
     std::vector<std::string> names = proposal.snapshots;
+    names.insert(names.end(), proposal.saves.begin(), proposal.saves.end());
     for (const std::uint64_t number : proposal.segments) names.push_back(segment_name(number));
     for (const std::string& name : names) {
         if (!may_delete(proposal.by, name)) {
@@ -72,7 +73,7 @@ Status delete_past_folder(const std::string& folder) {
 
 Result<DeletionResult> delete_history_files(const PastSource& source, Sequence current,
                                             const DeletionProposal& proposal) {
-    if (proposal.snapshots.empty() && proposal.segments.empty()) return DeletionResult::Deleted;
+    if (proposal.empty()) return DeletionResult::Deleted;
     CFSGATE_TRY(approve_deletion(source, current, proposal));
     std::optional<std::vector<UniqueFd>> locks;
     if (proposal.by == Deleter::Retention) {
@@ -80,8 +81,8 @@ Result<DeletionResult> delete_history_files(const PastSource& source, Sequence c
         locks = CFSGATE_TRY(exclude_pins(source.directory, last));
         if (!locks) return DeletionResult::Deferred;
     }
-    for (const std::uint64_t number : proposal.segments) {
-        if (proposal.before_segment) CFSGATE_TRY(proposal.before_segment(number));
+    for (const std::string& name : proposal.saves) {
+        CFSGATE_TRY(remove_file(source.directory + "/" + name));
     }
     // Snapshots first: after a crash, the oldest snapshot must still have its journal.
     for (const std::string& name : proposal.snapshots) {

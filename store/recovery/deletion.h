@@ -3,7 +3,6 @@
 #pragma once
 
 #include <cstdint>
-#include <functional>
 #include <string>
 #include <vector>
 
@@ -18,8 +17,9 @@ struct DeletionProposal {
     Deleter by = Deleter::Retention;
     std::vector<std::string> snapshots = {};   ///< file names
     std::vector<std::uint64_t> segments = {};  ///< oldest first
-    /// Called for each segment after approval, while all files still exist. An error keeps them all.
-    std::function<Status(std::uint64_t number)> before_segment = {};
+    std::vector<std::string> saves = {};       ///< file names, oldest first
+
+    bool empty() const { return snapshots.empty() && segments.empty() && saves.empty(); }
 };
 
 enum class DeletionResult : std::uint8_t {

@@ -11,6 +11,7 @@
 #include "store/files/journal_reader.h"
 #include "store/files/snapshot.h"
 #include "store/files/state_file.h"
+#include "store/history/saves/save_log.h"
 #include "store/model/digest.h"
 #include "store/model/limits.h"
 #include "store/model/name.h"
@@ -272,6 +273,20 @@ Result<CheckReport> check_tree_and_tables(const TreeReader& tree) {
     return report;
 }
 
+Status check_saves(const PastSource& source, CheckReport& report) {
+    const SaveLog log = CFSGATE_TRY(SaveLog::open(source));
+    const std::string advice =
+        "; the current state is not affected, and deleting the file loses only older history";
+    for (const auto& file : log.unusable())
+        report.findings.push_back({file.file, file.why.detail + advice});
+    for (const SavesPart& part : log.parts()) {
+        const auto saves = log.read(part, {});
+        if (!saves && !is_damage(saves.error())) return tl::unexpected(saves.error());
+        if (!saves) report.findings.push_back({part.file, saves.error().detail + advice});
+    }
+    return {};
+}
+
 Status check_formats(const std::string& directory) {
     const StateFile state = CFSGATE_TRY(read_state_file(directory));
     // Earlier versions did not write its number.
@@ -294,6 +309,7 @@ Result<CheckReport> check_directory(const std::string& directory) {
         return report;
     }
     const Sequence last = CFSGATE_TRY(check_history(directory, state, leftovers.files, report));
+    CFSGATE_TRY(check_saves({directory, state.ids, state.from_empty}, report));
     for (const std::string& name : leftovers.files) {
         report.findings.push_back(
             {name, "is not part of the unpacked archive; the next start sets it aside"});

@@ -12,6 +12,7 @@
 namespace cfsgate::store {
 
 class ReadView;
+struct PastSource;
 
 struct CheckReport {
     std::vector<Finding> findings;  ///< empty: clean
@@ -27,6 +28,9 @@ struct CheckReport {
 
 /// The tree alone, in one view: safe while the daemon runs.
 Result<CheckReport> check_tree(const ReadView& view);
+
+/// Reads all of the condensed history. Safe while the daemon runs, under a HistoryPin.
+Status check_saves(const PastSource& source, CheckReport& report);
 
 /// Whether this program knows the formats of the store there. Safe while a daemon uses it; reads the state file and one
 /// header. Errors: NotFound where there is no store; Corrupt.

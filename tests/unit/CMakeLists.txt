@@ -149,11 +149,16 @@ cfsgate_test(store_recovery_test
 cfsgate_test(store_history_test
   SOURCES
     store/history/change_feed_test.cc
+    store/history/edits_test.cc
     store/history/history_test.cc
     store/history/purge_test.cc
     store/history/removal_guard_test.cc
     store/history/restore_plan_test.cc
+    store/history/safe_restore_test.cc
+    store/history/saves_test.cc
     store/history/snapshots_test.cc
+    store/history/time_lookup_test.cc
+    ${PROJECT_SOURCE_DIR}/tests/support/failing_disk.cc
   LIBRARIES cfsgate_store cfsgate_test_support)
 
 cfsgate_test(replication_core_test

@@ -64,13 +64,7 @@ TEST_F(DeletionTest, DeletesOnlyWhatARebuildDoesNotNeed) {
     expect_rejected({.snapshots = {snapshot}, .segments = {1}}, Errno::Corrupt);
     expect_rejected({.segments = {2}}, Errno::Invalid);
     expect_rejected({.segments = take(segment_numbers(directory.path()))}, Errno::Invalid);
-    std::vector<std::uint64_t> seen;
-    const auto note = [&](std::uint64_t number) -> Status {
-        if (std::filesystem::exists(directory.file(snapshot))) seen.push_back(number);
-        return {};
-    };
-    EXPECT_EQ(take(propose({.segments = {1, 2}, .before_segment = note})), DeletionResult::Deleted);
-    EXPECT_EQ(seen, (std::vector<std::uint64_t>{1, 2}));
+    EXPECT_EQ(take(propose({.segments = {1, 2}})), DeletionResult::Deleted);
     EXPECT_EQ(take(segment_numbers(directory.path())).front(), 3U);
 }
 

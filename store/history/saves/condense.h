@@ -1,0 +1,40 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copies the saves out of the journal before it expires, and decides when they expire themselves.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "store/base/result.h"
+#include "store/history/saves/save_log.h"
+#include "store/history/saves/save_tracker.h"
+
+namespace cfsgate::store {
+
+struct CondenseOptions {
+    IgnoredPaths ignored = {};
+    std::int64_t now = 0;
+    /// The newest file is extended until it is this old or holds this much, uncompressed.
+    std::int64_t file_seconds = 24LL * 3600;
+    std::uint64_t file_bytes = 8ULL << 20;
+};
+
+/// A tracker at the end of the saves. If that state is lost, at the oldest later one.
+Result<SaveTracker> tracker_after(const PastSource& source, const SaveLog& log,
+                                  const IgnoredPaths& ignored);
+
+/// Extends the saves to the record `upto`, which must be durable. Each file is replaced atomically
+/// and is durable on return, so an interrupted call only leaves work for the next one. Calls must
+/// not overlap with each other, with retention or with a purge.
+Status condense_history(const PastSource& source, Sequence upto, const CondenseOptions& options);
+
+/// The oldest files that exceed `keep_bytes` or ended before `oldest_time`; never the newest file.
+std::vector<std::string> plan_saves_expiry(const std::vector<SavesPart>& parts,
+                                           std::uint64_t keep_bytes, std::int64_t oldest_time,
+                                           std::int64_t now);
+
+/// The memory that a save's contents and record need, counting shared content each time.
+std::uint64_t weight_of(const Save& save);
+
+}  // namespace cfsgate::store

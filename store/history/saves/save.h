@@ -1,0 +1,85 @@
+// SPDX-License-Identifier: Apache-2.0
+// A save: the effect of one journal record on one path that history keeps.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <unordered_map>
+#include <vector>
+
+#include "store/model/inode.h"
+#include "store/model/operation.h"
+#include "store/model/origin.h"
+
+namespace cfsgate::store {
+
+/// An entry at one point in time. Copies share the content.
+struct SavedEntry {
+    InodeNumber inode;
+    Version version;
+    NodeId writer;
+    std::uint32_t mtime = 0;
+    std::uint32_t size = 0;
+    EntryType type = EntryType::File;
+    bool purged = false;
+    /// Null for a directory, for purged content, and if the reader did not ask for it.
+    std::shared_ptr<const std::string> content = {};
+
+    bool is_directory() const { return type == EntryType::Directory; }
+    std::string_view text() const { return content ? *content : std::string_view(); }
+    void purge() {
+        purged = !is_directory();
+        content.reset();
+    }
+};
+
+/// Entries by path, without the root.
+using PathTree = std::unordered_map<std::string, SavedEntry>;
+
+/// A state of the tree. `time` is the timestamp of the change that produced it.
+struct HistoryPoint {
+    Sequence sequence;
+    Version version{1};
+    std::uint32_t time = 0;
+};
+
+/// The values are stored.
+enum class SaveKind : std::uint8_t {
+    Whole = 0,        ///< any change that is not listed below
+    Partial = 1,      ///< a write at an offset, which may continue the preceding one
+    Transferred = 2,  ///< one of the differences that follow a Jump
+    Jump =
+        3,  ///< no path: a state transfer or a gap in the journal skipped the states after `from`
+};
+
+struct Save {
+    SaveKind kind = SaveKind::Whole;
+    Sequence sequence;
+    Version version;  ///< the tree's, afterwards
+    Stamp stamp;
+    Origin origin = {};
+    std::string path = {};
+    /// A rename is two saves, the source first. Each names the other's path here.
+    std::string other_path = {};
+    std::optional<SavedEntry> before = {};
+    std::optional<SavedEntry> after = {};
+    HistoryPoint from = {};  ///< only for a Jump
+};
+
+/// The paths that condensed history omits: runtime state, and the administrator's patterns.
+struct IgnoredPaths {
+    /// Shell patterns. A pattern that matches a directory also matches its contents.
+    std::vector<std::string> patterns;
+
+    bool contains(const std::string& path) const;
+};
+
+/// Whether `path` is `directory` or lies below it. Both are normalized; "" is the root.
+bool is_within(std::string_view path, std::string_view directory);
+/// Without empty components.
+std::string normalized_path(std::string_view path);
+
+}  // namespace cfsgate::store

@@ -1,0 +1,77 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "store/history/time_lookup.h"
+
+#include <string>
+
+namespace cfsgate::store {
+namespace {
+
+constexpr std::uint32_t kStartOf2020 = 1577836800;
+/// Other nodes' clocks may be ahead by this much without being wrong.
+constexpr std::uint64_t kClockSkewSeconds = 300;
+constexpr std::size_t kMatchesListed = 5;
+
+}  // namespace
+
+TimeLookup::TimeLookup(std::uint32_t time, std::uint32_t now, Sequence start, bool start_matches)
+    : time_(time), now_(now) {
+    if (start_matches) open_ = start;
+}
+
+bool TimeLookup::is_plausible(std::uint32_t time) const {
+    return time <= now_ + kClockSkewSeconds && (time >= kStartOf2020 || time_ < kStartOf2020);
+}
+
+void TimeLookup::add(Sequence sequence, std::uint32_t time, Record record) {
+    const bool is_change = record == Record::Change;
+    if (!is_plausible(time)) {
+        if (!open_ || passed_) return;
+        if (is_change && !doubtful_) doubtful_ = open_;
+        open_ = sequence;
+    } else if (time > time_) {
+        passed_ = true;
+        if (is_change) close();
+    } else if (is_change || (open_ ? !passed_ : matches_.empty() && !passed_)) {
+        open_ = sequence;
+        passed_ = false;
+        doubtful_.reset();
+        gap_.reset();
+    }
+}
+
+void TimeLookup::add_gap(Sequence first) {
+    if (open_ && !passed_ && !gap_) gap_ = first;
+}
+
+void TimeLookup::close() {
+    if (!open_) return;
+    if (gap_) unreadable_ = gap_;
+    if (doubtful_) matches_.push_back(*doubtful_);
+    matches_.push_back(*open_);
+    open_.reset();
+}
+
+Result<Sequence> TimeLookup::finish() {
+    close();
+    if (unreadable_) {
+        return fail(Errno::Corrupt,
+                    "journal record " + std::to_string(unreadable_->value()) +
+                        " cannot be read, so the state at that time is unknown; list the available "
+                        "versions with cfsgate log or cfsgate snapshot list");
+    }
+    if (matches_.empty()) {
+        return fail(Errno::NotFound, "that time is before the start of this node's history");
+    }
+    if (matches_.size() == 1) return matches_.front();
+    std::string listed;
+    for (std::size_t i = 0; i < matches_.size() && i < kMatchesListed; ++i) {
+        listed += (i == 0 ? "#" : ", #") + std::to_string(matches_[i].value());
+    }
+    if (matches_.size() > kMatchesListed) listed += " and more";
+    return fail(Errno::Invalid,
+                "that time is ambiguous because a clock was wrong or has jumped; it could mean the "
+                "state at " +
+                    listed + "; compare them with cfsgate history, and give one as the position");
+}
+
+}  // namespace cfsgate::store

@@ -1,0 +1,47 @@
+// SPDX-License-Identifier: Apache-2.0
+// Finds the state at a time, although timestamps come from several clocks that may be wrong.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <vector>
+
+#include "store/base/ids.h"
+#include "store/base/result.h"
+
+namespace cfsgate::store {
+
+/// Sees every record in order. A state matches if the last change before it is not later than the
+/// wanted time and the next change is. Runtime state never makes a result ambiguous. A timestamp in
+/// the future, or from before cfsgate existed, is known to be wrong and says nothing.
+class TimeLookup {
+public:
+    /// `start` is the oldest state, and `start_matches` whether it can have existed at `time`.
+    TimeLookup(std::uint32_t time, std::uint32_t now, Sequence start, bool start_matches);
+
+    enum class Record : std::uint8_t { Change, Runtime };
+    void add(Sequence sequence, std::uint32_t time, Record record);
+    /// Records from `first` on are missing, up to the next one that is added.
+    void add_gap(Sequence first);
+
+    /// Errors: NotFound if the time precedes the history; Invalid if several states match, naming
+    /// them; Corrupt if the state may lie in a gap.
+    Result<Sequence> finish();
+
+private:
+    bool is_plausible(std::uint32_t time) const;
+    void close();
+
+    std::uint32_t time_;
+    std::uint32_t now_;
+    /// The last state that matches so far; none after a change with a later timestamp.
+    std::optional<Sequence> open_;
+    bool passed_ = false;  ///< runtime state with a later timestamp follows `open_`
+    /// The state before a change of unknown time that `open_` includes.
+    std::optional<Sequence> doubtful_;
+    std::optional<Sequence> gap_;  ///< directly after `open_`
+    std::optional<Sequence> unreadable_;
+    std::vector<Sequence> matches_;
+};
+
+}  // namespace cfsgate::store
