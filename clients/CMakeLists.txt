@@ -127,10 +127,12 @@ add_library(cfsgate_clients STATIC
   commands/cat.cc
   commands/check.cc
   commands/choose.cc
+  commands/checkout.cc
   commands/clusterlog.cc
   commands/diff.cc
   commands/doctor.cc
   commands/export.cc
+  commands/history.cc
   commands/history_purge.cc
   commands/import.cc
   commands/log.cc
@@ -161,6 +163,8 @@ add_library(cfsgate_clients STATIC
   commands/status.cc
   commands/sync.cc
   commands/top.cc
+  commands/trial.cc
+  commands/undo.cc
   commands/values.cc
   commands/verify.cc
   commands/watch.cc
@@ -170,6 +174,13 @@ add_library(cfsgate_clients STATIC
   doctor_checks.cc
   encryption.cc
   help.cc
+  history/edit_text.cc
+  history/edit_watch.cc
+  history/guest_locks.cc
+  history/pager.cc
+  history/plain_files.cc
+  history/position.cc
+  history/restore_flow.cc
   host_names.cc
   https.cc
   known_path.cc
@@ -191,6 +202,7 @@ add_library(cfsgate_clients STATIC
   text/cluster.cc
   text/cluster_problems.cc
   text/diff.cc
+  text/history_status.cc
   text/json_fields.cc
   text/listing.cc
   text/moment.cc
@@ -222,6 +234,7 @@ set(console_pages
   cluster.js
   compare.js
   dom.js
+  edits.js
   guests.js
   icon.svg
   index.html

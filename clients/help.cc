@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "clients/help.h"
 
+#include <algorithm>
+#include <array>
 #include <cstddef>
 #include <string_view>
 #include <vector>
@@ -11,6 +13,10 @@
 
 namespace cfsgate::clients {
 namespace {
+
+/// Commands that the overview lists by name only, to fit on one screen.
+constexpr std::array<std::string_view, 3> kSharedHelpLines{
+    "metrics, sync, verify, values, clusterlog", "ls, cat, put, mkdir, mv, rm", "import, export"};
 
 std::vector<OptionHelp> help_of(const std::vector<Option>& options) {
     const auto text = [](const char* optional) { return optional == nullptr ? "" : optional; };
@@ -64,7 +70,15 @@ std::string overview_help() {
         for (const Command* command : section.commands) {
             const std::string group = first_word(command->name);
             const std::string summary(group_summary(group));
-            if (summary.empty()) {
+            const auto* const line =
+                std::ranges::find_if(kSharedHelpLines, [&](std::string_view names) {
+                    return (", " + std::string(names) + ",").find(", " + command->name + ",") !=
+                           std::string::npos;
+                });
+            if (line != kSharedHelpLines.end()) {
+                if (line->starts_with(command->name + ","))
+                    text += "  " + std::string(*line) + "\n";
+            } else if (summary.empty()) {
                 text += wrap_help(command->summary, "  " + command->name, kSummaryColumn);
             } else if (group != previous) {
                 text += wrap_help(summary, "  " + group + " ...", kSummaryColumn);

@@ -8,7 +8,7 @@
 namespace cfsgate::clients {
 namespace {
 
-/// Searches for one path, with requests that every released daemon supports.
+/// Searches for one path. An older daemon has no condensed history.
 class PathSearch {
 public:
     PathSearch(const std::string& control, const std::string& path)
@@ -33,6 +33,11 @@ public:
         }
     }
 
+    bool is_in_saves() {
+        const Answer answer = query(requests::History{.path = path_, .count = 1});
+        return answer.response && !list_field(*answer.response, {"edits"}).empty();
+    }
+
     bool is_in_snapshot() {
         const Answer list = query(requests::SnapshotList{});
         if (!list.response) return false;
@@ -52,8 +57,9 @@ private:
     template <class Request>
     Answer query(const Request& request) {
         Answer answer = ask(control_, request);
-        const bool is_absent =
-            answer.error.name == "NotFound" || answer.error.name == "NotDirectory";
+        const bool is_absent = answer.error.name == "NotFound" ||
+                               answer.error.name == "NotDirectory" ||
+                               answer.error.name == "NotImplemented";
         if (!answer.response && !is_absent && !failure_) failure_ = answer.error;
         return answer;
     }
@@ -68,7 +74,9 @@ private:
 int require_known_path(const Arguments& arguments, const std::string& path,
                        const std::string& operand) {
     PathSearch search(arguments.control, path);
-    if (search.exists_now() || search.is_in_journal() || search.is_in_snapshot()) return kOk;
+    if (search.exists_now() || search.is_in_journal() || search.is_in_saves() ||
+        search.is_in_snapshot())
+        return kOk;
     if (const auto& failure = search.failure()) return report(*failure);
     return report({kFailed, "cannot find '" + path +
                                 "' in the current state or in this node's history; paths are "

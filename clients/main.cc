@@ -32,12 +32,20 @@ int run(const Command& command, const std::vector<std::string>& words) {
 
 bool is_help(const std::string& word) { return word == "--help" || word == "-h" || word == "help"; }
 
+/// For a word that is both a command and a group, as in "history PATH" and "history purge".
+bool takes_operand(const std::string& name) {
+    const Command* const command = find_command(name);
+    return command != nullptr && !command->operands.empty();
+}
+
 /// The command's name, of one word or two; taken off the words.
 std::string take_name(std::vector<std::string>& words) {
     if (words.empty()) return "";
     // "snapshot --json" and "nfs --help" have no second word.
     const bool alone = words.size() == 1 || words[1].starts_with('-') || is_help(words[1]);
-    const bool two = !alone && is_command_group(words[0]);
+    const bool two =
+        !alone && is_command_group(words[0]) &&
+        (!takes_operand(words[0]) || find_command(words[0] + " " + words[1]) != nullptr);
     const std::size_t count = two ? 2 : 1;
     const std::string name = two ? words[0] + " " + words[1] : words[0];
     words.erase(words.begin(), words.begin() + static_cast<std::ptrdiff_t>(count));
@@ -63,7 +71,7 @@ int print_help(std::vector<std::string> words) {
     const std::string name = take_name(words);
     if (name.empty() || name.starts_with('-') || is_help(name))
         return print_output(overview_help());
-    if (is_command_group(name)) return print_output(group_help(name));
+    if (is_command_group(name) && !takes_operand(name)) return print_output(group_help(name));
     const Command* const command = find_command(name);
     return command == nullptr ? report_unknown(name) : print_output(command_help(*command));
 }

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "clients/text/diff.h"
 
 #include <unistd.h>
 
@@ -9,10 +8,12 @@
 
 #include "clients/commands.h"
 #include "clients/control_client.h"
+#include "clients/history/edit_text.h"
+#include "clients/history/pager.h"
+#include "clients/history/position.h"
 #include "clients/text/json_fields.h"
 #include "clients/text/output.h"
 #include "clients/tree_path.h"
-#include "store/base/base64.h"
 
 namespace cfsgate::clients {
 namespace {
@@ -23,62 +24,49 @@ std::string kind_of(const json& entry) {
     return entry.is_object() ? text_field(entry, {"kind"}) : "nothing";
 }
 
-/// Why the contents are not compared; empty where they are.
-std::string why_not_shown(const json& entry) {
-    if (kind_of(entry) != "file" || entry.contains("data")) return "";
-    return is_true(entry, {"purged"}) ? "was purged"
-                                      : "exceeds the size limit; compare a narrower path";
-}
-
-std::string content_of(const json& entry) {
-    return decode_base64(text_field(entry, {"data"})).value_or("");
-}
-
-/// A file can hold commands to the terminal. `patch`, behind a pipe, needs it as it is.
-std::string for_terminal(std::string_view text) {
-    std::string clean;
-    while (!text.empty()) {
-        const std::size_t end = std::min(text.find_first_of("\n\t"), text.size());
-        clean += printable(text.substr(0, end));
-        clean += text.substr(end, 1);
-        text.remove_prefix(std::min(end + 1, text.size()));
-    }
-    return clean;
-}
-
-std::string text_of(const json& change, const std::string& at, const std::string& other_at) {
-    const std::string path = printable(text_field(change, {"path"}));
-    const json& before = field(change, {"before"});
-    const json& after = field(change, {"after"});
-    const std::string kinds = kind_of(before) + " -> " + kind_of(after);
-    const bool files =
-        kinds == "file -> file" || kinds == "file -> nothing" || kinds == "nothing -> file";
-    if (!files) return path + ": " + kinds + "\n";
-    for (const json* side : {&before, &after}) {
-        const std::string why = why_not_shown(*side);
-        if (!why.empty()) return path + ": " + kinds + "; its content " + why + "\n";
-    }
-    const std::string text = unified_diff(
-        content_of(before), content_of(after), before.is_object() ? path + "@" + at : "/dev/null",
-        after.is_object() ? path + (other_at.empty() ? "" : "@" + other_at) : "/dev/null");
-    return text.empty() ? path + ": " + kinds + ", empty\n" : text;
-}
-
 constexpr Option kNames{.name = "names",
                         .help = "list the entries that differ, without their contents"};
 
-int run_diff(const Arguments& arguments) {
-    const PathAt one = tree_path_at(arguments, arguments.operands[0]);
-    PathAt other = one;
-    other.position.clear();
-    if (arguments.operands.size() > 1) {
-        other = tree_path_at(arguments, arguments.operands[1]);
-        if (split_position(arguments.operands[1]).path.empty()) other.path = one.path;
+void print_patch(const std::string& patch) {
+    const std::string text =
+        ::isatty(STDOUT_FILENO) != 0 ? patch_for_terminal(patch, wants_color()) : patch;
+    std::fwrite(text.data(), 1, text.size(), stdout);
+}
+
+/// Shows what `undo` would revert.
+int show_last_edit(const Arguments& arguments, const std::string& path) {
+    int code = kOk;
+    const requests::History request{.path = path, .patch = true, .last = true};
+    const auto response = report(
+        arguments,
+        with_path_hint(arguments, arguments.operands[0], ask(arguments.control, request)), code);
+    if (!response || arguments.json) return code;
+    for (const json& edit : list_field(*response, {"edits"})) {
+        if (kind_of(field(edit, {"after"})) == "directory") {
+            return report(
+                {kUsage, "diff: missing position: '" + path +
+                             "' is a directory; specify PATH@POSITION, or see cfsgate history -p"});
+        }
+        const std::string patch = edit_patch(edit);
+        print_patch(patch.empty() ? table_lines({edit_row(edit)}).front() + "\n" : patch);
     }
-    if (one.position.empty() || (arguments.operands.size() > 1 && other.position.empty())) {
+    return std::fflush(stdout) == 0 ? kOk : report({kFailed, "cannot write to standard output"});
+}
+
+int run_diff(const Arguments& arguments) {
+    const auto first = resolve_path_at(arguments, arguments.operands[0]);
+    const bool has_second = arguments.operands.size() > 1;
+    const auto second = has_second ? resolve_path_at(arguments, arguments.operands[1]) : PathAt();
+    if (!first || !second) return report({kUsage, (first ? second : first).error().detail});
+    const PathAt& one = *first;
+    PathAt other = *second;
+    if (!has_second || arguments.operands[1].starts_with('@')) other.path = one.path;
+    if (one.position.empty() && !has_second && !arguments.has(kNames))
+        return show_last_edit(arguments, one.path);
+    if (one.position.empty() || (has_second && other.position.empty())) {
         return report({kUsage,
-                       "diff: missing position: specify PATH@VERSION, PATH@#RECORD or "
-                       "PATH@SNAPSHOT; see cfsgate log"});
+                       "diff: missing position: specify PATH@VERSION, PATH@TIME or PATH@SNAPSHOT; "
+                       "see cfsgate history"});
     }
     requests::Diff request{.path = one.path,
                            .at = one.position,
@@ -97,9 +85,8 @@ int run_diff(const Arguments& arguments) {
                        " -> " + kind_of(field(change, {"after"})));
             continue;
         }
-        std::string text = text_of(change, one.position, other.position);
-        if (::isatty(STDOUT_FILENO) != 0) text = for_terminal(text);
-        std::fwrite(text.data(), 1, text.size(), stdout);
+        print_patch(
+            difference_text(change, position_label(one.position), position_label(other.position)));
     }
     if (std::fflush(stdout) != 0) return report({kFailed, "cannot write to standard output"});
     return kOk;
@@ -109,14 +96,15 @@ int run_diff(const Arguments& arguments) {
 
 const Command kDiffCommand{
     .name = "diff",
-    .operands = "PATH@POSITION [PATH@POSITION]",
+    .operands = "PATH[@POSITION] [PATH@POSITION]",
+    .forms = {"PATH", "PATH@POSITION [PATH@POSITION]"},
     .summary = "Compare two versions of a file or directory",
-    .description =
-        "Prints a unified diff between two positions, or between one position and the current "
-        "state. Omit the first PATH to compare everything. POSITION is a version (17), a journal "
-        "record (#230) or a snapshot name.",
-    .examples = {"cfsgate diff storage.cfg@17", "cfsgate diff storage.cfg@17 @21",
-                 "cfsgate diff --names @before-upgrade"},
+    .description = std::string("Prints a unified diff between two positions, or between one "
+                               "position and the current state. Without a position, shows the last "
+                               "edit of PATH. Omit the first PATH to compare everything. ") +
+                   kPositionHelp,
+    .examples = {"cfsgate diff storage.cfg", "cfsgate diff storage.cfg@17",
+                 "cfsgate diff storage.cfg@17 @21", "cfsgate diff --names @before-upgrade"},
     .options = {kNames},
     .run = run_diff,
 };

@@ -27,6 +27,8 @@ void print_purged(const Arguments& arguments, const json& answer, const std::str
     print_line("'" + path + "': purged from " + text_field(answer, {"records"}) +
                " journal records and " + std::to_string(list_field(answer, {"snapshots"}).size()) +
                " snapshots on this node");
+    if (!list_field(answer, {"saves"}).empty())
+        print_line("also purged from the condensed history");
     for (const json& file : list_field(answer, {"still_there"})) {
         print_line("current content not purged: " + file.get<std::string>());
     }
@@ -61,7 +63,7 @@ int run_history_purge(const Arguments& arguments) {
     if (!response) return report(error);
     // Checked afterwards, because other nodes may have history that this one lacks.
     if (number_field(*response, {"records"}).value_or(0) == 0 &&
-        list_field(*response, {"snapshots"}).empty()) {
+        list_field(*response, {"snapshots"}).empty() && list_field(*response, {"saves"}).empty()) {
         code = require_known_path(arguments, path, arguments.operands[0]);
     }
     (*response)["ok"] = code == kOk;
@@ -85,7 +87,7 @@ const Command kHistoryPurgeCommand{
     .summary = "Erase a path's earlier contents from history",
     .description =
         "Permanently erases the earlier contents of PATH, or of everything below it, from this "
-        "node's journal and snapshots. Current content is kept, so delete or replace the file "
+        "node's history and snapshots. Current content is kept, so delete or replace the file "
         "first. Backups are not affected.",
     .examples = {"cfsgate history purge priv/leaked.key",
                  "cfsgate history purge --all-nodes priv/leaked.key"},

@@ -7,11 +7,11 @@
 
 #include "clients/commands.h"
 #include "clients/control_client.h"
+#include "clients/history/position.h"
 #include "clients/known_path.h"
 #include "clients/text/change.h"
 #include "clients/text/json_fields.h"
 #include "clients/text/listing.h"
-#include "clients/text/moment.h"
 #include "clients/text/output.h"
 #include "clients/text/table.h"
 #include "clients/tree_path.h"
@@ -41,18 +41,6 @@ TableRow row_of(const json& record) {
             who.empty() ? "-" : who,
             text_field(record, {"what"}),
             change_text(record)};
-}
-
-/// Leaves `target` unchanged if the option is missing or empty.
-Status read_time_option(const Arguments& arguments, const Option& option, std::uint32_t& target) {
-    if (!arguments.has(option)) return {};
-    const auto moment = parse_moment(arguments.text(option), std::time(nullptr));
-    if (!moment) {
-        return fail(Errno::Invalid, "invalid value '" + arguments.text(option) + "' for --" +
-                                        option.name + ": " + moment.error().detail);
-    }
-    target = *moment;
-    return {};
 }
 
 /// The records that the journal has lost.

@@ -1,24 +1,25 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <unistd.h>
 
-#include <chrono>
-#include <cstdio>
+#include <csignal>
 #include <ctime>
-#include <future>
+#include <filesystem>
+#include <optional>
+#include <utility>
 
 #include "clients/commands.h"
 #include "clients/control_client.h"
-#include "clients/status_client.h"
+#include "clients/history/plain_files.h"
+#include "clients/history/position.h"
+#include "clients/history/restore_flow.h"
 #include "clients/text/json_fields.h"
 #include "clients/text/listing.h"
 #include "clients/text/moment.h"
-#include "clients/text/output.h"
-#include "clients/tree_path.h"
+#include "store/base/files.h"
+#include "store/rescue/backup.h"
 
 namespace cfsgate::clients {
 namespace {
-
-using nlohmann::json;
 
 constexpr Option kWholeTree{.name = "all", .help = "restore all of /etc/pve"};
 constexpr Option kAt{
@@ -32,26 +33,42 @@ constexpr Option kMoveGuests{
     .help =
         "also move guest configurations back to their earlier nodes; use only for stopped guests"};
 
-constexpr std::chrono::seconds kBetweenRestoreLooks{1};
+constexpr Option kCredentials{
+    .name = "credentials",
+    .help = "also overwrite and delete existing keys, certificates and private files"};
+constexpr Option kFromDirectory{.name = "from",
+                                .value = "DIR",
+                                .help = "restore from the plain files in DIR, such as a checkout"};
 
 /// Nothing, with a message, where the command line does not say what to do.
 std::optional<requests::Restore> make_request(const Arguments& arguments) {
-    requests::Restore request{.dry_run = arguments.has(kDryRun),
-                              .move_guests = arguments.has(kMoveGuests)};
+    requests::Restore request{.move_guests = arguments.has(kMoveGuests),
+                              .credentials = arguments.has(kCredentials)};
     const auto refuse = [](const std::string& why) -> std::optional<requests::Restore> {
         report({kUsage, "restore: " + why + "; see cfsgate restore --help"});
         return {};
     };
+    if (arguments.has(kFromDirectory)) {
+        if (arguments.has(kAt) || arguments.has(kVersion))
+            return refuse("--from cannot be combined with --at or --version");
+        request.all = arguments.operands.empty();
+        if (!request.all && arguments.has(kWholeTree))
+            return refuse("--all cannot be combined with PATH");
+        if (!request.all) request.path = tree_path(arguments, arguments.operands[0]);
+        return request;
+    }
     if (!arguments.has(kWholeTree)) {
         if (arguments.operands.empty())
             return refuse("missing argument: specify PATH@POSITION or --all");
         if (arguments.has(kAt) || arguments.has(kVersion)) {
             return refuse("--at and --version require --all");
         }
-        const PathAt wanted = tree_path_at(arguments, arguments.operands[0]);
-        if (wanted.position.empty()) return refuse("missing position: specify PATH@POSITION");
-        request.path = wanted.path;
-        request.at = wanted.position;
+        const auto wanted = resolve_path_at(arguments, arguments.operands[0]);
+        if (!wanted) return refuse(wanted.error().detail);
+        if (wanted->position.empty())
+            return refuse("missing position: specify PATH@POSITION, or use cfsgate undo PATH");
+        request.path = wanted->path;
+        request.at = wanted->position;
         return request;
     }
     if (!arguments.operands.empty()) return refuse("--all cannot be combined with PATH");
@@ -60,7 +77,9 @@ std::optional<requests::Restore> make_request(const Arguments& arguments) {
     }
     request.all = true;
     if (arguments.has(kVersion)) {
-        request.at = arguments.text(kVersion);
+        const auto position = daemon_position(arguments, arguments.text(kVersion));
+        if (!position) return refuse(position.error().detail);
+        request.at = *position;
         return request;
     }
     const std::time_t now = std::time(nullptr);
@@ -75,63 +94,47 @@ std::optional<requests::Restore> make_request(const Arguments& arguments) {
     return request;
 }
 
-/// Shows on a terminal how far it is.
-Answer ask_with_progress(const Arguments& arguments, const requests::Restore& request) {
-    auto answer = std::async(std::launch::async, [&] { return ask(arguments.control, request); });
-    const bool visible = ::isatty(STDERR_FILENO) != 0;
-    bool drawn = false;
-    while (answer.wait_for(kBetweenRestoreLooks) != std::future_status::ready) {
-        if (!visible) continue;
-        const auto status = ask_status(arguments.control).status;
-        if (!status || !status->restore || !status->restore->running) continue;
-        std::fprintf(stderr, "\r\033[Krestoring: %s of %s operations",
-                     std::to_string(status->restore->done).c_str(),
-                     std::to_string(status->restore->total).c_str());
-        drawn = true;
+void remove_on_signal(const std::string& path) {
+    static std::string doomed;
+    doomed = path;
+    for (const int number : {SIGINT, SIGHUP, SIGTERM}) {
+        std::signal(number, [](int received) {
+            ::unlink(doomed.c_str());
+            std::signal(received, SIG_DFL);
+            std::raise(received);
+        });
     }
-    if (drawn) std::fputs("\r\033[K", stderr);
-    return answer.get();
 }
 
-std::string planned_detail(const json& operation) {
-    const std::string detail = text_field(operation, {"detail"});
-    if (text_field(operation, {"what"}) != "mtime") return detail;
-    return "= " + time_text(static_cast<std::time_t>(std::strtoul(detail.c_str(), nullptr, 10)));
-}
-
-void print_restore(const json& answer, bool dry_run) {
-    for (const json& operation : list_field(answer, {"operations"})) {
-        print_line(text_field(operation, {"what"}) + " " + text_field(operation, {"path"}) + " " +
-                   planned_detail(operation));
-    }
-    for (const json& left : list_field(answer, {"left"})) {
-        print_line("skipped: " + text_field(left, {"path"}) + " (" + text_field(left, {"why"}) +
-                   ")");
-    }
-    const std::string snapshot = text_field(answer, {"snapshot"});
-    if (!snapshot.empty()) {
-        std::printf("saved the previous state as snapshot %s\n", snapshot.c_str());
-    }
-    std::printf(
-        "%s version %s (%s): %s operations%s\n", dry_run ? "would restore" : "restored",
-        text_field(answer, {"position", "version"}).c_str(),
-        time_text(static_cast<std::time_t>(number_field(answer, {"position", "time"}).value_or(0)))
-            .c_str(),
-        text_field(answer, {"total"}).c_str(), dry_run ? "; nothing was changed" : "");
+/// Hands the files to the daemon as a backup beside its socket: a request cannot hold them, and the
+/// daemon may not see the directory.
+int restore_from_directory(const Arguments& arguments, requests::Restore request,
+                           const std::string& operand) {
+    auto tree = read_plain_files(arguments.text(kFromDirectory));
+    if (!tree) return report({kFailed, "cannot restore: " + tree.error().detail});
+    request.purged = std::move(tree->purged);
+    store::Backup backup{{}, std::move(tree->tree)};
+    backup.header.head = backup.tree.head;
+    backup.header.entries = backup.tree.entries.size();
+    backup.header.content_bytes = store::content_bytes_of(backup.tree);
+    std::error_code unknown;  // then the daemon rejects the path
+    request.file = std::filesystem::absolute(arguments.control, unknown).string() + ".restore." +
+                   std::to_string(::getpid());
+    remove_on_signal(*request.file);
+    const Status written =
+        write_file_atomically(*request.file, store::encode_backup(backup), 0600, Flush::No);
+    if (!written) return report({kFailed, "cannot restore: " + written.error().detail});
+    const int code = run_restore_request(arguments, request, operand);
+    if (::unlink(request.file->c_str()) == 0) return code;
+    return report({kFailed, "cannot remove " + *request.file + ", which contains private files"});
 }
 
 int run_restore(const Arguments& arguments) {
     const auto request = make_request(arguments);
     if (!request) return kUsage;
-    Answer answer = ask_with_progress(arguments, *request);
-    if (request->path) answer = with_path_hint(arguments, arguments.operands[0], std::move(answer));
-    if (!answer.response) return report(answer.error);
-    if (arguments.json) {
-        print_json(*answer.response);
-    } else {
-        print_restore(*answer.response, arguments.has(kDryRun));
-    }
-    return kOk;
+    const std::string operand = request->path ? arguments.operands[0] : "/";
+    if (arguments.has(kFromDirectory)) return restore_from_directory(arguments, *request, operand);
+    return run_restore_request(arguments, *request, operand);
 }
 
 }  // namespace
@@ -139,14 +142,17 @@ int run_restore(const Arguments& arguments) {
 const Command kRestoreCommand{
     .name = "restore",
     .operands = "[PATH@POSITION]",
-    .forms = {"PATH@POSITION", "--all (--at TIME | --version POSITION)"},
+    .forms = {"PATH@POSITION", "--all (--at TIME | --version POSITION)", "--from DIR [PATH]"},
     .summary = "Restore files to an earlier version",
     .description =
-        "Restoring a directory deletes files created in it after POSITION. A restore is replicated "
-        "like any other change and requires quorum. With --all, the previous state is saved as a "
-        "snapshot. POSITION is a version (17), a journal record (#230) or a snapshot name.",
+        std::string("Restoring a directory deletes files created in it after POSITION, but leaves "
+                    "runtime state and existing credentials alone. A restore takes Proxmox VE's "
+                    "locks, is replicated like any other change and requires quorum. Before "
+                    "everything is restored, the previous state is saved as a snapshot. ") +
+        kPositionHelp,
     .examples = {"cfsgate restore storage.cfg@17", "cfsgate restore --all --at 2h --dry-run"},
-    .options = {kWholeTree, kAt, kVersion, kMoveGuests, kDryRun},
+    .options = {kWholeTree, kAt, kVersion, kFromDirectory, kCredentials, kMoveGuests, kForceRestore,
+                kRestoreWithoutAsking, kDryRun},
     .run = run_restore,
 };
 

@@ -3,6 +3,7 @@
 
 #include "clients/commands.h"
 #include "clients/control_client.h"
+#include "clients/history/position.h"
 #include "clients/known_path.h"
 #include "clients/text/json_fields.h"
 #include "clients/text/output.h"
@@ -24,9 +25,10 @@ std::string found_text(const json& found) {
 int run_search(const Arguments& arguments) {
     requests::Search request{.text = arguments.operands[0], .count = requests::Search::kCountMax};
     if (arguments.operands.size() > 1) {
-        const PathAt wanted = tree_path_at(arguments, arguments.operands[1]);
-        request.path = wanted.path;
-        if (!wanted.position.empty()) request.at = wanted.position;
+        const auto wanted = resolve_path_at(arguments, arguments.operands[1]);
+        if (!wanted) return report({kUsage, wanted.error().detail});
+        request.path = wanted->path;
+        if (!wanted->position.empty()) request.at = wanted->position;
     }
     auto [response, error, body] = ask(arguments.control, request);
     if (!response) return report(error);

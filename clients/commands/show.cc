@@ -3,6 +3,7 @@
 
 #include "clients/commands.h"
 #include "clients/control_client.h"
+#include "clients/history/position.h"
 #include "clients/text/json_fields.h"
 #include "clients/text/listing.h"
 #include "clients/text/table.h"
@@ -38,11 +39,13 @@ void print_directory(const json& directory) {
 }
 
 int run_show(const Arguments& arguments) {
-    const PathAt wanted = tree_path_at(arguments, arguments.operands[0]);
+    const auto resolved = resolve_path_at(arguments, arguments.operands[0]);
+    if (!resolved) return report({kUsage, resolved.error().detail});
+    const PathAt& wanted = *resolved;
     if (wanted.position.empty()) {
         return report({kUsage,
-                       "show: missing position: specify PATH@VERSION, PATH@#RECORD or "
-                       "PATH@SNAPSHOT; see cfsgate log"});
+                       "show: missing position: specify PATH@VERSION, PATH@TIME or PATH@SNAPSHOT; "
+                       "see cfsgate history"});
     }
     int code = kOk;
     const requests::Show request{
@@ -62,7 +65,7 @@ const Command kShowCommand{
     .name = "show",
     .operands = "PATH@POSITION",
     .summary = "Print an earlier version of a file or directory",
-    .description = "POSITION is a version (17), a journal record (#230) or a snapshot name.",
+    .description = kPositionHelp,
     .examples = {"cfsgate show storage.cfg@17", "cfsgate show nodes@before-upgrade"},
     .run = run_show,
 };

@@ -10,6 +10,9 @@
 #include "clients/command_process.h"
 #include "clients/commands.h"
 #include "clients/control_client.h"
+#include "clients/history/edit_text.h"
+#include "clients/history/edit_watch.h"
+#include "clients/history/position.h"
 #include "clients/text/change.h"
 #include "clients/text/json_fields.h"
 #include "clients/text/listing.h"
@@ -23,7 +26,7 @@ namespace {
 using nlohmann::json;
 
 constexpr Option kSinceCursor{
-    .name = "since", .value = "CURSOR", .help = "resume after this cursor or version"};
+    .name = "since", .value = "CURSOR", .help = "resume after this cursor, version or time"};
 constexpr Option kCursorFile{.name = "cursor-file",
                              .value = "FILE",
                              .help = "save the cursor in FILE and resume from it on the next run"};
@@ -35,6 +38,10 @@ constexpr Option kExec{.name = "exec",
 constexpr Option kChangesMax{
     .name = "count,n", .value = "COUNT", .help = "exit after COUNT changes", .max = 1'000'000'000};
 
+constexpr Option kWatchSaves{
+    .name = "saves",
+    .help = "report edits as cfsgate history lists them, instead of journal records"};
+constexpr std::uint64_t kHeldEditWaitMs = 250;
 constexpr std::chrono::seconds kUntilNextTry{1};
 constexpr std::size_t kCursorBytesMax = 100;
 
@@ -44,6 +51,7 @@ std::string json_line(const json& event) {
 }
 
 std::string text_line(const json& event) {
+    if (event.contains("saves")) return table_lines({edit_row(event)}).front() + "\n";
     const std::string node = text_field(event, {"node_name"});
     const std::string who = who_text(event);
     const auto time = static_cast<std::time_t>(number_field(event, {"time"}).value_or(0));
@@ -93,20 +101,33 @@ Answer ask_until_there(const Arguments& arguments, const requests::Watch& reques
 int watch(const Arguments& arguments, requests::Watch request) {
     const std::string file = arguments.text(kCursorFile);
     std::uint64_t left = arguments.has(kChangesMax) ? arguments.number(kChangesMax) : UINT64_MAX;
+    EditWatch edits(arguments.control, request.paths);
+    std::string saved = request.since.value_or("");
     while (left > 0) {
-        request.count = std::min(left, requests::Watch::kCountMax);
+        request.count =
+            std::min(arguments.has(kWatchSaves) ? UINT64_MAX : left, requests::Watch::kCountMax);
+        request.wait_ms = edits.is_settled() ? requests::Watch::kWaitMsMax : kHeldEditWaitMs;
         const Answer answer = ask_until_there(arguments, request);
         if (!answer.response) return report(answer.error);
-        const json::array_t& events = list_field(*answer.response, {"events"});
+        const json::array_t& records = list_field(*answer.response, {"events"});
+        json::array_t complete;
+        while (const auto error =
+                   arguments.has(kWatchSaves) ? edits.advance(records, complete) : std::nullopt) {
+            if (!passes(*error)) return report(*error);
+            std::this_thread::sleep_for(kUntilNextTry);
+        }
+        const bool is_cut = complete.size() > left;
+        if (is_cut) complete.resize(left);
+        const json::array_t& events = arguments.has(kWatchSaves) ? complete : records;
         if (!events.empty() && !tell(arguments, events)) {
             return report({kFailed, "cannot write to standard output"});
         }
-        const std::string cursor = text_field(*answer.response, {"cursor"});
-        if (!file.empty() && request.since != cursor) {
-            const Status kept = write_file_atomically(file, cursor + "\n", 0600, Flush::Yes);
+        request.since = text_field(*answer.response, {"cursor"});
+        if (!file.empty() && saved != request.since && edits.is_settled() && !is_cut) {
+            saved = *request.since;
+            const Status kept = write_file_atomically(file, saved + "\n", 0600, Flush::Yes);
             if (!kept) return report({kFailed, kept.error().detail});
         }
-        request.since = cursor;
         left -= std::min<std::uint64_t>(left, events.size());
     }
     return kOk;
@@ -117,7 +138,11 @@ int run_watch(const Arguments& arguments) {
     for (const std::string& operand : arguments.operands) {
         request.paths.push_back(tree_path(arguments, operand));
     }
-    if (arguments.has(kSinceCursor)) request.since = arguments.text(kSinceCursor);
+    if (arguments.has(kSinceCursor)) {
+        const auto since = daemon_position(arguments, arguments.text(kSinceCursor));
+        if (!since) return report({kUsage, since.error().detail});
+        request.since = *since;
+    }
     const std::string file = arguments.text(kCursorFile);
     if (file.empty() || request.since) return watch(arguments, std::move(request));
     auto cursor = read_small_file(file, kCursorBytesMax);
@@ -140,7 +165,7 @@ const Command kWatchCommand{
         "Reports each change from any node, in order, once it is durable on this node. Continues "
         "across daemon restarts.",
     .examples = {"cfsgate watch nodes", "cfsgate watch --exec 'logger -t pve-change' storage.cfg"},
-    .options = {kSinceCursor, kCursorFile, kExec, kChangesMax},
+    .options = {kWatchSaves, kSinceCursor, kCursorFile, kExec, kChangesMax},
     .run = run_watch,
 };
 

@@ -23,6 +23,7 @@ constexpr std::array kRequests{
     Known{"ls"},
     Known{"get"},
     Known{"log"},
+    Known{"history"},
     Known{"show"},
     Known{"diff"},
     Known{"search"},
@@ -43,6 +44,8 @@ constexpr std::array kCommands{
     Known{"cluster qdevice-remove"},
     Known{"guests take"},
     Known{"log"},
+    Known{"restore"},
+    Known{"undo"},
 };
 
 template <class List>

@@ -297,4 +297,13 @@ Result<std::uint32_t> parse_moment(std::string_view text, std::time_t now) {
     return static_cast<std::uint32_t>(seconds);
 }
 
+Result<std::uint32_t> parse_duration(std::string_view text) {
+    const bool has_direction = text.starts_with('-') || text.ends_with(" ago");
+    const auto span = has_direction ? std::nullopt : parse_span(text);
+    if (!span || *span >= 0 || -*span > UINT32_MAX) {
+        return fail(Errno::Invalid, "expected a duration with a unit, such as 90s, 5m or 1h");
+    }
+    return static_cast<std::uint32_t>(-*span);
+}
+
 }  // namespace cfsgate::clients

@@ -16,4 +16,7 @@ namespace cfsgate::clients {
 /// Errors: Invalid, also for a local time that a daylight saving change skips or repeats.
 Result<std::uint32_t> parse_moment(std::string_view text, std::time_t now);
 
+/// Returns the seconds of a span such as "5m" or "1h 30min". Errors: Invalid.
+Result<std::uint32_t> parse_duration(std::string_view text);
+
 }  // namespace cfsgate::clients

@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "clients/text/cluster.h"
+#include "clients/text/history_status.h"
 #include "clients/text/listing.h"
 #include "clients/text/output.h"
 #include "clients/text/table.h"
@@ -257,6 +258,7 @@ std::vector<Trouble> find_trouble(const responses::Status& status) {
     std::vector<Trouble> found;
     add_store_trouble(status, found);
     add_startup_trouble(status, found);
+    for (Trouble& trouble : history_troubles(status)) found.push_back(std::move(trouble));
     add_internal_trouble(status, found);
     add_malformed_fields(status, found);
     // A removed node has no quorum and misses the others, but must not be told to force quorum.
@@ -293,6 +295,8 @@ std::vector<std::string> status_lines(const responses::Status& status,
                                  std::to_string(percent_full(tree)) + "% full"});
     rows.push_back({"Store", status.store.directory + ", " +
                                  std::string(identifier(status.store.durability))});
+    if (status.history && status.history->oldest)
+        rows.push_back({"History", history_fact(*status.history)});
     rows.push_back({"Served at", doors_fact(status)});
     rows.push_back({"Running since", time_text(status.started) + ", process " +
                                          std::to_string(status.pid) + ", version " +

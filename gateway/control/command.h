@@ -37,6 +37,7 @@ class ForcedQuorum;
 class NfsService;
 class PurgeWorker;
 class TreeAccess;
+class Trial;
 
 /// How far a restore is.
 struct RestoreProgress {
@@ -77,6 +78,7 @@ struct ControlContext {
     const replication::Values& values;
     replication::ClusterSequencer* cluster;  ///< none in local mode
     ForcedQuorum* forced_quorum;             ///< the same
+    Trial* trial = nullptr;                  ///< set before the first request
     RestoreProgress restore = {};
     KeptFeeds feeds = {};
     std::atomic<unsigned> target_writes = 0;  ///< in progress; see target_file.h

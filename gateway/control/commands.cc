@@ -5,6 +5,7 @@
 #include <array>
 #include <utility>
 
+#include "gateway/control/restore/trial.h"
 #include "gateway/file_system/by_path.h"
 #include "store/base/reading.h"
 
@@ -33,6 +34,10 @@ extern const ControlCommand kWatch;
 extern const ControlCommand kShow;
 extern const ControlCommand kDiff;
 extern const ControlCommand kRestore;
+extern const ControlCommand kHistory;
+extern const ControlCommand kCheckout;
+extern const ControlCommand kTry;
+extern const ControlCommand kConfirm;
 extern const ControlCommand kSnapshotCreate;
 extern const ControlCommand kSnapshotList;
 extern const ControlCommand kSnapshotDelete;
@@ -58,7 +63,9 @@ const std::array kCommands{
     &kClusterLog,   &kMetrics,
     &kWatch,        &kForceQuorum,
     &kSearch,       &kBackup,
-    &kExport,
+    &kExport,       &kHistory,
+    &kCheckout,     &kTry,
+    &kConfirm,
 };
 
 }  // namespace
@@ -68,7 +75,7 @@ ControlCommands::ControlCommands(store::Store& store, FileSystem& files,
                                  StatusSource status, const NfsService& nfs, PurgeWorker& purges,
                                  const replication::Values& values,
                                  replication::ClusterSequencer* cluster,
-                                 ForcedQuorum* forced_quorum)
+                                 ForcedQuorum* forced_quorum, Logger log)
     : tree_(std::make_unique<TreeAccess>(files, deadline)),
       context_{.store = store,
                .files = files,
@@ -80,7 +87,10 @@ ControlCommands::ControlCommands(store::Store& store, FileSystem& files,
                .purges = purges,
                .values = values,
                .cluster = cluster,
-               .forced_quorum = forced_quorum} {}
+               .forced_quorum = forced_quorum},
+      trial_(std::make_unique<Trial>(context_, std::move(log))) {
+    context_.trial = trial_.get();
+}
 
 ControlCommands::~ControlCommands() = default;
 

@@ -9,6 +9,7 @@
 #include <string>
 
 #include "gateway/control/command.h"
+#include "store/base/log.h"
 
 namespace cfsgate::gateway::daemon {
 
@@ -21,7 +22,8 @@ public:
     ControlCommands(store::Store& store, FileSystem& files, std::string state_directory,
                     std::chrono::milliseconds deadline, StatusSource status, const NfsService& nfs,
                     PurgeWorker& purges, const replication::Values& values,
-                    replication::ClusterSequencer* cluster, ForcedQuorum* forced_quorum);
+                    replication::ClusterSequencer* cluster, ForcedQuorum* forced_quorum,
+                    Logger log);
     ~ControlCommands();
 
     /// Errors: NotImplemented for an unknown command, Invalid for a missing field, and those of the
@@ -31,6 +33,7 @@ public:
 private:
     std::unique_ptr<TreeAccess> tree_;
     ControlContext context_;
+    std::unique_ptr<Trial> trial_;
 };
 
 }  // namespace cfsgate::gateway::daemon

@@ -10,6 +10,7 @@
 #include "gateway/control/command.h"
 #include "store/base/json.h"
 #include "store/history/history.h"
+#include "store/history/saves/edit_search.h"
 
 namespace cfsgate::gateway::daemon {
 
@@ -20,6 +21,13 @@ struct TreeThen {
     std::unique_ptr<store::ReadView> view;
     std::optional<Sequence> sequence;
     store::Purged purged;
+    /// Set for a tree from the condensed history, which says nothing about these paths.
+    std::optional<store::IgnoredPaths> omitted;
+    std::optional<store::Edit> undone;  ///< set by tree_before_last_edit()
+
+    bool omits(const std::string& path) const { return omitted && omitted->contains(path); }
+    /// Errors: NotFound if it omits the path.
+    Status require_kept(const std::string& path) const;
 
     bool is_purged(const Inode& inode) const {
         return sequence && !inode.is_directory() && purged.has(inode.number, *sequence);
@@ -27,6 +35,17 @@ struct TreeThen {
 };
 Result<TreeThen> tree_at(const ControlContext& context, const store::Position& position);
 Result<TreeThen> present_tree(const ControlContext& context);
+/// Valid only for `path` and its key or certificate. `expected`: the record of the edit, if the
+/// caller has seen it. Errors: NotFound; Invalid if the edit created the path; Busy if it is not the
+/// expected one, or if a guest is locked and `force` is not set.
+Result<TreeThen> tree_before_last_edit(const ControlContext& context, const std::string& path,
+                                       std::optional<std::uint64_t> expected, bool force);
+/// The tree in an unencrypted backup, in which the content of the files `purged` is unknown.
+Result<TreeThen> tree_in_backup(const ControlContext& context, const std::string& file,
+                                const std::vector<std::string>& purged);
+
+/// Valid as long as `history` exists.
+store::SaveSource save_source(const ControlContext& context, const store::History& history);
 
 /// An entry that two trees do not have in the same way; null in the one that does not have it.
 struct Difference {

@@ -10,9 +10,6 @@ namespace cfsgate::gateway::daemon {
 using nlohmann::json;
 using store::HistoryRecord;
 
-namespace {
-
-/// By the cluster's node list. Local mode stamps changes with 0.
 std::string node_name(const ControlContext& context, NodeId id) {
     if (id == NodeId(0)) return "local";
     if (context.cluster != nullptr) {
@@ -22,8 +19,6 @@ std::string node_name(const ControlContext& context, NodeId id) {
     }
     return "node " + std::to_string(id.value());
 }
-
-}  // namespace
 
 json to_json(const store::Origin& origin) {
     json who = {{"door", std::string(to_string(origin.door))}, {"uid", origin.uid}};

@@ -214,7 +214,52 @@ struct Diff {
         field("names", self.names);
     }
 };
-/// A position or a time; a path or all.
+/// Edits, newest first.
+struct History {
+    static constexpr const char* kCommand = "history";
+    static constexpr std::uint64_t kCountMax = 1000;
+    std::optional<std::string> path = {};  ///< without it everything
+    std::optional<std::uint32_t> guest = {};
+    std::uint32_t since = 0;  ///< seconds since 1970
+    std::uint32_t until = std::numeric_limits<std::uint32_t>::max();
+    std::uint64_t after = 0;  ///< journal records, both excluded
+    std::uint64_t before = std::numeric_limits<std::uint64_t>::max();
+    std::uint64_t count = kCountMax;
+    bool patch = false;  ///< with contents
+    bool last = false;   ///< only the edit that an undo of `path` would revert
+
+    static void fields(auto& self, auto&& field) {
+        field("path", self.path);
+        field("guest", self.guest);
+        field("since", self.since);
+        field("until", self.until);
+        field("after", self.after);
+        field("before", self.before);
+        field("count", self.count);
+        field("patch", self.patch);
+        field("last", self.last);
+    }
+};
+struct Checkout {
+    static constexpr const char* kCommand = "checkout";
+    std::string at;
+
+    static void fields(auto& self, auto&& field) { field("at", self.at); }
+};
+struct Try {
+    static constexpr const char* kCommand = "try";
+    std::vector<std::string> paths = {};
+    std::uint32_t seconds = 0;
+
+    static void fields(auto& self, auto&& field) {
+        field("paths", self.paths);
+        field("seconds", self.seconds);
+    }
+};
+struct Confirm : NoFields {
+    static constexpr const char* kCommand = "confirm";
+};
+/// A position, a time, a file or `undo`; a path or all.
 struct Restore {
     static constexpr const char* kCommand = "restore";
     std::optional<std::string> path = {};
@@ -223,6 +268,15 @@ struct Restore {
     std::optional<std::uint32_t> time = {};  ///< seconds since 1970
     bool dry_run = false;
     bool move_guests = false;
+    bool credentials = false;
+    bool force = false;
+    std::optional<std::string> file = {};  ///< an unencrypted backup, by its absolute path
+    std::vector<std::string> purged = {};  ///< files in `file` whose content is unknown
+    /// With `reviewed`, the restore may affect only these guests: each `key` from a dry run.
+    std::vector<std::string> guests = {};
+    bool reviewed = false;
+    bool undo = false;                       ///< the state before the last edit of `path`
+    std::optional<std::uint64_t> edit = {};  ///< refuses the undo unless that edit has this record
 
     static void fields(auto& self, auto&& field) {
         field("path", self.path);
@@ -231,6 +285,14 @@ struct Restore {
         field("time", self.time);
         field("dry_run", self.dry_run);
         field("move_guests", self.move_guests);
+        field("credentials", self.credentials);
+        field("force", self.force);
+        field("file", self.file);
+        field("purged", self.purged);
+        field("guests", self.guests);
+        field("reviewed", self.reviewed);
+        field("undo", self.undo);
+        field("edit", self.edit);
     }
 };
 struct SnapshotCreate {

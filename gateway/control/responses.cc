@@ -148,6 +148,10 @@ json encode(const Status& status) { return encode_value(status); }
 
 json encode(const std::optional<Restore>& restore) { return encode_value(restore); }
 
+json encode(const History& history) { return encode_value(history); }
+
+json encode(const Trial& trial) { return encode_value(trial); }
+
 Status decode_status(const json& response) {
     Status status;
     Status::fields(status, FieldReader(response, "", status.malformed_fields));

@@ -18,6 +18,7 @@
 
 #include "gateway/control/responses_cluster.h"
 #include "gateway/control/responses_frontends.h"
+#include "gateway/control/responses_history.h"
 #include "gateway/control/responses_store.h"
 #include "store/base/json.h"
 
@@ -49,6 +50,8 @@ struct Status {
     // For code that adds to a response, or prints a part of it unchanged.
     static constexpr const char* kCluster = "cluster";
     static constexpr const char* kRestore = "restore";
+    static constexpr const char* kHistory = "history";
+    static constexpr const char* kTrial = "trial";
 
     std::string version;
     DaemonMode mode = DaemonMode::Unknown;
@@ -68,6 +71,8 @@ struct Status {
     std::optional<Backup> backup;
     std::optional<MassRemoval> mass_removal;
     std::optional<Restore> restore;
+    std::optional<History> history;
+    std::optional<Trial> trial;
     Mount mount;
     NfsServer nfs;
     P9Server p9;
@@ -115,6 +120,8 @@ struct Status {
         field("backup", self.backup);
         field("guard", self.mass_removal);
         field(kRestore, self.restore);
+        field(kHistory, self.history);
+        field(kTrial, self.trial);
         field("mount", self.mount);
         field("nfs", self.nfs);
         field("9p", self.p9);
@@ -135,6 +142,8 @@ struct Status {
 /// Also writes the text fields that released clients depend on.
 nlohmann::json encode(const Status& status);
 nlohmann::json encode(const std::optional<Restore>& restore);
+nlohmann::json encode(const History& history);
+nlohmann::json encode(const Trial& trial);
 
 /// Reads the response of a daemon of any version, and never fails. A key that is missing or
 /// malformed leaves its member at the default, which never claims quorum, sync or a vote. Unknown

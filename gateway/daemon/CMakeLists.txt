@@ -3,11 +3,13 @@ add_library(cfsgate_daemon STATIC
   control/commands.cc
   control/commands/backup.cc
   control/commands/check.cc
+  control/commands/checkout.cc
   control/commands/clusterlog.cc
   control/commands/diff.cc
   control/commands/export.cc
   control/commands/force_quorum.cc
   control/commands/get.cc
+  control/commands/history.cc
   control/commands/history_purge.cc
   control/commands/log.cc
   control/commands/ls.cc
@@ -27,6 +29,7 @@ add_library(cfsgate_daemon STATIC
   control/commands/status.cc
   control/commands/sync.cc
   control/commands/tree.cc
+  control/commands/trial.cc
   control/commands/values.cc
   control/commands/verify.cc
   control/commands/watch.cc
@@ -35,6 +38,11 @@ add_library(cfsgate_daemon STATIC
   control/purge_worker.cc
   control/read_request.cc
   control/records.cc
+  control/restore/file_locks.cc
+  control/restore/guest_changes.cc
+  control/restore/restorer.cc
+  control/restore/trial.cc
+  control/restore/trial_file.cc
   control/server.cc
   control/target_file.cc
   daemon/certificate_times.cc
@@ -91,7 +99,7 @@ add_library(cfsgate_daemon STATIC
   p9/service.cc)
 target_link_libraries(cfsgate_daemon
   PUBLIC cfsgate_fuse cfsgate_http cfsgate_ipc cfsgate_rrd cfsgate_nfs cfsgate_p9 cfsgate_responses cfsgate_config_db nlohmann_json::nlohmann_json
-  PRIVATE Boost::program_options PkgConfig::CRYPTO PkgConfig::SYSTEMD)
+  PRIVATE cfsgate_pve Boost::program_options PkgConfig::CRYPTO PkgConfig::SYSTEMD)
 
 add_executable(cfsgated daemon/main.cc)
 target_link_libraries(cfsgated PRIVATE cfsgate_daemon)

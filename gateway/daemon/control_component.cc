@@ -42,7 +42,7 @@ Status ControlComponent::start(const NfsService& nfs, ForcedQuorum* forced_quoru
         core_.store(), core_.files(), options_.state_directory,
         options_.deadline + std::chrono::seconds(1),
         [this](bool with_checksum) { return collect_status(with_checksum); }, nfs, core_.purges(),
-        core_.values(), core_.cluster(), forced_quorum);
+        core_.values(), core_.cluster(), forced_quorum, logging.part("history"));
     auto handler = [this](const nlohmann::json& request, const std::stop_token& stop) {
         return commands_->run(request, stop);
     };

@@ -84,9 +84,10 @@ po::options_description settings() {
         "chmod", word("strict|lenient", "strict"),
         "strict: reject a chmod or chown that requests other values; lenient: ignore it")(
         "history-days", number("DAYS", defaults.history_days),
-        "maximum age of history, 1 to 36500")(
-        "history-mib", number("MIB", defaults.history_mib),
-        "maximum size of history in MiB of journal, 1 to 1048576")(
+        "maximum age of history, 1 to 36500")("history-mib", number("MIB", defaults.history_mib),
+                                              "maximum size of history in MiB, 1 to 1048576")(
+        "history-ignore", po::value<std::vector<std::string>>()->value_name("PATTERN")->composing(),
+        "treat matching paths as runtime state in history; a shell pattern; repeatable")(
         "config-db", po::value<std::string>()->value_name("keep|import"),
         "keep: maintain config.db as a copy, and at startup apply what was done to the file; "
         "import: read it only if there is no store (default: keep if invoked as "
@@ -271,6 +272,13 @@ Options to_options(const po::variables_map& values, const CommandLine& line) {
     options.history_days =
         static_cast<std::uint32_t>(number_within(values, "history-days", 1, 36500));
     options.history_mib = number_within(values, "history-mib", 1, 1ULL << 20);
+    if (values.count("history-ignore") > 0) {
+        for (const auto& pattern : values["history-ignore"].as<std::vector<std::string>>()) {
+            const std::string prefix = options.mount_point + "/";
+            options.history_ignore.push_back(store::normalized_path(
+                pattern.starts_with(prefix) ? pattern.substr(prefix.size()) : pattern));
+        }
+    }
     options.history_mib_configured = !values["history-mib"].defaulted();
     options.config_db = config_db_use(values, line.is_original);
     options.config_db_age =
@@ -518,6 +526,7 @@ StartupOptions startup_options(const Options& options) {
     result.store.durability = options.durability;
     result.store.journal_keep_seconds = options.history_days * 24U * 3600U;
     result.store.journal_keep_bytes = options.history_mib << 20;
+    result.store.ignored = {options.history_ignore};
     result.store.journal_keep_bytes_configured = options.history_mib_configured;
     result.use = options.config_db;
     result.choice = options.use;

@@ -41,6 +41,7 @@ struct Options {
     std::uint32_t history_days = 30;
     std::uint64_t history_mib = 256;
     bool history_mib_configured = false;
+    std::vector<std::string> history_ignore;
     std::uint64_t tree_bytes_max = limits::kTreeBytesMax;
     std::uint64_t entries_max = limits::kEntriesMax;
     std::chrono::seconds deadline{30};

@@ -118,6 +118,13 @@ Values::Dump Values::metrics() {
     return {dump_, true};
 }
 
+std::string Values::metric(std::string_view key) const {
+    const MutexLock lock(mutex_);
+    const auto found = metrics_.find(key);
+    if (found == metrics_.end() || found->second.time + kMetricSeconds < clock_()) return "";
+    return found->second.value;
+}
+
 void Values::observe_metrics(MetricObserver observer) {
     const MutexLock lock(mutex_);
     metric_observer_ = std::move(observer);

@@ -74,6 +74,8 @@ public:
         bool fresh = false;
     };
     Dump metrics() CFSGATE_EXCLUDES(mutex_);
+    /// The last report for `rrd/KEY`; empty if there was none in the last five minutes.
+    std::string metric(std::string_view key) const CFSGATE_EXCLUDES(mutex_);
     void observe_metrics(MetricObserver observer) CFSGATE_EXCLUDES(mutex_);
 
     // --- The group ---

@@ -56,7 +56,7 @@ public:
         };
         commands_ = std::make_unique<daemon_part::ControlCommands>(
             tree_.store(), tree_.files(), tree_.directory(), std::chrono::seconds(5), status, nfs,
-            purges, values_, nullptr, nullptr);
+            purges, values_, nullptr, nullptr, null_logger());
         check(input, exchange(input));
         commands_.reset();
         const auto view = test::take(tree_.store().read());

@@ -91,9 +91,9 @@ public:
         const auto status = [this](bool) -> Result<json> {
             return json{{"node", "n1"}, {"mount", {{"point", places_.root + "/mount"}}}};
         };
-        commands_ = std::make_unique<part::ControlCommands>(*store_, *files_, places_.state,
-                                                            kDeadline, status, *nfs_, *purges_,
-                                                            values_, nullptr, nullptr);
+        commands_ = std::make_unique<part::ControlCommands>(
+            *store_, *files_, places_.state, kDeadline, status, *nfs_, *purges_, values_, nullptr,
+            nullptr, null_logger());
         control_ = CFSGATE_TRY(part::ControlServer::start(
             places_.control,
             [this](const json& request, const std::stop_token& stop) {

@@ -317,7 +317,7 @@ def test_the_tree_its_past_and_the_way_back(make_daemon, page):
         page.press("Search")
         page.sees("Matches: 1", "2: console: html5")
         page.press("datacenter.cfg")
-        page.sees("keyboard: fr", "Change history", "wrote datacenter.cfg", "Source node")
+        page.sees("keyboard: fr", "Change history", "changed datacenter.cfg", "Source node")
         keep_picture(page, "file")
         check_accessibility(page)
 
@@ -362,6 +362,27 @@ def test_the_tree_its_past_and_the_way_back(make_daemon, page):
             page.sees("html5 is the password")
             page.press("/etc/pve")
             page.sees("datacenter.cfg")
+    daemon.stop()
+
+
+def test_an_edit_among_heartbeats_is_undone_in_three_clicks(make_daemon, page):
+    daemon = make_daemon().start()
+    os.mkdir(daemon.path("ha"))
+    for content in (b"dir: local\n", b"dir: typo\n"):
+        cfs.replace(daemon.path("storage.cfg"), content)
+        for beat in range(100):
+            cfs.replace(daemon.path("ha/manager_status"), b"%d" % beat)
+    with Console(*places_of(daemon)) as console:
+        page.open(console.address)
+        page.press("Files and history")
+        page.sees("changed storage.cfg")
+        assert "manager_status" not in page.text()
+        check_accessibility(page)
+        page.press("Undo")
+        page.sees("dir: typo", "write storage.cfg")
+        page.press("css:#details button.main")
+        page.sees("Restore complete.")
+    assert daemon.get("storage.cfg") == b"dir: local\n"
     daemon.stop()
 
 

@@ -32,7 +32,8 @@ def test_overview_is_grouped_and_short():
 def test_every_command_is_listed_unless_hidden(commands):
     groups = ("cluster", "guests", "nfs", "snapshot")
     text = output("--help") + "".join(output("help", group) for group in groups)
-    unlisted = {command["name"] for command in commands if f"\n  {command['name']}  " not in text}
+    unlisted = {command["name"] for command in commands
+                if not re.search(rf"^  (\w+, )*{command['name']}(  |,|$)", text, re.MULTILINE)}
     assert unlisted == {"get", "snapshot", "cluster addnode", "cluster catch-up", "cluster mtunnel"}
 
 

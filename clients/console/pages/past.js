@@ -22,7 +22,7 @@ export async function fillWith(element, produce) {
 
 // --- What was done ---
 
-function whoText({ by }) {
+export function whoText({ by }) {
   if (!by) return "–";
   const who = by.user || by.login || `uid ${by.uid}`;
   const place = by.host ? `NFS ${by.host}` : by.program || (by.door === "command" ? "cfsgate" : "");
@@ -136,6 +136,19 @@ function operationText({ what, path, detail }) {
   return `${t(`plan.${what}`)} ${path}${how ? ` – ${how}` : ""}`;
 }
 
+function guestText({ vmid, node, change, in_use }) {
+  const states = in_use.map((state) => t(`restore.in_use.${state}`)).join(", ");
+  return t(`restore.guest.${change}`, { vmid, node }) + (states && ` (${states})`);
+}
+
+// The command also takes the guests' locks, which the daemon cannot.
+const runRestore = ({ path, all, at, undo }, force) =>
+  runForJson({
+    command: undo ? "undo" : "restore",
+    operands: all ? [] : [undo ? `/${path}` : `/${path}@${at}`],
+    options: { force, ...(all && { all, version: at }) },
+  });
+
 // `what`: {path} or {all: true}, with {at}. Shows what would change, and does it when asked.
 export async function restore(what) {
   const plan = await ask({ command: "restore", dry_run: true, ...what });
@@ -147,6 +160,8 @@ export async function restore(what) {
   );
   const left = plan.left.map((one) => make("li", {}, t("restore.left", { path: one.path, why: one.why })));
   if (plan.total === 0) return [title, make("p", {}, t("restore.nothing")), make("ul", {}, left)];
+  const guests = plan.guests.filter((guest) => guest.change !== "settings");
+  const force = make("input", { type: "checkbox", onchange: () => (button.disabled = !force.checked) });
   const button = make(
     "button",
     {
@@ -154,18 +169,20 @@ export async function restore(what) {
       onclick: () => {
         button.disabled = true;
         fillWith(result, async () => {
-          const done = await ask({ command: "restore", ...what });
+          const done = await runRestore(what, force.checked);
           return make(
             "p",
             { class: "state good" },
             t("restore.done", { count: done.total }),
             done.snapshot ? ` ${t("restore.kept", { name: done.snapshot })}` : "",
+            done.locks_not_taken.map((why) => ` ${t("restore.unlocked", { why })}`),
           );
         });
       },
     },
     t("restore.do", { count: plan.total }),
   );
+  button.disabled = Boolean(plan.refusal);
   const more = plan.total - OPERATIONS_SHOWN;
   return [
     title,
@@ -176,6 +193,8 @@ export async function restore(what) {
       more > 0 ? make("li", {}, t("restore.more", { count: more })) : null,
       left,
     ),
+    guests.map((guest) => make("p", { class: "state warn" }, guestText(guest))),
+    plan.refusal && make("p", {}, make("label", {}, force, ` ${t("restore.force")}`)),
     make("p", {}, t("restore.rules")),
     button,
     result,

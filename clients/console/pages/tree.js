@@ -2,8 +2,9 @@
 // The tree as it is, and as it was at any time that is kept. The address says which: #/tree?path=...&at=...
 import { ask, decodeText } from "/api.js";
 import { make } from "/dom.js";
+import { editsAt } from "/edits.js";
 import { LongList } from "/list.js";
-import { changesAt, differences, errorText, fillWith, restore } from "/past.js";
+import { differences, errorText, fillWith, restore } from "/past.js";
 import { bytesText, t, timeText } from "/texts.js";
 
 const join = (directory, name) => (directory ? `${directory}/${name}` : name);
@@ -28,11 +29,9 @@ const crumbs = (path, at) =>
     }),
   );
 
-// The last change up to a moment says how the tree was then.
 async function positionAt(seconds) {
-  const { records } = await ask({ command: "log", until: seconds, count: 1 });
-  if (records.length === 0) throw new Error(t("tree.too_old"));
-  return `#${records[0].sequence}`;
+  const { position } = await ask({ command: "show", path: "", at: `time:${seconds}`, count: 0 });
+  return `#${position.sequence}`;
 }
 
 function timeChooser(path, at, problems) {
@@ -188,14 +187,11 @@ export function openTree(root, query) {
     details.scrollIntoView({ block: "nearest" });
   };
   const compare = (one, other) => showDetails(() => differences(path, one, other));
+  const edits = () => editsAt(path, { go: (then) => go({ path, at: then }), show: showDetails });
   const actions = make(
     "p",
     { class: "bar" },
-    make(
-      "button",
-      { onclick: () => showDetails(() => changesAt(path, (then) => go({ path, at: then }), compare)) },
-      t("past.changes"),
-    ),
+    make("button", { onclick: () => showDetails(edits) }, t("past.changes")),
     at && make("button", { onclick: () => compare(at) }, t("past.since")),
     at && path && make("button", { onclick: () => showDetails(() => restore({ path, at })) }, t("restore.this")),
     at && make("button", { onclick: () => showDetails(() => restore({ all: true, at })) }, t("restore.all")),
@@ -221,5 +217,6 @@ export function openTree(root, query) {
     const first = await inDisplayOrder(path, at, entry);
     return directoryList(path, at, first, (error) => problems.replaceChildren(errorText(error)));
   });
-  if (path) showDetails(() => changesAt(path, (then) => go({ path, at: then }), compare));
+  if (path) showDetails(edits);
+  else if (!at) fillWith(details, edits);
 }

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "gateway/control/command.h"
+#include "gateway/control/purge_worker.h"
+#include "store/history/history.h"
 #include "store/rescue/checker.h"
 #include "store/store.h"
 
@@ -9,8 +11,12 @@ namespace {
 using nlohmann::json;
 
 Result<json> answer_check(ControlContext& context, const requests::Check&, const std::stop_token&) {
-    const auto view = CFSGATE_TRY(context.store.read());
-    const store::CheckReport report = CFSGATE_TRY(store::check_tree(*view));
+    store::CheckReport report = CFSGATE_TRY(store::check_tree(*CFSGATE_TRY(context.store.read())));
+    {
+        const MutexLock lock(context.purges.past_mutex());
+        const auto history = CFSGATE_TRY(store::History::open(context.state_directory));
+        CFSGATE_TRY(store::check_saves(history.source(), report));
+    }
     json findings = json::array();
     for (const store::Finding& finding : report.findings) {
         findings.push_back({{"where", finding.where}, {"what", finding.what}});

@@ -43,11 +43,9 @@ Result<json> purge_here(const ControlContext& context, const std::string& path) 
     struct stat info {};
     const bool database = !context.purges.keeps_copy() &&
                           ::stat((context.state_directory + "/config.db").c_str(), &info) == 0;
-    return json{{"records", report.records},
-                {"snapshots", report.snapshots},
-                {"still_there", report.still_there},
-                {"unreadable", report.unreadable},
-                {"config_db", database}};
+    return json{{"records", report.records},       {"snapshots", report.snapshots},
+                {"saves", report.saves},           {"still_there", report.still_there},
+                {"unreadable", report.unreadable}, {"config_db", database}};
 }
 
 /// By name: the members that got it besides this node, and the nodes of the list that did not.

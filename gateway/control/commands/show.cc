@@ -52,6 +52,7 @@ Result<json> answer_show(ControlContext& context, const requests::Show& request,
     const MutexLock lock(context.purges.past_mutex());
     const TreeThen tree =
         CFSGATE_TRY(tree_at(context, CFSGATE_TRY(store::parse_position(request.at))));
+    CFSGATE_TRY(tree.require_kept(path));
     const Inode inode = CFSGATE_TRY(find_entry(*tree.view, path));
     json answer = to_json(inode);
     answer["position"] = describe_position(tree);

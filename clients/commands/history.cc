@@ -1,0 +1,151 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <unistd.h>
+
+#include <algorithm>
+#include <set>
+#include <utility>
+
+#include "clients/commands.h"
+#include "clients/control_client.h"
+#include "clients/history/edit_text.h"
+#include "clients/history/pager.h"
+#include "clients/history/position.h"
+#include "clients/known_path.h"
+#include "clients/text/json_fields.h"
+#include "clients/text/output.h"
+#include "store/model/path_class.h"
+
+namespace cfsgate::clients {
+namespace {
+
+constexpr Option kWithPatch{.name = "patch,p", .help = "show the differences of each edit"};
+constexpr Option kOfGuest{.name = "guest",
+                          .value = "VMID",
+                          .help = "show this guest's configuration and firewall rules on any node",
+                          .max = UINT32_MAX};
+constexpr Option kEditCount{.name = "count,n",
+                            .value = "COUNT",
+                            .help = "maximum number of edits to show",
+                            .initial = "100",
+                            .max = 1'000'000'000};
+constexpr Option kEditsSince{
+    .name = "since", .value = "TIME", .help = "show edits at or after TIME"};
+constexpr Option kEditsUntil{
+    .name = "until", .value = "TIME", .help = "show edits at or before TIME"};
+constexpr Option kNoPager{.name = "no-pager", .help = "do not use a pager on a terminal"};
+
+std::string edits_as_text(const nlohmann::json::array_t& edits, bool with_patch) {
+    std::vector<TableRow> rows;
+    rows.reserve(edits.size());
+    for (const nlohmann::json& edit : edits) rows.push_back(edit_row(edit));
+    const std::vector<std::string> lines = table_lines(std::move(rows));
+    const bool color = wants_color();
+    std::string text;
+    for (std::size_t i = 0; i < edits.size(); ++i) {
+        const std::size_t colored = with_patch ? lines[i].size() : lines[i].find(' ');
+        text += color
+                    ? "\033[33m" + lines[i].substr(0, colored) + "\033[m" + lines[i].substr(colored)
+                    : lines[i];
+        text += '\n';
+        if (!with_patch) continue;
+        const std::string patch = edit_patch(edits[i]);
+        text += (::isatty(STDOUT_FILENO) != 0 ? patch_for_terminal(patch, color) : patch) + '\n';
+    }
+    return text;
+}
+
+std::string compact_json(const nlohmann::json& value) {
+    return value.dump(-1, ' ', true, nlohmann::json::error_handler_t::replace);
+}
+
+struct ListedEdits {
+    std::uint64_t count = 0;
+    std::set<std::string> gaps;
+    std::optional<AskError> error;
+};
+
+/// Prints one page at a time, so that memory use does not depend on the count.
+ListedEdits list_edits(const Arguments& arguments, requests::History request, Pager& out) {
+    ListedEdits listed;
+    const std::uint64_t wanted = arguments.number(kEditCount);
+    for (bool more = true; more && listed.count < wanted;) {
+        request.count = std::min(wanted - listed.count, requests::History::kCountMax);
+        const Answer answer = ask(arguments.control, request);
+        if (!answer.response) {
+            listed.error = answer.error;
+            break;
+        }
+        for (const auto& gap : list_field(*answer.response, {"gaps"})) {
+            listed.gaps.insert(text_field(gap, {}));
+        }
+        nlohmann::json::array_t edits = list_field(*answer.response, {"edits"});
+        if (edits.empty()) break;
+        request.before = number_field(edits.back(), {"sequence"}).value_or(0);
+        edits.resize(std::min<std::uint64_t>(edits.size(), wanted - listed.count));
+        std::string text = arguments.json ? "" : edits_as_text(edits, request.patch);
+        for (const nlohmann::json& edit : edits) {
+            if (arguments.json) text += (listed.count == 0 ? "\n  " : ",\n  ") + compact_json(edit);
+            listed.count += 1;
+        }
+        more = out.write(text) && is_true(*answer.response, {"more"});
+    }
+    return listed;
+}
+
+/// Tells a mistyped path or VMID from one without matching edits.
+int explain_no_edits(const Arguments& arguments, const requests::History& request) {
+    if (request.guest && !arguments.has(kEditsSince) && !arguments.has(kEditsUntil)) {
+        return report({kFailed, "guest " + std::to_string(*request.guest) +
+                                    " has no edit in this node's history"});
+    }
+    if (!request.path) return kOk;
+    if (classify_path(*request.path) == PathClass::Runtime) {
+        return report(
+            {kFailed, "'" + *request.path +
+                          "' is runtime state, for which no edits are kept; see cfsgate log"});
+    }
+    return require_known_path(arguments, *request.path, arguments.operands[0]);
+}
+
+int run_history(const Arguments& arguments) {
+    requests::History request{.patch = arguments.has(kWithPatch)};
+    if (!arguments.operands.empty()) request.path = tree_path(arguments, arguments.operands[0]);
+    if (arguments.has(kOfGuest)) request.guest = arguments.number(kOfGuest);
+    Status valid = read_time_option(arguments, kEditsSince, request.since);
+    if (valid) valid = read_time_option(arguments, kEditsUntil, request.until);
+    if (!valid) return report({kUsage, valid.error().detail});
+
+    Pager out(!arguments.json && !arguments.has(kNoPager));
+    if (arguments.json) out.write("{\"edits\": [");
+    const ListedEdits listed = list_edits(arguments, request, out);
+    if (!arguments.json) out.close();
+    int code = listed.error ? report(*listed.error) : kOk;
+    for (const std::string& gap : listed.gaps) {
+        code = report({kFailed, "this list is incomplete: " + gap});
+    }
+    if (code == kOk && listed.count == 0) code = explain_no_edits(arguments, request);
+    if (arguments.json) {
+        out.write("\n], \"gaps\": " + compact_json(listed.gaps) +
+                  ", \"ok\": " + (code == kOk ? "true" : "false") + "}\n");
+    }
+    return out.close() ? code : report({kFailed, "cannot write to standard output"});
+}
+
+}  // namespace
+
+const Command kHistoryCommand{
+    .name = "history",
+    .operands = "[PATH]",
+    .summary = "List edits, newest first",
+    .description =
+        "Prints the version, time, node, author, action and path of each edit at or below PATH. "
+        "The "
+        "saves of one operation are one edit. HA status, locks and temporary files are omitted. "
+        "To erase a secret, see cfsgate help history purge.",
+    .examples = {"cfsgate history", "cfsgate history -p storage.cfg",
+                 "cfsgate history --guest 100 --since yesterday"},
+    .options = {kWithPatch, kOfGuest, kEditCount, kEditsSince, kEditsUntil, kNoPager},
+    .run = run_history,
+};
+
+}  // namespace cfsgate::clients

@@ -1,0 +1,35 @@
+// SPDX-License-Identifier: Apache-2.0
+// A tree as ordinary files in a directory: `checkout` and `restore --from`.
+#pragma once
+
+#include <set>
+#include <string>
+#include <vector>
+
+#include "store/base/result.h"
+#include "store/rescue/saved_tree.h"
+
+namespace cfsgate::clients {
+
+struct WrittenFiles {
+    std::size_t files = 0;
+    std::vector<std::string> purged;  ///< paths that were not written
+};
+
+/// Creates `directory`, or uses it if it is empty. Credentials are readable by the owner only, and
+/// other files also by the group. Errors: NotEmpty; system errors, after which the directory stays
+/// marked as incomplete.
+Result<WrittenFiles> write_plain_files(const store::SavedTree& tree,
+                                       const std::set<InodeNumber>& purged,
+                                       const std::string& directory);
+
+struct PlainFiles {
+    store::SavedTree tree;
+    std::vector<std::string> purged;  ///< that the checkout omitted; they are empty in `tree`
+};
+
+/// Skips the virtual files and links of a copy of the mount, and `.git`. Errors: Invalid for any
+/// other link or special file, and for an empty or incomplete directory; FileTooBig; system errors.
+Result<PlainFiles> read_plain_files(const std::string& directory);
+
+}  // namespace cfsgate::clients

@@ -1,0 +1,43 @@
+// SPDX-License-Identifier: Apache-2.0
+// The parts of the status response that describe history and a pending trial.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+namespace cfsgate::responses {
+
+struct History {
+    std::optional<std::int64_t> oldest;  ///< the time of the oldest retained state
+    std::uint64_t configured_seconds = 0;
+    /// Changes that are younger than the configured age have been deleted.
+    bool is_short = false;
+    std::uint64_t condensed_bytes = 0;
+    std::optional<std::string> failure;  ///< set while the journal cannot be condensed
+
+    static void fields(auto& self, auto&& field) {
+        field("oldest", self.oldest);
+        field("configured_seconds", self.configured_seconds);
+        field("short", self.is_short);
+        field("condensed_bytes", self.condensed_bytes);
+        field("failure", self.failure);
+    }
+};
+
+struct Trial {
+    std::vector<std::string> paths;
+    std::string snapshot;
+    std::uint64_t seconds_left = 0;
+    std::optional<std::string> failure;  ///< why the rollback is overdue
+
+    static void fields(auto& self, auto&& field) {
+        field("paths", self.paths);
+        field("snapshot", self.snapshot);
+        field("seconds_left", self.seconds_left);
+        field("failure", self.failure);
+    }
+};
+
+}  // namespace cfsgate::responses

@@ -1,0 +1,379 @@
+# SPDX-License-Identifier: Apache-2.0
+"""history, undo, checkout, try and the safeguards of restore, on a running daemon."""
+import fcntl
+import json
+import os
+import pty
+import shutil
+import stat
+import subprocess
+import time
+
+import pytest
+
+import cfs
+from ipc_client import Client
+
+GUEST = "nodes/pve1/qemu-server/100.conf"
+
+
+@pytest.fixture
+def daemon():
+    with cfs.Daemon() as instance:
+        for directory in ("ha", "priv/lock", "firewall", "nodes/pve1/qemu-server",
+                          "nodes/pve2/qemu-server"):
+            os.makedirs(instance.path(directory), exist_ok=True)
+        yield instance
+
+
+def command(daemon, *words):
+    return [cfs.program("cfsgate"), *words, "--control", daemon.control, "--state", daemon.state,
+            "--mount", daemon.mount]
+
+
+def run(daemon, *words, code=0):
+    done = subprocess.run(command(daemon, *words), capture_output=True, text=True, timeout=60,
+                          stdin=subprocess.DEVNULL, check=False)
+    assert done.returncode == code, done.stdout + done.stderr
+    return done.stdout + done.stderr
+
+
+def save(daemon, path, text):
+    cfs.replace(daemon.path(path), text.encode())
+
+
+def text(daemon, path):
+    return daemon.get(path).decode()
+
+
+def exists(daemon, path):
+    return daemon.client("ls", path, check=False).returncode == 0
+
+
+def edits(daemon, *words):
+    return [(edit["what"], edit["path"])
+            for edit in json.loads(run(daemon, "history", "--json", *words))["edits"]]
+
+
+def on_terminal(daemon, *words, typed="", environment=None):
+    """Returns the exit code and everything that the terminal showed."""
+    outer, inner = pty.openpty()
+    with subprocess.Popen(command(daemon, *words), stdin=inner, stdout=inner, stderr=inner,
+                          env={**os.environ, "TERM": "xterm", **(environment or {})}) as process:
+        os.close(inner)
+        os.write(outer, typed.encode())
+        shown = b""
+        with pytest.raises(OSError):
+            while True:
+                shown += os.read(outer, 65536)
+    os.close(outer)
+    return process.returncode, shown.decode()
+
+
+# --- history, diff and undo ---
+
+def test_an_edit_among_heartbeats_is_found_and_undone(daemon):
+    save(daemon, "storage.cfg", "good\n")
+    save(daemon, "storage.cfg", "bad\n")
+    for beat in range(60):
+        save(daemon, "nodes/pve1/lrm_status", str(beat))
+    assert edits(daemon, "-n", "2") == [("modify", "storage.cfg"), ("create", "storage.cfg")]
+    assert "-good\n+bad\n" in run(daemon, "history", "-p", "storage.cfg")
+    assert run(daemon, "diff", "storage.cfg").endswith("-good\n+bad\n")
+    assert "would restore storage.cfg" in run(daemon, "undo", "storage.cfg", "--dry-run")
+    assert text(daemon, "storage.cfg") == "bad\n"
+    run(daemon, "undo", "storage.cfg")
+    assert text(daemon, "storage.cfg") == "good\n"
+    run(daemon, "undo", "storage.cfg")
+    assert text(daemon, "storage.cfg") == "bad\n"
+
+
+def test_a_deletion_is_undone(daemon):
+    save(daemon, "firewall/cluster.fw", "rules\n")
+    shutil.rmtree(daemon.path("firewall"))
+    run(daemon, "undo", "firewall")
+    assert text(daemon, "firewall/cluster.fw") == "rules\n"
+
+
+def test_a_guest_is_followed_and_its_two_saves_are_one_edit(daemon):
+    moved = GUEST.replace("pve1", "pve2")
+    for content in ("cores: 1\n", "cores: 1\n[PENDING]\ncores: 2\n", "cores: 2\n"):
+        save(daemon, GUEST, content)
+    os.rename(daemon.path(GUEST), daemon.path(moved))
+    assert edits(daemon, "--guest", "100") == [("move", moved), ("modify", GUEST),
+                                               ("create", GUEST)]
+    assert "guest 100 on pve2 was not taken: it is not a member" in run(daemon, "undo", moved)
+    assert text(daemon, moved) == "cores: 1\n"
+
+
+@pytest.mark.parametrize("words, said", [
+    (("history", "typo.cfg"), "cannot find 'typo.cfg'"),
+    (("history", "--guest", "7"), "guest 7 has no edit"),
+    (("history", "ha/manager_status"), "runtime state"),
+    (("undo", "typo.cfg"), "has no edit"),
+    (("undo", "new.cfg"), "to remove it, use cfsgate rm"),
+    (("undo", "ha"), "it is a directory"),
+    (("confirm",), "no trial is pending")])
+def test_errors_name_the_cause(daemon, words, said):
+    save(daemon, "new.cfg", "new\n")
+    assert said in run(daemon, *words, code=1)
+
+
+def test_undo_refuses_what_the_administrator_cannot_have_meant(daemon):
+    elsewhere = GUEST.replace("pve1", "pve2")
+    for content in ("cores: 1\n", "cores: 2\n", "cores: 2\nlock: backup\n"):
+        save(daemon, elsewhere, content)
+    assert "operation in progress" in run(daemon, "undo", elsewhere, code=1)
+    os.unlink(daemon.path(elsewhere))
+    assert f"was to {elsewhere}" in run(daemon, "undo", GUEST, code=1)
+
+
+def test_undo_reverts_a_key_with_the_certificate_written_before_it(daemon):
+    pair = ("nodes/pve1/pveproxy-ssl.pem", "nodes/pve1/pveproxy-ssl.key")
+    for content in ("old", "new"):
+        for path in pair:
+            save(daemon, path, content)
+    run(daemon, "undo", pair[1])
+    assert [text(daemon, path) for path in pair] == ["old", "old"]
+
+
+def test_a_terminal_gets_color_and_a_pager(daemon):
+    save(daemon, "storage.cfg", "\033[2Jline\n")
+    code, shown = on_terminal(daemon, "history", "-p", "storage.cfg",
+                              environment={"PAGER": "sed s/^/paged:/"})
+    assert code == 0 and "paged:\033[32m+" in shown and "\033[2J" not in shown
+    code, shown = on_terminal(daemon, "history", "--no-pager",
+                              environment={"PAGER": "false", "NO_COLOR": "1"})
+    assert code == 0 and "storage.cfg" in shown and "\033" not in shown
+
+
+def test_a_time_is_a_position_unless_a_snapshot_has_that_name(daemon):
+    save(daemon, "f", "first\n")
+    run(daemon, "snapshot", "create", "yesterday")
+    then = int(os.stat(daemon.path("f")).st_mtime)
+    cfs.wait_for(lambda: time.time() > then + 1.1, "the next second")
+    save(daemon, "f", "second\n")
+    position = time.strftime("f@%Y-%m-%d %H:%M:%S Etc/UTC", time.gmtime(then))
+    assert run(daemon, "show", position) == run(daemon, "show", "f@yesterday") == "first\n"
+    assert "-first\n+second\n" in run(daemon, "diff", position)
+    assert "f:1: first" in run(daemon, "search", "first", position)
+    assert "in the future" in run(daemon, "show", "f@2099-01-01", code=2)
+    run(daemon, "restore", position)
+    assert text(daemon, "f") == "first\n"
+
+
+def test_watch_reports_the_edits_of_history(daemon):
+    save(daemon, GUEST, "cores: 1\n")
+    since = str(daemon.status()["tree"]["version"])
+    with subprocess.Popen(command(daemon, "watch", "--saves", "--json", "-n", "2", "--since",
+                                  since), stdout=subprocess.PIPE, text=True) as watcher:
+        save(daemon, "ha/manager_status", "beat")
+        save(daemon, GUEST, "cores: 1\n[PENDING]\ncores: 2\n")
+        save(daemon, GUEST, "cores: 2\n")
+        save(daemon, "storage.cfg", "new\n")
+        events = [json.loads(line) for line in watcher.communicate(timeout=60)[0].splitlines()]
+    assert events[::-1] == json.loads(run(daemon, "history", "--json", "-n", "2"))["edits"]
+
+
+def test_every_command_reads_the_condensed_history():
+    with cfs.Daemon(arguments=["--history-mib", "1", "--history-ignore", "noisy*"]) as daemon:
+        os.mkdir(daemon.path("ha"))
+        save(daemon, "storage.cfg", "the secret\n")
+        then = daemon.status()["tree"]["version"]
+        save(daemon, "storage.cfg", "changed\n")
+        for beat in range(60):
+            for path in ("ha/manager_status", "noisy.state"):
+                daemon.request("put", path=path, data=b"%d" % beat * 250000)
+            if beat % 15 == 14:
+                run(daemon, "snapshot")
+        assert "storage.cfg" not in run(daemon, "log", "-n", "1000")
+
+        assert run(daemon, "show", f"storage.cfg@{then}") == "the secret\n"
+        assert run(daemon, "diff", "--names", f"@{then}") == "storage.cfg: file -> file\n"
+        assert "storage.cfg:1" in run(daemon, "search", "secret", f"@{then}")
+        assert "runtime state" in run(daemon, "show", f"ha/manager_status@{then}", code=1)
+        assert "History" in run(daemon, "status")
+        run(daemon, "check")
+        run(daemon, "restore", "--all", "--version", str(then))
+        assert text(daemon, "storage.cfg") == "the secret\n" and exists(daemon, "noisy.state")
+
+        daemon.request("put", path="storage.cfg", data=b"clean\n")
+        assert "condensed history" in run(daemon, "history", "purge", "storage.cfg")
+        assert "secret" not in run(daemon, "history", "-p")
+        assert "purged" in run(daemon, "show", f"storage.cfg@{then}", code=1)
+
+
+# --- checkout ---
+
+def test_a_checkout_is_edited_and_restored(daemon, tmp_path):
+    for path in ("storage.cfg", "priv/token.cfg", "pve-www.key", "Tom's \n file"):
+        save(daemon, path, "old\n")
+    copy = tmp_path / "copy"
+    run(daemon, "checkout", "now", str(copy))
+    assert (copy / "Tom's \n file").read_text() == "old\n"
+    assert [stat.S_IMODE((copy / path).stat().st_mode)
+            for path in ("priv", "priv/token.cfg", "pve-www.key")] == [0o700, 0o600, 0o600]
+    assert "not empty" in run(daemon, "checkout", "now", str(copy), code=1)
+    assert "cannot check out into" in run(daemon, "checkout", "now", daemon.path("x"), code=2)
+
+    (copy / "storage.cfg").write_text("edited\n")
+    save(daemon, "later.cfg", "new\n")
+    save(daemon, "priv/token.cfg", "rotated\n")
+    run(daemon, "restore", "--from", str(copy), "storage.cfg")
+    assert text(daemon, "storage.cfg") == "edited\n" and exists(daemon, "later.cfg")
+    assert "skipped: priv/token.cfg" in run(daemon, "restore", "--from", str(copy))
+    assert text(daemon, "priv/token.cfg") == "rotated\n" and not exists(daemon, "later.cfg")
+    assert not [name for name in os.listdir(os.path.dirname(daemon.control)) if "restore" in name]
+
+
+def test_a_purged_file_is_not_deleted_by_restoring_a_checkout(daemon, tmp_path):
+    save(daemon, "storage.cfg", "password\n")
+    run(daemon, "snapshot", "create", "leaked")
+    save(daemon, "storage.cfg", "clean\n")
+    run(daemon, "history", "purge", "storage.cfg")
+    assert "skipped: storage.cfg" in run(daemon, "checkout", "leaked", str(tmp_path))
+    assert "skipped: storage.cfg" in run(daemon, "restore", "--from", str(tmp_path))
+    assert text(daemon, "storage.cfg") == "clean\n"
+
+
+def test_a_copy_of_the_mount_restores_and_a_wrong_directory_is_refused(daemon, tmp_path):
+    save(daemon, "storage.cfg", "old\n")
+    cfs.run("cp", "-a", daemon.mount, tmp_path / "copy", check=True)
+    assert ": 0 operations" in run(daemon, "restore", "--from", str(tmp_path / "copy"))
+    (tmp_path / "copy/link").symlink_to("/etc/passwd")
+    assert "links" in run(daemon, "restore", "--from", str(tmp_path / "copy"), code=1)
+    (tmp_path / "empty").mkdir()
+    assert "empty" in run(daemon, "restore", "--from", str(tmp_path / "empty"), code=1)
+    assert text(daemon, "storage.cfg") == "old\n"
+
+
+# --- Safeguards ---
+
+def test_a_restore_waits_for_the_lock_of_the_file(daemon):
+    save(daemon, "storage.cfg", "good\n")
+    run(daemon, "snapshot", "create", "good")
+    save(daemon, "storage.cfg", "bad\n")
+    os.mkdir(daemon.path("priv/lock/file-storage_cfg"))
+    with subprocess.Popen(command(daemon, "restore", "storage.cfg@good")) as restore:
+        cfs.wait_for(lambda: "another restore" in daemon.client(
+            "restore", "firewall@good", check=False).stderr.decode(), "the restore waits", 30, 0.2)
+        save(daemon, "storage.cfg", "bad, and saved under the lock\n")
+        os.rmdir(daemon.path("priv/lock/file-storage_cfg"))
+        assert restore.wait(60) == 0
+    assert text(daemon, "storage.cfg") == "good\n"
+    assert daemon.request("ls", path="priv/lock")["entries"] == []
+
+
+def test_a_restore_takes_the_lock_of_a_local_guest(daemon, tmp_path):
+    save(daemon, GUEST, "cores: 1\n")
+    save(daemon, GUEST, "cores: 2\n")
+    (tmp_path / "qemu-server").mkdir()
+    lock = tmp_path / "qemu-server/lock-100.conf"
+    with open(lock, "w", encoding="ascii") as held:
+        fcntl.flock(held, fcntl.LOCK_EX)
+        undo = ["unshare", "--mount", "sh", "-c", 'mount --bind "$0" /var/lock && exec "$@"',
+                tmp_path, *command(daemon, "undo", GUEST)]
+        refused = cfs.run(*undo, timeout=60)
+        assert refused.returncode == 1 and b"cannot lock guest 100" in refused.stderr
+    cfs.run(*undo, check=True)
+    assert text(daemon, GUEST) == "cores: 1\n"
+
+
+@pytest.mark.parametrize("state", ["locked", "HA-managed", "possibly running"])
+def test_a_guest_in_use_needs_an_override(daemon, state):
+    run(daemon, "snapshot", "create", "without")
+    save(daemon, GUEST, "scsi0: local:vm-100-disk-0\n")
+    run(daemon, "snapshot", "create", "first-disk")
+    lock = "lock: backup\n" if state == "locked" else ""
+    save(daemon, GUEST, lock + "scsi0: ceph:vm-100-disk-0\n")
+    if state == "HA-managed":
+        save(daemon, "ha/resources.cfg", "vm: 100\n")
+    if state == "possibly running":
+        save(daemon, "nodes/pve1/lrm_status", "{}")
+    assert f"delete guest 100 ({state})" in run(daemon, "restore", "nodes@without", code=1)
+    assert "change the disks of guest 100" in run(daemon, "restore", GUEST + "@first-disk", code=1)
+    with pytest.raises(AssertionError, match="NotPermitted"):
+        daemon.request("restore", path="nodes", at="without")
+    assert "its disks differ" in run(daemon, "restore", GUEST + "@first-disk", "--force")
+    assert text(daemon, GUEST) == "scsi0: local:vm-100-disk-0\n"
+
+
+def test_a_guest_that_pvestatd_reports_as_running_needs_an_override():
+    service = f"cfsgate-undo-{os.getpid()}"
+    with cfs.Daemon(arguments=["--ipc", service]) as daemon, Client(service) as pvestatd:
+        os.makedirs(daemon.path(os.path.dirname(GUEST)), exist_ok=True)
+        run(daemon, "snapshot", "create", "without")
+        save(daemon, GUEST, "cores: 1\n")
+        pvestatd.set("rrd/pve-vm-9.0/100", "3600:web:running:0:1798000000:1")
+        assert "delete guest 100 (running)" in run(daemon, "restore", "nodes@without", code=1)
+        pvestatd.set("rrd/pve-vm-9.0/100", "0:web:stopped:0:1798000010:1")
+        assert "configuration deleted" in run(daemon, "restore", "nodes@without")
+
+
+def test_a_guest_that_the_dry_run_did_not_show_stops_the_restore(daemon):
+    run(daemon, "snapshot", "create", "without")
+    save(daemon, GUEST, "cores: 1\n")
+    shown = daemon.request("restore", path="nodes", at="without", dry_run=True)["guests"]
+    save(daemon, GUEST.replace("100", "200"), "cores: 1\n")
+    with pytest.raises(AssertionError, match="guest 200 has changed"):
+        daemon.request("restore", path="nodes", at="without", reviewed=True,
+                       guests=[guest["key"] for guest in shown])
+    assert exists(daemon, GUEST)
+
+
+def test_a_terminal_is_asked_before_a_guest_is_deleted(daemon):
+    run(daemon, "snapshot", "create", "without")
+    save(daemon, GUEST, "cores: 1\n")
+    code, shown = on_terminal(daemon, "restore", "nodes@without", typed="no\n")
+    assert code == 1 and "guest 100 on pve1: configuration deleted" in shown
+    assert exists(daemon, GUEST)
+    assert on_terminal(daemon, "restore", "nodes@without", typed="yes\n")[0] == 0
+    assert not exists(daemon, GUEST)
+
+
+# --- try ---
+
+@pytest.mark.parametrize("interruption", ["none", "kill"])
+def test_an_unconfirmed_trial_is_rolled_back(daemon, interruption):
+    save(daemon, "firewall/cluster.fw", "open\n")
+    daemon.request("try", paths=["firewall", "new.cfg"], seconds=3)
+    for path in ("firewall/cluster.fw", "firewall/100.fw", "new.cfg", "storage.cfg"):
+        daemon.request("put", path=path, data=b"closed\n")
+    if interruption == "kill":
+        daemon.kill()
+        daemon.start()
+    cfs.wait_for(lambda: not daemon.request("status")["trial"], "the rollback", 60, 0.1)
+    assert text(daemon, "firewall/cluster.fw") == "open\n"
+    assert [exists(daemon, path) for path in ("firewall/100.fw", "new.cfg", "storage.cfg")] == [
+        False, False, True]
+    assert "try-" not in run(daemon, "snapshot", "list")
+    assert "too late" in run(daemon, "confirm", code=1)
+
+
+def test_a_confirmed_trial_stays(daemon):
+    assert "cfsgate confirm" in run(daemon, "try", "--for", "1h", "firewall")
+    save(daemon, "firewall/cluster.fw", "closed\n")
+    assert "will be rolled back in 3" in run(daemon, "status")
+    assert "is pending" in run(daemon, "try", "storage.cfg", code=1)
+    daemon.restart()
+    assert run(daemon, "confirm") == "confirmed: firewall\n"
+    daemon.restart()
+    assert not daemon.request("status")["trial"]
+    assert text(daemon, "firewall/cluster.fw") == "closed\n"
+
+
+def test_a_trial_of_format_1_is_resumed(daemon):
+    run(daemon, "snapshot", "create", "try-fixture")
+    save(daemon, "firewall/cluster.fw", "closed\n")
+    daemon.stop()
+    shutil.copy(os.path.join(os.path.dirname(__file__), "../data/formats/trial-1"),
+                os.path.join(daemon.state, "trial"))
+    daemon.start()
+    cfs.wait_for(lambda: not exists(daemon, "firewall/cluster.fw"), "the rollback", 60, 0.1)
+
+
+@pytest.mark.parametrize("path", ["/", "nodes", "nodes/pve1", "qemu-server/100.conf", "lxc", "ha",
+                                  "ha/resources.cfg", "corosync.conf", "firewall/../ha"])
+def test_a_trial_refuses_what_it_cannot_roll_back_safely(daemon, path):
+    assert daemon.client("try", path, check=False).returncode != 0
+    assert not daemon.request("status")["trial"]
