@@ -5,6 +5,8 @@
 #include "clients/cluster/commands/options.h"
 #include "clients/cluster/commands/run.h"
 #include "clients/cluster/executor/inspection.h"
+#include "clients/cluster/model/tree_keys.h"
+#include "clients/cluster/plans/steps.h"
 #include "clients/commands.h"
 
 namespace cfsgate::clients {
@@ -39,7 +41,15 @@ int run_cluster_create(const Arguments& arguments, Environment& environment) {
     wanted.links = *links;
     if (wanted.links.empty() && !state.local.addresses.empty())
         wanted.links[0] = {state.local.addresses[0]};
-    return run_plan(arguments, environment, state, plan_create(state, wanted));
+    Plan plan = plan_create(state, wanted);
+    if (plan.steps.empty() && plan.problems.empty()) {
+        // An earlier run may have been interrupted in its last step.
+        const auto certificate =
+            environment.local().tree().read(tree_keys::node_certificate(wanted.node));
+        if (!certificate) return refuse(arguments, certificate.error().detail, kFailed);
+        if (certificate->empty()) plan.steps.push_back(make_certificates());
+    }
+    return run_plan(arguments, environment, state, std::move(plan));
 }
 
 const Command kClusterCreateCommand{

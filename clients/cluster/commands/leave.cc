@@ -1,10 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "clients/cluster/plans/leave.h"
 
+#include <algorithm>
+
 #include "clients/cluster/commands/cluster_commands.h"
 #include "clients/cluster/commands/options.h"
 #include "clients/cluster/commands/run.h"
 #include "clients/cluster/executor/inspection.h"
+#include "clients/cluster/plans/steps.h"
 #include "clients/commands.h"
 
 namespace cfsgate::clients {
@@ -24,6 +27,16 @@ std::string other_member(const Arguments& arguments, const ClusterState& state) 
     return "";
 }
 
+/// The standalone store has no node list, so a repeated `leave` needs this file to find the member
+/// that still has to rotate the cluster keys.
+void remember_contact(const std::string& path, const std::string& host, Plan& plan) {
+    const auto separates = [](const Step& step) { return step.action.is<SeparateStore>(); };
+    if (const auto at = std::ranges::find_if(plan.steps, separates); at != plan.steps.end())
+        plan.steps.insert(at, Step{WriteHostFile{path, host}, {RemoveFile{path}}});
+    const auto forgets = [](const Step& step) { return step.action.is<ForgetStore>(); };
+    if (std::ranges::any_of(plan.steps, forgets)) plan.steps.push_back(committed(RemoveFile{path}));
+}
+
 }  // namespace
 
 int run_cluster_leave(const Arguments& arguments, Environment& environment) {
@@ -32,6 +45,9 @@ int run_cluster_leave(const Arguments& arguments, Environment& environment) {
     const ClusterState state = inspect_cluster(environment);
     JoinContact peer;
     peer.host = other_member(arguments, state);
+    const std::string contact_file = arguments.state + "/cluster-leave-contact";
+    if (peer.host.empty() && state.local.is_leaving)
+        peer.host = environment.local().read_file(contact_file).value_or("");
     const auto endpoint = environment.connect(SshAddress{peer.host});
     if (!endpoint) return refuse(arguments, endpoint.error().detail, kFailed);
     if (peer.host.empty()) {
@@ -42,8 +58,9 @@ int run_cluster_leave(const Arguments& arguments, Environment& environment) {
         peer.error = info.error().detail;
     }
     const auto storages = environment.local().tree().read("storage.cfg");
-    return run_plan(arguments, environment, state, plan_leave(state, peer, storages.value_or("")),
-                    endpoint->get());
+    Plan plan = plan_leave(state, peer, storages.value_or(""));
+    remember_contact(contact_file, peer.host, plan);
+    return run_plan(arguments, environment, state, std::move(plan), endpoint->get());
 }
 
 int run_cluster_clean(const Arguments& arguments, Environment& environment) {

@@ -49,17 +49,20 @@ Plan plan_create(const ClusterState& state, const NewCluster& wanted) {
                                  "move it away, or overwrite it with --allow leftovers"});
     }
     if (!state.local.has_key) {
-        plan.steps.push_back({MakeKey{kRingKey}});
+        plan.steps.push_back({MakeKey{kRingKey}, {RemoveFile{kRingKey}}});
     }
     if (state.local.file != text) {
         plan.steps.push_back({WriteHostFile{default_paths::kCorosyncConf, text},
                               {restore_own_configuration(state)}});
     }
     // Start corosync first, so that an invalid configuration fails before /etc/pve changes.
-    plan.steps.push_back({RestartService{Service::Corosync}});
+    plan.steps.push_back({RestartService{Service::Corosync},
+                          {StopService{Service::Corosync}},
+                          state.configuration.has_value()});
     if (!state.configuration)
         plan.steps.push_back({StoreConfiguration{text}, {DropConfiguration{}}});
-    if (!state.member) plan.steps.push_back({RestartService{Service::Daemon}});
+    // Only a daemon in local mode deletes corosync.conf, so there is no way back from here.
+    if (!state.member) plan.steps.push_back(committed(RestartService{Service::Daemon}));
     plan.steps.push_back({AwaitMember{}});
     plan.steps.push_back(make_certificates());
     return plan;

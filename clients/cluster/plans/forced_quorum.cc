@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "clients/cluster/plans/checks.h"
+#include "clients/cluster/plans/steps.h"
 #include "clients/text/output.h"
 
 namespace cfsgate::clients {
@@ -44,7 +45,7 @@ Plan plan_force_quorum(const ClusterState& state, unsigned minutes) {
 Plan plan_end_forced_quorum() {
     Plan plan;
     plan.done = "quorum is no longer forced";
-    plan.steps.push_back({EndForcedQuorum{}});
+    plan.steps.push_back(committed(EndForcedQuorum{}));
     plan.exceptions.loses_quorum = true;
     return plan;
 }
@@ -52,7 +53,7 @@ Plan plan_end_forced_quorum() {
 Plan plan_expected_votes(unsigned votes) {
     Plan plan;
     plan.done = "corosync expects " + std::to_string(votes) + (votes == 1 ? " vote" : " votes");
-    plan.steps.push_back({SetExpectedVotes{votes}});
+    plan.steps.push_back(committed(SetExpectedVotes{votes}));
     plan.exceptions.loses_quorum = true;
     return plan;
 }

@@ -126,6 +126,10 @@ std::vector<Problem> problems_of_qdevice_join(const JoinContact& peer, const New
                                      with_votes(text, wanted.name, wanted.votes).value_or(text));
 }
 
+Step start_qdevice_if_possible() {
+    return {.action = StartService{Service::QDevice}, .is_optional = true};
+}
+
 /// Whether this node has missed a change of the cluster's corosync.conf.
 bool was_off(const ClusterState& state, const std::string& newest) {
     const std::string& own = state.local.file.value_or("");
@@ -209,8 +213,17 @@ Plan plan_join(const ClusterState& state, const JoinContact& peer, const NewMemb
     const auto members = members_of(*cluster);
     const ListedNode* const listed = find_member(members, wanted.name);
     const bool votes = listed != nullptr && listed->votes == wanted.votes;
+    // systemd stops corosync-qdevice together with corosync, but does not start it again.
+    const bool starts_qdevice = listed != nullptr && has_qdevice(*peer.info.configuration) &&
+                                state.own_facts().has_qdevice_certificate &&
+                                !(joined && state.own_facts().runs_qdevice);
     if (joined && votes && !guests) {
         if (state.local.is_api_reload_pending) plan.steps.push_back(make_certificates());
+        // The member restores the QDevice after it has assigned the votes, and may have been interrupted.
+        if (peer.info.suspends_qdevice && !state.saved_qdevice.value_or("").empty() &&
+            members.size() % 2 == 0)
+            plan.steps.push_back(committed({Target::endpoint(peer.host), GrantVotes{wanted}}));
+        if (starts_qdevice) plan.steps.push_back(start_qdevice_if_possible());
         return plan;
     }
     if (auto refused = problems_of_qdevice_join(peer, wanted, listed); !refused.empty()) {
@@ -260,6 +273,7 @@ Plan plan_join(const ClusterState& state, const JoinContact& peer, const NewMemb
         append(plan.warnings, guests->warnings);
         append(plan.notes, guests->notes);
     }
+    if (starts_qdevice) plan.steps.push_back(start_qdevice_if_possible());
     return plan;
 }
 

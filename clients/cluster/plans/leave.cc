@@ -59,6 +59,8 @@ std::vector<Problem> problems_of_storages(const ClusterState& state, const std::
 std::vector<Step> steps_to_alone(const ClusterState& state) {
     const std::string file = default_paths::kCorosyncConf;
     std::vector<Step> steps{{StopService{Service::Corosync}, {StartService{Service::Corosync}}}};
+    // systemd stops it together with corosync.
+    if (state.own_facts().runs_qdevice) steps[0].undo.emplace_back(StartService{Service::QDevice});
     if (state.local.file)
         steps.push_back({RemoveFile{file}, {WriteHostFile{file, *state.local.file}}});
     if (state.configuration) {
@@ -86,14 +88,15 @@ void finish_leaving(const ClusterState& state, const JoinContact& peer, Plan& pl
     plan.steps.push_back({ForgetStore{}, {}, true});
 }
 
-/// Back on the list; with its vote when it is there again, or the others would miss it.
+/// Back on the list; with its vote when it is there again, or the others would miss it. If corosync
+/// is still running, it is not restarted: the other node of two would lose quorum.
 std::vector<Action> back_into(const JoinContact& peer, const ListedNode& self) {
     NewMember without_vote = member_as_it_is(self);
     without_vote.votes = 0;
     const Target member = Target::endpoint(peer.host);
     std::vector<Action> actions{{member, AddMember{without_vote}},
                                 InstallGrantedConfiguration{},
-                                RestartService{Service::Corosync},
+                                StartService{Service::Corosync},
                                 AwaitMember{}};
     if (self.votes > 0) actions.emplace_back(member, GrantVotes{member_as_it_is(self)});
 

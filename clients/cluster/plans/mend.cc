@@ -9,6 +9,7 @@
 
 #include "clients/cluster/formats/lists.h"
 #include "clients/cluster/formats/reload_rules.h"
+#include "clients/cluster/model/qdevice_rules.h"
 #include "clients/cluster/plans/steps.h"
 #include "store/base/default_paths.h"
 
@@ -224,6 +225,8 @@ Plan plan_mend(const ClusterState& state, const std::vector<SavedConfiguration>&
     }
     plan.steps.push_back({CheckConfiguration{}});
     plan.steps.push_back({RestartService{Service::Corosync}, {}, true});
+    if (has_qdevice(text) && state.own_facts().has_qdevice_certificate)
+        plan.steps.push_back({.action = StartService{Service::QDevice}, .is_optional = true});
     for (const SilentMember& member : silent) append(plan.steps, steps_to_start(member, text));
     plan.warnings = warnings_of(silent);
     plan.steps.push_back({AwaitMember{}, {}, true});

@@ -75,7 +75,7 @@ Plan plan_keygen(const std::string& path, bool is_taken) {
     if (is_taken) return refusal(path + " exists already", "specify another file");
     Plan plan;
     plan.done = path + " contains a new key";
-    plan.steps.push_back({MakeKey{path}});
+    plan.steps.push_back({MakeKey{path}, {RemoveFile{path}}});
     return plan;
 }
 

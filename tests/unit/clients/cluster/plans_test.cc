@@ -398,7 +398,7 @@ TEST(PlanLeave, TheOthersAreToldFirstAndTheRingsKeyGoesLast) {
     for (const Action& action : plan.steps[0].undo) back.push_back(describe(action));
     EXPECT_EQ(back,
               (Texts{"add node1 to the node list via node2", "install the cluster's corosync.conf",
-                     "restart corosync", "wait until this node has quorum and is in sync",
+                     "start corosync", "wait until this node has quorum and is in sync",
                      "give node1 1 vote via node2"}));
     EXPECT_EQ(plan.steps[0].undo[0].as<AddMember>()->member.id, 1U);
     EXPECT_TRUE(plan.steps[1].undo.empty()) << "it would start with an old corosync.conf";
