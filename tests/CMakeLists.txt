@@ -5,6 +5,7 @@ add_subdirectory(system)
 add_subdirectory(fuzz)
 add_subdirectory(bench)
 add_subdirectory(simulation)
+add_subdirectory(cluster_simulation)
 add_subdirectory(random)
 
 # The rules of the house, each as a test.
@@ -57,7 +58,7 @@ if(CFSGATE_SANITIZE STREQUAL "thread")
 elseif(CFSGATE_SANITIZE)
   set(tests_here ${mounted_tests} ${unit_tests} fault_shim)
 else()
-  set(tests_here programs empty_fuse fs_load ring_load group_probe simulate stall_shim fault_shim ghost_shim throw_shim
+  set(tests_here programs empty_fuse fs_load ring_load group_probe simulate simulate_cluster stall_shim fault_shim ghost_shim throw_shim
     power_disk random_acts ipc_load ipc_intruder sent_shim step_shim)
 endif()
 add_custom_target(ci_tests DEPENDS ${tests_here})

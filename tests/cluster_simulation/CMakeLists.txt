@@ -1,0 +1,22 @@
+# The real cluster commands on simulated hosts. See docs/internals/cluster-manager.md.
+add_executable(simulate_cluster
+  host_effects.cc
+  invariants.cc
+  main.cc
+  memory_tree.cc
+  scenario.cc
+  session.cc
+  shapes.cc
+  simulated_environment.cc
+  simulated_node.cc
+  use_cases.cc
+  world.cc)
+target_link_libraries(simulate_cluster PRIVATE cfsgate_clients Boost::program_options)
+
+if(NOT CFSGATE_SANITIZE)
+  add_test(NAME cluster_simulation.sample COMMAND simulate_cluster)
+  add_test(NAME cluster_simulation.known_defects COMMAND simulate_cluster --known-defects)
+  add_test(NAME cluster_simulation.self_test COMMAND simulate_cluster --self-test)
+  set_tests_properties(cluster_simulation.sample cluster_simulation.known_defects
+    cluster_simulation.self_test PROPERTIES TIMEOUT 1200 LABELS simulation)
+endif()

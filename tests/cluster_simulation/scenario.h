@@ -1,0 +1,49 @@
+// SPDX-License-Identifier: Apache-2.0
+// One command on one cluster, with at most one fault.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "tests/cluster_simulation/use_cases.h"
+
+namespace cfsgate::clients::simulation {
+
+struct ScenarioResult {
+    std::vector<Violation> violations;
+    std::size_t changes = 0;  ///< that the first run made or attempted
+    bool succeeded = false;   ///< the first run
+    std::string transcript;
+};
+
+/// "fail", "fail-after", "interrupt", "kill", and "with-NAME" for each concurrent command.
+std::vector<std::string> fault_names();
+
+/// A use case on a cluster that is prepared for it.
+class Scenario {
+public:
+    /// None if the use case does not apply.
+    static std::optional<Scenario> prepare(const Shape& shape, const UseCase& use_case);
+
+    /// `fault`: empty, or one of fault_names() and the change that it hits, such as "kill@7".
+    /// After a fault, the command is repeated unless it succeeded.
+    ScenarioResult run(const std::string& fault) const;
+
+    /// See Session::ignores_qdevice.
+    void reintroduce_qdevice_failure() { ignores_qdevice_ = true; }
+
+private:
+    Scenario(const Shape& shape, UseCase use_case, World world);
+
+    void run_with_fault(Session& session, const std::string& fault, ScenarioResult& result) const;
+    void check_success(Session& session, const std::string& invariant) const;
+    void check_failure(World& world, const Outcome& outcome) const;
+
+    Shape shape_;
+    UseCase case_;
+    World before_;
+    bool ignores_qdevice_ = false;
+};
+
+}  // namespace cfsgate::clients::simulation
