@@ -62,7 +62,11 @@ StartupPlan plan_with_unchanged_config_db(const StartupFacts& facts) {
 StartupPlan plan_with_changed_config_db(const StartupFacts& facts) {
     if (facts.choice == StartupChoice::ConfigDb) return plan_from_config_db(facts);
     if (facts.use == ConfigDbUse::Import) return plan_refusal(StartupRefusal::Conflict);
-    if (facts.config_db == ConfigDbChange::Corrupt) return plan_serving(facts, true);
+    if (facts.config_db == ConfigDbChange::Corrupt) {
+        // After a clean stop pmxcfs may have continued from the copy, and may hold the only whole tree.
+        return facts.has_exact_copy ? plan_refusal(StartupRefusal::InvalidConfigDb)
+                                    : plan_serving(facts, true);
+    }
     // If pmxcfs continued from an exact copy, its versions must stay: the other nodes have them too.
     const bool is_successor = facts.config_db == ConfigDbChange::Advanced && facts.has_exact_copy;
     const bool merges = facts.config_db != ConfigDbChange::Replaced && !is_successor &&

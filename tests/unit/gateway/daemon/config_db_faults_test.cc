@@ -169,8 +169,13 @@ TEST_F(ConfigDbFaultTest, ASecondEditOfAMergedCopyIsMergedToo) {
     EXPECT_EQ(notice_kinds(), "");
 }
 
-TEST_F(ConfigDbFaultTest, ACopyWithCorruptPagesIsSetAside) {
+TEST_F(ConfigDbFaultTest, ACopyWithCorruptPagesIsSetAsideUnlessPmxcfsMayHaveUsedIt) {
     overwrite(file, 4096);
+    EXPECT_FALSE(open_planned_store(options, null_logger()));
+    // As in an archive of a running daemon's directory.
+    store::StateFile state = store::read_state_file(directory.path()).value();
+    state.has_copy = false;
+    ASSERT_TRUE(store::write_state_file(directory.path(), state));
     ASSERT_NO_THROW(start());
     EXPECT_TRUE(serves("a") && serves("b"));
     ASSERT_EQ(notice_kinds(), "config-db-corrupt");

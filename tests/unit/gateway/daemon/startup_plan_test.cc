@@ -120,8 +120,9 @@ TEST(StartupPlanTest, WithKeepEditsMergeAndReplacementsReplace) {
         },
         [](const StartupFacts& f) {
             const StartupAction action = plan_startup(f).action;
-            if (f.config_db == ConfigDbChange::None || f.config_db == ConfigDbChange::Corrupt) {
-                return action == StartupAction::Serve;
+            if (f.config_db == ConfigDbChange::None) return action == StartupAction::Serve;
+            if (f.config_db == ConfigDbChange::Corrupt) {
+                return action == (f.has_exact_copy ? StartupAction::Refuse : StartupAction::Serve);
             }
             const bool replaces = f.config_db == ConfigDbChange::Replaced ||
                                   (f.config_db == ConfigDbChange::Advanced && f.has_exact_copy);
@@ -129,12 +130,14 @@ TEST(StartupPlanTest, WithKeepEditsMergeAndReplacementsReplace) {
         });
 }
 
-TEST(StartupPlanTest, ACorruptCopyDoesNotKeepAnIntactStoreFromServing) {
+TEST(StartupPlanTest, ACorruptCopyIsSetAsideUnlessPmxcfsMayHaveUsedIt) {
     expect_rule(
         [](const StartupFacts& f) {
             return is_plain_keep(f) && f.config_db == ConfigDbChange::Corrupt;
         },
-        [](const StartupFacts& f) { return plan_startup(f).overrides_config_db; });
+        [](const StartupFacts& f) {
+            return plan_startup(f).overrides_config_db != f.has_exact_copy;
+        });
 }
 
 TEST(StartupPlanTest, WithImportAStoreChangesOnlyOnRequest) {
