@@ -210,7 +210,7 @@ Result<ConfigDbCopy::Found> ConfigDbCopy::load_extracted() {
 
 Status ConfigDbCopy::rewrite(const TreeHead& head, const RowSource& entries,
                              const std::string& time) {
-    const NewDatabase fresh(file_ + ".new");
+    const NewDatabase fresh(file_ + kNewDatabaseSuffix);
     ConfigDbRecord record;
     record.generations = CopyGenerations{random_generation(), random_generation()};
     CFSGATE_TRY(fresh.create());

@@ -183,7 +183,7 @@ std::uint64_t digest_of_edits(const CopyContents& copy) {
 }
 
 Status save_copy(const std::string& file, const std::string& target) {
-    NewDatabase saved(file + ".new");
+    NewDatabase saved(file + kNewDatabaseSuffix);
     CFSGATE_TRY(saved.create());
     CFSGATE_TRY(read_database(file, Wal::Apply, [&](sqlite3* database) -> Status {
         const std::string what = "cannot write " + saved.path();

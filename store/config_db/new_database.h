@@ -8,6 +8,9 @@
 
 namespace cfsgate::store {
 
+/// Not ".new", under which administrators stage a database.
+inline constexpr const char* kNewDatabaseSuffix = ".cfsgate-tmp";
+
 /// A temporary database with a fixed name in a locked state directory. The destructor deletes it
 /// unless it was renamed.
 class NewDatabase {

@@ -12,6 +12,7 @@
 #include "gateway/daemon/startup/open_store.h"
 #include "store/config_db/copy.h"
 #include "store/config_db/known_config_db.h"
+#include "store/config_db/new_database.h"
 #include "store/config_db/record.h"
 #include "store/config_db/sqlite.h"
 #include "store/files/notices.h"
@@ -88,7 +89,7 @@ protected:
     void merge_without_new_copy() {
         sql("INSERT INTO tree VALUES (9000, 0, 1, 0, 1, 8, 'inserted', 'x')");
         ASSERT_TRUE(open_planned_store(options, null_logger()).value()->close());
-        std::filesystem::create_directories(file + ".new/obstacle");
+        std::filesystem::create_directories(file + store::kNewDatabaseSuffix + "/obstacle");
         start();
         ASSERT_TRUE(serves("inserted"));
         create("later");
@@ -96,7 +97,7 @@ protected:
     }
     void restart_with_new_copy() {
         stop();
-        std::filesystem::remove_all(file + ".new");
+        std::filesystem::remove_all(file + store::kNewDatabaseSuffix);
         start();
         EXPECT_TRUE(database->update_copy());
     }
@@ -182,6 +183,14 @@ TEST_F(ConfigDbFaultTest, ACopyWithCorruptPagesIsSetAsideUnlessPmxcfsMayHaveUsed
     EXPECT_TRUE(
         std::filesystem::exists(store::list_notices(directory.path()).value().at(0).location));
     EXPECT_EQ(store::read_config_db(file).value().entries.size(), 2U);
+}
+
+TEST_F(ConfigDbFaultTest, ADatabaseThatTheAdministratorHasStagedIsKept) {
+    std::filesystem::copy_file(file, file + ".new");
+    sql("UPDATE tree SET data = 'edited' WHERE name = 'a'");
+    start();
+    database.reset();
+    EXPECT_TRUE(std::filesystem::exists(file + ".new"));
 }
 
 TEST_F(ConfigDbFaultTest, ACopyWithAnInvalidRowIsRefused) {
