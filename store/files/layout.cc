@@ -82,7 +82,8 @@ Result<std::vector<std::string>> history_files(const std::string& directory) {
 bool is_store_file(std::string_view name) {
     constexpr std::array<std::string_view, 3> kPrefixes{"tree.mdb", "spare.journal",
                                                         "new.snapshot."};
-    return holds_something(name) || is_saves_file_name(name) || starts_with_any(name, kPrefixes);
+    return holds_something(name) || name == kTrialFileName || is_saves_file_name(name) ||
+           starts_with_any(name, kPrefixes);
 }
 
 Result<std::vector<std::string>> store_files(const std::string& directory) {

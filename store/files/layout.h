@@ -22,6 +22,8 @@ inline constexpr const char* kDamagedPrefix = "damaged.";
 inline constexpr const char* kDamagedTreeName = "damaged.tree.mdb";
 
 inline constexpr const char* kPurgedFileName = "purged";
+/// A pending `cfsgate try`. It belongs to the state on which it began, and moves aside with it.
+inline constexpr const char* kTrialFileName = "trial";
 inline constexpr const char* kSavesPrefix = "saves.";
 
 /// The condensed history after the journal record `start`. Names sort by that record.

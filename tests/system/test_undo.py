@@ -362,6 +362,19 @@ def test_a_confirmed_trial_stays(daemon):
     assert text(daemon, "firewall/cluster.fw") == "closed\n"
 
 
+@pytest.mark.parametrize("config_db", ["replaced", "deleted"])
+def test_a_trial_ends_with_the_state_on_which_it_began(config_db):
+    with cfs.Daemon(arguments=["--config-db", "keep"]) as daemon:
+        run(daemon, "try", "--for", "1h", "storage.cfg")
+        daemon.stop()
+        database = os.path.join(daemon.state, "config.db")
+        os.unlink(database)
+        if config_db == "replaced":
+            cfs.make_database(database, [(2, 0, 8, "storage.cfg", b"of another node")])
+        daemon.start()
+        assert not daemon.request("status")["trial"]
+
+
 def test_a_trial_of_format_1_is_resumed(daemon):
     run(daemon, "snapshot", "create", "try-fixture")
     save(daemon, "firewall/cluster.fw", "closed\n")

@@ -8,6 +8,7 @@
 #include "gateway/control/restore/restorer.h"
 #include "replication/cluster_sequencer.h"
 #include "store/files/file_io.h"
+#include "store/files/layout.h"
 #include "store/store.h"
 
 namespace cfsgate::gateway::daemon {
@@ -48,7 +49,7 @@ Trial::~Trial() {
 }
 
 void Trial::resume() {
-    const auto bytes = store::read_file(context_.state_directory + "/" + kTrialFileName);
+    const auto bytes = store::read_file(context_.state_directory + "/" + store::kTrialFileName);
     if (!bytes && bytes.error().code == Errno::NotFound) return;
     const auto record = bytes ? decode_trial(*bytes) : tl::unexpected(bytes.error());
     Pending found{record.value_or(TrialRecord()), std::chrono::steady_clock::now()};
@@ -80,7 +81,7 @@ Result<responses::Trial> Trial::begin(const std::vector<std::string>& paths,
     record.snapshot = CFSGATE_TRY(keep_present(context_.store, "try-"));
     record.deadline = seconds_since_1970() + seconds;
     const Status written =
-        store::replace_file(context_.state_directory, kTrialFileName, encode_trial(record));
+        store::replace_file(context_.state_directory, store::kTrialFileName, encode_trial(record));
     if (!written) {
         CFSGATE_TRY(forget(record));
         return tl::unexpected(written.error());
@@ -168,7 +169,7 @@ Status Trial::roll_back(const TrialRecord& record) {
 }
 
 Status Trial::forget(const TrialRecord& record) {
-    CFSGATE_TRY(store::remove_file(context_.state_directory + "/" + kTrialFileName));
+    CFSGATE_TRY(store::remove_file(context_.state_directory + "/" + store::kTrialFileName));
     CFSGATE_TRY(store::sync_directory(context_.state_directory));
     {
         const MutexLock lock(mutex_);

@@ -14,8 +14,6 @@
 
 namespace cfsgate::gateway::daemon {
 
-inline constexpr const char* kTrialFileName = "trial";
-
 struct TrialRecord {
     std::string snapshot;  ///< the state to return to
     std::uint32_t seconds = 0;

@@ -14,6 +14,7 @@
 #include "store/config_db/leftover_files.h"
 #include "store/config_db/record.h"
 #include "store/files/exchange.h"
+#include "store/files/file_io.h"
 #include "store/files/layout.h"
 #include "store/files/notices.h"
 #include "store/live/create.h"
@@ -210,9 +211,19 @@ private:
                                      "state to receive the cluster's"});
     }
 
+    /// Its rollback would write files of the previous state over the new one, on every node.
+    Status cancel_trial() const {
+        const std::string file = found_.directory + "/" + store::kTrialFileName;
+        if (!exists(file)) return {};
+        log_->warn("trial cancelled because the state is being replaced; its snapshot is kept");
+        CFSGATE_TRY(store::remove_file(file));
+        return store::sync_directory(found_.directory);
+    }
+
     /// The record comes last: until then, every start repeats the replacement.
     Status take_over(Replacement replacement) {
         CFSGATE_TRY(abandon_edits(found_.directory, Abandon::All, log_));
+        CFSGATE_TRY(cancel_trial());
         store_ =
             CFSGATE_TRY(replace_tree(std::move(store_), options_, std::move(replacement), log_));
         return store::remember_config_db(found_.directory);
