@@ -350,6 +350,17 @@ def test_an_unconfirmed_trial_is_rolled_back(daemon, interruption):
     assert "too late" in run(daemon, "confirm", code=1)
 
 
+def test_a_rollback_that_waits_for_a_lock_is_reported_and_can_be_confirmed(daemon):
+    save(daemon, "storage.cfg", "old\n")
+    os.mkdir(daemon.path("priv/lock/file-storage_cfg"))
+    daemon.request("try", paths=["storage.cfg"], seconds=3)
+    daemon.request("put", path="storage.cfg", data=b"new\n")
+    cfs.wait_for(lambda: daemon.request("status")["trial"]["failure"], "the report", 40, 0.1)
+    assert "holds the lock" in run(daemon, "status", code=1)
+    run(daemon, "confirm")
+    assert text(daemon, "storage.cfg") == "new\n"
+
+
 def test_a_confirmed_trial_stays(daemon):
     assert "cfsgate confirm" in run(daemon, "try", "--for", "1h", "firewall")
     save(daemon, "firewall/cluster.fw", "closed\n")

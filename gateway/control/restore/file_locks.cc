@@ -13,10 +13,8 @@ namespace cfsgate::gateway::daemon {
 namespace {
 
 constexpr const char* kPveLockDirectory = "priv/lock";
-/// Proxmox VE aborts an operation that holds a lock for 60 seconds.
-constexpr std::chrono::seconds kFileLockWait{65};
 constexpr std::chrono::seconds kFileLockRenewal{30};
-constexpr std::chrono::milliseconds kFileLockRetry{200};
+constexpr std::chrono::milliseconds kFileLockRetry{500};
 
 std::string lock_directory_of(const std::string& name) {
     return std::string(kPveLockDirectory) + "/" + name;
@@ -66,19 +64,19 @@ Result<bool> FileLocks::try_take(const LockNames& names) {
     return true;
 }
 
-Status FileLocks::take(const LockNames& names) {
-    const auto deadline = std::chrono::steady_clock::now() + kFileLockWait;
+Status FileLocks::take(const LockNames& names, std::chrono::seconds wait) {
+    const auto deadline = std::chrono::steady_clock::now() + wait;
     while (!CFSGATE_TRY(try_take(names))) {
         const std::string path = lock_directory_of(contended_);
         do {
             if (stop_.stop_requested()) return fail(Errno::Interrupted, "the daemon is stopping");
+            // This always fails, but first removes the lock if its lease has expired.
+            [[maybe_unused]] const Status refused = tree_.set_time(path, 0, stop_);
             if (std::chrono::steady_clock::now() >= deadline) {
                 return fail(Errno::Busy,
                             "another process holds the lock " + path +
                                 "; nothing was changed; try again when it has finished");
             }
-            // This always fails, but first removes the lock if its lease has expired.
-            [[maybe_unused]] const Status refused = tree_.set_time(path, 0, stop_);
             std::this_thread::sleep_for(kFileLockRetry);
         } while (tree_.list(path, 0, 0));
     }

@@ -34,8 +34,8 @@ public:
     bool holds(const LockNames& names) const;
     /// False if another process holds one of them.
     Result<bool> try_take(const LockNames& names);
-    /// Errors: Busy, naming the lock, after Proxmox VE's own limit for holding one has passed.
-    Status take(const LockNames& names);
+    /// Errors: Busy, naming the lock, if it is still held after `wait`.
+    Status take(const LockNames& names, std::chrono::seconds wait);
     /// Call between operations: others may break a lock that was not renewed for two minutes.
     Status renew_if_due();
 

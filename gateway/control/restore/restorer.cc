@@ -90,7 +90,7 @@ Result<RestoreOutcome> plan_under_locks(ControlContext& context, const RestoreOr
                 if (order.dry_run || locks.holds(needed)) return outcome;
             } while (CFSGATE_TRY(locks.try_take(needed)));
         }
-        CFSGATE_TRY(locks.take(needed));
+        CFSGATE_TRY(locks.take(needed, order.lock_wait));
     }
 }
 

@@ -2,6 +2,7 @@
 // Plans a restore, takes Proxmox VE's locks, and performs it as ordinary changes.
 #pragma once
 
+#include <chrono>
 #include <functional>
 #include <optional>
 #include <stop_token>
@@ -27,6 +28,8 @@ struct RestoreOrder {
     bool restores_times = true;   ///< of modification
     bool removes_absent = false;  ///< a path that the source lacks is deleted instead of refused
     bool keeps_present = false;   ///< saves the current state as a snapshot first
+    /// Proxmox VE aborts an operation that holds a lock for 60 seconds.
+    std::chrono::seconds lock_wait{65};
     /// If set, the restore may make only the guest changes with these keys.
     std::optional<std::vector<std::string>> reviewed_guests = {};
 };

@@ -74,10 +74,17 @@ Result<responses::Trial> Trial::begin(const std::vector<std::string>& paths,
     TrialRecord record{{}, seconds, 0, CFSGATE_TRY(trial_paths(paths))};
     const MutexLock change(change_mutex_);
     if (const auto other = pending()) {
+        if (other->record.paths.empty()) {
+            return fail(Errno::Busy, "cannot start a trial: " + other->failure +
+                                         "; run cfsgate confirm to discard it");
+        }
         return fail(Errno::Busy, "a trial of " + listed_paths(other->record) +
                                      " is pending; run cfsgate confirm, or wait for its rollback");
     }
-    CFSGATE_TRY(require_current_tree(context_));
+    if (const Status current = require_current_tree(context_); !current) {
+        return fail(current.error().code,
+                    "cannot start a trial: " + current.error().detail + "; see cfsgate status");
+    }
     record.snapshot = CFSGATE_TRY(keep_present(context_.store, "try-"));
     record.deadline = seconds_since_1970() + seconds;
     const Status written =
@@ -156,11 +163,13 @@ void Trial::roll_back_if_due() {
 
 Status Trial::roll_back(const TrialRecord& record) {
     CFSGATE_TRY(require_current_tree(context_));
+    // run() retries, so that confirm() never waits behind another process's lock.
     const RestoreOrder order{
         .source = [&] { return tree_at(context_, store::Position(record.snapshot)); },
         .paths = record.paths,
         .credentials = true,
-        .removes_absent = true};
+        .removes_absent = true,
+        .lock_wait = {}};
     const RestoreOutcome outcome = CFSGATE_TRY(restore_paths(context_, order, stop_.get_token()));
     for (const auto& left : outcome.plan.left) {
         log_->warn("trial rollback skipped a file: {} ({})", left.path, left.why);
