@@ -7,6 +7,7 @@
 #include <set>
 #include <unordered_map>
 
+#include "store/history/saves/save.h"
 #include "store/model/cluster_id.h"
 #include "store/model/corosync_conf.h"
 #include "store/model/path.h"
@@ -17,18 +18,10 @@ namespace {
 
 constexpr std::string_view kLockDirectory = "priv/lock";
 
-std::string clean_path(std::string_view path) {
-    std::string clean;
-    for (const std::string_view component : path_components(path)) {
-        clean = join_path(clean, component);
-    }
-    return clean;
-}
-
 /// "" for what lies in the root.
 std::string parent_of(const std::string& path) {
     const auto directory = split_path(path).directory;
-    return directory == "." ? std::string() : clean_path(directory);
+    return directory == "." ? std::string() : normalized_path(directory);
 }
 
 /// A guest and where it is configured.
@@ -63,7 +56,10 @@ std::string describe(std::uint32_t vmid, const GuestPlace& guest) {
 class Planner {
 public:
     Planner(const ReadView& now, const ReadView& then, const RestoreRequest& request)
-        : now_view_(now), then_view_(then), request_(request), path_(clean_path(request.path)) {}
+        : now_view_(now),
+          then_view_(then),
+          request_(request),
+          path_(normalized_path(request.path)) {}
 
     Result<RestorePlan> run() {
         if (is_below_lock_directory(path_)) {
@@ -112,9 +108,7 @@ private:
     void leave(std::string path, std::string why) {
         plan_.left.push_back({std::move(path), std::move(why)});
     }
-    bool is_inside(const std::string& path) const {
-        return path_.empty() || path == path_ || path.starts_with(path_ + "/");
-    }
+    bool is_inside(const std::string& path) const { return is_within(path, path_); }
 
     // --- What the trees have ---
 

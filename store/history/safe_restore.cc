@@ -19,20 +19,6 @@ using KeyGroup = std::vector<std::string>;
 constexpr const char* kAuthorityKey = "priv/pve-root-ca.key";
 constexpr const char* kPreviousTicketKey = "authkey.pub.old";
 
-KeyGroup key_group_of(const std::string& path) {
-    std::vector<KeyGroup> groups{{kAuthorityKey, "pve-root-ca.pem"},
-                                 {"priv/authkey.key", "authkey.pub"}};
-    if (const auto names = path_components(path); names.size() == 3 && names[0] == "nodes") {
-        const std::string node = "nodes/" + std::string(names[1]) + "/";
-        groups.push_back({node + "pve-ssl.key", node + "pve-ssl.pem"});
-        groups.push_back({node + "pveproxy-ssl.key", node + "pveproxy-ssl.pem"});
-    }
-    for (KeyGroup& group : groups) {
-        if (std::find(group.begin(), group.end(), path) != group.end()) return std::move(group);
-    }
-    return {};
-}
-
 bool is_signed_by_authority(const KeyGroup& group) {
     return !group.empty() && group.front().ends_with("/pve-ssl.key");
 }
@@ -106,7 +92,7 @@ private:
             return unless_same(was ? "a credential that has changed; --credentials restores it"
                                    : "a newer credential; --credentials deletes it");
         }
-        KeyGroup group = key_group_of(path);
+        KeyGroup group = key_files_of(path);
         if (is_signed_by_authority(group)) group.emplace_back(kAuthorityKey);
         for (const std::string& partner : group) {
             const auto kept = CFSGATE_TRY(file_in(now_, partner));
@@ -119,7 +105,7 @@ private:
 
     /// Another member of the path's group that would have to change, but cannot be restored.
     Result<Reason> purged_partner(const std::string& path) const {
-        for (const std::string& partner : key_group_of(path)) {
+        for (const std::string& partner : key_files_of(path)) {
             const auto number = then_.resolve(partner);
             if (partner == path || !number || !request_.is_purged) continue;
             const Inode was = CFSGATE_TRY(then_.inode(*number));
@@ -131,7 +117,7 @@ private:
     Result<std::set<std::string>> partners_outside(const RestorePlan& plan) const {
         std::set<std::string> partners;
         for (const std::string& path : rewritten_paths(plan)) {
-            for (std::string& partner : key_group_of(path)) partners.insert(std::move(partner));
+            for (std::string& partner : key_files_of(path)) partners.insert(std::move(partner));
         }
         const auto is = CFSGATE_TRY(file_in(now_, kAuthorityKey));
         const bool replaces_authority = partners.contains(kAuthorityKey) && is &&
@@ -139,7 +125,7 @@ private:
         if (const auto nodes = then_.resolve("nodes"); nodes && replaces_authority) {
             CFSGATE_TRY(then_.headers(*nodes, kRootInode, [&](const Inode& node) {
                 if (!now_.resolve("nodes/" + node.name)) return true;
-                for (std::string& file : key_group_of("nodes/" + node.name + "/pve-ssl.key")) {
+                for (std::string& file : key_files_of("nodes/" + node.name + "/pve-ssl.key")) {
                     partners.insert(std::move(file));
                 }
                 return true;
@@ -157,7 +143,19 @@ private:
 
 }  // namespace
 
-std::vector<std::string> key_files_of(const std::string& path) { return key_group_of(path); }
+KeyGroup key_files_of(const std::string& path) {
+    std::vector<KeyGroup> groups{{kAuthorityKey, "pve-root-ca.pem"},
+                                 {"priv/authkey.key", "authkey.pub"}};
+    if (const auto names = path_components(path); names.size() == 3 && names[0] == "nodes") {
+        const std::string node = "nodes/" + std::string(names[1]) + "/";
+        groups.push_back({node + "pve-ssl.key", node + "pve-ssl.pem"});
+        groups.push_back({node + "pveproxy-ssl.key", node + "pveproxy-ssl.pem"});
+    }
+    for (KeyGroup& group : groups) {
+        if (std::find(group.begin(), group.end(), path) != group.end()) return std::move(group);
+    }
+    return {};
+}
 
 Result<RestorePlan> plan_safe_restore(const ReadView& now, const ReadView& then,
                                       RestoreRequest request, const RestoreRules& rules) {

@@ -10,8 +10,6 @@
 
 namespace cfsgate::pve {
 
-inline constexpr const char* kDatacenterFile = "datacenter.cfg";
-
 /// The property `name` of the setting `key`. Empty if it is missing, or if the setting is invalid,
 /// because Proxmox VE then uses the default.
 std::string datacenter_setting(std::string_view text, std::string_view key, std::string_view name);

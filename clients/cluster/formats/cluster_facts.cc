@@ -13,22 +13,7 @@
 namespace cfsgate::clients {
 
 bool enables_firewall(std::string_view cluster_fw) {
-    constexpr std::string_view kEnable = "enable:";
-    std::istringstream lines{std::string(cluster_fw)};
-    bool in_options = false;
-    bool enabled = false;
-    for (std::string line; std::getline(lines, line);) {
-        std::string compact;
-        for (const char letter : line.substr(0, line.find('#'))) {
-            const auto byte = static_cast<unsigned char>(letter);
-            if (std::isspace(byte) == 0) compact += static_cast<char>(std::tolower(byte));
-        }
-        if (compact.starts_with('[')) in_options = compact == "[options]";
-        if (in_options && compact.starts_with(kEnable)) {
-            enabled = parse_number(compact.substr(kEnable.size())).value_or(0) != 0;
-        }
-    }
-    return enabled;
+    return pve::parse_firewall_config(cluster_fw).is_enabled;
 }
 
 std::string firewall_advice(const std::string& protocol, const std::string& port) {

@@ -7,9 +7,11 @@
 #include <string>
 #include <string_view>
 
+#include "store/pve/firewall.h"
+
 namespace cfsgate::clients {
 
-inline constexpr const char* kClusterFirewallFile = "firewall/cluster.fw";
+using pve::kClusterFirewallFile;
 
 /// Whether this cluster.fw enables the Proxmox VE firewall.
 bool enables_firewall(std::string_view cluster_fw);

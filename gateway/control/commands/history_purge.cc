@@ -10,21 +10,13 @@
 #include "gateway/file_system/by_path.h"
 #include "replication/cluster_sequencer.h"
 #include "replication/core/purge_message.h"
-#include "store/model/path.h"
+#include "store/history/saves/save.h"
 
 namespace cfsgate::gateway::daemon {
 namespace {
 
 using nlohmann::json;
 using Members = std::vector<NodeId>;
-
-std::string normalised(const std::string& path) {
-    std::string result;
-    for (const std::string_view component : path_components(path)) {
-        result = join_path(result, component);
-    }
-    return result;
-}
 
 Status can_order(const replication::ClusterSequencer* cluster) {
     if (cluster == nullptr) return fail(Errno::NotSupported, "this node is not in a cluster");
@@ -70,7 +62,7 @@ Result<json> answer_history_purge(ControlContext& context, const requests::Histo
                                   const std::stop_token& stop) {
     const std::string path = context.tree.stored_path(request.path);
     if (!request.all_nodes) return purge_here(context, path);
-    const std::string wanted = normalised(path);
+    const std::string wanted = store::normalized_path(path);
     if (const Status good = replication::check_purge_path(wanted); !good) {
         return fail(good.error().code, "--all-nodes: " + good.error().detail);
     }

@@ -57,11 +57,6 @@ json line_at(std::string_view content, std::size_t at) {
             {"text", content.substr(begin, std::min(end - begin, kLineBytesMax))}};
 }
 
-bool is_at_or_below(std::string_view path, std::string_view directory) {
-    return directory.empty() || path == directory ||
-           (path.starts_with(directory) && path[directory.size()] == '/');
-}
-
 Result<json> answer_search(ControlContext& context, const requests::Search& request,
                            const std::stop_token& stop) {
     if (request.text.empty()) return fail(Errno::Invalid, "the search text is empty");
@@ -80,7 +75,7 @@ Result<json> answer_search(ControlContext& context, const requests::Search& requ
             const auto at = tree.is_purged(inode) ? std::nullopt : finder.find(content);
             if (!at && !finder.find(inode.name)) return {};
             const std::string path = CFSGATE_TRY(tree.view->path_of(inode.number));
-            if (path.empty() || is_private_path(path) || !is_at_or_below(path, below)) return {};
+            if (path.empty() || is_private_path(path) || !store::is_within(path, below)) return {};
             is_cut = found.size() == most;
             if (is_cut) return fail(Errno::Interrupted);
             found.push_back(to_json(inode));
