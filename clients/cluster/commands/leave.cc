@@ -37,6 +37,13 @@ void remember_contact(const std::string& path, const std::string& host, Plan& pl
     if (std::ranges::any_of(plan.steps, forgets)) plan.steps.push_back(committed(RemoveFile{path}));
 }
 
+int refuse_unknown_storages(const Arguments& arguments, const Error& error) {
+    return refuse(arguments,
+                  "cannot check for shared storages: cannot read storage.cfg: " + error.detail +
+                      "; nothing was changed; see 'cfsgate status'",
+                  kFailed);
+}
+
 }  // namespace
 
 int run_cluster_leave(const Arguments& arguments, Environment& environment) {
@@ -58,6 +65,8 @@ int run_cluster_leave(const Arguments& arguments, Environment& environment) {
         peer.error = info.error().detail;
     }
     const auto storages = environment.local().tree().read("storage.cfg");
+    if (!storages && state.has_daemon())
+        return refuse_unknown_storages(arguments, storages.error());
     Plan plan = plan_leave(state, peer, storages.value_or(""));
     remember_contact(contact_file, peer.host, plan);
     return run_plan(arguments, environment, state, std::move(plan), endpoint->get());
@@ -68,6 +77,8 @@ int run_cluster_clean(const Arguments& arguments, Environment& environment) {
     if (!alone) return refuse(arguments, alone.error().detail, kFailed);
     const ClusterState state = inspect_cluster(environment);
     const auto storages = environment.local().tree().read("storage.cfg");
+    if (!storages && state.has_daemon())
+        return refuse_unknown_storages(arguments, storages.error());
     return run_plan(arguments, environment, state, plan_clean(state, storages.value_or("")));
 }
 

@@ -96,7 +96,12 @@ public:
                sigismember(&pending, SIGHUP) == 1;
     }
     void report(const std::string& line) override {
-        if (arguments_.json) return;
+        if (arguments_.json) {
+            // These report a part of the change that failed although the command succeeds.
+            if (line.starts_with("Warning: "))
+                std::fprintf(stderr, "%s\n", printable(line).c_str());
+            return;
+        }
         print_line(line);
         std::fflush(stdout);
     }

@@ -13,7 +13,7 @@ namespace cfsgate::clients {
 /// Where the members' SSH host keys are read from; see member_ssh.h.
 enum class HostKeySource : std::uint8_t { Daemon, AtBoot };
 
-/// Borrows `arguments`. With --json, it reports no progress.
+/// Borrows `arguments`. With --json, it reports only warnings, on stderr.
 std::unique_ptr<Environment> make_system_environment(const Arguments& arguments,
                                                      HostKeySource source = HostKeySource::Daemon);
 

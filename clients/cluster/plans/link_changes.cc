@@ -20,8 +20,10 @@ public:
         plan_.done = std::move(done);
         plan_.problems = problems_of_change(state);
         if (!may_go_on()) return;
-        const std::string transport =
-            parse_corosync_conf(text())->section("totem").value("transport", "knet");
+        const std::string transport = parse_corosync_conf(text())
+                                          .value_or(ConfSection())
+                                          .section("totem")
+                                          .value("transport", "knet");
         if (transport != "knet") {
             plan_.problems.push_back({"", "cannot change links with the transport " + transport,
                                       "only the knet transport supports link changes"});
