@@ -17,7 +17,7 @@ add_library(cfsgate_clients STATIC
   cluster/commands/keygen.cc
   cluster/commands/leave.cc
   cluster/commands/link_changes.cc
-  cluster/commands/mend.cc
+  cluster/commands/repair_configuration.cc
   cluster/commands/mtunnel.cc
   cluster/commands/networks.cc
   cluster/commands/next_id.cc
@@ -105,7 +105,7 @@ add_library(cfsgate_clients STATIC
   cluster/plans/leave.cc
   cluster/plans/link_changes.cc
   cluster/plans/membership.cc
-  cluster/plans/mend.cc
+  cluster/plans/repair_configuration.cc
   cluster/plans/node_setup.cc
   cluster/plans/qdevice.cc
   cluster/plans/qdevice_suspension.cc

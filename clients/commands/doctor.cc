@@ -10,12 +10,12 @@
 #include <cstdio>
 #include <ctime>
 
-#include "clients/cluster/commands/mend.h"
 #include "clients/cluster/commands/options.h"
+#include "clients/cluster/commands/repair_configuration.h"
 #include "clients/cluster/formats/configuration.h"
 #include "clients/cluster/node/member_ssh.h"
 #include "clients/cluster/node/ssh_access.h"
-#include "clients/cluster/plans/mend.h"
+#include "clients/cluster/plans/repair_configuration.h"
 #include "clients/commands.h"
 #include "clients/control_client.h"
 #include "clients/corosync_settings.h"

@@ -22,7 +22,7 @@ struct DeviceReport {
     std::string node;
     std::string error;        ///< why nothing is known; empty: the rest is
     bool runs = false;        ///< corosync-qdevice
-    bool lacks_keys = false;  ///< for the witness: the node was installed anew
+    bool lacks_keys = false;  ///< for the QNetd server: the node was reinstalled
     DeviceState state;
 
     bool is_good() const { return error.empty() && runs && state && state->is_voting(); }

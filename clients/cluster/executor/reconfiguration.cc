@@ -182,15 +182,16 @@ Status run_procedure(Environment& environment, const ChangeConfiguration& change
     return {};
 }
 
-Status run_procedure(Environment& environment, const MendConfiguration& mend) {
+Status run_procedure(Environment& environment, const RepairConfiguration& repair) {
     const auto lock = CFSGATE_TRY(environment.lock_cluster(kConfigurationLock));
     const std::string current = CFSGATE_TRY(environment.local().tree().read("corosync.conf"));
-    if (current != mend.wrong) {
+    if (current != repair.wrong) {
         return fail(Errno::Busy, "another command has changed /etc/pve/corosync.conf");
     }
-    const std::uint64_t newest = std::max(version_in(current), version_in(mend.text));
+    const std::uint64_t newest = std::max(version_in(current), version_in(repair.text));
     return run_procedure(
-        environment, ChangeConfiguration{CFSGATE_TRY(with_config_version(mend.text, newest + 1))});
+        environment,
+        ChangeConfiguration{CFSGATE_TRY(with_config_version(repair.text, newest + 1))});
 }
 
 Status run_procedure(Environment& environment, const RestoreConfiguration& restore) {

@@ -10,7 +10,7 @@
 namespace cfsgate::clients {
 
 Status run_procedure(Environment& environment, const ChangeConfiguration& change);
-Status run_procedure(Environment& environment, const MendConfiguration& mend);
+Status run_procedure(Environment& environment, const RepairConfiguration& repair);
 Status run_procedure(Environment& environment, const RestoreConfiguration& restore);
 Status run_procedure(Environment& environment, const AwaitLinks& await);
 Status run_procedure(Environment& environment, const AwaitRing& await);

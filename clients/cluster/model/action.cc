@@ -131,7 +131,9 @@ Phrase phrase(const SignNode& sign) { return "sign the certificate of " + sign.n
 Phrase phrase(const ChangeConfiguration& change) {
     return "apply " + corosync_conf_version(change.text) + " on all members";
 }
-Phrase phrase(const MendConfiguration&) { return "apply this node's corosync.conf on all members"; }
+Phrase phrase(const RepairConfiguration&) {
+    return "apply this node's corosync.conf on all members";
+}
 Phrase phrase(const RestoreConfiguration&) {
     return "restore the previous corosync.conf on all members";
 }

@@ -41,7 +41,7 @@ struct ChangeConfiguration {
     std::string text;
 };
 /// The same under the configuration lock. Fails unless the cluster file system still has `wrong`.
-struct MendConfiguration {
+struct RepairConfiguration {
     std::string wrong;
     std::string text;
 };
@@ -101,7 +101,7 @@ struct InstallGrantedKey {
 struct InstallGrantedConfiguration {};
 
 using Procedure =
-    std::variant<ChangeConfiguration, MendConfiguration, RestoreConfiguration, AwaitRing,
+    std::variant<ChangeConfiguration, RepairConfiguration, RestoreConfiguration, AwaitRing,
                  AwaitLinks, AwaitDevice, AwaitMember, IssueQDeviceCertificate,
                  CopyQDeviceCertificate, SaveQDevice, InstallSavedQDeviceCertificate, AddMember,
                  RemoveMember, GrantVotes, InstallGrantedKey, InstallGrantedConfiguration>;

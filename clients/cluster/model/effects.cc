@@ -38,7 +38,7 @@ struct Effect {
     void operator()(const StoreConfiguration& store) const { load(store.text); }
     void operator()(const DropConfiguration&) const { state.configuration.reset(); }
     void operator()(const ChangeConfiguration& change) const { load(change.text); }
-    void operator()(const MendConfiguration& mend) const { load(mend.text); }
+    void operator()(const RepairConfiguration& repair) const { load(repair.text); }
     void operator()(const RestoreConfiguration& restore) const { load(restore.text); }
 
     // Another command makes these changes, and makes none if the edit fails.

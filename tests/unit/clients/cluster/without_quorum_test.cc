@@ -6,11 +6,11 @@
 #include "clients/cluster/plans/forced_quorum.h"
 #include "clients/cluster/plans/link_changes.h"
 #include "clients/cluster/plans/membership.h"
-#include "clients/cluster/plans/mend.h"
 #include "clients/cluster/plans/qdevice.h"
 #include "clients/cluster/plans/rekey.h"
 #include "clients/cluster/plans/remove.h"
 #include "clients/cluster/plans/rename_node.h"
+#include "clients/cluster/plans/repair_configuration.h"
 #include "tests/unit/clients/cluster/hosts.h"
 #include "tests/unit/clients/recorded.h"
 
@@ -225,7 +225,7 @@ TEST(PlanMend, TakesTheNewestTextThatWorksWithAVersionAboveAll) {
     host.local.file = host.configuration = bad;
     const std::vector<SavedConfiguration> saved{
         {"file", bad, {"broken"}}, {"tree", bad, {"broken"}}, {"past", good, {}}};
-    const Plan plan = plan_mend(host, saved, {{"node2", "10.0.0.2"}});
+    const Plan plan = plan_repair(host, saved, {{"node2", "10.0.0.2"}});
     EXPECT_EQ(steps(plan),
               (Texts{"write /etc/corosync/corosync.conf", "check the corosync configuration",
                      "restart corosync", "write /etc/corosync/corosync.conf on node2",
@@ -234,13 +234,13 @@ TEST(PlanMend, TakesTheNewestTextThatWorksWithAVersionAboveAll) {
     EXPECT_EQ(config_version_of(plan.steps[0].action.as<WriteHostFile>()->content), 8U);
     EXPECT_EQ(plan.notes, (Texts{"skipped file: broken", "skipped tree: broken", "used past"}));
 
-    EXPECT_EQ(problems(plan_mend(host, {{"file", bad, {"broken"}}}, {})), Texts{"file: broken"});
+    EXPECT_EQ(problems(plan_repair(host, {{"file", bad, {"broken"}}}, {})), Texts{"file: broken"});
     host.in_sync = true;
-    EXPECT_TRUE(steps(plan_mend(host, saved, {})).empty());
+    EXPECT_TRUE(steps(plan_repair(host, saved, {})).empty());
     host.local.file = with_config_version(good, 8).value();
-    EXPECT_TRUE(steps(plan_mend(host, saved, {})).empty()) << "nobody runs with it";
+    EXPECT_TRUE(steps(plan_repair(host, saved, {})).empty()) << "nobody runs with it";
     facts_of(host).config_version = 8;
-    EXPECT_EQ(steps(plan_mend(host, saved, {})),
+    EXPECT_EQ(steps(plan_repair(host, saved, {})),
               Texts{"apply this node's corosync.conf on all members"})
         << "the call before was killed";
 }
@@ -253,27 +253,27 @@ TEST(PlanMend, ATreeThatWouldStopTheNextStartGetsTheFileThatRuns) {
     host.local.file = replaced(*host.configuration, "ring0_addr: 10.0.0.1", "ring0_addr: 10.9.0.1");
     std::vector<SavedConfiguration> saved{{"file", *host.local.file, {}},
                                           {"tree", *host.configuration, {}}};
-    const Plan other = plan_mend(host, saved, {});
+    const Plan other = plan_repair(host, saved, {});
     EXPECT_TRUE(steps(other).empty()) << "corosync starts with both: the administrator chooses";
     EXPECT_NE(other.done.find("differs from the one in /etc/pve"), std::string::npos);
     saved[1].faults = {"no interface has 10.0.0.1"};
-    const Plan plan = plan_mend(host, saved, {});
+    const Plan plan = plan_repair(host, saved, {});
     EXPECT_EQ(steps(plan), Texts{"apply this node's corosync.conf on all members"});
-    EXPECT_EQ(plan.steps[0].action.as<MendConfiguration>()->text, *host.local.file);
+    EXPECT_EQ(plan.steps[0].action.as<RepairConfiguration>()->text, *host.local.file);
     saved[0].text = without_member(*host.local.file, "node2").value();
-    EXPECT_TRUE(steps(plan_mend(host, saved, {})).empty()) << "it would drop a member";
+    EXPECT_TRUE(steps(plan_repair(host, saved, {})).empty()) << "it would drop a member";
 }
 
 TEST(PlanMend, AMemberIsReachedAtItsNewAddress) {
     const ClusterState host = alone_of_two();
     const std::vector<SavedConfiguration> saved{{"file", *host.local.file, {}}};
-    const Texts known = steps(plan_mend(host, saved, {{"node2", "10.9.0.2"}}));
+    const Texts known = steps(plan_repair(host, saved, {{"node2", "10.9.0.2"}}));
     ASSERT_EQ(known.size(), 5U);
     EXPECT_EQ(
-        plan_mend(host, saved, {{"node2", "10.9.0.2"}}).steps[3].action.target.addresses.at(0),
+        plan_repair(host, saved, {{"node2", "10.9.0.2"}}).steps[3].action.target.addresses.at(0),
         "10.9.0.2");
 
-    const Plan plan = plan_mend(host, saved, {{"node2", "10.9.0.2", "No route to host"}});
+    const Plan plan = plan_repair(host, saved, {{"node2", "10.9.0.2", "No route to host"}});
     EXPECT_EQ(steps(plan).size(), 3U);
     ASSERT_EQ(plan.warnings.size(), 1U);
     EXPECT_EQ(plan.warnings[0].find("cannot reach node2 over SSH at 10.9.0.2 (No route to host)"),
@@ -288,7 +288,7 @@ TEST(PlanMend, ATextWithOtherNodesIsNotTaken) {
     refuse_other_members(saved);
     EXPECT_EQ(saved[0].faults, Texts{"broken"});
     EXPECT_EQ(saved[2].faults, Texts{"its node list differs from that of version 2"});
-    EXPECT_TRUE(plan_mend(alone_of_two(), saved, {}).steps.empty());
+    EXPECT_TRUE(plan_repair(alone_of_two(), saved, {}).steps.empty());
 
     // A list that is itself the fault rules nothing out.
     saved = {{"file", replaced(both, "nodeid: 2", "nodeld: 2"), {"broken"}}, {"tree", both, {}}};
@@ -304,17 +304,17 @@ TEST(PlanMend, AMisspelledNameInTheLocalFileIsReplaced) {
                                           {"tree", good, {}}};
     host.in_sync = true;
     facts_of(host).config_version = 5;
-    EXPECT_EQ(plan_mend(host, saved, {}).steps.at(0).action.as<MendConfiguration>()->text,
+    EXPECT_EQ(plan_repair(host, saved, {}).steps.at(0).action.as<RepairConfiguration>()->text,
               with_config_version(good, 5).value());
     host.in_sync = false;
     refuse_other_members(saved);
-    EXPECT_EQ(plan_mend(host, saved, {}).steps.at(0).action.as<WriteHostFile>()->content,
+    EXPECT_EQ(plan_repair(host, saved, {}).steps.at(0).action.as<WriteHostFile>()->content,
               with_config_version(good, 6).value());
 }
 
 TEST(PlanMend, AGoodFileIsLeftAsItIs) {
     const ClusterState host = alone_of_two();
-    EXPECT_EQ(steps(plan_mend(host, {{"file", *host.local.file, {}}}, {})),
+    EXPECT_EQ(steps(plan_repair(host, {{"file", *host.local.file, {}}}, {})),
               (Texts{"check the corosync configuration", "restart corosync",
                      "wait until this node has quorum and is in sync"}));
 }

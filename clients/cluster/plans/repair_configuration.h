@@ -36,7 +36,7 @@ struct SilentMember {
 };
 /// Starts corosync with the first text that has no faults, and gives that to all members. `saved`: corosync's own
 /// file comes first, then the tree's.
-Plan plan_mend(const ClusterState& state, const std::vector<SavedConfiguration>& saved,
-               const std::vector<SilentMember>& silent);
+Plan plan_repair(const ClusterState& state, const std::vector<SavedConfiguration>& saved,
+                 const std::vector<SilentMember>& silent);
 
 }  // namespace cfsgate::clients

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "clients/cluster/commands/mend.h"
+#include "clients/cluster/commands/repair_configuration.h"
 
 #include <algorithm>
 #include <cstddef>
@@ -9,7 +9,7 @@
 #include "clients/cluster/commands/run.h"
 #include "clients/cluster/executor/inspection.h"
 #include "clients/cluster/formats/reload_rules.h"
-#include "clients/cluster/plans/mend.h"
+#include "clients/cluster/plans/repair_configuration.h"
 #include "store/base/default_paths.h"
 
 namespace cfsgate::clients {
@@ -67,7 +67,7 @@ int run_doctor_fix(const Arguments& arguments, Environment& environment) {
             silent = silent_members(environment, good->text, state);
         }
     }
-    return run_plan(arguments, environment, state, plan_mend(state, saved, silent));
+    return run_plan(arguments, environment, state, plan_repair(state, saved, silent));
 }
 
 int mend_configuration(const Arguments& arguments) {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "clients/cluster/plans/mend.h"
+#include "clients/cluster/plans/repair_configuration.h"
 
 #include <algorithm>
 #include <cstdint>
@@ -94,13 +94,13 @@ std::vector<Step> steps_to_finish_mending(const ClusterState& state,
         // corosync also finds its node by address, so it may be running with that file.
         const auto text = with_config_version(*state.configuration, newest_version(state, saved));
         if (!text) return {};
-        return {{MendConfiguration{*state.configuration, *text}, {}, true}};
+        return {{RepairConfiguration{*state.configuration, *text}, {}, true}};
     }
     const std::uint64_t own = config_version_of(*state.local.file).value_or(0);
     const bool is_ahead = own > config_version_of(*state.configuration).value_or(0);
     if (own != state.own_facts().config_version || (!is_ahead && !is_better_than_tree(saved)))
         return {};
-    return {{MendConfiguration{*state.configuration, *state.local.file}, {}, true}};
+    return {{RepairConfiguration{*state.configuration, *state.local.file}, {}, true}};
 }
 
 Plan plan_while_it_runs(const ClusterState& state, const std::vector<SavedConfiguration>& saved) {
@@ -186,8 +186,8 @@ void refuse_other_members(std::vector<SavedConfiguration>& saved) {
     }
 }
 
-Plan plan_mend(const ClusterState& state, const std::vector<SavedConfiguration>& saved,
-               const std::vector<SilentMember>& silent) {
+Plan plan_repair(const ClusterState& state, const std::vector<SavedConfiguration>& saved,
+                 const std::vector<SilentMember>& silent) {
     if (state.in_sync) return plan_while_it_runs(state, saved);
     Plan plan;
     plan.done = kMended;
@@ -231,7 +231,7 @@ Plan plan_mend(const ClusterState& state, const std::vector<SavedConfiguration>&
     plan.warnings = warnings_of(silent);
     plan.steps.push_back({AwaitMember{}, {}, true});
     if (state.configuration && *state.configuration != text) {
-        plan.steps.push_back({MendConfiguration{*state.configuration, text}, {}, true});
+        plan.steps.push_back({RepairConfiguration{*state.configuration, text}, {}, true});
     }
     return plan;
 }
