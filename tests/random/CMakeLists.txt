@@ -31,5 +31,10 @@ function(cfsgate_random name)
 endfunction()
 cfsgate_random(store --sequences 30)
 cfsgate_random(admin --admin --sequences 100)
-file(GLOB regressions CONFIGURE_DEPENDS regressions/*.txt)
+set(regressions
+  leftover_edits.txt
+  leftover_wal.txt
+  refusal_with_leftovers.txt
+  restore_after_failed_record.txt)
+list(TRANSFORM regressions PREPEND ${CMAKE_CURRENT_SOURCE_DIR}/regressions/)
 cfsgate_random(regressions --as-it-is ${regressions})
