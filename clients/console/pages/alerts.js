@@ -167,6 +167,12 @@ const rules = [
     },
   },
   {
+    name: "CfsgateDataSetAside",
+    severity: "warning",
+    hold: 30,
+    find: (now) => when(now.value("cfsgate_notices") > 0),
+  },
+  {
     name: "CfsgateClockWrong",
     severity: "warning",
     hold: MINUTE,

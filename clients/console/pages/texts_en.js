@@ -232,6 +232,8 @@ export default {
   "alert.CfsgateCertificateEnds.do": "Run cfsgate cluster updatecerts; replace a custom certificate manually",
   "alert.CfsgateBackupOld": "The last successful backup of {node} is {duration} old",
   "alert.CfsgateBackupOld.do": "Run journalctl -u cfsgate-backup for the cause",
+  "alert.CfsgateDataSetAside": "{node} replaced or set aside data",
+  "alert.CfsgateDataSetAside.do": "Run cfsgate status for the details, then cfsgate acknowledge",
   "alert.CfsgateClockWrong": "Clock skew of {duration} between {node} and this browser",
   "alert.CfsgateClockWrong.do":
     "Check chronyc sources; clock skew makes nodes reject each other's tickets and certificates",

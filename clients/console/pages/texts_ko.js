@@ -239,6 +239,8 @@ export default {
     "cfsgate cluster updatecerts를 실행하십시오. 사용자 지정 인증서는 직접 교체하십시오",
   "alert.CfsgateBackupOld": "{node}의 마지막 백업 성공 후 {duration} 지났습니다",
   "alert.CfsgateBackupOld.do": "journalctl -u cfsgate-backup으로 원인을 확인하십시오",
+  "alert.CfsgateDataSetAside": "{node}에서 데이터가 교체되었거나 별도로 보관되었습니다",
+  "alert.CfsgateDataSetAside.do": "cfsgate status로 자세한 내용을 확인한 후 cfsgate acknowledge를 실행하십시오",
   "alert.CfsgateClockWrong": "{node}와(과) 이 브라우저의 시각이 {duration} 차이 납니다",
   "alert.CfsgateClockWrong.do": "chronyc sources를 확인하십시오. 시각이 다르면 다른 노드의 티켓과 인증서가 거부됩니다",
   "alert.CfsgateInternalError": "{node}의 데몬에서 내부 오류가 발생했으나 계속 동작 중입니다",
