@@ -2,7 +2,7 @@
 // The edits at or below a path, as `cfsgate history` lists them.
 import { ask } from "/api.js";
 import { make, table } from "/dom.js";
-import { changesAt, differences, restore, whoText } from "/past.js";
+import { askWho, changesAt, differences, restore, whoText } from "/past.js";
 import { t, timeText } from "/texts.js";
 
 const EDITS = 50;
@@ -39,8 +39,28 @@ function editRow(edit, isNewest, view) {
   ];
 }
 
-export async function editsAt(path, view) {
-  const { edits, gaps } = await ask({ command: "history", path, count: EDITS });
+// The daemon answers one such request at a time. More of them would only take the browser's connections.
+let lastRequest = Promise.resolve();
+
+function askEdits(path, view) {
+  const request = lastRequest.then(() =>
+    view.isOpen() ? ask({ command: "history", path, count: EDITS }) : { edits: [], gaps: [] },
+  );
+  lastRequest = Promise.allSettled([request]);
+  return request;
+}
+
+// Each node knows only the authors of the changes that were made on it.
+async function withAuthors(path, edits) {
+  const { records } = await askWho(path);
+  const authors = new Map(records.map((record) => [record.sequence, record.by]));
+  return edits.map((edit) => ({ ...edit, by: edit.by ?? authors.get(edit.sequence) }));
+}
+
+export const editsAt = async (path, view) => editList(path, await askEdits(path, view), view);
+
+function editList(path, { edits, gaps }, view) {
+  const fetchAuthors = async () => editList(path, { edits: await withAuthors(path, edits), gaps }, view);
   const isNewest = (edit) => edits.find((one) => one.path === edit.path) === edit;
   const compare = (one, other) => view.show(() => differences(path, one, other));
   return [
@@ -52,6 +72,9 @@ export async function editsAt(path, view) {
           edits.map((edit) => editRow(edit, isNewest(edit), view)),
           { class: "changes" },
         ),
+    edits.some((edit) => !edit.by && !edit.transferred) &&
+      make("button", { onclick: () => view.show(fetchAuthors) }, t("past.ask_who")),
+    " ",
     make("button", { onclick: () => view.show(() => changesAt(path, view.go, compare)) }, t("edit.records")),
   ];
 }

@@ -36,7 +36,7 @@ function changeText(record) {
 }
 
 // Each node knows who made the changes that came in on it. The others are asked by ssh.
-const askWho = (path) =>
+export const askWho = (path) =>
   runForJson({ command: "log", operands: [path || "/"], options: { count: String(RECORDS), who: true } });
 
 // The newest changes at or below a path. `go(position)` shows the tree as it was.

@@ -187,7 +187,8 @@ export function openTree(root, query) {
     details.scrollIntoView({ block: "nearest" });
   };
   const compare = (one, other) => showDetails(() => differences(path, one, other));
-  const edits = () => editsAt(path, { go: (then) => go({ path, at: then }), show: showDetails });
+  const view = { go: (then) => go({ path, at: then }), show: showDetails, isOpen: () => details.isConnected };
+  const edits = () => editsAt(path, view);
   const actions = make(
     "p",
     { class: "bar" },
