@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "store/change/record.h"
+#include "store/files/disk_space.h"
 #include "store/files/file_io.h"
 #include "store/files/journal_reader.h"
 #include "store/files/layout.h"
@@ -16,6 +17,7 @@ namespace {
 
 /// Saves expire a file at a time, so a file covers this fraction of either limit.
 constexpr std::uint64_t kSavesFilesPerLimit = 30;
+constexpr std::uint64_t kSavesFreeBytesMin = 64ULL << 20;
 constexpr std::size_t kRecordHeadBytes = 32;
 
 /// 0 if the segment has no record yet.
@@ -58,6 +60,9 @@ bool LiveSaves::condense(Sequence upto) {
     condensing.file_seconds = options_.journal_keep_seconds / std::int64_t{kSavesFilesPerLimit};
     condensing.file_bytes =
         std::min(condensing.file_bytes, options_.journal_keep_bytes / kSavesFilesPerLimit);
+    if (const auto space = disk_space(options_.directory)) {
+        condensing.free_bytes_min = std::min(space->capacity / 2, kSavesFreeBytesMin);
+    }
     const Status done = condense_history(state_.source(), upto, condensing);
     const MutexLock lock(mutex_);
     const bool failed_before = reach_.failure.has_value();

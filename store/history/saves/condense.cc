@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "store/files/disk_space.h"
 #include "store/files/file_io.h"
 #include "store/files/layout.h"
 
@@ -42,6 +43,12 @@ public:
 
     Status write(const HistoryPoint& end) {
         if (end.sequence == header_.end.sequence) return {};
+        const auto space = disk_space(source_.directory);
+        if (space && space->available < options_.free_bytes_min) {
+            return fail(Errno::NoSpace, source_.directory + ": less than " +
+                                            std::to_string(options_.free_bytes_min >> 10U) +
+                                            " KiB is free");
+        }
         header_.end = end;
         if (header_.start.time == 0)
             header_.start.time = saves_.empty() ? end.time : saves_.front().stamp.time;

@@ -18,6 +18,9 @@ struct CondenseOptions {
     /// The newest file is extended until it is this old or holds this much, uncompressed.
     std::int64_t file_seconds = 24LL * 3600;
     std::uint64_t file_bytes = 8ULL << 20;
+    /// With less free space, condensing stops with NoSpace. The journal grows meanwhile and cannot
+    /// expire, and new changes matter more than old ones.
+    std::uint64_t free_bytes_min = 0;
 };
 
 /// A tracker at the end of the saves. If that state is lost, at the oldest later one.
