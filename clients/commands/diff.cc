@@ -9,7 +9,6 @@
 #include "clients/commands.h"
 #include "clients/control_client.h"
 #include "clients/history/edit_text.h"
-#include "clients/history/pager.h"
 #include "clients/history/position.h"
 #include "clients/text/json_fields.h"
 #include "clients/text/output.h"
@@ -29,7 +28,7 @@ constexpr Option kNames{.name = "names",
 
 void print_patch(const std::string& patch) {
     const std::string text =
-        ::isatty(STDOUT_FILENO) != 0 ? patch_for_terminal(patch, wants_color()) : patch;
+        ::isatty(STDOUT_FILENO) != 0 ? patch_for_terminal(patch, false) : patch;
     std::fwrite(text.data(), 1, text.size(), stdout);
 }
 

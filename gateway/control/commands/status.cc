@@ -24,7 +24,7 @@ Result<json> answer_status(ControlContext& context, const requests::Status& requ
                            const std::stop_token&) {
     json status = CFSGATE_TRY(context.status(request.checksum));
     std::optional<responses::Restore> restore;
-    if (const RestoreProgress& progress = context.restore; progress.ever) {
+    if (const RestoreProgress& progress = context.restore; progress.ever || progress.running) {
         restore = {.running = progress.running, .done = progress.done, .total = progress.total};
     }
     status[responses::Status::kRestore] = responses::encode(restore);
