@@ -708,6 +708,13 @@ void Run::check_past(const std::string& position, const Point& point) {
         if (was == point.tree.end() || !lives_[found.tree[path].inode].purged) continue;
         found.tree[path].crc = was->second.crc;
     }
+    if (position.starts_with("before-restore-")) {
+        // A restore saves this snapshot while it holds its locks.
+        std::erase_if(found.tree, [&](const auto& one) {
+            return one.first.starts_with("priv/lock/") && one.second.directory &&
+                   !point.tree.contains(one.first);
+        });
+    }
     const std::string wrong = difference(point.tree, found.tree);
     if (!wrong.empty()) throw Broken("history matches the model", "at " + position + " " + wrong);
 }

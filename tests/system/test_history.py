@@ -198,7 +198,7 @@ def test_show_and_diff(daemon):
 
     for words, code in [(["show", "etc/a.cfg"], 2), (["show", "etc/a.cfg@99999"], 1),
                         (["show", "etc/a.cfg@#99999"], 1), (["show", "etc/a.cfg@nothing"], 1),
-                        (["show", "etc/none@" + str(then)], 1), (["diff", "etc/a.cfg"], 2),
+                        (["show", "etc/none@" + str(then)], 1), (["diff", "--names", "etc"], 2),
                         (["diff", "etc/none@" + str(then)], 1), (["show", "etc/a.cfg@1"], 1)]:
         done = ask(daemon, *words, check=False)
         assert done.returncode == code, (words, done.stderr)
@@ -436,7 +436,7 @@ def test_snapshots(daemon):
     daemon.start()
 
 
-def test_the_past_is_cut_off_at_a_snapshot():
+def test_the_journal_is_cut_off_at_a_snapshot():
     with cfs.Daemon(arguments=["--history-mib", "1"]) as daemon:
         cfs.write(daemon.path("f"), b"first")
         first = version(daemon)
@@ -449,9 +449,9 @@ def test_the_past_is_cut_off_at_a_snapshot():
             ask(daemon, "snapshot")
         assert len(glob.glob(f"{daemon.state}/journal.*")) <= 3
         assert ask(daemon, "show", f"f@{seen[2]}").stdout == "2"
-        for old in [first, *seen[:2]]:
-            done = ask(daemon, "show", f"f@{old}", check=False)
-            assert done.returncode == 1 and "history" in done.stderr
+        assert min(record["version"] for record in log(daemon, "-n", "1000")) > seen[1]
+        for old, content in zip([first, *seen], ["first", "0", "1"]):
+            assert ask(daemon, "show", f"f@{old}").stdout == content
         ask(daemon, "snapshot", "create", "kept")
         for i in range(3):
             cfs.write(daemon.path("f"), b"later" + str(i).encode())

@@ -64,7 +64,8 @@ def test_a_start_that_would_succeed_changes_nothing(daemon):
     daemon.wait_for_checkpoint()
     before = files_of(daemon.state, daemon.run)
     done = check_start(daemon)
-    assert (done.returncode, done.stdout, done.stderr) == (0, f"startup check passed for {daemon.mount}\n", "")
+    said = f"startup check passed for {daemon.mount}\ndecision: serve: serve the store in {daemon.state}\n"
+    assert (done.returncode, done.stdout, done.stderr) == (0, said, "")
     assert files_of(daemon.state, daemon.run) == before
 
 

@@ -255,8 +255,8 @@ def test_a_restore_waits_for_the_lock_of_the_file(daemon):
     save(daemon, "storage.cfg", "bad\n")
     os.mkdir(daemon.path("priv/lock/file-storage_cfg"))
     with subprocess.Popen(command(daemon, "restore", "storage.cfg@good")) as restore:
-        cfs.wait_for(lambda: "another restore" in daemon.client(
-            "restore", "firewall@good", check=False).stderr.decode(), "the restore waits", 30, 0.2)
+        cfs.wait_for(lambda: daemon.request("status")["restore"], "the restore waits", 30, 0.1)
+        assert text(daemon, "storage.cfg") == "bad\n"
         save(daemon, "storage.cfg", "bad, and saved under the lock\n")
         os.rmdir(daemon.path("priv/lock/file-storage_cfg"))
         assert restore.wait(60) == 0
@@ -274,7 +274,7 @@ def test_a_restore_takes_the_lock_of_a_local_guest(daemon, tmp_path):
         undo = ["unshare", "--mount", "sh", "-c", 'mount --bind "$0" /var/lock && exec "$@"',
                 tmp_path, *command(daemon, "undo", GUEST)]
         refused = cfs.run(*undo, timeout=60)
-        assert refused.returncode == 1 and b"cannot lock guest 100" in refused.stderr
+        assert refused.returncode == 1 and "cannot lock guest 100" in refused.stderr
     cfs.run(*undo, check=True)
     assert text(daemon, GUEST) == "cores: 1\n"
 

@@ -49,7 +49,10 @@ def _parses(node, command, options):
     if command.startswith("scripts/"):
         # The script builds in the repository if an option takes the first one as its value.
         words.append("--help")
-    return node.exec(*command_line(command), *words).returncode == 0
+    done = node.exec(*command_line(command), *words)
+    # `history` takes any other word for a path, and then prints its own help.
+    return done.returncode == 0 and (not command.startswith("cfsgate history ")
+                                     or command in done.stdout)
 
 
 def _accepted_together(node, command, options):
