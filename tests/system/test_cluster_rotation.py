@@ -57,16 +57,17 @@ def test_many_writers_share_the_marker(ring):
     def writer(number):
         for count in range(50):
             write(ring[1], f"w-{number}-{count}", b"x")
-    before = rotations(ring)
-    children = cfs.Children()
-    for number in range(8):
-        children.start(writer, number)
-    try:
-        children.results(60)
-    finally:
-        children.kill()
-    # At most one for each file. On an idle machine they hardly meet; that they share one is in rotation_gate_test.cc.
-    assert 50 <= rotations(ring) - before <= 400
+    with ring.quiet():
+        before = rotations(ring)
+        children = cfs.Children()
+        for number in range(8):
+            children.start(writer, number)
+        try:
+            children.results(60)
+        finally:
+            children.kill()
+        # At most one for each file. On an idle machine they hardly meet; that they share one is in rotation_gate_test.cc.
+        assert 50 <= rotations(ring) - before <= 400
     sync(ring[3])
     assert len([name for name in os.listdir(ring[3].tree) if name.startswith("w-")]) == 400
     check_equal(ring)
