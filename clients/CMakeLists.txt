@@ -47,6 +47,7 @@ add_library(cfsgate_clients STATIC
   cluster/executor/system_environment.cc
   cluster/formats/certificates.cc
   cluster/formats/cluster_facts.cc
+  cluster/formats/program_messages.cc
   cluster/formats/configuration.cc
   cluster/formats/corosync_lint.cc
   cluster/formats/corosync_output.cc

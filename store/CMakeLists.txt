@@ -135,6 +135,7 @@ add_library(cfsgate_store STATIC
   store.cc
   tree/change_counters.cc
   tree/digest_cache.cc
+  tree/file_text.cc
   tree/guests.cc
   tree/lock_leases.cc
   tree/scan.cc

@@ -476,4 +476,14 @@ Result<PurgeReport> StoreImpl::purge_history(const std::string& path) {
     return report;
 }
 
+Result<std::string> snapshot_with_free_name(Past& past, const std::string& base) {
+    std::string name = base;
+    for (int i = 2;; ++i) {
+        const Status created = past.create_snapshot(name);
+        if (created) return name;
+        if (created.error().code != Errno::Exists) return tl::unexpected(created.error());
+        name = base + "-" + std::to_string(i);
+    }
+}
+
 }  // namespace cfsgate::store

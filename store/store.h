@@ -109,6 +109,9 @@ public:
     virtual const IgnoredPaths& ignored() const = 0;
 };
 
+/// Saves the current state as the snapshot `base`, or `base`-2 and so on. Returns the name.
+Result<std::string> snapshot_with_free_name(Past& past, const std::string& base);
+
 class Store {
 public:
     /// Opens the store in `options.directory`, or makes a new one there. The caller holds the

@@ -10,6 +10,7 @@
 
 #include "store/model/path.h"
 #include "store/model/path_class.h"
+#include "store/tree/file_text.h"
 
 namespace cfsgate::store {
 namespace {
@@ -21,15 +22,6 @@ constexpr const char* kPreviousTicketKey = "authkey.pub.old";
 
 bool is_signed_by_authority(const KeyGroup& group) {
     return !group.empty() && group.front().ends_with("/pve-ssl.key");
-}
-
-/// None if there is no file at `path`.
-Result<std::optional<std::string>> file_in(const ReadView& view, const std::string& path) {
-    const auto number = view.resolve(path);
-    if (!number && number.error().code == Errno::NotFound) return std::optional<std::string>();
-    const Inode inode = CFSGATE_TRY(view.inode(CFSGATE_TRY(Result<InodeNumber>(number))));
-    if (inode.is_directory()) return std::optional<std::string>();
-    return std::optional<std::string>(CFSGATE_TRY(view.content(inode)));
 }
 
 std::set<std::string> rewritten_paths(const RestorePlan& plan) {
@@ -61,7 +53,7 @@ public:
         };
         RestorePlan plan = CFSGATE_TRY(plan_restore(now_, then_, request));
         for (const std::string& path : CFSGATE_TRY(partners_outside(plan))) {
-            if (!CFSGATE_TRY(file_in(then_, path))) continue;
+            if (!CFSGATE_TRY(file_text(then_, path))) continue;
             const RestorePlan more = CFSGATE_TRY(
                 plan_restore(now_, then_, {.path = path, .is_purged = request_.is_purged}));
             plan.operations.insert(plan.operations.end(), more.operations.begin(),
@@ -79,8 +71,8 @@ private:
         if (!is_ignored && (!is_file || classify_path(path) != PathClass::Credentials)) {
             return Reason();
         }
-        const auto is = CFSGATE_TRY(file_in(now_, path));
-        const auto was = CFSGATE_TRY(file_in(then_, path));
+        const auto is = CFSGATE_TRY(file_text(now_, path));
+        const auto was = CFSGATE_TRY(file_text(then_, path));
         const auto unless_same = [&](const char* why) { return Reason(is == was ? "" : why); };
         if (is_ignored) return unless_same(is_temporary_name(path) ? "" : "runtime state");
         if (path == kPreviousTicketKey) return unless_same("it is restored only by name");
@@ -95,8 +87,8 @@ private:
         KeyGroup group = key_files_of(path);
         if (is_signed_by_authority(group)) group.emplace_back(kAuthorityKey);
         for (const std::string& partner : group) {
-            const auto kept = CFSGATE_TRY(file_in(now_, partner));
-            if (!kept || kept == CFSGATE_TRY(file_in(then_, partner))) continue;
+            const auto kept = CFSGATE_TRY(file_text(now_, partner));
+            if (!kept || kept == CFSGATE_TRY(file_text(then_, partner))) continue;
             return Reason("it does not match the current " + partner +
                           "; --credentials restores both");
         }
@@ -119,9 +111,9 @@ private:
         for (const std::string& path : rewritten_paths(plan)) {
             for (std::string& partner : key_files_of(path)) partners.insert(std::move(partner));
         }
-        const auto is = CFSGATE_TRY(file_in(now_, kAuthorityKey));
+        const auto is = CFSGATE_TRY(file_text(now_, kAuthorityKey));
         const bool replaces_authority = partners.contains(kAuthorityKey) && is &&
-                                        is != CFSGATE_TRY(file_in(then_, kAuthorityKey));
+                                        is != CFSGATE_TRY(file_text(then_, kAuthorityKey));
         if (const auto nodes = then_.resolve("nodes"); nodes && replaces_authority) {
             CFSGATE_TRY(then_.headers(*nodes, kRootInode, [&](const Inode& node) {
                 if (!now_.resolve("nodes/" + node.name)) return true;

@@ -5,6 +5,7 @@
 #include <set>
 #include <utility>
 
+#include "store/base/config_file.h"
 #include "store/pve/firewall.h"
 #include "store/pve/guest_resources.h"
 #include "store/pve/ha_config.h"

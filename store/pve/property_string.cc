@@ -3,6 +3,7 @@
 
 #include <string>
 
+#include "store/base/config_file.h"
 #include "store/pve/text.h"
 
 namespace cfsgate::pve {
@@ -36,13 +37,6 @@ Result<PropertyString> parse_property_string(std::string_view text, std::string_
         parsed.items.push_back(item);
     }
     return parsed;
-}
-
-std::optional<bool> parse_boolean(std::string_view text) {
-    const std::string word = to_lower(text);
-    if (word == "1" || word == "on" || word == "yes" || word == "true") return true;
-    if (word == "0" || word == "off" || word == "no" || word == "false") return false;
-    return {};
 }
 
 }  // namespace cfsgate::pve

@@ -28,7 +28,4 @@ struct PropertyString {
 Result<PropertyString> parse_property_string(std::string_view text,
                                              std::string_view default_key = "");
 
-/// Accepts 1, on, yes and true and their opposites, in any case.
-std::optional<bool> parse_boolean(std::string_view text);
-
 }  // namespace cfsgate::pve

@@ -2,33 +2,29 @@
 #include "clients/cluster/executor/inspection.h"
 
 #include <cstddef>
+#include <cstdint>
 #include <string>
 #include <utility>
 
 #include "clients/cluster/executor/procedures.h"
+#include "clients/cluster/formats/cluster_facts.h"
 #include "clients/cluster/formats/lists.h"
 #include "clients/cluster/formats/saved_qdevice.h"
 #include "clients/host_names.h"
-#include "clients/text/json_fields.h"
 
 namespace cfsgate::clients {
 namespace {
 
 Health health_of(bool is_up) { return is_up ? Health::Up : Health::Down; }
 
-std::vector<std::string> vmids_in(const std::string& vmlist) {
-    std::vector<std::string> vmids;
-    const auto list = nlohmann::json::parse(vmlist, nullptr, false);
-    for (const auto& [id, guest] : field(list, {"ids"}).items()) vmids.push_back(id);
-    return vmids;
-}
-
 /// A daemon that is stopping can answer one request and fail the next.
 Status read_cluster_files(const TreeFiles& tree, const std::vector<std::string>& online,
                           ClusterState& state) {
     std::string configuration = CFSGATE_TRY(tree.read("corosync.conf"));
     if (!configuration.empty()) state.configuration = std::move(configuration);
-    state.guests = vmids_in(CFSGATE_TRY(tree.read_virtual(".vmlist")));
+    const std::string vmlist = CFSGATE_TRY(tree.read_virtual(".vmlist"));
+    for (const std::uint64_t vmid : vmids_in_vmlist(vmlist))
+        state.guests.push_back(std::to_string(vmid));
     if (!state.member) {
         for (const TreeFiles::Item& item : CFSGATE_TRY(tree.list(""))) {
             if (!item.is_directory) state.files.push_back(item.name);

@@ -2,8 +2,6 @@
 #include "clients/cluster/formats/cluster_facts.h"
 
 #include <algorithm>
-#include <cctype>
-#include <sstream>
 #include <string>
 
 #include "clients/cluster/formats/configuration.h"

@@ -3,11 +3,11 @@
 
 #include <ctime>
 #include <future>
-#include <sstream>
 #include <string_view>
 
 #include "clients/cluster/formats/cluster_facts.h"
 #include "clients/cluster/formats/lists.h"
+#include "clients/cluster/formats/program_messages.h"
 #include "clients/cluster/node/join_protocol.h"
 #include "clients/corosync_settings.h"
 #include "clients/status_client.h"
@@ -17,21 +17,6 @@
 
 namespace cfsgate::clients {
 namespace {
-
-/// A program's output as one line, for use inside another message.
-std::string as_single_line(const std::string& text) {
-    std::vector<std::string> parts;
-    std::istringstream lines(text);
-    for (std::string line; std::getline(lines >> std::ws, line);) {
-        line.erase(line.find_last_not_of(" \t\r") + 1);
-        for (const std::string_view prefix : {"cfsgate: ", "problem: "}) {
-            if (line.starts_with(prefix)) line.erase(0, prefix.size());
-        }
-        // It is true of the member's command only, not of the join.
-        if (line != "Nothing was changed.") parts.push_back(line);
-    }
-    return joined(parts, "; ");
-}
 
 std::vector<std::string> cfsgate_addnode(const NewMember& member) {
     std::vector<std::string> words{"cfsgate", "cluster", "addnode", member.name,
@@ -62,7 +47,7 @@ Result<ProgramOutput> CommandJoinEndpoint::run(const std::vector<std::string>& w
 Result<std::string> CommandJoinEndpoint::output(const std::vector<std::string>& words) const {
     ProgramOutput done = CFSGATE_TRY(run(words));
     if (done.code == 0) return std::move(done.output);
-    std::string cause = as_single_line(done.errors.empty() ? done.output : done.errors);
+    std::string cause = as_one_line(done.errors.empty() ? done.output : done.errors);
     if (cause.empty()) cause = words.front() + " exited with code " + std::to_string(done.code);
     return fail(Errno::InputOutput, name_ + " reports: " + cause);
 }
@@ -107,10 +92,10 @@ Result<JoinInfo> CommandJoinEndpoint::info() {
     shell_output_.clear();
     shell_output_ = CFSGATE_TRY(output({"true"}));
     JoinInfo info = CFSGATE_TRY(membership());
-    info.shell_output = as_single_line(shell_output_);
+    info.shell_output = as_one_line(shell_output_);
     if (info.shell_output.empty() && !shell_output_.empty()) info.shell_output = "a blank line";
     const std::string date = CFSGATE_TRY(output({"date", "+%s"}));
-    if (const auto time = parse_number<std::uint32_t>(as_single_line(date))) {
+    if (const auto time = parse_number<std::uint32_t>(as_one_line(date))) {
         info.clock_ahead = std::int64_t{*time} - std::time(nullptr);
     }
     if (info.software == MemberSoftware::None) return info;

@@ -8,6 +8,7 @@
 
 #include "clients/cluster/formats/corosync_output.h"
 #include "clients/cluster/formats/lists.h"
+#include "clients/cluster/formats/program_messages.h"
 #include "clients/cluster/formats/ssh_keys.h"
 #include "store/pve/hosts_file.h"
 #include "store/pve/text.h"
@@ -19,23 +20,6 @@ constexpr int kCorosyncRejects = 8;   // its exit code for an invalid configurat
 constexpr int kProgramMissing = 127;  // the exit code of a shell
 constexpr const char* kQnetdDatabase = "/etc/corosync/qnetd/nssdb";
 constexpr const char* kQDeviceCertutil = "corosync-qdevice-net-certutil";
-
-/// Joins the lines of a program's messages.
-std::string as_one_line(const std::string& text) {
-    std::string result;
-    std::istringstream lines(text);
-    for (std::string line; std::getline(lines >> std::ws, line);) {
-        line.erase(line.find_last_not_of(" \r\t") + 1);
-        for (const std::string_view prefix : {"cfsgate: ", "problem: "}) {
-            if (line.starts_with(prefix)) line.erase(0, prefix.size());
-        }
-        if (line == "Nothing was changed.") continue;
-        if (result.ends_with('.')) result.pop_back();
-        result += (result.empty() ? "" : "; ") + line;
-    }
-    if (result.ends_with('.')) result.pop_back();
-    return result;
-}
 
 std::string qdevice_file(const std::string& name) { return std::string(kDeviceKeys) + "/" + name; }
 

@@ -12,19 +12,12 @@
 #include "store/pve/guest_config.h"
 #include "store/pve/guest_resources.h"
 #include "store/pve/ha_config.h"
+#include "store/tree/file_text.h"
 
 namespace cfsgate::gateway::daemon {
 namespace {
 
-using FileText = std::optional<std::string>;
-
-Result<FileText> text_at(const store::ReadView& view, const std::string& path) {
-    const auto number = view.resolve(path);
-    if (!number && number.error().code == Errno::NotFound) return FileText();
-    const Inode inode = CFSGATE_TRY(view.inode(CFSGATE_TRY(Result<InodeNumber>(number))));
-    if (inode.is_directory()) return FileText();
-    return FileText(CFSGATE_TRY(view.content(inode)));
-}
+using store::FileText;
 
 /// The files that the operations touch, as they are afterwards.
 Result<std::map<std::string, FileText>> files_after(const store::ReadView& now,
@@ -38,7 +31,7 @@ Result<std::map<std::string, FileText>> files_after(const store::ReadView& now,
         } else if (const auto* removal = std::get_if<Delete>(&operation)) {
             files[removal->path].reset();
         } else if (const auto* rename = std::get_if<Rename>(&operation)) {
-            files[rename->target] = CFSGATE_TRY(text_at(now, rename->path));
+            files[rename->target] = CFSGATE_TRY(store::file_text(now, rename->path));
             files[rename->path].reset();
         }
     }
@@ -118,7 +111,7 @@ Result<std::vector<GuestChange>> guest_changes(
         if (!place) continue;
         const pve::Guest guest{std::to_string(place->vmid),
                                std::string(guest_directory(place->type)), ""};
-        const FileText before = CFSGATE_TRY(text_at(now, path));
+        const FileText before = CFSGATE_TRY(store::file_text(now, path));
         if (!before && !after) continue;
         auto& [is, will_be] = guests[place->vmid];
         if (before)
@@ -129,7 +122,8 @@ Result<std::vector<GuestChange>> guest_changes(
                 .guest.configuration = *after;
     }
 
-    const std::string managed = CFSGATE_TRY(text_at(now, pve::kHaResourcesFile)).value_or("");
+    const std::string managed =
+        CFSGATE_TRY(store::file_text(now, pve::kHaResourcesFile)).value_or("");
     std::vector<GuestChange> changes;
     for (const auto& [vmid, sides] : guests) {
         const PlacedGuest& placed = sides.first ? *sides.first : *sides.second;

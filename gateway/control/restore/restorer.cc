@@ -17,8 +17,6 @@
 namespace cfsgate::gateway::daemon {
 namespace {
 
-constexpr int kSnapshotNamesTried = 10;
-
 /// By pvestatd's last report, whose first field is the uptime.
 std::optional<bool> is_reported_running(const replication::Values& values, std::uint32_t vmid) {
     std::optional<bool> running;
@@ -158,19 +156,6 @@ private:
 
 }  // namespace
 
-Result<std::string> keep_present(store::Store& store, const std::string& prefix) {
-    const std::string base = prefix + time_suffix();
-    std::string name = base;
-    Status created = store.past().create_snapshot(name);
-    for (int i = 2; !created && created.error().code == Errno::Exists && i < kSnapshotNamesTried;
-         ++i) {
-        name = base + "-" + std::to_string(i);
-        created = store.past().create_snapshot(name);
-    }
-    CFSGATE_TRY(created);
-    return name;
-}
-
 Result<RestoreOutcome> restore_paths(ControlContext& context, const RestoreOrder& order,
                                      const std::stop_token& stop) {
     std::optional<RunningRestore> running;
@@ -187,7 +172,8 @@ Result<RestoreOutcome> restore_paths(ControlContext& context, const RestoreOrder
     context.restore.ever = true;
     CFSGATE_TRY(contain("restoring", [&]() -> Status {
         if (order.keeps_present && !operations.empty()) {
-            outcome.snapshot = CFSGATE_TRY(keep_present(context.store, "before-restore-"));
+            outcome.snapshot = CFSGATE_TRY(store::snapshot_with_free_name(
+                context.store.past(), "before-restore-" + time_suffix()));
         }
         return perform_restore(context, operations, locks, stop);
     }));

@@ -46,7 +46,4 @@ struct RestoreOutcome {
 Result<RestoreOutcome> restore_paths(ControlContext& context, const RestoreOrder& order,
                                      const std::stop_token& stop);
 
-/// Saves the current state as a snapshot named `prefix` and the time. Returns the name.
-Result<std::string> keep_present(store::Store& store, const std::string& prefix);
-
 }  // namespace cfsgate::gateway::daemon

@@ -5,6 +5,7 @@
 #include <ctime>
 #include <utility>
 
+#include "gateway/control/past.h"
 #include "gateway/control/restore/restorer.h"
 #include "replication/cluster_sequencer.h"
 #include "store/files/file_io.h"
@@ -85,7 +86,8 @@ Result<responses::Trial> Trial::begin(const std::vector<std::string>& paths,
         return fail(current.error().code,
                     "cannot start a trial: " + current.error().detail + "; see cfsgate status");
     }
-    record.snapshot = CFSGATE_TRY(keep_present(context_.store, "try-"));
+    record.snapshot =
+        CFSGATE_TRY(store::snapshot_with_free_name(context_.store.past(), "try-" + time_suffix()));
     record.deadline = seconds_since_1970() + seconds;
     const Status written =
         store::replace_file(context_.state_directory, store::kTrialFileName, encode_trial(record));

@@ -61,18 +61,6 @@ Status begin_new_file_system(const std::string& directory) {
     return store::write_state_file(directory, state);
 }
 
-/// Returns the snapshot's name, which no other has.
-Result<std::string> keep_as_snapshot(Store& store) {
-    const std::string first = "before-config-db-" + store::folder_time(std::time(nullptr));
-    std::string name = first;
-    for (int i = 2;; ++i) {
-        const Status made = store.past().create_snapshot(name);
-        if (made) return name;
-        if (made.error().code != Errno::Exists) return tl::unexpected(made.error());
-        name = first + "-" + std::to_string(i);
-    }
-}
-
 /// The same for every attempt to replace the same data, so a crash leaves one notice.
 std::string replacement_id(const std::string& directory, const std::string& position) {
     constexpr std::size_t kDigits = 8;
@@ -134,7 +122,8 @@ Result<std::unique_ptr<Store>> replace_tree(std::unique_ptr<Store> store,
 
     const Version old_version = CFSGATE_TRY(store->read())->head().version;
     const std::string position = std::to_string(store->journal_status().appended.value());
-    const std::string before = CFSGATE_TRY(keep_as_snapshot(*store));
+    const std::string before = CFSGATE_TRY(store::snapshot_with_free_name(
+        store->past(), "before-config-db-" + store::folder_time(std::time(nullptr))));
     CFSGATE_TRY(store::post_notice(options.directory,
                                    {.id = "state-" + replacement_id(options.directory, position),
                                     .kind = replacement.kind,
