@@ -26,7 +26,7 @@ bool starts_with_any(std::string_view name, const std::array<std::string_view, N
 bool holds_something(std::string_view name) {
     constexpr std::array<std::string_view, 4> kPrefixes{"journal.", "snapshot.", "lost.", "named."};
     return name == "state" || name == kPurgedFileName || name == kTreeFileName ||
-           starts_with_any(name, kPrefixes);
+           is_saves_file_name(name) || starts_with_any(name, kPrefixes);
 }
 
 bool is_segment_or_snapshot(const std::string& name) {
@@ -82,8 +82,7 @@ Result<std::vector<std::string>> history_files(const std::string& directory) {
 bool is_store_file(std::string_view name) {
     constexpr std::array<std::string_view, 3> kPrefixes{"tree.mdb", "spare.journal",
                                                         "new.snapshot."};
-    return holds_something(name) || name == kTrialFileName || is_saves_file_name(name) ||
-           starts_with_any(name, kPrefixes);
+    return holds_something(name) || name == kTrialFileName || starts_with_any(name, kPrefixes);
 }
 
 Result<std::vector<std::string>> store_files(const std::string& directory) {
