@@ -2,8 +2,10 @@
 #include "store/history/saves/edit_search.h"
 
 #include <algorithm>
+#include <cstdint>
 #include <deque>
 #include <iterator>
+#include <set>
 #include <utility>
 
 #include "store/files/file_io.h"
@@ -33,13 +35,14 @@ public:
     Result<FoundEdits> run() {
         const SaveLog log = CFSGATE_TRY(SaveLog::open(source_.files));
         const auto& parts = log.parts();
-        // An edit can continue in the next part, so the search starts one part later.
+        const std::int64_t horizon = latest_continuation(parts);
         std::size_t count = parts.size();
-        while (count > 1 && parts[count - 2].header.start.sequence >= query_.before) --count;
-        const bool needs_journal =
-            parts.empty() ||
-            (count == parts.size() && parts.back().header.start.sequence < query_.before);
-        if (needs_journal) CFSGATE_TRY(search_journal(log));
+        while (count > 0 && parts[count - 1].header.start.time > horizon &&
+               parts[count - 1].header.start.sequence >= query_.before) {
+            --count;
+        }
+        if (count == parts.size() && (parts.empty() || parts.back().header.end.time <= horizon))
+            CFSGATE_TRY(search_journal(log));
         for (; count > 0 && !done_; --count) {
             const SavesPart& part = parts[count - 1];
             if (reached_ && *reached_ != part.header.end.sequence) {
@@ -65,6 +68,26 @@ public:
     }
 
 private:
+    /// The time of the last save that can continue an edit in the requested range.
+    std::int64_t latest_continuation(const std::vector<SavesPart>& parts) const {
+        for (const SavesPart& part : parts) {
+            if (part.header.end.sequence >= query_.before)
+                return part.header.end.time + kEditSecondsMax;
+        }
+        return INT64_MAX;
+    }
+
+    /// Only a guest's edit continues after a pause, and its next save shows whether it does.
+    void keep_next_save_of_each_guest() {
+        std::set<std::string> seen;
+        std::vector<Save> kept;
+        for (Save& save : saves_) {
+            if (parse_guest_path(save.path) && seen.insert(save.path).second)
+                kept.push_back(std::move(save));
+        }
+        saves_ = std::move(kept);
+    }
+
     SaveFilter filter() const {
         return {.path =
                     [this](const std::string& path) {
@@ -118,9 +141,8 @@ private:
     /// `older` are the matching saves between `start` and those that were added before.
     void prepend(std::vector<Save> older, const HistoryPoint& start) {
         reached_ = start.sequence;
-        // Of the saves after the requested range, only the nearest can continue an edit in it.
-        if (!saves_.empty() && !older.empty() && older.back().sequence >= query_.before)
-            saves_.clear();
+        if (!older.empty() && older.back().sequence >= query_.before)
+            keep_next_save_of_each_guest();
         const bool changed = !older.empty();
         older.insert(older.end(), std::move_iterator(saves_.begin()),
                      std::move_iterator(saves_.end()));
