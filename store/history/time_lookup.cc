@@ -24,7 +24,11 @@ bool TimeLookup::is_plausible(std::uint32_t time) const {
 
 void TimeLookup::add(Sequence sequence, std::uint32_t time, Record record) {
     const bool is_change = record == Record::Change;
-    if (!is_plausible(time)) {
+    if (time_ >= now_) {
+        // Every record was written by now, whatever its timestamp says.
+        open_ = sequence;
+        gap_.reset();
+    } else if (!is_plausible(time)) {
         if (!open_ || passed_) return;
         if (is_change && !doubtful_) doubtful_ = open_;
         open_ = sequence;

@@ -108,17 +108,20 @@ TEST_F(HistoryReadTest, PositionsAreVersionsRecordsSnapshotsAndTimes) {
     EXPECT_EQ(past.tree_at(Sequence(99)).error().code, Errno::NotFound);
 }
 
-/// A clock that is ahead hides what was done after it; one that is behind hides nothing.
-TEST_F(HistoryReadTest, ATimeIsBeforeTheFirstRecordThatIsLater) {
+TEST_F(HistoryReadTest, ATimeThatTwoStatesMatchIsAmbiguous) {
     put("a", "1", 1000);
     put("b", "2", 5000);
     put("c", "3", 2000);
-    EXPECT_EQ(at(At{3000}), (Listing{{"a", "file 1 1000"}}));
+    EXPECT_EQ(at(At{1500}), (Listing{{"a", "file 1 1000"}}));
+    const auto ambiguous = history().locate(At{3000});
+    ASSERT_FALSE(ambiguous);
+    EXPECT_EQ(ambiguous.error().code, Errno::Invalid);
+    EXPECT_NE(ambiguous.error().detail.find("#2, #6"), std::string::npos);
     EXPECT_EQ(at(At{5000}), now());
 }
 
 TEST_F(HistoryReadTest, EveryStateComesBackFromSnapshotsAndJournal) {
-    begin_anew(4096, 6000, 20000);
+    begin_anew(4096, 6000, 40000);
     test::Prng prng(5);
     std::map<std::uint64_t, Listing> states;
     for (std::uint32_t i = 0; i < 400; ++i) {
