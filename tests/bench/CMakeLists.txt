@@ -20,5 +20,5 @@ target_link_libraries(empty_fuse PRIVATE cfsgate_corosync PkgConfig::FUSE3 Threa
 add_executable(store_start EXCLUDE_FROM_ALL store_start.cc)
 target_link_libraries(store_start PRIVATE cfsgate_store)
 
-add_executable(history_year EXCLUDE_FROM_ALL history_year.cc)
+add_executable(history_year history_year.cc)
 target_link_libraries(history_year PRIVATE cfsgate_store)

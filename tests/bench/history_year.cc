@@ -6,6 +6,7 @@
 #include <cstdlib>
 #include <map>
 #include <string>
+#include <type_traits>
 #include <vector>
 
 #include "store/base/numbers.h"
@@ -14,9 +15,8 @@
 #include "store/store.h"
 #include "tests/support/prng.h"
 
+namespace cfsgate {
 namespace {
-
-using namespace cfsgate;
 
 constexpr std::uint32_t kDaySeconds = 24 * 3600;
 constexpr std::uint32_t kNodes = 16;
@@ -35,12 +35,11 @@ constexpr const char* kUsage =
 
 template <class T>
 T need(Result<T> result) {
-    if (result) return std::move(*result);
-    std::fprintf(stderr, "history_year: %s\n", result.error().detail.c_str());
-    std::_Exit(1);
-}
-void need(const Status& status) {
-    need(status.map([] { return true; }));
+    if (!result) {
+        std::fprintf(stderr, "history_year: %s\n", result.error().detail.c_str());
+        std::_Exit(1);
+    }
+    if constexpr (!std::is_void_v<T>) return std::move(*result);
 }
 void require(bool holds, const std::string& what) {
     if (!holds) need(Status(fail(Errno::Corrupt, what)));
@@ -225,10 +224,7 @@ private:
     Sequence last_;
 };
 
-}  // namespace
-
-int main(int argc, char** argv) {
-    const std::vector<std::string> words(argv + 1, argv + argc);
+int run(const std::vector<std::string>& words) {
     std::array<std::uint32_t, 3> numbers{};
     for (std::size_t i = 0; i < numbers.size(); ++i) {
         const auto number = words.size() == 4 ? parse_number(words[i + 1]) : std::nullopt;
@@ -243,3 +239,8 @@ int main(int argc, char** argv) {
     for (std::uint32_t day = 0; day < days; ++day) cluster.run_day(thinning);
     return cluster.verify(words[0], history_days) > 0 ? 0 : 1;
 }
+
+}  // namespace
+}  // namespace cfsgate
+
+int main(int argc, char** argv) { return cfsgate::run({argv + 1, argv + argc}); }
