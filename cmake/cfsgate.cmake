@@ -23,6 +23,11 @@ if(CFSGATE_SANITIZE)
     -fno-sanitize-recover=all -fno-omit-frame-pointer)
   target_compile_definitions(cfsgate_options INTERFACE _GLIBCXX_ASSERTIONS)
   target_link_options(cfsgate_options INTERFACE -fsanitize=${CFSGATE_SANITIZE})
+  # These builds link about 50 large programs, for which GNU ld takes four times as long.
+  find_program(MOLD mold)
+  if(MOLD)
+    target_link_options(cfsgate_options INTERFACE -fuse-ld=mold)
+  endif()
   if(CMAKE_CXX_COMPILER_ID STREQUAL GNU)
     # std::atomic_thread_fence in a library header: not understood by the sanitizer.
     target_compile_options(cfsgate_options INTERFACE -Wno-tsan)

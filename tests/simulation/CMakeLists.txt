@@ -15,7 +15,8 @@ function(cfsgate_simulation name)
   set_tests_properties(simulation.${name} PROPERTIES
     TIMEOUT 5400 LABELS simulation RESOURCE_LOCK simulation COST 10000000)
 endfunction()
-cfsgate_simulation(short --histories 2000 --jobs 2)
+# tests/system/test_simulation.py runs more seeds in the long tier.
+cfsgate_simulation(short --histories 700)
 cfsgate_simulation(mixed --histories 300 --mixed)
 # Without --rotation some twenty are lost in these histories.
 cfsgate_simulation(rotation --histories 300 --rotation --lost-max 3)
