@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # Debian packages that the scripts need, and how they are installed. Sourced. Names that Debian 12 and
-# 13 both have: none with a version in it.
+# 13 both have.
 
 packages_to_build="cmake g++ libboost-dev libboost-program-options-dev libcmap-dev libcpg-dev
     libcurl4-openssl-dev libexpected-dev libfuse3-dev libisal-dev liblmdb-dev libmicrohttpd-dev libnfs-dev libquorum-dev
@@ -11,10 +11,10 @@ packages_to_run="fuse3 mount"
 packages_to_package="dpkg-dev file gzip python3"
 # The tests: their framework, the checks, and the tools whose behaviour on the mount they look at.
 packages_to_test="ansible-core btrfs-progs chromium chromium-driver clang-format corosync corosync-qdevice corosync-qnetd curl dropbear-bin e2fsprogs git
-    groff-base iproute2 libgmock-dev libgtest-dev libqb-dev mmdebstrap nano nfs-common openssh-client openssl procps prometheus
+    groff-base iproute2 libgmock-dev libgtest-dev libqb-dev mmdebstrap mold nano nfs-common openssh-client openssl procps prometheus
     python3 python3-pytest rrdtool rsync sqlite3 sudo systemd-container tzdata user-mode-linux util-linux vim"
 # scripts/lint; ESLint comes from npm.
-packages_to_lint="clang-tidy flake8 git mypy python3 shellcheck"
+packages_to_lint="clang-tidy-22 flake8 git mypy python3 shellcheck"
 # Only the tiers package and suites.
 packages_for_package_tier="lintian"
 packages_for_suites_tier="dbench stress-ng"

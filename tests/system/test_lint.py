@@ -17,11 +17,13 @@ private:
     int count_ CFSGATE_GUARDED_BY(mutex_) = 0;
 };
 """
+NULL_ACCESS = "int first(const int* list) { return list == nullptr ? *list : 0; }\n"
 # Name: content, and the finding.
 FAULTY = {
     "store/names.cc": ("int BadName() { return 0; }\n", "readability-identifier-naming"),
     "tests/names.h": ("#pragma once\nint BadName();\n", "readability-identifier-naming"),
     "store/counter.cc": (UNLOCKED_ACCESS, "thread-safety"),
+    "store/null.cc": (NULL_ACCESS, "clang-analyzer-core.NullDereference"),
     "tests/unused.py": ("import os\n", "F401"),
     "scripts/untyped": ("#!/usr/bin/env python3\ndef f(x):\n    return x\n", "no-untyped-def"),
     "scripts/unquoted": ("#!/bin/sh\nls $1\n", "SC2086"),
@@ -85,6 +87,14 @@ def test_files_of_a_batch_may_define_the_same_name(clone):
     assert done.returncode == 0, done.stdout + done.stderr
 
 
+def test_a_name_defined_twice_hides_no_finding_in_its_batch(clone):
+    for name in ("store/one.cc", "store/two.cc"):
+        clone.write(name, "int main() { return 0; }\n")
+    clone.write("store/null.cc", NULL_ACCESS)
+    done = clone.lint()
+    assert done.returncode == 1 and "store/null.cc:1:" in done.stdout, done.stdout + done.stderr
+
+
 def test_an_untracked_file_is_new(clone):
     clone.write("unused.py", "import os\n")
     assert "F401" in clone.lint().stdout
@@ -108,3 +118,11 @@ def test_older_files_are_exempt_also_when_moved(clone):
 def test_missing_history_is_an_error(clone):
     done = clone.lint("0123abc")
     assert done.returncode == 1 and "full history" in done.stderr
+
+
+@pytest.mark.long
+@pytest.mark.seconds(3600)
+def test_the_deep_analysis_has_no_findings():
+    done = cfs.run(f"{checkout.REPOSITORY}/scripts/lint", "--deep",
+                   "--build", cfs.build_directory(), timeout=3600)
+    assert done.returncode == 0, done.stdout + done.stderr
