@@ -65,8 +65,8 @@ Result<CurlLibrary> open_curl_library() {
 }
 
 Result<CurlLibrary> curl_library() {
-    static const Result<CurlLibrary> kLoaded = open_curl_library();
-    return kLoaded;
+    static const Result<CurlLibrary> loaded = open_curl_library();
+    return loaded;
 }
 
 /// Anything else could move the host name into another part of the URL.

@@ -30,7 +30,8 @@ bool wants_color() {
 
 Pager::Pager(bool allowed) {
     if (!allowed || !is_capable_terminal()) return;
-    pipe_ = ::popen(kPagerCommand, "we");  // NOLINT(cert-env33-c): $PAGER is a shell command
+    // NOLINTNEXTLINE(bugprone-command-processor): $PAGER is a shell command
+    pipe_ = ::popen(kPagerCommand, "we");
     if (pipe_ == nullptr) return;
     // Both keys belong to the pager, which must be able to restore the terminal.
     std::signal(SIGPIPE, SIG_IGN);

@@ -131,6 +131,7 @@ private:
     template <class Enum>
     static Enum from_identifier(std::string_view text) {
         for (unsigned number = 0;; ++number) {
+            // NOLINTNEXTLINE(clang-analyzer-optin.core.EnumCastOutOfRange): ends the search
             const auto value = static_cast<Enum>(number);
             if (identifier(value).empty()) return Enum::Unknown;
             if (identifier(value) == text) return value;

@@ -29,7 +29,7 @@ Status check_control_socket(const std::string& path) {
     path.copy(&address.sun_path[0], path.size());
     const UniqueFd probe(::socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
     if (!probe.valid()) return fail_posix(errno, "cannot probe " + path);
-    const auto* const peer = static_cast<const sockaddr*>(static_cast<const void*>(&address));
+    const auto* const peer = reinterpret_cast<const sockaddr*>(&address);
     if (::connect(probe.get(), peer, sizeof address) != 0 && errno != EAGAIN) return {};
     return fail(
         Errno::Busy,

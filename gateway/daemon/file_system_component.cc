@@ -60,6 +60,7 @@ responses::Files files_part(const FileSystemCounters& counters) {
 
 std::vector<responses::OperationCounts> operations_part(const FileSystemCounters& counters) {
     std::vector<responses::OperationCounts> operations;
+    operations.reserve(counters.operations.size());
     for (const OperationCount& count : counters.operations) {
         operations.push_back({.name = std::string(count.name),
                               .done = histogram_part(count.done),

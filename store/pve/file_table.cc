@@ -90,8 +90,8 @@ std::string_view text_of(const Files& files, std::string_view path) {
 }
 
 const std::vector<FileRule>& file_rules() {
-    static const std::vector<FileRule> kRules = make_file_rules();
-    return kRules;
+    static const std::vector<FileRule> rules = make_file_rules();
+    return rules;
 }
 
 const FileRule* find_file_rule(std::string_view path) {

@@ -231,7 +231,8 @@ private:
                 usable = check_same_storage(storage->second, other->second, content);
             }
             if (!usable) result_.conflicts.push_back(usable.error().detail);
-            if (!usable || name == kLocalStorage) continue;
+            // Only the local storage exists without a section.
+            if (!usable || section == nullptr || name == kLocalStorage) continue;
             if (other == cluster.end()) add_credentials(storage->second);
             text = append_section(text, with_property(*section, "nodes", node_));
         }

@@ -105,7 +105,9 @@ private:
         } else if (value.is_string()) {
             edited = edited_list(value.get<std::string>());
         }
-        if (edited != value && (edited.empty() || edited == "")) return false;
+        const bool is_empty =
+            edited.is_string() ? edited.get_ref<const std::string&>().empty() : edited.empty();
+        if (edited != value && is_empty) return false;
         value = std::move(edited);
         return true;
     }

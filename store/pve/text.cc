@@ -68,7 +68,8 @@ bool has_word(std::string_view text, std::string_view name) {
 }
 
 std::string line_label(std::string_view text, std::string_view part) {
-    return "line " + std::to_string(std::count(text.data(), part.data(), '\n') + 1);
+    const auto before = text.substr(0, static_cast<std::size_t>(part.data() - text.data()));
+    return "line " + std::to_string(std::ranges::count(before, '\n') + 1);
 }
 
 std::vector<std::string_view> split_list(std::string_view list) {
@@ -82,7 +83,8 @@ std::string without_items(std::string_view list,
     const char* previous_end = list.data();
     for (const std::string_view item : split_list(list)) {
         if (!matches(item)) {
-            if (!rest.empty()) rest.append(previous_end, item.data());
+            if (!rest.empty())
+                rest.append(previous_end, static_cast<std::size_t>(item.data() - previous_end));
             rest += item;
         }
         previous_end = item.data() + item.size();

@@ -32,9 +32,9 @@ concept Unmodeled = AnyOf<T, ReloadProxmoxApi, RestartProxmoxServices, RestartHa
 /// Key generation is slow, so two small keys take turns.
 std::string rsa_key_other_than(const std::string& current) {
     constexpr int kBits = 1024;
-    static const std::string kFirst = make_rsa_key(kBits).value();
-    static const std::string kSecond = make_rsa_key(kBits).value();
-    return current == kFirst ? kSecond : kFirst;
+    static const std::string first = make_rsa_key(kBits).value();
+    static const std::string second = make_rsa_key(kBits).value();
+    return current == first ? second : first;
 }
 
 /// The real tree actions, except for key generation.

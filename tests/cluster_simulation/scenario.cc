@@ -13,11 +13,11 @@ namespace {
 constexpr std::chrono::seconds kReactionTime{70};
 
 const std::map<std::string, FaultKind>& fault_kinds() {
-    static const std::map<std::string, FaultKind> kKinds{{"fail", FaultKind::FailBefore},
-                                                         {"fail-after", FaultKind::FailAfter},
-                                                         {"interrupt", FaultKind::Interrupt},
-                                                         {"kill", FaultKind::Kill}};
-    return kKinds;
+    static const std::map<std::string, FaultKind> kinds{{"fail", FaultKind::FailBefore},
+                                                        {"fail-after", FaultKind::FailAfter},
+                                                        {"interrupt", FaultKind::Interrupt},
+                                                        {"kill", FaultKind::Kill}};
+    return kinds;
 }
 
 bool has_started(const Outcome& outcome) { return outcome.says("[1/"); }

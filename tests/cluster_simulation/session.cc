@@ -63,7 +63,7 @@ struct Invocation {
 };
 
 Invocation parse_invocation(const std::string& line) {
-    static const std::map<std::string, ClusterCommand> kFunctions{
+    static const std::map<std::string, ClusterCommand> functions{
         {"cluster addnode", run_cluster_addnode},
         {"cluster catch-up", run_catch_up},
         {"cluster clean", run_cluster_clean},
@@ -91,7 +91,7 @@ Invocation parse_invocation(const std::string& line) {
         {"doctor", run_doctor_fix},
         {"guests recover", run_guests_take},
     };
-    for (const auto& [name, function] : kFunctions) {
+    for (const auto& [name, function] : functions) {
         if (line != name && !line.starts_with(name + " ")) continue;
         const Command* const command = find_command(name);
         if (command == nullptr) break;

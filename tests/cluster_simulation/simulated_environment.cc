@@ -92,8 +92,8 @@ public:
 
     /// A day ahead, because certificates are signed with the real time.
     Moment wall_time() override {
-        static const Moment kOrigin = std::time(nullptr) + 86'400;
-        return kOrigin + std::chrono::duration_cast<std::chrono::seconds>(world_.now).count();
+        static const Moment origin = std::time(nullptr) + 86'400;
+        return origin + std::chrono::duration_cast<std::chrono::seconds>(world_.now).count();
     }
 
     /// Oversleeps, to save polls: nothing in the model takes less than a second.

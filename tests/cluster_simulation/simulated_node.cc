@@ -148,6 +148,7 @@ private:
 Result<Host*> reach_host(const Process& process, const Target& target) {
     if (target.kind == Target::Kind::Local) return &process.host;
     std::vector<std::string> addresses;
+    addresses.reserve(target.addresses.size());
     for (const auto& [link, address] : target.addresses) addresses.push_back(address);
     if (addresses.empty()) addresses = resolve_on(process.host, target.name);
     for (Host& host : process.session.world.hosts) {

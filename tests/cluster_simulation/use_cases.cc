@@ -285,9 +285,9 @@ void add_identity_cases(const Shape& shape, std::vector<UseCase>& cases) {
 }  // namespace
 
 const RingConfig& cluster_config(const World& world) {
-    static const RingConfig kNoCluster;
+    static const RingConfig no_cluster;
     const RingConfig* const config = RingConfig::parse(world.hosts[0].tree.read("corosync.conf"));
-    return config == nullptr ? kNoCluster : *config;
+    return config == nullptr ? no_cluster : *config;
 }
 
 std::vector<UseCase> use_cases(const Shape& shape) {

@@ -167,7 +167,7 @@ std::string check_node_lines(const std::string& input) {
 }  // namespace
 
 std::string violated_pve_invariant(std::string_view format, const std::string& input) {
-    static const std::map<std::string_view, std::string (*)(const std::string&)> kChecks{
+    static const std::map<std::string_view, std::string (*)(const std::string&)> checks{
         {"ceph_config", check_ceph},
         {"datacenter", check_datacenter},
         {"firewall", check_firewall},
@@ -180,8 +180,8 @@ std::string violated_pve_invariant(std::string_view format, const std::string& i
         {"section_config", check_section_config},
         {"user_config", check_user_config},
         {"vzdump_cron", check_vzdump_cron}};
-    const auto check = kChecks.find(format);
-    return check == kChecks.end() ? "the format is known" : check->second(input);
+    const auto check = checks.find(format);
+    return check == checks.end() ? "the format is known" : check->second(input);
 }
 
 }  // namespace cfsgate::fuzz

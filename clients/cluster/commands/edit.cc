@@ -15,6 +15,7 @@
 #include "clients/text/diff.h"
 #include "clients/text/output.h"
 #include "store/base/files.h"
+#include "store/base/quoting.h"
 #include "store/model/limits.h"
 
 namespace cfsgate::clients {
@@ -25,9 +26,8 @@ constexpr Option kEdited{
 
 Result<std::string> edit_text(const std::string& text, const std::string& file) {
     CFSGATE_TRY(write_file_atomically(file, text, 0600, Flush::No));
-    const char* editor = std::getenv("VISUAL");
-    if (editor == nullptr) editor = std::getenv("EDITOR");
-    const std::string command = std::string(editor == nullptr ? "editor" : editor) + " " + file;
+    const std::string command = "${VISUAL:-${EDITOR:-editor}} " + shell_quote(file);
+    // NOLINTNEXTLINE(concurrency-mt-unsafe,bugprone-command-processor): $EDITOR is a shell command
     const int code = std::system(command.c_str());
     if (code != 0) {
         ::unlink(file.c_str());

@@ -249,7 +249,7 @@ std::vector<std::string> to_cfsgate_words(const PvecmCall& call) {
     };
     const bool has_link = std::ranges::any_of(
         call.options, [](const auto& option) { return option.first.starts_with("link"); });
-    static const std::set<std::string> kNotPassed{"apiversion", "network", "silent",
+    static const std::set<std::string> not_passed{"apiversion", "network", "silent",
                                                   "unmerge-known-hosts", "use_ssh"};
     for (const auto& [option, value] : call.options) {
         if (option == "force") {
@@ -258,7 +258,7 @@ std::vector<std::string> to_cfsgate_words(const PvecmCall& call) {
             if (call.is_set(option)) add({"--" + option});
         } else if (option == "new_node_ip") {
             if (!has_link) add({"--link0", value});
-        } else if (!kNotPassed.contains(option)) {
+        } else if (!not_passed.contains(option)) {
             add({"--" + option, value});
         }
     }

@@ -81,8 +81,8 @@ std::vector<PvecmCommand> make_pvecm_commands() {
 }  // namespace
 
 const std::vector<PvecmCommand>& pvecm_commands() {
-    static const std::vector<PvecmCommand> kCommands = make_pvecm_commands();
-    return kCommands;
+    static const std::vector<PvecmCommand> commands = make_pvecm_commands();
+    return commands;
 }
 
 std::string pvecm_synopsis(const PvecmCommand& command) {

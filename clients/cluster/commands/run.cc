@@ -13,6 +13,7 @@
 #include "clients/cluster/formats/lists.h"
 #include "clients/cluster/plans/checks.h"
 #include "clients/cluster/plans/steps.h"
+#include "clients/control_client.h"
 #include "clients/text/output.h"
 
 namespace cfsgate::clients {

@@ -140,6 +140,7 @@ Phrase phrase(const RestoreConfiguration&) {
 Phrase phrase(const AwaitRing&) { return "wait until all members use the new authkey"; }
 Phrase phrase(const AwaitLinks& await) {
     std::vector<Phrase> links;
+    links.reserve(await.links.size());
     for (const unsigned link : await.links) links.push_back(std::to_string(link));
     return Phrase("wait until all members are connected on ") +
            (links.size() == 1 ? "link " : "links ") + joined(links);

@@ -4,15 +4,15 @@
 namespace cfsgate::clients {
 
 const NodeState& ClusterState::node(const std::string& name) const {
-    static const NodeState kUnknown;
+    static const NodeState unknown;
     const auto found = nodes.find(name);
-    return found == nodes.end() ? kUnknown : found->second;
+    return found == nodes.end() ? unknown : found->second;
 }
 
 const NodeFacts& ClusterState::own_facts() const {
-    static const NodeFacts kNone;
+    static const NodeFacts none;
     const std::optional<NodeFacts>& facts = self().facts;
-    return facts ? *facts : kNone;
+    return facts ? *facts : none;
 }
 
 std::vector<ListedNode> ClusterState::members() const {

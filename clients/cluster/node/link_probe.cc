@@ -17,7 +17,7 @@ std::vector<Problem> probe_one_link(JoinEndpoint& endpoint, const std::string& m
     constexpr std::chrono::seconds kProbeDuration{1};
     /// Long enough for a member whose probe starts a few seconds later.
     constexpr std::chrono::seconds kResponderDuration{7};
-    const auto responder = std::async(std::launch::async, [&] {
+    [[maybe_unused]] const auto responder = std::async(std::launch::async, [&] {
         return answer_trials(link.joining_address, kResponderDuration, Trials::One);
     });
     auto remote = std::async(std::launch::async, [&] { return endpoint.probe(link); });

@@ -179,6 +179,36 @@ Step save_guests(const KeptGuests& guests) {
     return {WriteHostFile{kSavedGuests, guests.own, 0600}, {RemoveFile{kSavedGuests}}};
 }
 
+/// Adds what makes this node a member without votes.
+void plan_admission(Plan& plan, const ClusterState& state, const JoinContact& peer,
+                    const NewMember& wanted, const std::optional<KeptGuests>& guests) {
+    const auto cluster = parse_corosync_conf(*peer.info.configuration).value();
+    const auto members = members_of(cluster);
+    const ListedNode* const listed = find_member(members, wanted.name);
+    if (listed == nullptr) {
+        const auto possible = with_member(*peer.info.configuration, voteless(wanted));
+        if (!possible) {
+            plan.problems.push_back({"", possible.error().detail,
+                                     "give each link of the cluster an address of this host"});
+        }
+        append(plan.problems,
+               problems_after_join(state, possible.value_or(*peer.info.configuration)));
+        plan.notes = notes_on_shared_links(peer, wanted.links);
+    }
+    if (guests) plan.steps.push_back(save_guests(*guests));
+    append(plan.steps, steps_to_member(state, peer, wanted, corosync_settings(cluster).key_file,
+                                       listed != nullptr));
+    const std::string witness =
+        cluster.section("quorum").section("device").section("net").value("host");
+    // A host that was installed anew is on the list, and has no keys for the witness.
+    if (listed != nullptr && !state.own_facts().has_qdevice_certificate && !witness.empty()) {
+        plan.notes.push_back("the QDevice does not vote for this node yet; on " + peer.host + ": " +
+                             "cfsgate cluster qdevice-setup " + witness);
+    }
+    plan.notes.push_back("this node's previous store is kept in " +
+                         std::string(default_paths::kState));
+}
+
 }  // namespace
 
 void add_own_tree(ClusterState& state, const store::SavedTree& tree) {
@@ -230,31 +260,7 @@ Plan plan_join(const ClusterState& state, const JoinContact& peer, const NewMemb
         append(plan.problems, std::move(refused));
         return plan;
     }
-    if (!joined) {
-        if (listed == nullptr) {
-            const auto possible = with_member(*peer.info.configuration, voteless(wanted));
-            if (!possible) {
-                plan.problems.push_back({"", possible.error().detail,
-                                         "give each link of the cluster an address of this host"});
-            }
-            append(plan.problems,
-                   problems_after_join(state, possible.value_or(*peer.info.configuration)));
-            plan.notes = notes_on_shared_links(peer, wanted.links);
-        }
-        if (guests) plan.steps.push_back(save_guests(*guests));
-        append(plan.steps,
-               steps_to_member(state, peer, wanted, corosync_settings(*cluster).key_file,
-                               listed != nullptr));
-        const std::string witness =
-            cluster->section("quorum").section("device").section("net").value("host");
-        // A host that was installed anew is on the list, and has no keys for the witness.
-        if (listed != nullptr && !state.own_facts().has_qdevice_certificate && !witness.empty()) {
-            plan.notes.push_back("the QDevice does not vote for this node yet; on " + peer.host +
-                                 ": " + "cfsgate cluster qdevice-setup " + witness);
-        }
-        plan.notes.push_back("this node's previous store is kept in " +
-                             std::string(default_paths::kState));
-    }
+    if (!joined) plan_admission(plan, state, peer, wanted, guests);
     // Before the votes: they tell a repeated join that this was done, and the member may need SSH
     // to this node to restore a QDevice.
     if (!(joined && votes) || state.local.is_api_reload_pending) {

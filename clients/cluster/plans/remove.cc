@@ -67,6 +67,7 @@ std::vector<Step> steps_to_forget(const std::vector<std::string>& nodes, const T
     const pve::NodeRemoval removal =
         pve::plan_node_removal({nodes.begin(), nodes.end()}, files, traces.guests);
     std::vector<Step> steps;
+    steps.reserve(removal.obsolete_files.size() + removal.edits.size());
     for (const std::string& path : removal.obsolete_files) {
         steps.push_back(committed(RemoveTreeFile{path}));
     }

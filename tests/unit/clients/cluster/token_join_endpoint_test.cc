@@ -37,8 +37,8 @@ protected:
                 make_node_certificate(authority, key, names, 2, now).value()};
     }
     static const Identity& genuine() {
-        static const Identity kIdentity = make_identity();
-        return kIdentity;
+        static const Identity identity = make_identity();
+        return identity;
     }
 
     /// Always shows the genuine certificates, whichever key it uses for TLS.

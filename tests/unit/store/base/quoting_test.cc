@@ -45,6 +45,7 @@ TEST(ShellQuoteTest, BashReadsBackEveryName) {
     }
     const test::TempDirectory directory;
     const std::string output = directory.file("output");
+    // NOLINTNEXTLINE(bugprone-command-processor): the shell is the reference
     std::FILE* const shell = ::popen(("bash >" + shell_quote(output)).c_str(), "w");
     ASSERT_NE(shell, nullptr);
     EXPECT_GE(std::fputs(script.c_str(), shell), 0);
