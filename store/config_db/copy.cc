@@ -330,8 +330,10 @@ Status ConfigDbCopy::flush_generation() const {
 Status ConfigDbCopy::save_record(bool is_blocked) {
     const CopyGenerations old = record_->generations.value();
     ConfigDbRecord record;
-    record.generations =
-        CopyGenerations{generation_, old.current == generation_ ? old.next : random_generation()};
+    // Each process announces its own next generation, because an archive can bring back the old
+    // announcement after it was used. A WAL may still contain that generation, though.
+    const bool keeps_next = old.current == generation_ && (is_record_durable_ || has_wal());
+    record.generations = CopyGenerations{generation_, keeps_next ? old.next : random_generation()};
     if (is_blocked && stamp_) note_blocked_checkpoint(*record.generations, *stamp_);
     if (stamp_ && !rows_.was_modified()) {
         const bool is_listed = record_->find(*stamp_) != nullptr;

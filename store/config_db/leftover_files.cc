@@ -8,6 +8,8 @@
 #include <optional>
 #include <utility>
 
+#include "store/config_db/generation.h"
+#include "store/config_db/known_config_db.h"
 #include "store/config_db/record.h"
 
 namespace cfsgate::store {
@@ -48,6 +50,19 @@ bool has_leftover_wal(const std::string& database) {
 bool is_leftover_edits_file(const std::string& file) {
     const auto times = placement_times(file);
     return times && was_restored_after(record_beside(file), *times);
+}
+
+Status renew_unpacked_record(const std::string& directory) {
+    const std::string database = config_db_path(directory);
+    const auto times = placement_times(record_beside(database));
+    if (!times || times->placed == times->modified) return {};
+    ConfigDbRecord record = CFSGATE_TRY(read_config_db_record(directory));
+    const auto stamp = CFSGATE_TRY(stamp_database(database));
+    if (!record.generations || !stamp || stamp->wal_bytes > 0) return {};
+    const CopyIdentity identity = CFSGATE_TRY(identify_copy(database, *stamp, record));
+    if (identity.generation != record.generations->current) return {};
+    record.generations->next = random_generation();
+    return write_config_db_record(directory, record);
 }
 
 }  // namespace cfsgate::store

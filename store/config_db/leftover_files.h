@@ -6,6 +6,8 @@
 
 #include <string>
 
+#include "store/base/result.h"
+
 namespace cfsgate::store {
 
 /// Whether config.db and its record were both unpacked after the WAL was written, and the WAL was
@@ -15,5 +17,9 @@ bool has_leftover_wal(const std::string& database);
 /// Whether an older record was unpacked after extract_config_db_edits() wrote `file`. An archive that
 /// contains `file` has a newer record, or a config.db that still has the same edits.
 bool is_leftover_edits_file(const std::string& file);
+
+/// An unpacked record can announce a generation that a later copy already has, so that copy would
+/// pass for the current one. Announces another generation, unless config.db may be using it.
+Status renew_unpacked_record(const std::string& directory);
 
 }  // namespace cfsgate::store

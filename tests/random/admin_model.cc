@@ -99,14 +99,25 @@ void AdminModel::put_back(const Copy& copy, const std::optional<Files>& rows) {
     const std::set<Alternative> before = alternatives_;
     transform([&](Alternative& alternative) { alternative.replacement = copy.rows; });
     // A copy of what the daemon wrote last cannot be told from that file.
-    if (written_ != without_edits(copy.rows, copy.edits)) return;
+    const Files unedited = without_edits(copy.rows, copy.edits);
+    if (written_ != unedited && !superseded_.contains(unedited)) return;
     for (Alternative alternative : before) {
+        alternative.needs_stale_record = alternative.needs_stale_record || written_ != unedited;
         alternative.replacement.reset();
         for (const auto& [name, edit] : copy.edits) {
             alternative.edits[name] = {.base = edit.base, .value = edit.value, .overtaken = true};
         }
         alternatives_.insert(std::move(alternative));
     }
+}
+
+void AdminModel::interrupt_update(const std::optional<Files>& rows) {
+    if (rows && !foreign_database_) superseded_.insert(without_edits(*rows, row_edits_));
+}
+
+void AdminModel::record_update() {
+    superseded_.clear();
+    std::erase_if(alternatives_, [](const Alternative& one) { return one.needs_stale_record; });
 }
 
 void AdminModel::delete_database(const Files& rows, bool certain) {
@@ -205,8 +216,9 @@ std::string AdminModel::finish_start(const Files& served, const IsKept& is_kept)
 }
 
 bool AdminModel::must_be_replaced() const {
-    return std::ranges::all_of(alternatives_,
-                               [](const Alternative& one) { return one.replacement.has_value(); });
+    return std::ranges::all_of(alternatives_, [](const Alternative& one) {
+        return one.replacement || one.needs_stale_record;
+    });
 }
 
 bool AdminModel::database_displaced() const {

@@ -55,6 +55,11 @@ public:
     Copy copy(const Files& rows) const { return {rows, row_edits_}; }
     /// `rows`: those of the config.db that is overwritten, if there is one.
     void put_back(const Copy& copy, const std::optional<Files>& rows);
+    /// A fault has struck an update of a config.db that had these rows. If the daemon crashes before
+    /// its next attempt, its record can still name that copy as the current one.
+    void interrupt_update(const std::optional<Files>& rows);
+    /// The daemon has attempted an update without a fault.
+    void record_update();
     /// `certain`: the daemon is stopped, and has recorded that it wrote config.db.
     void delete_database(const Files& rows, bool certain);
     /// The directory may also hold `archive`'s store, or a config.db with these rows.
@@ -80,7 +85,8 @@ private:
         Files store;
         std::optional<Files> replacement;  ///< replaces the whole state at the next start
         Edits edits;
-        std::set<FileVersion> owed;  ///< must be served, or kept and reported
+        std::set<FileVersion> owed;       ///< must be served, or kept and reported
+        bool needs_stale_record = false;  ///< impossible after record_update()
 
         friend auto operator<=>(const Alternative&, const Alternative&) = default;
     };
@@ -94,6 +100,7 @@ private:
     Edits row_edits_;  ///< those in the present config.db
     /// What the daemon last wrote to config.db, if the administrator has displaced that file.
     std::optional<Files> written_;
+    std::set<Files> superseded_;  ///< by interrupted updates
     bool foreign_database_ = false;
 };
 

@@ -144,8 +144,10 @@ void AdminRun::update_copy(const Act& act) {
     heal();
     host_.say(command_of(act));
     const std::string before = foreign_file_ ? fingerprint_of(database_) : "";
+    const auto rows_before = act.fault.at > 0 ? rows() : std::nullopt;
     const auto answer = ask(request_of(act), act.fault);
     const bool faulted = host_.faulted();
+    faulted ? model_.interrupt_update(rows_before) : model_.record_update();
     // Edits that conflict with later changes may suspend the updates, which status reports.
     const bool suspended = answer && !is_ok(*answer) && model_.has_edits();
     if (foreign_file_ && fingerprint_of(database_) != before) {
@@ -173,8 +175,16 @@ void AdminRun::start(const Act& act) {
     const auto started = host_.start({.tree_is_kept = killed_, .keeps_config_db = true}, act.fault);
     needs_healing_ = host_.faulted();
     refusal_ = host_.faulted() ? "" : started.refusal;
-    if (started.ready) return check_start(names_before);
-    if (host_.faulted()) {
+    const bool faulted = host_.faulted();
+    if (started.ready && faulted && reports_unmerged_edits()) {
+        // The daemon would retry in the background. Here the next start has to finish the merge.
+        host_.say("kill -9 $!   # status reports unmerged edits");
+        host_.kill();
+        killed_ = true;
+    } else if (started.ready) {
+        return check_start(names_before, faulted);
+    }
+    if (faulted) {
         copy_recorded_ = copy_recorded_ && !model_.database_displaced();
         return model_.interrupt_start();
     }
@@ -191,8 +201,12 @@ void AdminRun::start(const Act& act) {
     }
 }
 
-void AdminRun::check_start(const std::set<std::string>& names_before) {
-    const bool faulted = host_.faulted();
+bool AdminRun::reports_unmerged_edits() {
+    const json status = *host_.ask({{"command", "database-status"}});
+    return status.at("config_db").value("unmerged", json()).is_string();
+}
+
+void AdminRun::check_start(const std::set<std::string>& names_before, bool faulted) {
     const Files files = served();
     const json notices =
         host_.ask({{"command", "database-status"}})->value("notices", json::array());
@@ -246,7 +260,9 @@ void AdminRun::stop(const Act& act) {
     host_.say(command_of(act));
     const Files files = served();
     const std::string before = foreign_file_ ? fingerprint_of(database_) : "";
+    const auto rows_before = act.fault.at > 0 ? rows() : std::nullopt;
     const Ending ending = host_.stop(act.fault);
+    host_.faulted() ? model_.interrupt_update(rows_before) : model_.record_update();
     killed_ = ending.code != 0;
     if (foreign_file_ && fingerprint_of(database_) != before) {
         throw Broken("a replaced config.db receives no updates", "it was modified");

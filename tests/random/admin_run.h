@@ -41,7 +41,8 @@ private:
     void change(const Act& act);
     void update_copy(const Act& act);
     void start(const Act& act);
-    void check_start(const std::set<std::string>& names_before);
+    bool reports_unmerged_edits();
+    void check_start(const std::set<std::string>& names_before, bool faulted);
     void stop(const Act& act);
 
     void copy_database(const Act& act);

@@ -386,6 +386,7 @@ void Run::start(const Act& act) {
             if (status->dump().find("changes-possibly-lost") == std::string::npos) {
                 throw Broken("status reports a possible loss", status->dump());
             }
+            host_.comment("reports a possible loss");
         }
         return this->started();
     }

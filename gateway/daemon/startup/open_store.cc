@@ -60,6 +60,10 @@ public:
         CFSGATE_TRY(execute(plan));
         if (found_.facts.use == ConfigDbUse::Import) {
             CFSGATE_TRY(store::forget_config_db_written(found_.directory));
+        } else if (const Status renewed = store::renew_unpacked_record(found_.directory);
+                   !renewed) {
+            // A full disk must not prevent the start. The first update announces a generation too.
+            log_->warn("cannot update the record of config.db: {}", renewed.error().detail);
         }
         CFSGATE_TRY(store::clear_recorded_choice(found_.directory));
         return std::move(store_);
