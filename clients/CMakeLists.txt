@@ -68,6 +68,7 @@ add_library(cfsgate_clients STATIC
   cluster/model/cluster_state.cc
   cluster/model/effects.cc
   cluster/model/high_availability.cc
+  cluster/model/operation_record.cc
   cluster/model/plan.cc
   cluster/model/preflight.cc
   cluster/model/qdevice_rules.cc

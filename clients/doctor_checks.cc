@@ -250,6 +250,19 @@ std::vector<Diagnosis> check_conf_text(std::string_view text) {
     return found;
 }
 
+Diagnosis check_operation_log(const std::string& path, const Result<OperationRecord>& record) {
+    if (!record) {
+        return {Level::Warning, "operation",
+                "cannot read " + path + ": " + record.error().detail +
+                    "; delete it, then repeat the last cluster command"};
+    }
+    return {record->keys.empty() && record->starts.empty() ? Level::Warning : Level::Problem,
+            "operation",
+            "a cluster command has not finished " + describe(*record) +
+                (record->starts.empty() ? "" : "; HA services may be stopped") +
+                "; unless it is still running, repeat it on this node"};
+}
+
 Diagnosis check_quorum(const responses::Cluster& cluster) {
     if (cluster.quorate) {
         if (!cluster.has_lowered_expected_votes())

@@ -10,6 +10,7 @@
 #include <string_view>
 #include <vector>
 
+#include "clients/cluster/model/operation_record.h"
 #include "clients/corosync_settings.h"
 #include "clients/text/cluster_problems.h"
 #include "gateway/control/responses.h"
@@ -83,6 +84,9 @@ std::vector<Diagnosis> to_diagnoses(const std::string& check, const std::vector<
 
 /// A warning for each setting that corosync or Proxmox VE misreads.
 std::vector<Diagnosis> check_conf_text(std::string_view text);
+
+/// A cluster command has left this log, or is still running.
+Diagnosis check_operation_log(const std::string& path, const Result<OperationRecord>& record);
 
 /// Checks of a daemon in a cluster.
 Diagnosis check_quorum(const responses::Cluster& cluster);

@@ -77,6 +77,7 @@ public:
             found_.push_back(
                 {Level::Ok, "cluster", "standalone node; cluster checks do not apply"});
         }
+        look_at_operation_logs();
         if (status_) add(to_diagnoses("guests", guest_troubles(*status_)));
         return std::move(found_);
     }
@@ -89,6 +90,16 @@ private:
     /// Null in local mode, or if no daemon answers.
     const responses::Cluster* cluster() const {
         return status_ && status_->cluster ? &*status_->cluster : nullptr;
+    }
+
+    void look_at_operation_logs() {
+        for (const LogScope scope : {LogScope::Host, LogScope::Cluster}) {
+            const std::string path = operation_log_path(arguments_.state, scope);
+            if (!exists(path)) continue;
+            const auto text = read_small_file(path, limits::kFileBytesMax);
+            found_.push_back(check_operation_log(
+                path, text ? parse_operation_record(*text) : tl::unexpected(text.error())));
+        }
     }
 
     void look_at_daemon() {

@@ -15,8 +15,7 @@ target_link_libraries(simulate_cluster PRIVATE cfsgate_clients Boost::program_op
 
 if(NOT CFSGATE_SANITIZE)
   add_test(NAME cluster_simulation.sample COMMAND simulate_cluster)
-  add_test(NAME cluster_simulation.known_defects COMMAND simulate_cluster --known-defects)
   add_test(NAME cluster_simulation.self_test COMMAND simulate_cluster --self-test)
-  set_tests_properties(cluster_simulation.sample cluster_simulation.known_defects
-    cluster_simulation.self_test PROPERTIES TIMEOUT 1200 LABELS simulation)
+  set_tests_properties(cluster_simulation.sample cluster_simulation.self_test PROPERTIES
+    TIMEOUT 1200 LABELS simulation)
 endif()

@@ -11,16 +11,16 @@
 
 #include <boost/program_options.hpp>
 
-#include "tests/cluster_simulation/known_defects.h"
 #include "tests/cluster_simulation/scenario.h"
 
 namespace cfsgate::clients::simulation {
 namespace {
 
+constexpr unsigned kOtherFaultsOneIn = 6;
+
 struct Selection {
     unsigned seed = 1;
     std::size_t shapes = 6;
-    std::size_t faults = 8;
     bool is_complete = false;
     std::string filter;
 };
@@ -29,41 +29,26 @@ std::string finding_text(const std::string& scenario, const Violation& violation
     return scenario + " " + violation.invariant + ": " + violation.detail;
 }
 
-/// Counts the scenarios, and prints the violations that are not known defects.
+/// Counts the scenarios, and prints their violations.
 class Tally {
 public:
-    Tally() {
-        for (const KnownDefect& defect : known_defects()) patterns_.emplace_back(defect.pattern);
-    }
-
     void add(const std::string& scenario, const ScenarioResult& result) {
         ++scenarios_;
         for (const Violation& violation : result.violations) {
-            const std::string text = finding_text(scenario, violation);
-            const auto matches = [&](const std::regex& one) {
-                return std::regex_search(text, one);
-            };
-            if (std::ranges::any_of(patterns_, matches)) {
-                ++known_;
-            } else {
-                ++failures_;
-                std::cout << "FAILED " << text << '\n' << std::flush;
-            }
+            ++failures_;
+            std::cout << "FAILED " << finding_text(scenario, violation) << '\n' << std::flush;
         }
     }
 
     int finish() const {
-        std::cout << scenarios_ << " scenarios, " << failures_ << " violations, " << known_
-                  << " of known defects\n";
+        std::cout << scenarios_ << " scenarios, " << failures_ << " violations\n";
         if (failures_ > 0) std::cout << "To reproduce one: simulate_cluster --replay SCENARIO\n";
         return failures_ == 0 && scenarios_ > 0 ? 0 : 1;
     }
 
 private:
-    std::vector<std::regex> patterns_;
     std::size_t scenarios_ = 0;
     std::size_t failures_ = 0;
-    std::size_t known_ = 0;
 };
 
 /// `name`: "CASE/SHAPE", possibly followed by "/FAULT", which is returned too.
@@ -80,21 +65,35 @@ std::pair<Scenario, std::string> find_scenario(const std::string& name) {
     throw std::invalid_argument("unknown scenario: " + name);
 }
 
-void explore_faults(const std::string& name, const Scenario& scenario, const Selection& selection,
+/// A cluster on which a use case succeeds without a fault.
+struct Workable {
+    std::string name;
+    Scenario scenario;
+    std::size_t changes = 0;
+};
+
+void try_fault(const Workable& one, const std::string& kind, std::size_t change, Tally& tally) {
+    const std::string fault = kind + "@" + std::to_string(change);
+    tally.add(one.name + "/" + fault, one.scenario.run(fault));
+}
+
+/// A sample still fails and kills the command at every change, on one of the clusters that have it.
+void explore_faults(const std::vector<Workable>& clusters, const Selection& selection,
                     std::mt19937& random, Tally& tally) {
-    const ScenarioResult plain = scenario.run("");
-    tally.add(name, plain);
-    if (!plain.succeeded || !plain.violations.empty()) return;
-    std::vector<std::string> faults;
-    for (const std::string& fault : fault_names()) {
-        for (std::size_t i = 0; i < plain.changes; ++i)
-            faults.push_back(fault + "@" + std::to_string(i));
+    for (const std::string& kind : fault_names()) {
+        for (std::size_t change = 0;; ++change) {
+            std::vector<const Workable*> chosen;
+            for (const Workable& one : clusters) {
+                if (change < one.changes) chosen.push_back(&one);
+            }
+            if (chosen.empty()) break;
+            if (!selection.is_complete) {
+                if (kind != "fail" && kind != "kill" && random() % kOtherFaultsOneIn != 0) continue;
+                chosen = {chosen[random() % chosen.size()]};
+            }
+            for (const Workable* const one : chosen) try_fault(*one, kind, change, tally);
+        }
     }
-    if (!selection.is_complete) {
-        std::ranges::shuffle(faults, random);
-        faults.resize(std::min(faults.size(), selection.faults));
-    }
-    for (const std::string& fault : faults) tally.add(name + "/" + fault, scenario.run(fault));
 }
 
 int explore(const Selection& selection) {
@@ -109,19 +108,24 @@ int explore(const Selection& selection) {
     std::mt19937 random(selection.seed);
     Tally tally;
     for (auto& [name, variants] : by_case) {
-        if (!selection.is_complete) {
-            std::ranges::shuffle(variants, random);
-            // The most common clusters are always included.
-            std::stable_partition(variants.begin(), variants.end(), [](const auto& variant) {
-                const std::string shape = variant.first.name();
-                return shape == "3" || shape == "2-qdevice" || shape == "2-qdevice-offline";
-            });
-            variants.resize(std::min(variants.size(), selection.shapes));
-        }
+        std::ranges::shuffle(variants, random);
+        // The most common clusters are always included.
+        std::stable_partition(variants.begin(), variants.end(), [](const auto& variant) {
+            const std::string shape = variant.first.name();
+            return shape == "3" || shape == "2-qdevice" || shape == "2-qdevice-offline";
+        });
+        std::vector<Workable> clusters;
         for (const auto& [shape, use_case] : variants) {
-            if (const auto scenario = Scenario::prepare(shape, use_case))
-                explore_faults(name + "/" + shape.name(), *scenario, selection, random, tally);
+            if (!selection.is_complete && clusters.size() == selection.shapes) break;
+            auto scenario = Scenario::prepare(shape, use_case);
+            if (!scenario) continue;
+            const std::string label = name + "/" + shape.name();
+            const ScenarioResult plain = scenario->run("");
+            tally.add(label, plain);
+            if (plain.succeeded && plain.violations.empty())
+                clusters.push_back({label, std::move(*scenario), plain.changes});
         }
+        explore_faults(clusters, selection, random, tally);
     }
     return tally.finish();
 }
@@ -133,30 +137,6 @@ int replay(const std::string& name) {
     for (const Violation& violation : result.violations)
         std::cout << "FAILED " << finding_text(name, violation) << '\n';
     return result.violations.empty() ? 0 : 1;
-}
-
-bool reproduces(const KnownDefect& defect) {
-    const std::regex pattern(defect.pattern);
-    const auto [scenario, fault] = find_scenario(defect.example);
-    const std::size_t changes = fault.empty() ? 1 : scenario.run("").changes;
-    for (std::size_t i = 0; i < changes; ++i) {
-        const std::string at = fault.empty() ? "" : "@" + std::to_string(i);
-        for (const Violation& violation : scenario.run(fault + at).violations) {
-            if (std::regex_search(finding_text(defect.example + at, violation), pattern))
-                return true;
-        }
-    }
-    return false;
-}
-
-int check_known_defects() {
-    int status = 0;
-    for (const KnownDefect& defect : known_defects()) {
-        if (reproduces(defect)) continue;
-        std::cout << "FAILED " << defect.example << " passes; delete it from known_defects.h\n";
-        status = 1;
-    }
-    return status;
 }
 
 /// A member that adds a node with zero votes beside a QDevice must be caught.
@@ -184,11 +164,9 @@ int run_simulator(int count, char** words) {
     add("help", "print this help");
     add("seed", po::value(&selection.seed), "seed of the sample");
     add("shapes", po::value(&selection.shapes), "clusters to sample for each use case");
-    add("faults", po::value(&selection.faults), "faults to sample on each cluster");
     add("all", po::bool_switch(&selection.is_complete), "run every scenario");
     add("only", po::value(&selection.filter), "regular expression for CASE/SHAPE");
     add("replay", po::value<std::string>(), "run one scenario and print its transcript");
-    add("known-defects", "check that each known defect still occurs");
     add("self-test", "check that the QDevice failure is found when it is reintroduced");
     po::variables_map values;
     po::store(po::parse_command_line(count, words, options), values);
@@ -198,7 +176,6 @@ int run_simulator(int count, char** words) {
         return 0;
     }
     if (values.count("replay") > 0) return replay(values["replay"].as<std::string>());
-    if (values.count("known-defects") > 0) return check_known_defects();
     if (values.count("self-test") > 0) return check_qdevice_failure_is_found();
     return explore(selection);
 }

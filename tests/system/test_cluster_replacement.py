@@ -54,6 +54,7 @@ def test_the_next_change_undoes_a_killed_key_rotation():
         assert machines.file_of(second, KEY) != key
         assert first.exec("stat", "-c", "%a", LOG).stdout == "600\n"
 
+        assert "has not finished step 2" in first.cfsgate("doctor", check=False).stdout
         assert "was interrupted at step 2" in first.cfsgate("cluster", "votes", "n1", "2").stdout
         assert machines.file_of(first, KEY) == machines.file_of(second, KEY) == key
         assert first.exec("test", "-e", LOG).returncode == 1

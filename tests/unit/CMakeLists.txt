@@ -259,6 +259,7 @@ cfsgate_test(clients_test
     clients/cluster/high_availability_test.cc
     clients/cluster/guest_safety_test.cc
     clients/cluster/options_test.cc
+    clients/cluster/operation_record_test.cc
     clients/cluster/plans_test.cc
     clients/cluster/pvecm_arguments_test.cc
     clients/cluster/qdevice_rules_test.cc

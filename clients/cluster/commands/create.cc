@@ -49,7 +49,7 @@ int run_cluster_create(const Arguments& arguments, Environment& environment) {
         if (!certificate) return refuse(arguments, certificate.error().detail, kFailed);
         if (certificate->empty()) plan.steps.push_back(make_certificates());
     }
-    return run_plan(arguments, environment, state, std::move(plan));
+    return run_host_change(arguments, environment, state, std::move(plan));
 }
 
 const Command kClusterCreateCommand{

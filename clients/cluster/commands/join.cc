@@ -234,8 +234,8 @@ int run_cluster_join(const Arguments& arguments, Environment& environment) {
     Plan plan = plan_join(state, peer, *wanted, guests);
     // Last, so that the earlier steps can be repeated with the same token.
     if (named->token) plan.steps.push_back(committed(RevokeJoinToken{state.local.name}));
-    return run_plan(arguments, environment, joining_state(state, peer), std::move(plan),
-                    contacted->endpoint.get());
+    return run_host_change(arguments, environment, joining_state(state, peer), std::move(plan),
+                           contacted->endpoint.get());
 }
 
 const Command kClusterJoinCommand{

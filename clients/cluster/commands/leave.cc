@@ -69,7 +69,7 @@ int run_cluster_leave(const Arguments& arguments, Environment& environment) {
         return refuse_unknown_storages(arguments, storages.error());
     Plan plan = plan_leave(state, peer, storages.value_or(""));
     remember_contact(contact_file, peer.host, plan);
-    return run_plan(arguments, environment, state, std::move(plan), endpoint->get());
+    return run_host_change(arguments, environment, state, std::move(plan), endpoint->get());
 }
 
 int run_cluster_clean(const Arguments& arguments, Environment& environment) {
@@ -79,7 +79,7 @@ int run_cluster_clean(const Arguments& arguments, Environment& environment) {
     const auto storages = environment.local().tree().read("storage.cfg");
     if (!storages && state.has_daemon())
         return refuse_unknown_storages(arguments, storages.error());
-    return run_plan(arguments, environment, state, plan_clean(state, storages.value_or("")));
+    return run_host_change(arguments, environment, state, plan_clean(state, storages.value_or("")));
 }
 
 const Command kClusterLeaveCommand{

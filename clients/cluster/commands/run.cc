@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "clients/cluster/commands/run.h"
 
-#include <algorithm>
 #include <cstdio>
 #include <utility>
 #include <vector>
@@ -76,18 +75,10 @@ int print_done(const Arguments& arguments, const Plan& plan) {
     return kOk;
 }
 
-/// `due`: the final actions of a killed command.
 int run_logged(const Arguments& arguments, Environment& environment, const ClusterState& state,
-               Plan plan, JoinEndpoint* endpoint, OperationLog* log,
-               const std::vector<Action>& due) {
+               Plan plan, JoinEndpoint* endpoint, OperationLog* log) {
     if (arguments.has(kRestHa)) plan = with_ha_stopped(state, std::move(plan));
-    for (const Action& action : due) {
-        const auto is_same = [&](const Action& own) { return describe(own) == describe(action); };
-        // Services on a node that is offline start when it boots.
-        if (state.is_online(state.name_of(action.target)) &&
-            std::ranges::none_of(plan.afterwards, is_same))
-            plan.afterwards.push_back(action);
-    }
+    if (log != nullptr) log->take_over_final_actions(state, plan);
     append(plan.problems, preflight(environment, state, plan));
     const auto problems = remaining(plan.problems, allowed_problems(arguments));
     if (!problems.empty()) return print_problems(arguments, problems);
@@ -101,23 +92,31 @@ int run_logged(const Arguments& arguments, Environment& environment, const Clust
 }  // namespace
 
 int run_plan(const Arguments& arguments, Environment& environment, const ClusterState& state,
-             Plan plan, JoinEndpoint* endpoint) {
-    return run_logged(arguments, environment, state, std::move(plan), endpoint, nullptr, {});
+             Plan plan) {
+    return run_logged(arguments, environment, state, std::move(plan), nullptr, nullptr);
+}
+
+int run_host_change(const Arguments& arguments, Environment& environment, const ClusterState& state,
+                    Plan plan, JoinEndpoint* endpoint) {
+    if (arguments.has(kDryRun))
+        return run_logged(arguments, environment, state, std::move(plan), endpoint, nullptr);
+    OperationLog log(environment, arguments.state, LogScope::Host);
+    if (const Status recovered = log.recover(); !recovered)
+        return refuse(arguments, recovered.error().detail, kFailed);
+    return run_logged(arguments, environment, state, std::move(plan), endpoint, &log);
 }
 
 int run_change(const Arguments& arguments, Environment& environment, const Planner& planner) {
     ClusterState state = inspect_cluster(environment);
     std::unique_ptr<HeldLock> lock;
-    OperationLog log(environment, arguments.state);
-    std::vector<Action> due;
+    OperationLog log(environment, arguments.state, LogScope::Cluster);
     // Without quorum there is no lock, and the plan says why nothing can be changed.
     if (!arguments.has(kDryRun) && problems_of_change(state).empty()) {
         auto taken = environment.lock_cluster(kConfigurationLock);
         if (!taken) return refuse(arguments, taken.error().detail, kFailed);
         lock = std::move(*taken);
-        auto recovered = log.recover();
-        if (!recovered) return refuse(arguments, recovered.error().detail, kFailed);
-        due = std::move(*recovered);
+        if (const Status recovered = log.recover(); !recovered)
+            return refuse(arguments, recovered.error().detail, kFailed);
         // The previous holder of the lock may have changed the node list.
         state = inspect_cluster(environment);
         environment.reload_host_keys(state.local.file.value_or(""));
@@ -128,7 +127,7 @@ int run_change(const Arguments& arguments, Environment& environment, const Plann
     Plan plan = planner(state);
     note_offline_members(state, plan);
     return run_logged(arguments, environment, state, std::move(plan), nullptr,
-                      lock ? &log : nullptr, due);
+                      lock ? &log : nullptr);
 }
 
 int run_on_this_host(ClusterCommand command, const Arguments& arguments) {

@@ -16,7 +16,11 @@ namespace cfsgate::clients {
 /// Applies --stop-ha and validates the plan. Then prints the problems that --allow does not
 /// override, or the steps (--dry-run), or executes the plan.
 int run_plan(const Arguments& arguments, Environment& environment, const ClusterState& state,
-             Plan plan, JoinEndpoint* endpoint = nullptr);
+             Plan plan);
+
+/// The same with an operation log, for commands that hold Environment::lock_host().
+int run_host_change(const Arguments& arguments, Environment& environment, const ClusterState& state,
+                    Plan plan, JoinEndpoint* endpoint = nullptr);
 
 /// May add facts to the state, with inspect_hosts().
 using Planner = std::function<Plan(ClusterState&)>;

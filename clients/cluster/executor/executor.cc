@@ -43,7 +43,9 @@ public:
         for (const Action& action : plan_.afterwards) {
             perform_reported("finally: ", action, failures);
         }
-        if (const Status ended = log_ == nullptr ? Status() : log_->finish(); !ended) {
+        // With the log, a repeated command tries the final actions again.
+        const bool keeps_log = log_ == nullptr || !failures.empty();
+        if (const Status ended = keeps_log ? Status() : log_->finish(); !ended) {
             failures.push_back("delete the operation log (" + ended.error().detail + ")");
         }
         if (failures.empty()) return done;
@@ -102,6 +104,10 @@ private:
         if (!failures.empty()) {
             return "The rollback is incomplete. These actions failed: " + joined(failures, "; ") +
                    ".";
+        }
+        if (left == 0 && log_ != nullptr && log_->follows_killed_command()) {
+            return "This command's changes were rolled back. Those of the interrupted command "
+                   "remain in effect; repeat it to continue.";
         }
         if (left == 0) return "All changes were rolled back.";
         return "The earlier steps remain in effect; repeat the command to continue.";

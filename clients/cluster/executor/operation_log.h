@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// Records the progress of a change to a running cluster in a root-only file, before each step. The next
-// command that takes the configuration lock on this host uses it to clean up after a killed one.
+// Records the progress of a command in a root-only file, before each step. The next command that
+// takes the same lock on this host uses it to clean up after a killed one.
 #pragma once
 
 #include <cstddef>
@@ -8,20 +8,27 @@
 #include <vector>
 
 #include "clients/cluster/executor/environment.h"
+#include "clients/cluster/model/cluster_state.h"
+#include "clients/cluster/model/operation_record.h"
 #include "clients/cluster/model/plan.h"
 #include "store/base/result.h"
 
 namespace cfsgate::clients {
 
+/// Every method requires the lock of its scope.
 class OperationLog {
 public:
     /// Borrows `environment`.
-    OperationLog(Environment& environment, const std::string& state_directory);
+    OperationLog(Environment& environment, const std::string& state_directory, LogScope scope);
 
-    /// Requires the configuration lock. If a command was killed during a key rotation and before
-    /// the reload, restores the previous authkey on each node that still has that rotation's key.
-    /// Returns the killed command's final actions, which are still due. Errors: the log is invalid.
-    Result<std::vector<Action>> recover();
+    /// If a command was killed during a key rotation and before the reload, restores the previous
+    /// authkey on each node that still has that rotation's key. Errors: the log is invalid.
+    Status recover();
+    /// Whether recover() found a killed command.
+    bool follows_killed_command() const { return follows_killed_command_; }
+    /// Makes `plan` start the HA services that the killed command stopped. A node that is offline or
+    /// no longer a member must not block the plan, so its services are started at once if possible.
+    void take_over_final_actions(const ClusterState& state, Plan& plan);
 
     /// Records that `plan.steps[step]` is about to start, with the values that a rollback restores.
     Status record(const Plan& plan, std::size_t step);
@@ -30,8 +37,11 @@ public:
 
 private:
     Environment& environment_;
+    LogScope scope_;
     std::string path_;
     std::string id_;
+    bool follows_killed_command_ = false;
+    std::vector<Action> due_;
 };
 
 }  // namespace cfsgate::clients

@@ -136,6 +136,12 @@ struct ActionRunner::Procedures {
         }
         return {};
     }
+    Status operator()(const ConfirmQDevice&) const {
+        if (has_qdevice(CFSGATE_TRY(endpoint().info()).configuration.value_or(""))) return {};
+        return fail(Errno::Busy,
+                    "it is still suspended; when all nodes and the QNetd server are online, repeat "
+                    "this command, or run 'cfsgate cluster qdevice-setup' on a member");
+    }
     Status operator()(const InstallGrantedKey& install) const {
         CFSGATE_TRY(local.perform(WriteHostFile{install.path, grant().authkey, 0400}));
         return {};

@@ -160,6 +160,7 @@ Phrase phrase(const RemoveMember& remove) {
 Phrase phrase(const GrantVotes& grant) {
     return set_votes_text(grant.member.name, grant.member.votes);
 }
+Phrase phrase(const ConfirmQDevice&) { return "check that the QDevice is configured again"; }
 Phrase phrase(const InstallGrantedKey&) { return "install the cluster's authkey"; }
 Phrase phrase(const InstallGrantedConfiguration&) { return "install the cluster's corosync.conf"; }
 

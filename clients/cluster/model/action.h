@@ -93,6 +93,8 @@ struct RemoveMember {
 struct GrantVotes {
     NewMember member;
 };
+/// Ends a rollback. Fails if the member could not restore the QDevice that it had suspended.
+struct ConfirmQDevice {};
 /// Writes the authkey of the join grant on this node.
 struct InstallGrantedKey {
     std::string path;
@@ -100,11 +102,11 @@ struct InstallGrantedKey {
 /// Writes the corosync.conf of the join grant on this node.
 struct InstallGrantedConfiguration {};
 
-using Procedure =
-    std::variant<ChangeConfiguration, RepairConfiguration, RestoreConfiguration, AwaitRing,
-                 AwaitLinks, AwaitDevice, AwaitMember, IssueQDeviceCertificate,
-                 CopyQDeviceCertificate, SaveQDevice, InstallSavedQDeviceCertificate, AddMember,
-                 RemoveMember, GrantVotes, InstallGrantedKey, InstallGrantedConfiguration>;
+using Procedure = std::variant<ChangeConfiguration, RepairConfiguration, RestoreConfiguration,
+                               AwaitRing, AwaitLinks, AwaitDevice, AwaitMember,
+                               IssueQDeviceCertificate, CopyQDeviceCertificate, SaveQDevice,
+                               InstallSavedQDeviceCertificate, AddMember, RemoveMember, GrantVotes,
+                               ConfirmQDevice, InstallGrantedKey, InstallGrantedConfiguration>;
 
 template <class T, class Variant>
 inline constexpr bool kIsAlternative = false;

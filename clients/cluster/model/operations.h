@@ -203,6 +203,8 @@ struct ForgetStore {};
 struct StoreConfiguration {
     std::string text;
 };
+/// The temporary file of StoreConfiguration. corosync.conf.new may be an administrator's draft.
+inline constexpr const char* kNewConfiguration = "corosync.conf.tmp.0";
 /// Deletes corosync.conf. The daemon must be in local mode.
 struct DropConfiguration {};
 struct MakeTreeDirectory {

@@ -41,4 +41,8 @@ VoteCount count_votes(const ClusterState& state) {
     return count;
 }
 
+bool has_forced_quorum(const ClusterState& state) {
+    return state.quorate && !count_votes(state).is_quorate;
+}
+
 }  // namespace cfsgate::clients

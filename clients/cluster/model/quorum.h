@@ -21,4 +21,7 @@ struct VoteCount {
 /// and last_man_standing, whose lowered expectations do not survive a reload.
 VoteCount count_votes(const ClusterState& state);
 
+/// Whether this node is quorate although the votes present do not suffice.
+bool has_forced_quorum(const ClusterState& state);
+
 }  // namespace cfsgate::clients

@@ -47,7 +47,7 @@ public:
         : start_(start),
           plan_(plan),
           needs_quorum_(start.quorate && !plan.exceptions.loses_quorum),
-          is_forced_(start.quorate && !count_votes(start).is_quorate) {}
+          is_forced_(has_forced_quorum(start)) {}
 
     std::vector<Problem> problems() {
         std::vector<ClusterState> states{start_};
@@ -106,7 +106,7 @@ private:
 
     void check_quorum(const ClusterState& state, const Action& action, Direction direction) {
         const bool is_rollback = direction == Direction::Back;
-        if (state.quorate || !needs_quorum_ || quorum_ || (is_rollback && is_forced_)) return;
+        if (state.quorate || !needs_quorum_ || quorum_) return;
         std::string when =
             (is_rollback ? "if a rollback has to " : "at the step: ") + describe(action);
         if (start_.qdevice_votes && !has_qdevice(state.configuration.value_or("")))

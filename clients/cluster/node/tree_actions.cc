@@ -16,8 +16,12 @@ TreeActions::TreeActions(TreeFiles tree, TakeLock take_lock)
     : tree_(std::move(tree)), keys_(tree_), take_lock_(std::move(take_lock)) {}
 
 Status TreeActions::operator()(const StoreConfiguration& store) const {
-    CFSGATE_TRY(tree_.write("corosync.conf.new", store.text));
-    return tree_.move("corosync.conf.new", "corosync.conf");
+    Status stored = tree_.write(kNewConfiguration, store.text);
+    if (stored) stored = tree_.move(kNewConfiguration, "corosync.conf");
+    // Without quorum this fails too; the next change overwrites the file.
+    if (!stored) [[maybe_unused]]
+        const Status removed = tree_.remove_file(kNewConfiguration);
+    return stored;
 }
 
 Status TreeActions::operator()(const DropConfiguration&) const {

@@ -142,7 +142,11 @@ std::vector<Step> steps_to_member(const ClusterState& state, const JoinContact& 
                                   const NewMember& wanted, const std::string& key, bool listed) {
     const Target member = Target::endpoint(peer.host);
     std::vector<Action> delist;
-    if (!listed) delist.emplace_back(member, RemoveMember{wanted});
+    if (!listed) {
+        delist.emplace_back(member, RemoveMember{wanted});
+        if (has_qdevice(peer.info.configuration.value_or("")))
+            delist.emplace_back(member, ConfirmQDevice{});
+    }
     std::vector<Action> key_back{RemoveFile{key}};
     if (state.local.key && state.local.key_path == key)
         key_back = {WriteHostFile{key, *state.local.key, 0400}};
@@ -251,7 +255,7 @@ Plan plan_join(const ClusterState& state, const JoinContact& peer, const NewMemb
         if (state.local.is_api_reload_pending) plan.steps.push_back(make_certificates());
         // The member restores the QDevice after it has assigned the votes, and may have been interrupted.
         if (peer.info.suspends_qdevice && !state.saved_qdevice.value_or("").empty() &&
-            members.size() % 2 == 0)
+            (members.size() % 2 == 0 || has_lms_qdevice(*state.saved_qdevice)))
             plan.steps.push_back(committed({Target::endpoint(peer.host), GrantVotes{wanted}}));
         if (starts_qdevice) plan.steps.push_back(start_qdevice_if_possible());
         return plan;

@@ -6,6 +6,7 @@
 #include "clients/cluster/formats/lists.h"
 #include "clients/cluster/formats/saved_qdevice.h"
 #include "clients/cluster/model/qdevice_rules.h"
+#include "clients/cluster/model/quorum.h"
 #include "clients/cluster/plans/checks.h"
 #include "clients/cluster/plans/rekey.h"
 #include "clients/cluster/plans/steps.h"
@@ -90,7 +91,8 @@ void finish_leaving(const ClusterState& state, const JoinContact& peer, Plan& pl
 
 /// Back on the list; with its vote when it is there again, or the others would miss it. If corosync
 /// is still running, it is not restarted: the other node of two would lose quorum.
-std::vector<Action> back_into(const JoinContact& peer, const ListedNode& self) {
+std::vector<Action> back_into(const ClusterState& state, const JoinContact& peer,
+                              const ListedNode& self) {
     NewMember without_vote = member_as_it_is(self);
     without_vote.votes = 0;
     const Target member = Target::endpoint(peer.host);
@@ -99,7 +101,10 @@ std::vector<Action> back_into(const JoinContact& peer, const ListedNode& self) {
                                 StartService{Service::Corosync},
                                 AwaitMember{}};
     if (self.votes > 0) actions.emplace_back(member, GrantVotes{member_as_it_is(self)});
-
+    if (has_qdevice(state.configuration.value_or("")))
+        actions.emplace_back(member, ConfirmQDevice{});
+    // It stops together with corosync.
+    if (state.own_facts().runs_qdevice) actions.emplace_back(StartService{Service::QDevice});
     return actions;
 }
 
@@ -147,9 +152,9 @@ Plan plan_leave(const ClusterState& state, const JoinContact& peer, const std::s
 
         append(plan.problems, problems_of_rekey(state, {state.local.name}));
         append(plan.problems, problems_of_services(state, state.local.name));
-        plan.steps.insert(
-            plan.steps.begin(),
-            {{Target::host(peer.host), DelistNode{state.local.name}}, back_into(peer, *self)});
+        plan.steps.insert(plan.steps.begin(),
+                          {{Target::host(peer.host), DelistNode{state.local.name}},
+                           back_into(state, peer, *self)});
     }
     finish_leaving(state, peer, plan);
     plan.notes.emplace_back(kSecretsNote);
@@ -180,6 +185,9 @@ Plan plan_clean(const ClusterState& state, const std::string& storages) {
         append(plan.problems, problems_of_storages(state, storages));
     }
     plan.steps = steps_to_alone(state);
+    // With members missing, a restart may not regain quorum: it was forced, or wait_for_all applies.
+    if (state.member && state.quorate && !count_votes(state).missing.empty())
+        plan.steps.front() = committed(StopService{Service::Corosync});
     plan.steps.push_back({RemoveFile{kRingKey}, {}, true});
     append(plan.steps, steps_to_forget_qdevice(state));
     if (state.configuration || state.local.is_leaving) {

@@ -103,6 +103,11 @@ std::vector<Step> steps_to_finish_mending(const ClusterState& state,
     return {{RepairConfiguration{*state.configuration, *state.local.file}, {}, true}};
 }
 
+/// systemd stops corosync-qdevice together with corosync, but does not start it again.
+Step start_qdevice_on(const Target& target) {
+    return {.action = {target, StartService{Service::QDevice}}, .is_optional = true};
+}
+
 Plan plan_while_it_runs(const ClusterState& state, const std::vector<SavedConfiguration>& saved) {
     Plan plan;
     plan.steps = steps_to_finish_mending(state, saved);
@@ -113,14 +118,21 @@ Plan plan_while_it_runs(const ClusterState& state, const std::vector<SavedConfig
             "it on all members: cfsgate cluster edit --file " +
             std::string(default_paths::kCorosyncConf);
     }
+    const NodeFacts& facts = state.own_facts();
+    if (has_qdevice(state.local.file.value_or("")) && facts.has_qdevice_certificate &&
+        !facts.runs_qdevice) {
+        plan.steps.push_back(start_qdevice_on(Target()));
+    }
     return plan;
 }
 
 std::vector<Step> steps_to_start(const SilentMember& member, const std::string& text) {
     if (!member.error.empty()) return {};
     const Target target{Target::Kind::Ssh, member.name, {{0, member.address}}};
-    return {committed({target, WriteHostFile{default_paths::kCorosyncConf, text}}),
-            committed({target, RestartService{Service::Corosync}})};
+    std::vector<Step> steps{committed({target, WriteHostFile{default_paths::kCorosyncConf, text}}),
+                            committed({target, RestartService{Service::Corosync}})};
+    if (has_qdevice(text)) steps.push_back(start_qdevice_on(target));
+    return steps;
 }
 
 std::vector<std::string> warnings_of(const std::vector<SilentMember>& silent) {
@@ -226,7 +238,7 @@ Plan plan_repair(const ClusterState& state, const std::vector<SavedConfiguration
     plan.steps.push_back({CheckConfiguration{}});
     plan.steps.push_back({RestartService{Service::Corosync}, {}, true});
     if (has_qdevice(text) && state.own_facts().has_qdevice_certificate)
-        plan.steps.push_back({.action = StartService{Service::QDevice}, .is_optional = true});
+        plan.steps.push_back(start_qdevice_on(Target()));
     for (const SilentMember& member : silent) append(plan.steps, steps_to_start(member, text));
     plan.warnings = warnings_of(silent);
     plan.steps.push_back({AwaitMember{}, {}, true});

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "clients/cluster/model/effects.h"
+#include "clients/cluster/model/quorum.h"
 #include "store/base/default_paths.h"
 #include "store/files/layout.h"
 
@@ -12,6 +13,8 @@ namespace cfsgate::clients {
 Step committed(Action action) { return {std::move(action), {}, true}; }
 
 Step change_configuration(const ClusterState& state, const std::string& text) {
+    // The reload ends forced quorum, so the previous configuration would have none.
+    if (has_forced_quorum(state)) return committed(ChangeConfiguration{text});
     return {ChangeConfiguration{text},
             {RestoreConfiguration{state.configuration.value_or(""), state.others_online()}}};
 }
@@ -53,10 +56,6 @@ Plan with_ha_stopped(const ClusterState& state, Plan plan) {
     for (const Service service : {Service::HaLrm, Service::HaCrm}) {
         for (const std::string& name : nodes)
             stops.push_back({{state.target(name), StopService{service}}});
-    }
-    // With nothing to stop, they may still be stopped by a command that was killed.
-    for (const auto& [name, node] : state.nodes) {
-        if (stops.empty() && node.ha) nodes.insert(name);
     }
     plan.steps.insert(plan.steps.begin(), stops.begin(), stops.end());
     for (const Service service : {Service::HaCrm, Service::HaLrm}) {

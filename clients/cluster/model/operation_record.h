@@ -1,0 +1,42 @@
+// SPDX-License-Identifier: Apache-2.0
+// The content of an operation log: how far a command has come, and what is due if it is killed.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "clients/cluster/model/plan.h"
+#include "store/base/result.h"
+
+namespace cfsgate::clients {
+
+/// The lock that a command holds. Each has its own log, because `join` runs other commands.
+enum class LogScope : std::uint8_t { Cluster, Host };
+
+std::string operation_log_path(const std::string& state_directory, LogScope scope);
+
+struct OperationRecord {
+    std::string id;
+    std::string goal;
+    std::size_t step = 0;  ///< counted from 1; it may or may not have taken effect
+    std::string action;
+    /// The InstallKey actions since the last commit point, newest first.
+    std::vector<Action> keys = {};
+    /// The StartService actions among the plan's final actions.
+    std::vector<Action> starts = {};
+};
+
+/// The record to save before `plan.steps[step]` starts.
+OperationRecord record_before(const Plan& plan, std::size_t step, std::string id);
+
+/// Contains authkeys.
+std::string to_text(const OperationRecord& record);
+/// Errors: BadMessage.
+Result<OperationRecord> parse_operation_record(const std::string& text);
+
+/// For example, "step 2 (stop corosync) of operation 17, whose goal is that ...".
+std::string describe(const OperationRecord& record);
+
+}  // namespace cfsgate::clients

@@ -1,0 +1,59 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "clients/cluster/model/operation_record.h"
+
+#include <string>
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "clients/doctor_checks.h"
+#include "store/base/files.h"
+#include "tests/support/vectors.h"
+
+namespace cfsgate::clients {
+namespace {
+
+std::string format_1_log() {
+    return read_small_file(test::data_path("formats/operation-log-1")).value();
+}
+
+TEST(OperationRecord, Format1IsReadAndWrittenUnchanged) {
+    const OperationRecord record = parse_operation_record(format_1_log()).value();
+    EXPECT_EQ(record.step, 2U);
+    ASSERT_EQ(record.keys.size(), 1U);
+    EXPECT_EQ(record.keys[0].target, (Target{Target::Kind::Ssh, "n2", {{0, "192.0.2.2"}}}));
+    EXPECT_EQ(record.keys[0].as<InstallKey>()->previous, "old");
+    ASSERT_EQ(record.starts.size(), 1U);
+    EXPECT_EQ(record.starts[0].target, Target());
+    EXPECT_EQ(to_text(record), format_1_log());
+}
+
+TEST(OperationRecord, ATruncatedLogIsRejected) {
+    const std::string text = format_1_log();
+    for (std::size_t size = 0; size + 1 < text.size(); ++size)
+        EXPECT_FALSE(parse_operation_record(text.substr(0, size))) << size;
+}
+
+TEST(OperationRecord, KeysBeforeACommitPointAreNotRestored) {
+    Plan plan;
+    plan.steps = {{InstallKey{"/key", "new", "old"}},
+                  {{Target::host("n2"), InstallKey{"/key", "new", "old"}}},
+                  {ReloadCorosync{}, {}, true},
+                  {AwaitMember{}}};
+    EXPECT_EQ(record_before(plan, 0, "1").keys.size(), 1U);
+    EXPECT_EQ(record_before(plan, 1, "1").keys.size(), 2U);
+    EXPECT_TRUE(record_before(plan, 2, "1").keys.empty());
+    EXPECT_TRUE(record_before(plan, 3, "1").keys.empty());
+}
+
+TEST(OperationRecord, DoctorNamesTheUnfinishedStep) {
+    const Diagnosis found = check_operation_log("/log", parse_operation_record(format_1_log()));
+    EXPECT_EQ(found.level, Level::Problem);
+    EXPECT_THAT(found.text, testing::HasSubstr("step 2 (install the new authkey on n2)"));
+    EXPECT_THAT(found.text, testing::HasSubstr("HA services may be stopped"));
+    EXPECT_THAT(check_operation_log("/log", parse_operation_record("{")).text,
+                testing::HasSubstr("cannot read /log"));
+}
+
+}  // namespace
+}  // namespace cfsgate::clients
