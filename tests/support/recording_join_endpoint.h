@@ -11,7 +11,7 @@
 namespace cfsgate::test {
 
 /// Records the requests that reach a member, and returns the values in its fields.
-class RecordingJoinEndpoint final : public clients::JoinEndpoint {
+class RecordingJoinEndpoint : public clients::JoinEndpoint {
 public:
     std::string name() const override { return "node1"; }
     Result<clients::JoinInfo> info() override {

@@ -14,15 +14,18 @@ namespace {
 /// A side that cannot send, for example to a host name, has no report and finds no problem.
 std::vector<Problem> probe_one_link(JoinEndpoint& endpoint, const std::string& member,
                                     unsigned number, const LinkProbe& link) {
-    constexpr std::chrono::seconds kProbeDuration{1};
-    /// Long enough for a member whose probe starts a few seconds later.
-    constexpr std::chrono::seconds kResponderDuration{7};
-    [[maybe_unused]] const auto responder = std::async(std::launch::async, [&] {
-        return answer_trials(link.joining_address, kResponderDuration, Trials::One);
+    static constexpr std::chrono::seconds kProbeDuration{1};
+    const auto remote =
+        std::async(std::launch::async, [&] { return endpoint.probe(link); }).share();
+    // Both sides wait for as long as the member takes to log in and run its part.
+    const IsPending is_pending = [remote] {
+        return remote.wait_for(std::chrono::seconds(0)) != std::future_status::ready;
+    };
+    [[maybe_unused]] const auto responder = std::async(std::launch::async, [&link, is_pending] {
+        return answer_trials(link.joining_address, kProbeDuration, Trials::One, is_pending);
     });
-    auto remote = std::async(std::launch::async, [&] { return endpoint.probe(link); });
-    const auto outbound = try_network(link.member_address, kProbeDuration);
-    const auto inbound = remote.get();
+    const auto outbound = try_network(link.member_address, kProbeDuration, is_pending);
+    const auto& inbound = remote.get();
 
     const std::string suffix = " (link " + std::to_string(number) + ")";
     std::vector<Problem> problems;

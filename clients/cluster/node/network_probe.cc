@@ -144,14 +144,15 @@ std::string milliseconds_text(double time) {
 
 }  // namespace
 
-Result<NetworkTrial> try_network(const std::string& address, Milliseconds time) {
+Result<NetworkTrial> try_network(const std::string& address, Milliseconds time,
+                                 const IsPending& is_pending) {
     const Place place = CFSGATE_TRY(place_at(address));
     const UniqueFd socket = CFSGATE_TRY(udp_socket(place));
     Trial trial(socket);
     // Without a way there nothing can be answered.
     if (::connect(socket.get(), place.generic(), place.size) != 0) return trial.result();
     const auto give_up = Clock::now() + kToStart;
-    while (!trial.has_answer() && Clock::now() < give_up) {
+    while (!trial.has_answer() && (Clock::now() < give_up || (is_pending && is_pending()))) {
         trial.send();
         trial.receive(Clock::now() + 10 * kBetweenPackets);
     }
@@ -168,15 +169,16 @@ Result<NetworkTrial> try_network(const std::string& address, Milliseconds time) 
     return trial.result();
 }
 
-Status answer_trials(const std::string& address, Milliseconds time, Trials trials) {
+Status answer_trials(const std::string& address, Milliseconds time, Trials trials,
+                     const IsPending& is_pending) {
     const Place place = CFSGATE_TRY(place_at(address));
     const UniqueFd socket = CFSGATE_TRY(udp_socket(place));
     if (::bind(socket.get(), place.generic(), place.size) != 0) {
         return fail_posix(errno, address + ", UDP port " + std::to_string(kProbePort));
     }
     const auto end = Clock::now() + time;
-    while (Clock::now() < end) {
-        wait_for_packet(socket, end);
+    while (Clock::now() < end || (is_pending && is_pending())) {
+        wait_for_packet(socket, std::max(end, Clock::now() + 10 * kBetweenPackets));
         std::array<char, kLargeBytes> packet{};
         sockaddr_storage from{};
         socklen_t from_size = sizeof(from);

@@ -5,6 +5,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <functional>
 #include <string>
 #include <vector>
 
@@ -19,13 +20,18 @@ inline constexpr std::uint16_t kProbePort = 5412;
 
 using NetworkTrial = LinkReport;
 
+/// True while the other side may still start, for example after a slow SSH login. Extends a timeout.
+using IsPending = std::function<bool()>;
+
 /// Sends for so long, and some seconds more until the first answer: the other side may only be starting.
 /// Errors: Invalid for the address; what the system says.
-Result<NetworkTrial> try_network(const std::string& address, std::chrono::milliseconds time);
+Result<NetworkTrial> try_network(const std::string& address, std::chrono::milliseconds time,
+                                 const IsPending& is_pending = {});
 /// How many trials are answered.
 enum class Trials : std::uint8_t { One, All };
 /// Sends back what comes to this address, until the time is over or the only trial has ended.
-Status answer_trials(const std::string& address, std::chrono::milliseconds time, Trials trials);
+Status answer_trials(const std::string& address, std::chrono::milliseconds time, Trials trials,
+                     const IsPending& is_pending = {});
 
 /// `way`: as people read it, "from n2 to 10.0.0.1 (link 0)".
 std::vector<Problem> problems_of_network(const NetworkTrial& trial, const std::string& way);
