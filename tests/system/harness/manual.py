@@ -57,11 +57,12 @@ def procedures(page):
     return found
 
 
-def follow(lab, name, replace=None, only=None):
+def follow(lab, name, replace=None, only=None, output_varies=False):
     """Runs a procedure. Each command must succeed. Returns their outputs.
 
     `replace` maps words of the example, such as a host name or an address, to this test's.
     `only` selects the commands of these hosts, for a procedure that repeats a step on each.
+    With `output_varies`, the output shown is only an example, and the caller checks the real one.
     """
     def adapt(text):
         if not replace:
@@ -73,7 +74,7 @@ def follow(lab, name, replace=None, only=None):
     for command in procedures(name.partition("#")[0])[name]:
         if only is None or command.host in only:
             adapted = Command(adapt(command.host), adapt(command.text),
-                              [adapt(line) for line in command.lines])
+                              [] if output_varies else [adapt(line) for line in command.lines])
             outputs.append(_run(lab.hosts[adapted.host], adapted, outputs))
     assert outputs, f"{name} has no command for {only}"
     return outputs
