@@ -139,18 +139,27 @@ int replay(const std::string& name) {
     return result.violations.empty() ? 0 : 1;
 }
 
-/// A member that adds a node with zero votes beside a QDevice must be caught.
-int check_qdevice_failure_is_found() {
+/// Each sabotage must violate an invariant in a scenario that passes without it.
+int check_sabotages_are_found() {
+    struct Expectation {
+        Sabotage sabotage;
+        std::string scenario;
+        std::string invariant;
+    };
+    const std::vector<Expectation> expectations{
+        {Sabotage::IgnoreQDevice, "join/2-qdevice", "qdevice"},
+        {Sabotage::IgnoreQDevice, "join/4-qdevice", "qdevice"},
+        {Sabotage::VoteAtOnce, "join/1", "quorum"},
+        {Sabotage::KeepMember, "join/3/interrupt@8", "rollback"}};
     int status = 0;
-    for (const auto& [name, invariant] :
-         {std::pair{"join/2-qdevice", "qdevice"}, std::pair{"join/4-qdevice", "qdevice"}}) {
-        Scenario scenario = find_scenario(name).first;
-        const bool passed = scenario.run("").violations.empty();
-        scenario.reintroduce_qdevice_failure();
-        const std::vector<Violation> found = scenario.run("").violations;
+    for (const auto& [sabotage, name, invariant] : expectations) {
+        auto [scenario, fault] = find_scenario(name);
+        const bool passed = scenario.run(fault).violations.empty();
+        scenario.reintroduce(sabotage);
+        const std::vector<Violation> found = scenario.run(fault).violations;
         for (const Violation& one : found) std::cout << "found " << finding_text(name, one) << '\n';
         if (passed && std::ranges::count(found, invariant, &Violation::invariant) == 1) continue;
-        std::cout << "FAILED " << name << " must fail with the fault, and only with it\n";
+        std::cout << "FAILED " << name << " must fail with the sabotage, and only with it\n";
         status = 1;
     }
     return status;
@@ -167,7 +176,7 @@ int run_simulator(int count, char** words) {
     add("all", po::bool_switch(&selection.is_complete), "run every scenario");
     add("only", po::value(&selection.filter), "regular expression for CASE/SHAPE");
     add("replay", po::value<std::string>(), "run one scenario and print its transcript");
-    add("self-test", "check that the QDevice failure is found when it is reintroduced");
+    add("self-test", "check that QDevice, quorum and rollback defects are found");
     po::variables_map values;
     po::store(po::parse_command_line(count, words, options), values);
     po::notify(values);
@@ -176,7 +185,7 @@ int run_simulator(int count, char** words) {
         return 0;
     }
     if (values.count("replay") > 0) return replay(values["replay"].as<std::string>());
-    if (values.count("self-test") > 0) return check_qdevice_failure_is_found();
+    if (values.count("self-test") > 0) return check_sabotages_are_found();
     return explore(selection);
 }
 

@@ -64,7 +64,7 @@ std::optional<Scenario> Scenario::prepare(const Shape& shape, const UseCase& use
 ScenarioResult Scenario::run(const std::string& fault) const {
     World world = before_;
     Session session(world);
-    session.ignores_qdevice = ignores_qdevice_;
+    session.sabotage = sabotage_;
     ScenarioResult result;
     if (fault.empty()) {
         const Outcome outcome = session.run(world.hosts[case_.host], case_.line);

@@ -30,8 +30,7 @@ public:
     /// After a fault, the command is repeated unless it succeeded.
     ScenarioResult run(const std::string& fault) const;
 
-    /// See Session::ignores_qdevice.
-    void reintroduce_qdevice_failure() { ignores_qdevice_ = true; }
+    void reintroduce(Sabotage sabotage) { sabotage_ = sabotage; }
 
 private:
     Scenario(const Shape& shape, UseCase use_case, World world);
@@ -43,7 +42,7 @@ private:
     Shape shape_;
     UseCase case_;
     World before_;
-    bool ignores_qdevice_ = false;
+    Sabotage sabotage_ = Sabotage::None;
 };
 
 }  // namespace cfsgate::clients::simulation

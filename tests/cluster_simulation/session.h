@@ -37,6 +37,14 @@ struct Outcome {
 
 struct Process;
 
+/// A defect that the simulator must find.
+enum class Sabotage : std::uint8_t {
+    None,
+    IgnoreQDevice,  ///< members add a node without suspending the QDevice, as version 56b277a did
+    KeepMember,     ///< the rollback of a join leaves the node in the node list
+    VoteAtOnce,     ///< a joining node has its vote before it is online
+};
+
 class Session {
 public:
     explicit Session(World& simulated) : world(simulated) {}
@@ -54,8 +62,7 @@ public:
     std::optional<Fault> fault;  ///< reset when it is injected
     std::size_t changes = 0;
     std::string transcript;
-    /// Members add a node without suspending the QDevice, as version 56b277a did.
-    bool ignores_qdevice = false;
+    Sabotage sabotage = Sabotage::None;
 
 private:
     class Lock;

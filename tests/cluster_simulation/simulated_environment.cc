@@ -45,7 +45,9 @@ public:
         if (member.id) line += " --nodeid=" + std::to_string(*member.id);
         for (const auto& [number, link] : member.links)
             line += " --link" + std::to_string(number) + "=" + link.address;
-        CFSGATE_TRY(session_.ignores_qdevice ? add_unchecked(member) : call(line));
+        const bool is_unchecked = session_.sabotage == Sabotage::IgnoreQDevice ||
+                                  session_.sabotage == Sabotage::VoteAtOnce;
+        CFSGATE_TRY(is_unchecked ? add_unchecked(member) : call(line));
         const Host& host = *CFSGATE_TRY(reach());
         const JoinGrant grant{host.tree.read("corosync.conf"), host.file(kKeyFile)};
         CFSGATE_TRY(check_grant(grant, member, host_));
@@ -60,6 +62,7 @@ public:
     }
 
     Status remove_member(const MemberIdentity& member) override {
+        if (session_.sabotage == Sabotage::KeepMember) return {};
         return call("delnode " + member.name + " --address=" + member.address);
     }
 
@@ -72,7 +75,8 @@ private:
                                [&] { return session_.run_nested(member, "cluster " + line); });
     }
 
-    Status add_unchecked(const NewMember& member) const {
+    Status add_unchecked(NewMember member) const {
+        if (session_.sabotage == Sabotage::VoteAtOnce) member.votes = 1;
         Process process{session_, *CFSGATE_TRY(reach())};
         const std::string text =
             CFSGATE_TRY(with_member(process.host.tree.read("corosync.conf"), member));

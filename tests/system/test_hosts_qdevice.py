@@ -55,8 +55,7 @@ def state_of(members):
     """What a refused command must not change."""
     return on_each(members, """cat /etc/pve/corosync.conf /etc/corosync/corosync.conf
         sha256sum /etc/corosync/authkey
-        systemctl is-active corosync-qdevice
-        systemctl show --property InvocationID corosync corosync-qdevice""")
+        systemctl show --property ActiveState,InvocationID corosync corosync-qdevice""")
 
 
 def is_refused(host, command, members):

@@ -39,6 +39,8 @@ def test_a_host_joins_by_the_web_api():
     with machines.Machines(2) as hosts:
         first, second = hosts.nodes
         first.cfsgate("cluster", "create", "lab")
+        refused = second.cfsgate("cluster", "join", "n1", "--web", check=False).stdout
+        assert "check that pveproxy is running" in refused and "curl" not in refused, refused
         start_web_api(first)
         second.exec("rm", "/etc/home/.ssh/id", check=True)
         information = first.cfsgate("cluster", "join-info").stdout.strip()
@@ -156,3 +158,22 @@ def test_migrations_find_their_way():
                  "s.shutdown(socket.SHUT_WR); print(s.makefile().read())"
         assert node.exec("/usr/bin/python3", "-c", client, address, port).stdout == "SOME WORDS\n"
         assert running.wait() == 0
+
+
+@pytest.mark.long
+@pytest.mark.seconds(300)
+def test_pvecm_add_copies_the_ssh_key_if_the_login_fails():
+    """The real ssh-copy-id needs a password, so a script makes the login work instead."""
+    with machines.Machines(2) as hosts:
+        first, second = hosts.nodes
+        first.cfsgate("cluster", "create", "lab")
+        install_pvecm(second)
+        second.exec("sh", "-ec", """
+            mv /etc/home/.ssh/id /run/id
+            mkdir /run/copy
+            echo 'echo "$@" >/run/copied; mv /run/id /etc/home/.ssh/id' >/run/copy/ssh-copy-id
+            sed -i '1i#!/bin/sh' /run/copy/ssh-copy-id
+            chmod +x /run/copy/ssh-copy-id
+            PATH=/run/copy:$PATH /run/pvecm add n1 --use_ssh""", check=True, timeout=200)
+        assert second.exec("cat", "/run/copied").stdout == "root@n1\n"
+        machines.agree(hosts.nodes, {"n1": 1, "n2": 1})

@@ -261,6 +261,9 @@ cfsgate_test(clients_test
     clients/cluster/options_test.cc
     clients/cluster/operation_record_test.cc
     clients/cluster/plans_test.cc
+    clients/cluster/link_probe_test.cc
+    clients/cluster/program_messages_test.cc
+    clients/cluster/validator_rollback_test.cc
     clients/cluster/pvecm_arguments_test.cc
     clients/cluster/qdevice_rules_test.cc
     clients/cluster/qdevice_suspension_test.cc

@@ -95,9 +95,10 @@ private:
         }
         ClusterState after = apply(before, action);
         check_quorum(after, action, direction);
-        if (!qdevice_ && direction == Direction::Forward &&
-            after.configuration != before.configuration) {
-            const auto broken = problems_of_qdevice_votes(before.configuration.value_or(""),
+        if (!qdevice_ && after.configuration != before.configuration) {
+            // A rollback may return to votes that already broke the rule.
+            const ClusterState& accepted = direction == Direction::Back ? start_ : before;
+            const auto broken = problems_of_qdevice_votes(accepted.configuration.value_or(""),
                                                           after.configuration.value_or(""));
             if (!broken.empty()) qdevice_ = broken.front();
         }

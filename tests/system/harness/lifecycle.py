@@ -30,10 +30,12 @@ def run(lab):
 
 def _rekey(lab, nodes):
     before = outcomes.authkey(nodes), nodes[1]("cat /etc/pve/authkey.pub")
+    nodes[1]("cp /etc/pve/authkey.pub /etc/pve/authkey.pub.old")
     follow(lab, "cluster.md#rotate-the-cluster-keys")
     outcomes.await_cluster(nodes)
     assert outcomes.authkey(nodes) != before[0]
     assert nodes[1]("cat /etc/pve/authkey.pub") != before[1]
+    assert not nodes[1].succeeds("test -e /etc/pve/authkey.pub.old")
 
 
 def _upgrade(lab, nodes):

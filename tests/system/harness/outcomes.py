@@ -5,8 +5,6 @@ import json
 import re
 import uuid
 
-import pytest
-
 import cfs
 from harness import profiles
 
@@ -115,17 +113,3 @@ def mount_is_kept(host):
     yield
     assert host("stat -c %d /etc/pve") == device
     assert host("timeout 60 cat /run/held; rm /run/held") == "kept"
-
-
-class KnownDefect(Exception):
-    """The product has failed in the way that the test's expected failure describes."""
-
-
-def known_defect(reason):
-    """A strict expected failure. Only expect_fixed() satisfies it; any other error is a failure."""
-    return pytest.mark.xfail(strict=True, raises=KnownDefect, reason=reason)
-
-
-def expect_fixed(condition):
-    if not condition:
-        raise KnownDefect

@@ -102,10 +102,10 @@ TEST(HaAtRest, AgentsStopFirstAndStartInAnyCase) {
     const Texts wake{"start pve-ha-crm", "start pve-ha-crm on node2", "start pve-ha-lrm",
                      "start pve-ha-lrm on node2"};
     EXPECT_EQ(at_the_end(plan), wake);
-    // The call before was killed when its change was done.
+    // After a killed command, the operation log says which services to start.
     EXPECT_EQ(
         at_the_end(validated(host, with_ha_stopped(host, plan_edit(host, *host.configuration)))),
-        wake);
+        Texts());
 }
 
 TEST(HaAtRest, ServicesOfANodeThatGoesMoveFirst) {

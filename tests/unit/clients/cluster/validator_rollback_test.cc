@@ -1,0 +1,56 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <string>
+#include <utility>
+#include <vector>
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "clients/cluster/model/validator.h"
+#include "clients/cluster/plans/membership.h"
+#include "tests/unit/clients/cluster/hosts.h"
+
+namespace cfsgate::clients {
+namespace {
+
+std::string pair_configuration() {
+    return with_member(make_configuration(cluster()), second()).value();
+}
+
+/// The first problem of a harmless step that has this undo action.
+std::string problem_of_undo(const ClusterState& state, Action undo) {
+    Plan plan;
+    plan.steps.push_back({CheckConfiguration{}, {std::move(undo)}});
+    const std::vector<Problem> found = validate(state, plan);
+    return found.empty() ? "" : found.front().text;
+}
+
+TEST(ValidatorRollback, MustKeepQuorum) {
+    const ClusterState state = member(pair_configuration());
+    EXPECT_EQ(problem_of_undo(state, RemoveFile{"/file"}), "");
+    EXPECT_THAT(problem_of_undo(state, StopService{Service::Corosync}),
+                testing::HasSubstr("if a rollback has to stop corosync"));
+}
+
+TEST(ValidatorRollback, MustKeepTheRulesOfTheQDevice) {
+    const std::string text = with_device(pair_configuration(), {"10.0.0.9", "ffsplit", 1}).value();
+    ClusterState state = member(text);
+    state.qdevice_votes = true;
+    EXPECT_EQ(problem_of_undo(state, RestoreConfiguration{text, {}}), "");
+    const std::string doubled = with_votes(text, "node1", 2).value();
+    EXPECT_THAT(problem_of_undo(state, RestoreConfiguration{doubled, {}}),
+                testing::HasSubstr("cannot give node1 2 votes"));
+}
+
+TEST(ValidatorRollback, AChangeThatEndsForcedQuorumIsACommitPoint) {
+    ClusterState state = member(pair_configuration());
+    set_online(state, {"node1"});
+    const Plan plan = validated(state, plan_votes(state, "node1", 2));
+    ASSERT_EQ(steps(plan).size(), 1U);
+    EXPECT_TRUE(plan.steps[0].stays);
+    EXPECT_THAT(problem_of_undo(state, RestoreConfiguration{pair_configuration(), {}}),
+                testing::HasSubstr("this ends forced quorum"));
+}
+
+}  // namespace
+}  // namespace cfsgate::clients
