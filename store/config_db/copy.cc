@@ -302,11 +302,19 @@ Status ConfigDbCopy::commit(CopyWriter& writer, const CopyUpdate& update) {
 Status ConfigDbCopy::finish_write(CopyWriter writer, std::int64_t data_version) {
     // cp ignores SQLite's locks. Flushing first keeps the last check close to the first page write.
     Status moved = sync_path(file_ + "-wal");
+    if (moved && record_->generations.value().current != generation_) {
+        // The new generation is durable. If a step below fails, refresh() retires the previous one.
+        unsaved_record_.emplace().generations = CopyGenerations{generation_, random_generation()};
+    }
     if (moved) moved = check_untouched(false);
     stamp_.reset();
     CFSGATE_TRY(Status(moved));
     moved = writer.checkpoint();
-    if (moved) CFSGATE_TRY(backdate(file_));
+    if (moved) {
+        CFSGATE_TRY(backdate(file_));
+        // If a power failure brought the WAL back, it would also apply to a restored previous copy.
+        CFSGATE_TRY(sync_path(file_ + "-wal"));
+    }
     const DatabaseStamp stamp = CFSGATE_TRY(stamp_existing(file_));
     const bool was_alone = CFSGATE_TRY(writer.data_version()) == data_version;
     { const CopyWriter closed = std::move(writer); }

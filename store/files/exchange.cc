@@ -227,11 +227,12 @@ Result<std::optional<std::string>> finish_exchange(const std::string& directory,
     const std::string made = directory + "/" + marker->made;
     const bool out = marker->step == Marker::Step::Out;
     if (!exists(made + "/" + kStateFileName) || (out && !exists(made + "/" + kMoveOut))) {
-        return fail(Errno::Corrupt,
-                    made +
-                        ": the replacement store is missing; the previous store is split between " +
-                        directory + " and " + directory + "/" + marker->aside +
-                        ": move its files back into one directory, the file named state last");
+        return fail(
+            Errno::Corrupt,
+            made + ": the replacement store is missing; the previous store is split between " +
+                directory + " and " + directory + "/" + marker->aside +
+                ": if an archive was unpacked here, unpack all of it; otherwise move its files "
+                "back into one directory, the file named state last; then run 'cfsgate check'");
     }
     CFSGATE_TRY(Performer(directory, before_step).go_on(*marker));
     return std::optional<std::string>(marker->aside);
