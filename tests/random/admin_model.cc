@@ -54,6 +54,7 @@ void AdminModel::change(const std::string& name, FileValue value, bool interrupt
     const auto create = [&](Alternative& alternative) {
         if (!alternative.store.contains(name)) set(alternative, Crc32c::of(""));
     };
+    if (value) versions_.insert({{name, *value}, {name, Crc32c::of("")}});
     if (interrupted && value) transform(create, true);
     transform([&](Alternative& alternative) { set(alternative, value); }, interrupted);
 }
@@ -75,6 +76,7 @@ void AdminModel::edit_row(const std::string& name, FileValue base, FileValue val
         return overwritten;
     };
     add(row_edits_);
+    if (value) versions_.insert({{name, *value}, {name, Crc32c::of("")}});
     transform([&](Alternative& alternative) {
         if (alternative.replacement) return assign(*alternative.replacement, name, value);
         const auto found = alternative.edits.find(name);
@@ -130,6 +132,7 @@ void AdminModel::delete_database(const Files& rows, bool certain) {
 
 void AdminModel::add_alternatives(const AdminModel& archive, const std::vector<Files>& databases) {
     alternatives_.insert(archive.alternatives_.begin(), archive.alternatives_.end());
+    versions_.insert(archive.versions_.begin(), archive.versions_.end());
     acknowledge();
     if (databases.empty()) return;
     transform([](Alternative& alternative) { alternative.replacement.reset(); }, true);
@@ -141,6 +144,20 @@ void AdminModel::add_alternatives(const AdminModel& archive, const std::vector<F
 
 void AdminModel::choose(const Files& files) {
     transform([&](Alternative& alternative) { alternative.replacement = files; });
+}
+
+void AdminModel::add_earlier_state(const Files& files) {
+    const auto has_existed = [&](const FileVersion& one) { return versions_.contains(one); };
+    if (!std::ranges::all_of(files, has_existed)) return;
+    const auto roll_back = [&](Alternative& alternative) {
+        for (const auto& [name, edit] : alternative.edits) {
+            const bool is_merged = value_in(files, name) == edit.value;
+            if (is_merged && value_in(alternative.store, name) == edit.base)
+                assign(alternative.store, name, edit.value);
+        }
+        alternative.replacement = files;
+    };
+    transform(roll_back, true);
 }
 
 void AdminModel::choose_store() {
@@ -204,7 +221,9 @@ std::string AdminModel::finish_start(const Files& served, const IsKept& is_kept)
                 lost = to_text(Files{*missing}) + " is neither served nor kept and reported";
                 continue;
             }
+            std::set<FileVersion> versions = std::move(versions_);
             *this = {};
+            versions_ = std::move(versions);
             transform([&](Alternative& only) { only.store = served; });
             return "";
         }

@@ -66,6 +66,9 @@ public:
     void add_alternatives(const AdminModel& archive, const std::vector<Files>& databases);
     /// After a refusal, the administrator has asked for exactly this state, or for the store.
     void choose(const Files& files);
+    /// The administrator has chosen an incomplete archive, whose journal can end anywhere. The start
+    /// may serve `files` if each has had that content. What it displaces must still be kept.
+    void add_earlier_state(const Files& files);
     void choose_store();
     /// Data that was set aside need not be reported any more.
     void acknowledge();
@@ -100,7 +103,8 @@ private:
     Edits row_edits_;  ///< those in the present config.db
     /// What the daemon last wrote to config.db, if the administrator has displaced that file.
     std::optional<Files> written_;
-    std::set<Files> superseded_;  ///< by interrupted updates
+    std::set<Files> superseded_;      ///< by interrupted updates
+    std::set<FileVersion> versions_;  ///< that files have ever had
     bool foreign_database_ = false;
 };
 

@@ -147,13 +147,20 @@ void AdminRun::update_copy(const Act& act) {
     const auto rows_before = act.fault.at > 0 ? rows() : std::nullopt;
     const auto answer = ask(request_of(act), act.fault);
     const bool faulted = host_.faulted();
-    faulted ? model_.interrupt_update(rows_before) : model_.record_update();
+    finish_update(faulted, rows_before);
     // Edits that conflict with later changes may suspend the updates, which status reports.
     const bool suspended = answer && !is_ok(*answer) && model_.has_edits();
     if (foreign_file_ && fingerprint_of(database_) != before) {
         throw Broken("a replaced config.db receives no updates", "it was modified");
     }
     if (!faulted && !suspended && !model_.database_displaced()) check_copy(served());
+}
+
+void AdminRun::finish_update(bool faulted, const std::optional<Files>& rows_before) {
+    if (!faulted) return model_.record_update();
+    model_.interrupt_update(rows_before);
+    // The daemon was writing a deleted file again, and may not have recorded that yet.
+    if (model_.database_displaced()) copy_recorded_ = false;
 }
 
 void AdminRun::check_copy(const Files& expected) const {
@@ -217,6 +224,7 @@ void AdminRun::check_start(const std::set<std::string>& names_before, bool fault
         host_.comment(notice.value("kind", "") + " " + notice.value("location", ""));
     }
     if (std::exchange(repaired_, false)) model_.choose(files);
+    if (std::exchange(chose_partial_archive_, false)) model_.add_earlier_state(files);
     require(
         "every acknowledged change is served, or kept and reported",
         model_.finish_start(files, [&](const FileVersion& one) { return is_kept(one, notices); }));
@@ -262,7 +270,7 @@ void AdminRun::stop(const Act& act) {
     const std::string before = foreign_file_ ? fingerprint_of(database_) : "";
     const auto rows_before = act.fault.at > 0 ? rows() : std::nullopt;
     const Ending ending = host_.stop(act.fault);
-    host_.faulted() ? model_.interrupt_update(rows_before) : model_.record_update();
+    finish_update(host_.faulted(), rows_before);
     killed_ = ending.code != 0;
     if (foreign_file_ && fingerprint_of(database_) != before) {
         throw Broken("a replaced config.db receives no updates", "it was modified");
@@ -329,6 +337,7 @@ void AdminRun::delete_database(const Act& act) {
         remove_durably(database_ + "-wal");
         remove_durably(database_ + "-shm");
     }
+    refusal_.clear();  // its advice is out of date
     model_.delete_database(*present, !host_.running() && copy_recorded_);
     foreign_file_ = false;
     foreign_log_ = has_log(database_);
@@ -373,6 +382,7 @@ void AdminRun::unpack(const Act& act) {
     model_.add_alternatives(saved.model, databases);
     refusal_.clear();
     mixed_ = true;
+    partial_archive_ = !whole;
     foreign_file_ = copy_recorded_ = killed_ = false;
     repaired_ = repaired_ && !whole;
     if (!whole && act.size > 0) notices_.clear();
@@ -394,6 +404,7 @@ void AdminRun::choose(const Act& act) {
     const bool faulted = host_.faulted();
     if (ending.code != 0 && !faulted) throw Broken("a choice is accepted", ending.text());
     const AdminModel unchosen = model_;
+    chose_partial_archive_ = choice == "archive" && partial_archive_;
     if (choice == "store") model_.choose_store();
     if (choice == "empty") model_.choose({});
     if (choice == "config.db" && present) model_.choose(*present);

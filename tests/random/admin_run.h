@@ -40,6 +40,7 @@ private:
     void heal();
     void change(const Act& act);
     void update_copy(const Act& act);
+    void finish_update(bool faulted, const std::optional<Files>& rows_before);
     void start(const Act& act);
     bool reports_unmerged_edits();
     void check_start(const std::set<std::string>& names_before, bool faulted);
@@ -72,12 +73,14 @@ private:
     std::set<std::string> notices_;  ///< the IDs that status must show
     std::string refusal_;            ///< of the last start
     bool needs_healing_ = false;
-    bool killed_ = false;         ///< in this boot, so systemd still holds tree.mdb open
-    bool copy_recorded_ = false;  ///< the store must know that it has written config.db
-    bool foreign_file_ = false;   ///< config.db was put there while the daemon ran
-    bool foreign_log_ = false;    ///< the WAL belongs to another config.db
-    bool mixed_ = false;          ///< an archive was unpacked, so a start may be refused
-    bool repaired_ = false;       ///< the administrator has accepted a reported loss
+    bool killed_ = false;           ///< in this boot, so systemd still holds tree.mdb open
+    bool copy_recorded_ = false;    ///< the store must know that it has written config.db
+    bool foreign_file_ = false;     ///< config.db was put there while the daemon ran
+    bool foreign_log_ = false;      ///< the WAL belongs to another config.db
+    bool mixed_ = false;            ///< an archive was unpacked, so a start may be refused
+    bool partial_archive_ = false;  ///< the last unpack was incomplete
+    bool chose_partial_archive_ = false;
+    bool repaired_ = false;  ///< the administrator has accepted a reported loss
 };
 
 }  // namespace cfsgate::sequences

@@ -89,8 +89,12 @@ std::optional<Files> read_rows(const std::string& database, const std::string& s
 }
 
 void run_sql(const std::string& database, const std::string& sql) {
-    const Connection connection(database);
-    connection.check(sqlite3_exec(connection.get(), sql.c_str(), nullptr, nullptr, nullptr));
+    {
+        const Connection connection(database);
+        connection.check(sqlite3_exec(connection.get(), sql.c_str(), nullptr, nullptr, nullptr));
+    }
+    // The administrator's actions are durable. sqlite3 does not flush the deletion of its WAL.
+    flush_path(std::filesystem::path(database).parent_path());
 }
 
 void back_up_database(const std::string& from, const std::string& to) {
