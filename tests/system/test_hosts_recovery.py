@@ -10,8 +10,6 @@ pytest_plugins = ["harness.lab_fixtures"]
 pytestmark = [pytest.mark.package, pytest.mark.lane("cluster"), pytest.mark.needs(*PREREQUISITES),
               pytest.mark.seconds(900)]
 
-STORAGE = "dir: backups\n\tpath /srv/backups"
-
 
 def service_name(host):
     """The replacement that the warning in backup.md asks for."""
@@ -33,15 +31,15 @@ def test_restore_a_file_and_a_host_from_a_backup(lab):
     lab.restore(scenarios.standalone_hosts)
     n1, = lab.boot("n1")
     outcomes.wait_for(lambda: outcomes.is_writable(n1), "the mount")
-    n1("cat >/etc/pve/storage.cfg", STORAGE + "\n")
     scenarios.add_guest(n1, 100)
+    storages = n1("cat /etc/pve/storage.cfg")
     follow(lab, "backup.md#create-a-backup")
 
     n1("rm /etc/pve/storage.cfg")
-    assert follow(lab, "backup.md#restore-a-single-file")[-1] == STORAGE
+    assert follow(lab, "backup.md#restore-a-single-file")[-1] == storages
 
     n1("rm /etc/pve/storage.cfg /etc/pve/nodes/n1/qemu-server/100.conf")
     follow(lab, "backup.md#restore-a-host", service_name(n1))
-    assert n1("cat /etc/pve/storage.cfg") == STORAGE
+    assert n1("cat /etc/pve/storage.cfg") == storages
     assert outcomes.guests(n1) == {100: "n1"}
     assert outcomes.is_writable(n1)

@@ -74,7 +74,8 @@ void OperationLog::take_over_final_actions(const ClusterState& state, Plan& plan
 
 Status OperationLog::record(const Plan& plan, std::size_t step) {
     const OperationRecord record = record_before(plan, step, id_);
-    const auto written = environment_.local().perform(WriteHostFile{path_, to_text(record), 0600});
+    const auto written =
+        environment_.local().perform(WriteHostFile{path_, encode_operation_record(record), 0600});
     // A full disk must not prevent a repair, unless recovery depends on the record.
     if (written || (record.keys.empty() && record.starts.empty())) return {};
     return fail(written.error().code, "cannot write the operation log: " + written.error().detail);

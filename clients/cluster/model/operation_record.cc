@@ -73,7 +73,7 @@ OperationRecord record_before(const Plan& plan, std::size_t step, std::string id
     return record;
 }
 
-std::string to_text(const OperationRecord& record) {
+std::string encode_operation_record(const OperationRecord& record) {
     json keys = json::array();
     for (const Action& action : record.keys) {
         const InstallKey& install = *action.as<InstallKey>();

@@ -32,7 +32,7 @@ struct OperationRecord {
 OperationRecord record_before(const Plan& plan, std::size_t step, std::string id);
 
 /// Contains authkeys.
-std::string to_text(const OperationRecord& record);
+std::string encode_operation_record(const OperationRecord& record);
 /// Errors: BadMessage.
 Result<OperationRecord> parse_operation_record(const std::string& text);
 

@@ -25,7 +25,7 @@ TEST(OperationRecord, Format1IsReadAndWrittenUnchanged) {
     EXPECT_EQ(record.keys[0].as<InstallKey>()->previous, "old");
     ASSERT_EQ(record.starts.size(), 1U);
     EXPECT_EQ(record.starts[0].target, Target());
-    EXPECT_EQ(to_text(record), format_1_log());
+    EXPECT_EQ(encode_operation_record(record), format_1_log());
 }
 
 TEST(OperationRecord, ATruncatedLogIsRejected) {
