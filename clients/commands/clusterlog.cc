@@ -50,7 +50,7 @@ int follow(const Arguments& arguments) {
     while (true) {
         const Answer answer = ask(arguments.control, requests::ClusterLog{.count = kFollowedMax});
         if (!answer.response) return report(answer.error);
-        const json& entries = list_field(*answer.response, {"entries"});
+        const auto& entries = list_field(*answer.response, {"entries"});
         std::set<std::string> now;
         for (std::size_t i = entries.size(); i-- > 0;) {
             const json& entry = entries[i];
@@ -72,7 +72,7 @@ int run_clusterlog(const Arguments& arguments) {
     const auto response =
         ask_and_report(arguments, requests::ClusterLog{.count = arguments.number(kNewest)}, code);
     if (!response || arguments.json) return code;
-    const json& entries = list_field(*response, {"entries"});
+    const auto& entries = list_field(*response, {"entries"});
     for (auto entry = entries.rbegin(); entry != entries.rend(); ++entry)
         print_entry(*entry, false);
     return code;
