@@ -388,7 +388,8 @@ def test_the_original_follows_the_cluster_manager():
 
         with open(first.tree + "/edited", "w", encoding="ascii") as file:
             file.write(conf_of(first).replace("secauth: on", "secauth: on\n  token: 4000"))
-        for words, links in ((("edit", "--file", "/etc/pve/edited"), (0,)),
+        # n3 runs the HA stand-in, which fails the test if the edit would have fenced it.
+        for words, links in ((("edit", "--allow", "ha", "--file", "/etc/pve/edited"), (0,)),
                              (("link-add", "1", *addresses(hosts.nodes, "10.88.0")), (0, 1)),
                              (("link-priority", "1", "10"), (0, 1)),
                              (("link-remove", "0"), (1,)),
