@@ -32,21 +32,22 @@ def simulate(build, state, days, history_days, thinning):
           f"{history_bytes(state) / MIB:.0f} MiB with the journal")
 
 
-def peak_kib(pid):
+def memory_mib(pid, field):
     status = pathlib.Path(f"/proc/{pid}/status").read_text(encoding="ascii")
-    return int(status.split("VmHWM:")[1].split()[0])
+    return int(status.split(f"{field}:")[1].split()[0]) / 1024
 
 
-def measure(daemon, rounds, *words):
-    """Prints the median time, and the daemon's peak memory including its idle size."""
+def measure(daemon, rounds, idle_mib, *words):
+    """Prints the median time, and the daemon's peak memory above its size before any query."""
     pathlib.Path(f"/proc/{daemon.pid}/clear_refs").write_text("5", encoding="ascii")
     seconds = []
     for _ in range(rounds):
         start = time.monotonic()
         daemon.client(*words)
         seconds.append(time.monotonic() - start)
+    added = memory_mib(daemon.pid, "VmHWM") - idle_mib
     print(f"  cfsgate {' '.join(words)}: median {statistics.median(seconds):.3f} s, "
-          f"worst {max(seconds):.3f} s; daemon at most {peak_kib(daemon.pid) / 1024:.0f} MiB")
+          f"worst {max(seconds):.3f} s; {added:.0f} MiB above the daemon's {idle_mib:.0f} MiB")
 
 
 def fill_journal(daemon):
@@ -71,10 +72,11 @@ def main():
         simulate(options.build, state, year, 365, 200)
         with cfs.Daemon(state=state, arguments=["--history-days", "365"]) as daemon:
             fill_journal(daemon)
+            idle_mib = memory_mib(daemon.pid, "VmRSS")
             for words in (("history", GUEST), ("history", "user.cfg"), ("history", "ha"),
                           ("history", "nodes/n1/qemu-server", "--until", "300d"),
                           ("undo", GUEST)):
-                measure(daemon, options.rounds, *words)
+                measure(daemon, options.rounds, idle_mib, *words)
 
 
 if __name__ == "__main__":
