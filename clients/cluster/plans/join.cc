@@ -204,7 +204,7 @@ void plan_admission(Plan& plan, const ClusterState& state, const JoinContact& pe
                                        listed != nullptr));
     const std::string witness =
         cluster.section("quorum").section("device").section("net").value("host");
-    // A host that was installed anew is on the list, and has no keys for the witness.
+    // A reinstalled host is still in the node list, but has no QDevice certificate.
     if (listed != nullptr && !state.own_facts().has_qdevice_certificate && !witness.empty()) {
         plan.notes.push_back("the QDevice does not vote for this node yet; on " + peer.host + ": " +
                              "cfsgate cluster qdevice-setup " + witness);
