@@ -23,11 +23,6 @@ if(CFSGATE_SANITIZE)
     -fno-sanitize-recover=all -fno-omit-frame-pointer)
   target_compile_definitions(cfsgate_options INTERFACE _GLIBCXX_ASSERTIONS)
   target_link_options(cfsgate_options INTERFACE -fsanitize=${CFSGATE_SANITIZE})
-  # These builds link about 50 large programs, for which GNU ld takes four times as long.
-  find_program(MOLD mold)
-  if(MOLD)
-    target_link_options(cfsgate_options INTERFACE -fuse-ld=mold)
-  endif()
   if(CMAKE_CXX_COMPILER_ID STREQUAL GNU)
     # std::atomic_thread_fence in a library header: not understood by the sanitizer.
     target_compile_options(cfsgate_options INTERFACE -Wno-tsan)
@@ -36,6 +31,13 @@ elseif(CMAKE_BUILD_TYPE MATCHES "Rel")
   target_compile_definitions(cfsgate_options INTERFACE _FORTIFY_SOURCE=2)
   target_compile_options(cfsgate_options INTERFACE -fstack-protector-strong)
   target_link_options(cfsgate_options INTERFACE -Wl,-z,relro,-z,now)
+endif()
+if(CMAKE_BUILD_TYPE STREQUAL "Debug")
+  # These builds link up to 50 large programs, for which GNU ld takes four times as long.
+  find_program(MOLD mold)
+  if(MOLD)
+    target_link_options(cfsgate_options INTERFACE -fuse-ld=mold)
+  endif()
 endif()
 if(CFSGATE_FUZZ)
   # All of our code tells the fuzzer which ways it went, and quickly.
@@ -54,6 +56,8 @@ if(CFSGATE_ONE_PIECE)
   if(CMAKE_CXX_COMPILER_ID STREQUAL GNU)
     # It warns of members with types of an anonymous namespace in all but the main source.
     target_compile_options(cfsgate_options INTERFACE $<$<COMPILE_LANGUAGE:CXX>:-Wno-subobject-linkage>)
+    # GCC's garbage collector is tuned for small sources. It waits for a heap of 1 GiB here.
+    target_compile_options(cfsgate_options INTERFACE --param=ggc-min-heapsize=1048576)
   else()
     # To Clang a local variable shadows what another source has in an anonymous namespace.
     target_compile_options(cfsgate_options INTERFACE -Wno-shadow)
