@@ -95,7 +95,7 @@ Status LiveTree::read_whole() const {
                                         ": not listed in its parent directory");
     }));
     if (entries != tree->usage().entries) {
-        return fail(Errno::Corrupt, "the tree has " + std::to_string(entries) + " entries of " +
+        return fail(Errno::Corrupt, "found " + std::to_string(entries) + " entries, expected " +
                                         std::to_string(tree->usage().entries));
     }
     return shape.check();

@@ -42,12 +42,12 @@ public:
         report_.tree_checksum = to_hex(sum.finish());
         report_.version = view_.head().version.value();
         if (report_.entries != view_.usage().entries) {
-            say("the tree", "counts " + std::to_string(view_.usage().entries) +
-                                " entries but contains " + std::to_string(report_.entries));
+            say("the store", "counts " + std::to_string(view_.usage().entries) +
+                                 " entries but contains " + std::to_string(report_.entries));
         }
         if (report_.content_bytes != view_.usage().content_bytes) {
-            say("the tree", "counts " + std::to_string(view_.usage().content_bytes) +
-                                " bytes but contains " + std::to_string(report_.content_bytes));
+            say("the store", "counts " + std::to_string(view_.usage().content_bytes) +
+                                 " bytes but contains " + std::to_string(report_.content_bytes));
         }
         return check_names();
     }
@@ -58,8 +58,8 @@ public:
                                 const char* what) -> Status {
             const std::uint64_t count = CFSGATE_TRY(txn.count(table));
             if (count == expected) return {};
-            say("the tree", "has " + std::to_string(count) + " records of " + what + ", needs " +
-                                std::to_string(expected));
+            say("the store", "has " + std::to_string(count) + " records of " + what +
+                                 ", expected " + std::to_string(expected));
             return {};
         };
         CFSGATE_TRY(expect(lmdb::Table::Dirent, report_.entries - 1, "names"));
@@ -80,9 +80,9 @@ private:
 
     void check_inode(const Inode& inode, std::string_view content) {
         const std::string where = name_of(inode);
-        if (inode.version > view_.head().version) say(where, "is newer than the tree");
+        if (inode.version > view_.head().version) say(where, "is newer than the store");
         if (inode.number.value() > view_.head().version.value()) {
-            say(where, "has an inode number above the tree's version");
+            say(where, "has an inode number above the store's version");
         }
         if (inode.is_directory() && (inode.size != 0 || !content.empty())) {
             say(where, "is a directory with content");
@@ -121,7 +121,7 @@ private:
             const auto names = view_.names_version(directory);
             if (!names || *names > view_.head().version) {
                 say("directory " + std::to_string(directory.value()),
-                    names ? "its directory version is newer than the tree" : names.error().detail);
+                    names ? "its directory version is newer than the store" : names.error().detail);
             }
             CFSGATE_TRY(view_.children(directory, kRootInode, [&](const ReadView::Child& child) {
                 ++listed;
@@ -135,9 +135,8 @@ private:
             }));
         }
         if (listed + 1 != report_.entries) {
-            say("the tree", "directories list " + std::to_string(listed) +
-                                " entries, but the tree has " +
-                                std::to_string(report_.entries - 1));
+            say("the store", "directories list " + std::to_string(listed) + " entries, expected " +
+                                 std::to_string(report_.entries - 1));
         }
         return {};
     }

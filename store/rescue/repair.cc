@@ -57,7 +57,7 @@ Status check_made(const std::string& folder) {
     if (checked.findings.empty()) return {};
     const Finding& first = checked.findings.front();
     return fail(Errno::Corrupt,
-                "the repaired tree failed verification: " + first.where + ": " + first.what);
+                "the repaired store failed verification: " + first.where + ": " + first.what);
 }
 
 // --- What is moved aside ---
@@ -147,7 +147,7 @@ bool FinishedExchange::loses_something() const {
 std::vector<std::string> describe(const Salvage& found, const std::vector<std::string>& notes) {
     std::vector<std::string> lines;
     for (const Finding& finding : found.damage) {
-        lines.push_back("damaged: " + finding.where + ": " + finding.what);
+        lines.push_back("corrupt: " + finding.where + ": " + finding.what);
     }
     for (const Finding& change : found.mending.changed) {
         lines.push_back("changed: " + printable(change.where) + ": " + change.what);

@@ -342,7 +342,7 @@ private:
         if (route.base != BaseKind::TreeFile) {
             const bool is_snapshot = route.base == BaseKind::Snapshot;
             result_.source =
-                (is_snapshot ? survey_.snapshots[route.snapshot].file : "the empty tree") +
+                (is_snapshot ? survey_.snapshots[route.snapshot].file : "the empty initial state") +
                 " and the journal";
             result_.tree = std::move(rebuilt_.tree);
             return;

@@ -217,8 +217,8 @@ private:
         }
         if (newest == tree_.head.version.value()) return;
         done_.changed.push_back(
-            {"the tree", "its version was " + std::to_string(tree_.head.version.value()) +
-                             ", but an entry has version " + std::to_string(newest)});
+            {"the store", "its version was " + std::to_string(tree_.head.version.value()) +
+                              ", but an entry has version " + std::to_string(newest)});
         tree_.head.version = Version(newest);
     }
 

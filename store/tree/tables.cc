@@ -83,7 +83,7 @@ Result<TreeState> decode_state(std::string_view bytes) {
     state.usage.entries = in.take<std::uint64_t>();
     state.usage.content_bytes = in.take<std::uint64_t>();
     state.journal = Sequence(in.take<std::uint64_t>());
-    if (!in.finish("tree state")) return fail(Errno::Corrupt, "the tree's head record is corrupt");
+    if (!in.finish("tree state")) return fail(Errno::Corrupt, "the head record is corrupt");
     return state;
 }
 
@@ -147,16 +147,16 @@ Result<Inode> decode_inode_record(InodeNumber number, std::string_view record,
 
 Result<StoreIds> read_ids(const lmdb::Transaction& txn) {
     const auto bytes = CFSGATE_TRY(txn.get(Table::Meta, kIdsKey));
-    if (!bytes) return fail(Errno::Corrupt, "the tree's identity record is missing");
+    if (!bytes) return fail(Errno::Corrupt, "the identity record is missing");
     ByteReader in(*bytes);
     const auto format = in.take<std::uint32_t>();
     StoreIds ids;
     ids.store = in.take<std::uint64_t>();
     ids.file_system = in.take<std::uint64_t>();
-    if (!in.finish("ids")) return fail(Errno::Corrupt, "the tree's identity record is corrupt");
+    if (!in.finish("ids")) return fail(Errno::Corrupt, "the identity record is corrupt");
     if (format != kTreeFormat) {
         return fail(Errno::Corrupt,
-                    "tree format " + std::to_string(format) + " is not supported (expected 2)");
+                    "database format " + std::to_string(format) + " is not supported (expected 2)");
     }
     return ids;
 }
@@ -171,8 +171,7 @@ Result<std::unique_ptr<TreeReader>> TreeReader::make(std::unique_ptr<lmdb::Trans
 
 Status TreeReader::read_state() {
     const auto bytes = CFSGATE_TRY(txn_->get(Table::Meta, kHeadKey));
-    auto state =
-        bytes ? decode_state(*bytes) : fail(Errno::Corrupt, "the tree's head record is missing");
+    auto state = bytes ? decode_state(*bytes) : fail(Errno::Corrupt, "the head record is missing");
     if (!state) txn_->tell_damage(state.error().detail);
     state_ = CFSGATE_TRY(std::move(state));
     return {};

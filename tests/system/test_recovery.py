@@ -86,7 +86,7 @@ def test_a_damaged_tree(store):
     in_file(os.path.join(store.state, "tree.mdb"),
             lambda data: data.__setitem__(slice(4096, len(data)), b"\x5a" * (len(data) - 4096)))
     done = cfs.cfsgate("repair", "--dry-run", "--state", store.state)
-    assert done.returncode == 1 and "damaged: tree.mdb" in done.stdout
+    assert done.returncode == 1 and "corrupt: tree.mdb" in done.stdout
     done = cfs.cfsgate("check", "--state", store.state)
     assert done.returncode == 1 and "tree.mdb" in done.stdout, done.stdout + done.stderr
     report = repair(store)
@@ -415,7 +415,7 @@ def test_the_store_is_damaged(night):
         test -f /var/lib/pve-cluster/damaged.*/report
         """)
     assert codes == [0, 0, 1, 1, 0, 0, 0], text
-    assert "damaged: tree.mdb" in text and "repaired from" in text
+    assert "corrupt: tree.mdb" in text and "repaired from" in text
 
 
 def test_the_disk_is_in_another_machine(night):

@@ -99,12 +99,12 @@ TEST_F(CheckerTest, AGoodStoreHasNone) {
 
 TEST_F(CheckerTest, AnEntryNewerThanTheTree) {
     const auto text = after([](auto& txn) { patch(txn, 3, kVersion, std::uint64_t{10}); });
-    EXPECT_FINDING(text, "inode 3 (d/f): is newer than the tree");
+    EXPECT_FINDING(text, "inode 3 (d/f): is newer than the store");
 }
 
 TEST_F(CheckerTest, ANumberAboveTheVersion) {
     const auto text = after([](auto& txn) { add(txn, 50, 0, "late"); });
-    EXPECT_FINDING(text, "inode 50 (late): has an inode number above the tree's version");
+    EXPECT_FINDING(text, "inode 50 (late): has an inode number above the store's version");
     EXPECT_FINDING(text, "counts 8 entries but contains 9");
 }
 
@@ -142,7 +142,7 @@ TEST_F(CheckerTest, ContentOfAnotherSize) {
 
 TEST_F(CheckerTest, ContentThatBelongsToNobody) {
     EXPECT_FINDING(after([](auto& txn) { take(txn.put(Table::Content, key(99), "orphan")); }),
-                   "has 2 records of content, needs 1");
+                   "has 2 records of content, expected 1");
 }
 
 TEST_F(CheckerTest, InlineContentOfAnotherSize) {
@@ -183,14 +183,14 @@ TEST_F(CheckerTest, ANameTooMany) {
     const auto text = after([](auto& txn) {
         take(txn.put(Table::Dirent, dirent_key(InodeNumber(2), "ghost"), key(3)));
     });
-    EXPECT_FINDING(text, "has 8 records of names, needs 7");
+    EXPECT_FINDING(text, "has 8 records of names, expected 7");
 }
 
 TEST_F(CheckerTest, AChildThatIsNotListed) {
     const auto text = after([](auto& txn) {
         take(txn.erase(Table::Child, child_key(InodeNumber(2), InodeNumber(3))));
     });
-    EXPECT_FINDING(text, "directories list 6 entries, but the tree has 7");
+    EXPECT_FINDING(text, "directories list 6 entries, expected 7");
 }
 
 TEST_F(CheckerTest, AChildOfAnotherType) {
@@ -244,7 +244,7 @@ TEST_F(CheckerTest, ATreeBehindTheJournalAfterACleanStop) {
 
 TEST_F(CheckerTest, AMissingHead) {
     EXPECT_FINDING(after([](auto& txn) { take(txn.erase(Table::Meta, "head")); }),
-                   "the tree's head record is missing");
+                   "the head record is missing");
 }
 
 TEST_F(CheckerTest, ItChangesNothing) {

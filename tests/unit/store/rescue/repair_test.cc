@@ -171,7 +171,7 @@ TEST_F(RepairTest, AKilledDaemonsStoreIsWell) {
 
 TEST_F(RepairTest, ATreeOfGarbageIsRebuilt) {
     test::write_file(file("tree.mdb"), std::string(65536, '\xa5'));
-    EXPECT_THAT(repaired(), HasSubstr("damaged: tree.mdb"));
+    EXPECT_THAT(repaired(), HasSubstr("corrupt: tree.mdb"));
     EXPECT_EQ(report.found.tree.head.version, version);
     EXPECT_EQ(test::read_file(aside("tree.mdb")), std::string(65536, '\xa5'));
     EXPECT_EQ(content("d/f"), numbered(199));
@@ -364,15 +364,15 @@ TEST_F(RepairTest, ADamagedSnapshotAfterAPowerCut) {
     state.pretend_power_cut();
     for (const std::string& name : state.files("snapshot.")) flip(name, 300);
     // The journal still has everything, from the empty tree on.
-    EXPECT_THAT(repaired(), HasSubstr("damaged: snapshot."));
-    EXPECT_EQ(report.found.source, "the empty tree and the journal");
+    EXPECT_THAT(repaired(), HasSubstr("corrupt: snapshot."));
+    EXPECT_EQ(report.found.source, "the empty initial state and the journal");
     EXPECT_EQ(content("d/f"), numbered(199));
 }
 
 TEST_F(RepairTest, AMissingStateFile) {
     const std::uint64_t id = take(read_state_file(state.path())).ids.store;
     std::filesystem::remove(file("state"));
-    EXPECT_THAT(repaired(), HasSubstr("damaged: state: is missing"));
+    EXPECT_THAT(repaired(), HasSubstr("corrupt: state: is missing"));
     EXPECT_EQ(take(read_state_file(state.path())).ids.store, id);
     EXPECT_EQ(content("d/f"), numbered(199));
 }
@@ -380,7 +380,7 @@ TEST_F(RepairTest, AMissingStateFile) {
 TEST_F(RepairTest, ADamagedStateFile) {
     test::write_file(file("state"), "nonsense\n");
     EXPECT_THAT(repaired(),
-                HasSubstr("damaged: state: is unreadable or not a valid cfsgate state file"));
+                HasSubstr("corrupt: state: is unreadable or not a valid cfsgate state file"));
     EXPECT_EQ(test::read_file(aside("state")), "nonsense\n");
     EXPECT_EQ(content("d/f"), numbered(199));
 }
