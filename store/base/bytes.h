@@ -73,8 +73,8 @@ public:
 
     /// BadMessage if a field ran past the end, or if bytes are left over.
     Status finish(const char* what) const {
-        if (failed_) return fail(Errno::BadMessage, std::string(what) + ": cut short");
-        if (!rest_.empty()) return fail(Errno::BadMessage, std::string(what) + ": bytes left over");
+        if (failed_) return fail(Errno::BadMessage, std::string(what) + ": truncated");
+        if (!rest_.empty()) return fail(Errno::BadMessage, std::string(what) + ": trailing bytes");
         return {};
     }
 

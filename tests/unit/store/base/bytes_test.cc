@@ -84,7 +84,7 @@ TEST(ByteReaderTest, EveryPrefixFails) {
         const auto status = in.finish("sample");
         ASSERT_FALSE(status) << size;
         EXPECT_EQ(status.error().code, Errno::BadMessage);
-        EXPECT_EQ(status.error().detail, "sample: cut short");
+        EXPECT_EQ(status.error().detail, "sample: truncated");
     }
 }
 
@@ -93,7 +93,7 @@ TEST(ByteReaderTest, BytesLeftOverFail) {
     in.take<std::uint8_t>();
     const auto status = in.finish("sample");
     ASSERT_FALSE(status);
-    EXPECT_EQ(status.error().detail, "sample: bytes left over");
+    EXPECT_EQ(status.error().detail, "sample: trailing bytes");
 }
 
 TEST(ByteReaderTest, FailureIsSticky) {
