@@ -42,8 +42,9 @@ std::string who_text(const json& record) {
 std::string change_text(const json& record) {
     const std::string what = text_field(record, {"what"});
     if (what == "takeover" || what == "replaced") {
-        return "tree of " + text_field(record, {"from"}) + ": " + text_field(record, {"removed"}) +
-               " entries removed, " + text_field(record, {"entries"}) + " put in";
+        return "state from " + text_field(record, {"from"}) + ": " +
+               text_field(record, {"removed"}) + " entries removed, " +
+               text_field(record, {"entries"}) + " written";
     }
     std::string text = text_field(record, {"path"});
     if (what == "rename") text += " -> " + text_field(record, {"target"});

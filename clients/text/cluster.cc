@@ -33,12 +33,12 @@ std::string ring_group_text(const responses::Group& group) {
     text += "; unsent " + std::to_string(group.unsent) + ", queued " + std::to_string(group.queued);
     if (group.waits_for) text += "; WAITS FOR " + *group.waits_for;
     if (!group.plain_members.empty()) {
-        text += "; plain messages because of " + ids_text(group.plain_members);
+        text += "; uncompressed for members " + ids_text(group.plain_members);
     }
     if (group.leaves == 0) return text;
     return text + "; left " +
            (group.leaves == 1 ? "once" : std::to_string(group.leaves) + " times") +
-           (group.last_leave ? ", last because: " + *group.last_leave : "");
+           (group.last_leave ? ", last reason: " + *group.last_leave : "");
 }
 
 std::string leader_text(const responses::Cluster& cluster) {
@@ -63,7 +63,7 @@ std::string apply_text(const responses::Cluster& cluster) {
 }
 
 std::string versions_text(const responses::Cluster& cluster, const responses::Tree& tree) {
-    return "tree " + std::to_string(tree.version) + ", corosync.conf " +
+    return "/etc/pve " + std::to_string(tree.version) + ", corosync.conf " +
            std::to_string(cluster.config_version);
 }
 
@@ -92,7 +92,7 @@ std::string group_state_text(responses::GroupState state) {
         case GroupState::Joining: return "joining";
         case GroupState::CollectingIndexes: return "collecting indexes";
         case GroupState::AwaitingUpdates: return "awaiting updates";
-        case GroupState::ApplyingUpdates: return "taking updates over";
+        case GroupState::ApplyingUpdates: return "applying updates";
         case GroupState::InSync: return "synced";
         case GroupState::Left: return "left";
         case GroupState::Unknown: break;
@@ -135,8 +135,8 @@ std::vector<std::string> cluster_lines(const responses::Status& status) {
         {"  values group", ring_group_text(cluster.values)},
         {"  leader of the last sync", leader_text(cluster)},
         {"  versions", versions_text(cluster, status.tree)},
-        {"  own changes", changes_text(cluster, status.sequencer)},
-        {"  ordered, to be applied", apply_text(cluster)},
+        {"  local changes", changes_text(cluster, status.sequencer)},
+        {"  apply queue", apply_text(cluster)},
         {"  last verification", verification_text(cluster)},
     };
     for (std::string& line : table_lines(facts)) lines.push_back(std::move(line));

@@ -48,7 +48,7 @@ std::vector<std::string> top_lines(const responses::Status& before, const respon
     const double interval = before.pid == now.pid ? seconds : 0;
     const bool serves_nfs = before.nfs.on && now.nfs.on;
     std::vector<TableRow> rows{
-        {"node", now.node + ", " + std::string(identifier(now.mode)) + ", tree version " +
+        {"node", now.node + ", " + std::string(identifier(now.mode)) + ", state version " +
                      std::to_string(now.tree.version)},
         {"operations", rate(before.sequencer.completed, now.sequencer.completed, interval)},
         {"batches", rate(before.sequencer.batches, now.sequencer.batches, interval)},

@@ -114,7 +114,7 @@ Result<HistoryRecord> ChangeFeed::pass_lost_records(Sequence upto) {
     record.sequence = cursor_.record;
     record.version = cursor_.version;
     record.stamp.time = cursor_.mark;
-    record.from = "a snapshot, since records of the journal are lost";
+    record.from = "a snapshot (journal records are missing)";
     return record;
 }
 

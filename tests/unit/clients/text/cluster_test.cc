@@ -53,8 +53,8 @@ TEST(ClusterText, SaysAllThatIsKnown) {
     for (const char* const part :
          {"Cluster lab", "yes, since 20",
           "2 of 3, 2 needed; quorum device Qdevice: registered, alive, voting",
-          "synced; members 1 2; unsent 0, queued 0; left once, last because: corosync is gone",
-          "node2 (2)", "tree 55, corosync.conf 4", "4 in flight, 5 held, oldest 12 ms",
+          "synced; members 1 2; unsent 0, queued 0; left once, last reason: corosync is gone",
+          "node2 (2)", "/etc/pve 55, corosync.conf 4", "4 in flight, 5 held, oldest 12 ms",
           "6 waiting, lag 7 ms", "equal, 20", "number 3", "ID  NAME   ADDRESS    ONLINE  VOTES",
           "1   node1  192.0.2.1  yes     1  (this node)", "2   node2  10.0.0.2   no      1"}) {
         EXPECT_THAT(text, HasSubstr(part));
@@ -83,7 +83,7 @@ TEST(ClusterText, SaysForWhomMessagesArePlain) {
     json status = sample();
     status["cluster"]["configuration"]["plain_members"] = {3, 5};
     EXPECT_THAT(text_of(cluster_lines(decode_status(status))),
-                HasSubstr("; plain messages because of 3 5"));
+                HasSubstr("; uncompressed for members 3 5"));
 }
 
 TEST(ClusterText, ALostConnectionHasNoMembers) {
