@@ -56,7 +56,7 @@ int run_export(const Arguments& arguments) {
     } else {
         const Answer answer = ask_holder(arguments, encode(requests::Tree{}), offline.error);
         if (!answer.response) return report(answer.error);
-        auto backup = store::decode_backup(answer.body, "the daemon's answer");
+        auto backup = store::decode_backup(answer.body, "the daemon's response");
         if (!backup) return report({kFailed, backup.error().detail});
         tree = as_config_db(std::move(backup->tree));
     }

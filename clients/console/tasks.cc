@@ -44,7 +44,7 @@ std::uint64_t Tasks::start(Work work, AtEnd at_end) {
 }
 
 void Tasks::run(Task& task, const Work& work) {
-    auto answer = contain("working for the page", [&] {
+    auto answer = contain("running a console task", [&] {
         return work([&](std::string_view text) {
             const MutexLock lock(mutex_);
             task.said += text;

@@ -347,7 +347,7 @@ def test_an_unconfirmed_trial_is_rolled_back(daemon, interruption):
     assert [exists(daemon, path) for path in ("firewall/100.fw", "new.cfg", "storage.cfg")] == [
         False, False, True]
     assert "try-" not in run(daemon, "snapshot", "list")
-    assert "too late" in run(daemon, "confirm", code=1)
+    assert "has expired and was rolled back" in run(daemon, "confirm", code=1)
 
 
 def test_a_rollback_that_waits_for_a_lock_is_reported_and_can_be_confirmed(daemon):

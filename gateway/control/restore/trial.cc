@@ -70,7 +70,7 @@ void Trial::resume() {
 Result<responses::Trial> Trial::begin(const std::vector<std::string>& paths,
                                       std::uint32_t seconds) {
     if (seconds == 0 || seconds > kTrialSecondsMax) {
-        return fail(Errno::Invalid, "a trial lasts from one second to seven days");
+        return fail(Errno::Invalid, "invalid trial duration: expected 1 second to 7 days");
     }
     TrialRecord record{{}, seconds, 0, CFSGATE_TRY(trial_paths(paths))};
     const MutexLock change(change_mutex_);
@@ -111,10 +111,11 @@ Result<responses::Trial> Trial::confirm() {
     if (!confirmed) {
         return fail(Errno::NotFound,
                     last_rollback_.empty()
-                        ? "no trial is pending on this node; if its time ran out, cfsgate history "
+                        ? "no trial is pending on this node; if one has expired, cfsgate history "
                           "shows the rollback"
-                        : "too late: the trial of " + last_rollback_ +
-                              " was rolled back; cfsgate undo PATH brings your change back");
+                        : "cannot confirm: the trial of " + last_rollback_ +
+                              " has expired and was rolled back; to reapply your change, run "
+                              "cfsgate undo PATH");
     }
     const TrialRecord record = pending()->record;
     CFSGATE_TRY(forget(record));

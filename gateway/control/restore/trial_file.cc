@@ -25,9 +25,8 @@ std::string_view unsafe_for_trial(const std::string& path) {
     }
     if (names[0] == "ha") return "HA files, which the HA manager acts on at once";
     if (path == "corosync.conf") {
-        return "corosync.conf, because a wrong one takes away the quorum that a rollback needs; "
-               "use "
-               "cfsgate cluster edit";
+        return "corosync.conf, because an error in it can break the quorum that a rollback needs; "
+               "use cfsgate cluster edit";
     }
     if (path == "priv/lock" || classify_path(path) == PathClass::Runtime) return "runtime state";
     return {};
