@@ -86,13 +86,13 @@ Result<Entry> read_plain_entry(const std::string& file, const struct stat& info)
     return entry;
 }
 
-const Inode& add_plain_entry(store::SavedTree& tree, Entry entry, InodeNumber parent,
-                             std::string_view name) {
+void add_plain_entry(store::SavedTree& tree, Entry entry, InodeNumber parent,
+                     std::string_view name) {
     entry.inode.number = InodeNumber(kFirstPlainInode + tree.entries.size());
     entry.inode.version = tree.head.version = Version(entry.inode.number.value());
     entry.inode.parent = parent;
     entry.inode.name = name;
-    return tree.entries.emplace_back(std::move(entry)).inode;
+    tree.entries.push_back(std::move(entry));
 }
 
 Result<PlainFiles> with_purged_files(store::SavedTree tree, const std::string& directory) {
@@ -171,7 +171,8 @@ Result<PlainFiles> read_plain_files(const std::string& directory) {
             if (::lstat(file.c_str(), &info) != 0) return fail_posix(errno, file);
             Entry entry = CFSGATE_TRY(read_plain_entry(file, info));
             bytes += entry.inode.size;
-            const Inode& added = add_plain_entry(tree, std::move(entry), number, name);
+            add_plain_entry(tree, std::move(entry), number, name);
+            const Inode& added = tree.entries.back().inode;
             if (added.is_directory()) waiting.emplace_back(file, added.number);
             if (bytes > limits::kTreeBytesMax || tree.entries.size() > limits::kEntriesMax) {
                 return fail(Errno::FileTooBig,
