@@ -13,8 +13,9 @@
 namespace cfsgate::clients {
 namespace {
 
-constexpr Option kWhenThere{.name = "when-there",
-                            .help = "wait up to ten minutes for the node to come online first"};
+constexpr Option kWhenThere{.name = "wait-online",
+                            .help = "wait up to ten minutes for the node to come online first",
+                            .alias = "when-there"};
 constexpr std::chrono::minutes kForNode{10};
 
 bool await_node(Environment& environment, const std::string& node) {
