@@ -317,7 +317,10 @@ Status ConfigDbCopy::finish_write(CopyWriter writer, std::int64_t data_version) 
     }
     const DatabaseStamp stamp = CFSGATE_TRY(stamp_existing(file_));
     const bool was_alone = CFSGATE_TRY(writer.data_version()) == data_version;
-    { const CopyWriter closed = std::move(writer); }
+    {
+        // Its destructor closes the database.
+        const CopyWriter closed = std::move(writer);
+    }
     ConfigDbRecord unblocked = *record_;
     unblocked.generations = CopyGenerations{generation_, generation_};
     if (was_alone && CFSGATE_TRY(identify_copy(file_, stamp, unblocked)).generation != 0) {

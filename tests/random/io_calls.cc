@@ -31,9 +31,7 @@ struct stat status_at(int directory, const char* path, int flags = AT_SYMLINK_NO
     ::syscall(SYS_newfstatat, directory, path, &status, flags);
     return status;
 }
-struct stat status_of(int fd) {
-    return status_at(fd, "", AT_EMPTY_PATH);
-}
+auto status_of(int fd) { return status_at(fd, "", AT_EMPTY_PATH); }
 
 /// Empty if there is no trace, or for a descriptor that is neither a file nor a directory.
 std::string path_of(int fd) {

@@ -159,8 +159,10 @@ class Api(http.server.BaseHTTPRequestHandler):
             status, reason = refused.args
         self.send_response(status, reason)
         self.send_header("Content-Type", "application/json;charset=UTF-8")
+        body = json.dumps({"data": data}, ensure_ascii=False).encode()
+        self.send_header("Content-Length", str(len(body)))
         self.end_headers()
-        self.wfile.write(json.dumps({"data": data}, ensure_ascii=False).encode())
+        self.wfile.write(body)
 
     do_POST = do_DELETE = do_GET
 

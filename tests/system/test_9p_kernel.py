@@ -99,7 +99,7 @@ def test_a_mount_in_a_container(daemon, tmp_path):
     assert cfs.read(daemon.path("there")) == b"written\n"
 
 
-def test_a_mount_by_tcp(tmp_path):
+def test_a_mount_by_tcp(tmp_path, monkeypatch):
     """Root's client from a reserved port speaks for everybody, from another one for nobody."""
     with p9_client.Daemon(arguments=["--9p-listen", "127.0.0.1:5640"]) as instance:
         cfs.write(instance.path("file"), b"content")
@@ -107,6 +107,8 @@ def test_a_mount_by_tcp(tmp_path):
         place = p9_client.mount("127.0.0.1", tmp_path / "tcp", *options, "privport")
         assert cfs.read(f"{place}/file") == b"content"
         kernel_client.unmount(place)
+        # With the newer mount API, mount(8) itself already fails: it may not stat the new mount.
+        monkeypatch.setenv("LIBMOUNT_FORCE_MOUNT2", "always")
         place = p9_client.mount("127.0.0.1", tmp_path / "tcp", *options)
         with raises(errno.EACCES):
             cfs.read(f"{place}/file")

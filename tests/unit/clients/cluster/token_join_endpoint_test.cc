@@ -45,11 +45,10 @@ protected:
     std::unique_ptr<gateway::http::Server> start(const Identity& tls) {
         const auto answer = [this](const gateway::http::Request& request) -> gateway::http::Answer {
             if (request.path == "/certificates") {
-                return {.body = nlohmann::json{
-                            {"authority", genuine().authority},
-                            {"member", genuine().certificate},
-                            {"protocol",
-                             1U}}.dump()};
+                const nlohmann::json certificates{{"authority", genuine().authority},
+                                                  {"member", genuine().certificate},
+                                                  {"protocol", 1U}};
+                return {.body = certificates.dump()};
             }
             if (request.header("authorization") == "Bearer secret") ++secrets_received;
             const JoinReply reply =
