@@ -179,6 +179,7 @@ void AdminRun::start(const Act& act) {
     host_.say(command_of(act));
     const auto files_before = mixed_ ? state_files() : std::map<std::string, std::string>();
     const auto names_before = names_in(state_);
+    const auto rows_before = act.fault.at > 0 ? rows(!foreign_log_) : std::nullopt;
     const auto started = host_.start({.tree_is_kept = killed_, .keeps_config_db = true}, act.fault);
     needs_healing_ = host_.faulted();
     refusal_ = host_.faulted() ? "" : started.refusal;
@@ -193,7 +194,9 @@ void AdminRun::start(const Act& act) {
     }
     if (faulted) {
         copy_recorded_ = copy_recorded_ && !model_.database_displaced();
-        return model_.interrupt_start();
+        model_.interrupt_start();
+        // A start ends with an update of config.db.
+        return model_.interrupt_update(rows_before);
     }
     if (!mixed_) throw Broken("an unambiguous start is not refused", refusal_);
     for (const auto& [name, fingerprint] : state_files()) {
