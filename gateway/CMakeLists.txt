@@ -21,6 +21,7 @@ target_link_libraries(cfsgate_gateway PUBLIC cfsgate_replication)
 # The FUSE adapter.
 add_library(cfsgate_fuse STATIC
   fuse/adapter.cc
+  fuse/bound_files.cc
   fuse/connection.cc
   fuse/file_locks.cc
   fuse/file_operations.cc

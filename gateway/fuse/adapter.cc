@@ -13,13 +13,16 @@ std::uint64_t Handles::add(HandlePtr handle, const RequestName& opened_by) {
     handle->slot = slots_.take();
     if (HandleSlot* const slot = handle->slot) {
         const OpenMode mode = handle->file->mode();
-        slot->node = handle->node.value();
+        const bool followed = handle->file->id() != file_of(handle->node);
+        slot->node = followed ? handle->file->id().value() : handle->node.value();
+        slot->bound_node = handle->node.value();
         slot->version = handle->file->opened_version().value();
         slot->opened_by = opened_by.number;
         slot->flags = (mode.read ? HandleSlot::kRead : 0U) |
                       (mode.write ? HandleSlot::kWrite : 0U) |
                       (handle->cached ? HandleSlot::kCached : 0U) |
-                      (mode.silent_close ? HandleSlot::kSilentClose : 0U);
+                      (mode.silent_close ? HandleSlot::kSilentClose : 0U) |
+                      (followed ? HandleSlot::kFollowed : 0U);
         slot->uid = handle->opener.uid;
         slot->gid = handle->opener.gid;
         slot->pid = handle->opener.pid;
@@ -60,6 +63,15 @@ HandlePtr Handles::find(std::uint64_t number) const {
 bool Handles::knows(std::uint64_t number) const {
     const MutexLock lock(mutex_);
     return handles_.contains(number);
+}
+
+std::vector<HandlePtr> Handles::open_on(KernelNode node) const {
+    std::vector<HandlePtr> found;
+    const MutexLock lock(mutex_);
+    for (const auto& [number, handle] : handles_) {
+        if (handle->node == node) found.push_back(handle);
+    }
+    return found;
 }
 
 void Handles::remove(std::uint64_t number) {
@@ -160,9 +172,11 @@ MountAdapter::MountAdapter(FileSystem& file_system, Connection& to_kernel, Logge
       removed(to_kernel.memory(), log),
       handles(to_kernel.memory()),
       repeats(file_system, to_kernel.memory(), log),
+      names(to_kernel.memory()),
       held([this](const HandlePtr& handle) { publish_truncation(handle, [](const Status&) {}); },
            [this] { return connection.has_more(); }),
       locks(files.locks(), to_kernel.memory()) {
+    cache.keep_names_in(names);
     if (!connection.is_taken_over()) Continuation(files).keep_removed_files(&removed);
 }
 
@@ -173,7 +187,8 @@ void MountAdapter::restore() {
     std::vector<std::pair<HandlePtr, Handle::Hold>> holds;
     const auto restored = handles.restore([&](const HandleSlot& slot) {
         auto handle = std::make_shared<Handle>();
-        handle->node = KernelNode(slot.node);
+        const bool followed = (slot.flags & HandleSlot::kFollowed) != 0;
+        handle->node = KernelNode(followed ? slot.bound_node : slot.node);
         handle->opener = {.uid = slot.uid,
                           .gid = slot.gid,
                           .pid = slot.pid,
@@ -184,7 +199,7 @@ void MountAdapter::restore() {
         mode.read = (slot.flags & HandleSlot::kRead) != 0;
         mode.write = (slot.flags & HandleSlot::kWrite) != 0;
         mode.silent_close = (slot.flags & HandleSlot::kSilentClose) != 0;
-        handle->file = from_before.reopen(handle->opener, file_of(handle->node), mode);
+        handle->file = from_before.reopen(handle->opener, file_of(KernelNode(slot.node)), mode);
         holds.emplace_back(handle, static_cast<Handle::Hold>(slot.hold.load()));
         return handle;
     });

@@ -34,6 +34,7 @@ public:
     /// Throws std::out_of_range for a number that was not given: the request then fails (callback.h).
     HandlePtr find(std::uint64_t number) const CFSGATE_EXCLUDES(mutex_);
     bool knows(std::uint64_t number) const CFSGATE_EXCLUDES(mutex_);
+    std::vector<HandlePtr> open_on(KernelNode node) const CFSGATE_EXCLUDES(mutex_);
     void remove(std::uint64_t number) CFSGATE_EXCLUDES(mutex_);
 
 private:
@@ -83,6 +84,7 @@ public:
     Handles handles;
     Repeats repeats;
     Interrupts interrupts;
+    NodeNames names;
     KernelCache cache;
     HeldTruncations held;
     FileLocks locks;

@@ -7,6 +7,7 @@
 #include <fstream>
 #include <functional>
 
+#include "gateway/fuse/bound_files.h"
 #include "gateway/fuse/callback.h"
 #include "gateway/fuse/translate.h"
 #include "store/model/limits.h"
@@ -64,12 +65,12 @@ void arm(MountAdapter& adapter, const RequestName& opened_by, fuse_file_info& in
 }
 
 void open_now(MountAdapter& adapter, fuse_req_t request, const RequestName& name,
-              const Caller& caller, KernelNode node, fuse_file_info info) {
+              const Caller& caller, KernelNode node, FileId id, fuse_file_info info) {
     OpenMode mode = to_mode(info.flags);
     // The name led here when this open began, whatever has happened since.
     mode.even_removed = true;
     mode.keep_bytes_max = mode.write ? 0 : kKeptBytesMax;
-    auto file = adapter.files.open(caller, file_of(node), mode);
+    auto file = adapter.files.open(caller, id, mode);
     if (!file) {
         if (file.error().code == Errno::StaleHandle) adapter.cache.refused();
         return reply_error(request, file.error());
@@ -85,21 +86,22 @@ void open_now(MountAdapter& adapter, fuse_req_t request, const RequestName& name
 void do_open(fuse_req_t request, fuse_ino_t ino, fuse_file_info* info) {
     MountAdapter& adapter = begin(request);
     const KernelNode node(ino);
-    const FileId id = file_of(node);
-    // The kernel looks the name up again and comes back.
-    if (adapter.cache.refuses_open(node))
-        return reply_error(request, Error{Errno::StaleHandle, {}});
+    const auto meant = file_to_open(adapter, caller_of(request), node);
+    // After ESTALE the kernel looks the name up again and comes back.
+    if (!meant) return reply_error(request, meant.error());
+    const FileId id = *meant;
     // The thread that truncated looks at the result: it was no open(O_TRUNC) then, but truncate(2).
     if (const HandlePtr own = adapter.held.take_own(caller_of(request), id)) {
         adapter.publish_truncation(own, [](const Status&) {});
     }
     const RequestName name = Connection::request_name();
     if (!adapter.held.pending(id))
-        return open_now(adapter, request, name, caller_of(request), node, *info);
-    const auto later = [&adapter, reply = adapter.interrupts.watch(request), name, node,
+        return open_now(adapter, request, name, caller_of(request), node, id, *info);
+    const auto later = [&adapter, reply = adapter.interrupts.watch(request), name, node, id,
                         caller = caller_of(request), open_info = *info] {
-        reply->by(
-            [&](fuse_req_t claimed) { open_now(adapter, claimed, name, caller, node, open_info); });
+        reply->by([&](fuse_req_t claimed) {
+            open_now(adapter, claimed, name, caller, node, id, open_info);
+        });
     };
     if (!adapter.held.wait(id, later)) later();
 }
@@ -111,6 +113,7 @@ void do_create(fuse_req_t request, fuse_ino_t parent, const char* name, mode_t,
     const auto reply = adapter.interrupts.watch(request);
     FileSystem::Done<ChangeEffect> done =
         [&adapter, reply, caller, opened_by = Connection::request_name(),
+         place = NodeName::of(FileId(parent), name),
          open_info = *info](Result<ChangeEffect> created) mutable {
             if (!created) return reply->error(created.error().code);
             if (!created->entry) return reply->error(Errno::StaleHandle);  // removed since
@@ -118,7 +121,7 @@ void do_create(fuse_req_t request, fuse_ino_t parent, const char* name, mode_t,
                 auto handle = std::make_shared<Handle>();
                 handle->file = std::move(created->file);
                 handle->opener = caller;
-                const fuse_entry_param entry = introduce(adapter, *created->entry);
+                const fuse_entry_param entry = introduce(adapter, *created->entry, {place});
                 handle->node = KernelNode(entry.ino);
                 arm(adapter, opened_by, open_info, handle);
                 const auto answer = [&adapter, claimed, entry, open_info, handle] {
@@ -156,7 +159,8 @@ void do_mknod(fuse_req_t request, fuse_ino_t parent, const char* name, mode_t mo
     }
     const Caller caller = caller_of(request);
     const auto reply = adapter.interrupts.watch(request);
-    Order order = order_of(caller, answer_entry(adapter, reply));
+    Order order =
+        order_of(caller, answer_entry(adapter, reply, NodeName::of(FileId(parent), name)));
     if (adapter.repeats.answer_new(order, FileId(parent), name)) return;
     adapter.files.create(std::move(order), FileId(parent), name, {.exclusive = true});
 }

@@ -23,6 +23,18 @@ constexpr std::chrono::seconds kLately{5};
 constexpr std::size_t kArrivalsMax = 8192;  ///< of one shard
 constexpr std::uint64_t kFurtherNodesMax = 1ULL << (63 - kFileIdBits);
 
+/// False if it was there already.
+bool add_thread(std::vector<pid_t>& threads, pid_t thread) {
+    if (std::find(threads.begin(), threads.end(), thread) != threads.end()) return false;
+    threads.push_back(thread);
+    return true;
+}
+
+void keep_references(NameSlot* slot, std::uint64_t references) {
+    if (slot == nullptr) return;
+    slot->references = static_cast<std::uint32_t>(std::min<std::uint64_t>(references, UINT32_MAX));
+}
+
 }  // namespace
 
 void KernelCache::start(fuse_session* session) {
@@ -31,24 +43,39 @@ void KernelCache::start(fuse_session* session) {
     ::pthread_setname_np(thread_.native_handle(), "fuse-notify");
 }
 
+KernelCache::Node& KernelCache::restore_node(Shard& at, KernelNode number) {
+    const auto [known, is_new] = at.nodes.try_emplace(number);
+    if (is_new && (number.value() & kFurtherNode) != 0) {
+        Nodes& nodes = at.files[file_of(number)];
+        nodes.further.push_back(number);
+        nodes.last = std::max(nodes.last, (number.value() & ~kFurtherNode) >> kFileIdBits);
+        nodes.current = nodes.before_the_move = std::max(nodes.current, number);
+    }
+    return known->second;
+}
+
+void KernelCache::keep_names_in(NodeNames& names) {
+    names_ = &names;
+    for (NameSlot* const slot : names.in_use()) {
+        const KernelNode number(slot->number);
+        Shard& at = shard(number);
+        MutexLock lock(at.mutex);
+        Node& node = restore_node(at, number);
+        node.references = slot->references;
+        node.slot = slot;
+        node.unverified = true;
+    }
+}
+
 void KernelCache::restore(KernelNode number, bool writer, bool cached) {
     {
         Shard& at = shard(number);
         MutexLock lock(at.mutex);
-        Node& node = at.nodes[number];
+        Node& node = restore_node(at, number);
         if (node.references == 0) node.references = 1;  // it will be forgotten with all that it had
         if (writer) ++node.writers;
         // Any version: its pages are to go at the next change.
         if (cached) node.cached = Version(1);
-        if ((number.value() & kFurtherNode) != 0) {
-            Nodes& nodes = at.files[file_of(number)];
-            if (std::find(nodes.further.begin(), nodes.further.end(), number) ==
-                nodes.further.end()) {
-                nodes.further.push_back(number);
-            }
-            nodes.last = std::max(nodes.last, (number.value() & ~kFurtherNode) >> kFileIdBits);
-            nodes.current = nodes.before_the_move = number;
-        }
     }
     notify(number);
 }
@@ -96,6 +123,7 @@ void KernelCache::for_each_node(Shard& at, FileId id, const Visit& visit) {
 void KernelCache::drop_if_unknown(Shard& at, KernelNode node) {
     const auto known = at.nodes.find(node);
     if (known == at.nodes.end() || !known->second.is_unknown()) return;
+    if (known->second.slot != nullptr) names_->remove(known->second.slot);
     at.nodes.erase(known);
     const auto found = at.files.find(file_of(node));
     if (found == at.files.end()) return;
@@ -107,7 +135,16 @@ void KernelCache::drop_if_unknown(Shard& at, KernelNode node) {
     if (nodes.further.empty()) at.files.erase(found);
 }
 
-Introduction KernelCache::introduce(const Attributes& attributes) {
+void KernelCache::keep_name(KernelNode number, Node& node, NodeName name, FileKind kind) {
+    if (names_ == nullptr || !name.is_known()) return;
+    if (node.slot == nullptr) node.slot = names_->add(number.value(), name, kind);
+    if (node.slot == nullptr) return;
+    name.store_in(*node.slot);
+    keep_references(node.slot, node.references);
+    node.unverified = false;
+}
+
+Introduction KernelCache::introduce(const Attributes& attributes, const Naming& naming) {
     const Time now = now_();
     Shard& at = shard(attributes.id);
     MutexLock lock(at.mutex);
@@ -118,22 +155,35 @@ Introduction KernelCache::introduce(const Attributes& attributes) {
     const bool contested = came_lately && now.time_since_epoch().count() < contested_until_.load();
     KernelNode number = current_node(at, attributes.id);
     const auto known = at.nodes.find(number);
-    if (is_file && known != at.nodes.end() && now < known->second.named_until &&
-        (contested || known->second.left_at)) {
-        number = further_node(at, attributes.id);
+    if (is_file && known != at.nodes.end()) {
+        const Node& old = known->second;
+        const bool has_other_name =
+            old.slot != nullptr && naming.name.is_known() && NodeName::in(*old.slot) != naming.name;
+        if (has_other_name || (now < old.named_until && (contested || old.left_at))) {
+            number = further_node(at, attributes.id);
+        }
     }
     Node& node = at.nodes[number];
     ++node.references;
+    if (!to_virtual(attributes.id)) keep_name(number, node, naming.name, attributes.kind);
     node.told = std::max(node.told, attributes.version);
     if (now >= node.named_until) {
         node.left_at.reset();
+        node.refused.clear();
         node.removed = false;  // another tree that was taken over may have the number again
     }
-    if (contested) return {number, 0.0};
-    node.named_until = now + kNameIsBelieved;
     // Moved or removed while the answer was made.
     if (came_lately && arrival->second.version > attributes.version) node.left_at = now;
-    return {number, kNameSeconds};
+    if (!contested) {
+        node.named_until = now + kNameIsBelieved;
+        return {number, kNameSeconds};
+    }
+    if (naming.looked_up_by) {
+        if (now >= node.looked_up_until) node.looked_up_by.clear();
+        add_thread(node.looked_up_by, *naming.looked_up_by);
+        node.looked_up_until = now + kNameIsBelieved;
+    }
+    return {number, 0.0};
 }
 
 void KernelCache::forgotten(KernelNode node, std::uint64_t count) {
@@ -142,12 +192,16 @@ void KernelCache::forgotten(KernelNode node, std::uint64_t count) {
     const auto found = at.nodes.find(node);
     if (found == at.nodes.end()) return;
     found->second.references -= std::min(found->second.references, count);
+    keep_references(found->second.slot, found->second.references);
     drop_if_unknown(at, node);
 }
 
-void KernelCache::renamed_here(FileId id, Version version) {
+void KernelCache::renamed_here(FileId id, Version version, NodeName from, NodeName to) {
     Shard& at = shard(id);
     MutexLock lock(at.mutex);
+    for_each_node(at, id, [&](KernelNode, Node& node) {
+        if (node.slot != nullptr && NodeName::in(*node.slot) == from) to.store_in(*node.slot);
+    });
     const auto arrival = at.arrivals.find(id);
     // Others have moved or removed it since.
     if (arrival == at.arrivals.end() || arrival->second.version != version) return;
@@ -158,19 +212,66 @@ void KernelCache::renamed_here(FileId id, Version version) {
 
 void KernelCache::refused() { contested_until_ = (now_() + kLately).time_since_epoch().count(); }
 
-bool KernelCache::refuses_open(KernelNode node) {
+bool KernelCache::refuses_open(KernelNode node, pid_t thread) {
     {
-        const Shard& at = shard(node);
+        Shard& at = shard(node);
         MutexLock lock(at.mutex);
         const auto found = at.nodes.find(node);
         if (found == at.nodes.end()) return false;
-        const Node& known = found->second;
+        Node& known = found->second;
         // A name that was no longer believed, or never, led to a look-up.
         if (!known.left_at || known.named_until <= *known.left_at) return false;
-        if (!known.removed && now_() >= known.named_until) return false;
+        const bool can_follow = known.slot != nullptr;
+        if ((!known.removed || can_follow) && now_() >= known.named_until) return false;
+        if (can_follow && thread != 0 && !add_thread(known.refused, thread)) return false;
     }
     refused();
     return true;
+}
+
+std::optional<Departure> KernelCache::departure(KernelNode number, pid_t thread) const {
+    const Shard& at = shard(number);
+    MutexLock lock(at.mutex);
+    const auto found = at.nodes.find(number);
+    if (found == at.nodes.end()) return {};
+    const Node& node = found->second;
+    if (node.slot == nullptr || (node.slot->flags & NameSlot::kFile) == 0) return {};
+    if (!node.left_at && !node.unverified && !node.was_followed()) return {};
+    const Time now = now_();
+    const auto& threads = node.looked_up_by;
+    return Departure{
+        .was_looked_up = now < node.looked_up_until &&
+                         std::find(threads.begin(), threads.end(), thread) != threads.end(),
+        .is_name_cached = now < node.named_until,
+        .may_have_other_name = now < node.named_until && !node.removed,
+        .was_followed = node.was_followed()};
+}
+
+NodeName KernelCache::name_of(KernelNode node) const {
+    const Shard& at = shard(node);
+    MutexLock lock(at.mutex);
+    const auto found = at.nodes.find(node);
+    if (found == at.nodes.end() || found->second.slot == nullptr) return {};
+    return NodeName::in(*found->second.slot);
+}
+
+void KernelCache::verified(KernelNode node) {
+    Shard& at = shard(node);
+    MutexLock lock(at.mutex);
+    const auto found = at.nodes.find(node);
+    if (found != at.nodes.end()) found->second.unverified = false;
+}
+
+void KernelCache::followed(KernelNode node) {
+    {
+        Shard& at = shard(node);
+        MutexLock lock(at.mutex);
+        const auto found = at.nodes.find(node);
+        if (found == at.nodes.end() || found->second.slot == nullptr) return;
+        found->second.slot->flags |= NameSlot::kFollowed;
+    }
+    // The cached attributes are another file's. ENOENT cannot occur while the open waits.
+    static_cast<void>(fuse_lowlevel_notify_inval_inode(session_, node.value(), -1, 0));
 }
 
 // --- Content ---
@@ -197,7 +298,7 @@ CacheDecision KernelCache::decide(KernelNode number, const OpenFile& file,
     if (found == at.nodes.end()) return decision;
     Node& node = found->second;
     const bool quiet = node.writers == 0 && now_() - node.changed >= kQuietBeforeCaching;
-    if (!quiet) return decision;
+    if (!quiet || node.was_followed()) return decision;
     may_have_old_size = node.told != file.opened_version();
     decision.direct_io = false;
     decision.keep_cache = node.cached == file.opened_version();
@@ -205,12 +306,14 @@ CacheDecision KernelCache::decide(KernelNode number, const OpenFile& file,
     return decision;
 }
 
-void KernelCache::told(KernelNode node, const Attributes& attributes) {
+bool KernelCache::told(KernelNode node, const Attributes& attributes) {
+    if (attributes.id != file_of(node)) return false;
     Shard& at = shard(node);
     MutexLock lock(at.mutex);
     const auto found = at.nodes.find(node);
-    if (found == at.nodes.end()) return;
+    if (found == at.nodes.end()) return true;
     found->second.told = std::max(found->second.told, attributes.version);
+    return !found->second.was_followed();
 }
 
 bool KernelCache::has_size_of(KernelNode node, const OpenFile& file) const {

@@ -20,6 +20,9 @@
 // Files that keep their names keep their nodes, because the kernel takes away what is mounted on a name whose
 // node changes. For the same reason KernelCache never tells the kernel to forget a name.
 //
+// A bind mount of a file comes back with the same node instead, so each thread is refused only once for a node
+// (bound_files.h). The node keeps standing for its old path: a file with a new name gets another node.
+//
 // CONTENT. A reader can use the kernel's pages, which is fast, or direct I/O, which is always right. Pages
 // are dangerous for two reasons: the kernel fills them one by one, so they can hold parts of two versions; and
 // it cuts the content to the size that it was told, which may be half a second old. So a reader gets pages only
@@ -45,6 +48,7 @@
 #include <vector>
 
 #include "gateway/file_system/file_system.h"
+#include "gateway/fuse/node_names.h"
 #include "store/base/mutex.h"
 
 struct fuse_session;
@@ -76,6 +80,20 @@ struct Introduction {
     double name_seconds = 0;  ///< for how long it may believe the name
 };
 
+/// How the kernel learns of an entry.
+struct Naming {
+    NodeName name = {};
+    std::optional<pid_t> looked_up_by = {};  ///< the calling thread of a LOOKUP
+};
+
+/// A node whose file may have lost its name.
+struct Departure {
+    bool was_looked_up = false;        ///< the caller has just found the node, by an uncached name
+    bool is_name_cached = false;       ///< the kernel may still believe a name of the node
+    bool may_have_other_name = false;  ///< the same, and the file was moved rather than removed
+    bool was_followed = false;         ///< an open of the node has reached another file
+};
+
 /// Owns the thread "fuse-notify". Threads: any.
 class KernelCache {
 public:
@@ -86,6 +104,8 @@ public:
         : now_(std::move(now)) {}
     ~KernelCache() { stop(); }
 
+    /// Borrows it, and restores the nodes in it. Before the first request.
+    void keep_names_in(NodeNames& names);
     void start(fuse_session* session);
     /// A file that the kernel has open since before this process. What it remembers of it may be old.
     void restore(KernelNode node, bool writer, bool cached);
@@ -93,20 +113,29 @@ public:
     void stop();
 
     /// An entry goes to the kernel, which holds one more reference to the node.
-    Introduction introduce(const Attributes& attributes);
+    Introduction introduce(const Attributes& attributes, const Naming& naming = {});
     void forgotten(KernelNode node, std::uint64_t count);
     /// The kernel itself made this move: the name that it has is right.
-    void renamed_here(FileId id, Version version);
+    void renamed_here(FileId id, Version version, NodeName from = {}, NodeName to = {});
     /// Whether an open of this node is to be refused, since it may have come by a name that leads
-    /// elsewhere by now.
-    bool refuses_open(KernelNode node);
+    /// elsewhere by now. `thread` is 0 for callers outside the daemon's PID namespace.
+    bool refuses_open(KernelNode node, pid_t thread = 0);
     /// An open is refused as stale for another reason; the second one is to succeed here as well.
     void refused();
 
+    /// Empty if the node is not a file, its name is unknown, or the file certainly still has it.
+    std::optional<Departure> departure(KernelNode node, pid_t thread) const;
+    NodeName name_of(KernelNode node) const;
+    /// The node's file was found under the node's name.
+    void verified(KernelNode node);
+    /// An open of the node reaches another file.
+    void followed(KernelNode node);
+
     /// A reader opens this version of a file.
     CacheDecision open_for_reading(KernelNode node, const OpenFile& file);
-    /// The newest attributes that went to the kernel, without a name.
-    void told(KernelNode node, const Attributes& attributes);
+    /// The newest attributes that went to the kernel, without a name. False: it must not cache them,
+    /// because the node stands for several files.
+    bool told(KernelNode node, const Attributes& attributes);
     /// The size by which the kernel cuts what it reads is that of the version that was opened.
     bool has_size_of(KernelNode node, const OpenFile& file) const;
     void writer_opened(KernelNode node);
@@ -136,7 +165,15 @@ private:
         std::optional<Time> left_at;
         std::optional<Time> left_before;  ///< the same, before the last move
         bool removed = false;
+        bool unverified = false;  ///< restored: the file may have lost its name while no daemon ran
+        NameSlot* slot = nullptr;
+        std::vector<pid_t> refused;       ///< threads whose open was refused
+        std::vector<pid_t> looked_up_by;  ///< threads that got an uncached name, until:
+        Time looked_up_until;
 
+        bool was_followed() const {
+            return slot != nullptr && (slot->flags & NameSlot::kFollowed) != 0;
+        }
         bool is_unknown() const { return references == 0 && writers == 0 && writes == 0; }
     };
     /// For files that have further nodes.
@@ -167,7 +204,9 @@ private:
     /// Calls `visit` with each node of the file that the kernel knows, and its number.
     template <class Visit>
     static void for_each_node(Shard& at, FileId id, const Visit& visit) CFSGATE_REQUIRES(at.mutex);
-    static void drop_if_unknown(Shard& at, KernelNode node) CFSGATE_REQUIRES(at.mutex);
+    static Node& restore_node(Shard& at, KernelNode number) CFSGATE_REQUIRES(at.mutex);
+    void keep_name(KernelNode number, Node& node, NodeName name, FileKind kind);
+    void drop_if_unknown(Shard& at, KernelNode node) CFSGATE_REQUIRES(at.mutex);
     static void note_arrival(Shard& at, const store::Change& change, Time now)
         CFSGATE_REQUIRES(at.mutex);
     static bool note_change(Node& node, const store::Change& change, Time now);
@@ -178,6 +217,7 @@ private:
     std::function<Time()> now_;
     std::array<Shard, kShards> shards_;
     fuse_session* session_ = nullptr;
+    NodeNames* names_ = nullptr;
     std::atomic<Clock::rep> contested_until_{0};  ///< some seconds after the last refusal
     Mutex mutex_;
     CondVar wanted_;

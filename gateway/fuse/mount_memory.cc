@@ -16,8 +16,14 @@ Result<std::unique_ptr<MountMemory>> MountMemory::map(UniqueFd descriptor) {
         ::mmap(nullptr, sizeof(Layout), PROT_READ | PROT_WRITE, MAP_SHARED, descriptor.get(), 0);
     if (start == MAP_FAILED) return fail_posix(errno, "cannot map the handover state");
     ::madvise(start, sizeof(Layout), MADV_DONTDUMP);
-    return std::unique_ptr<MountMemory>(
+    std::unique_ptr<MountMemory> memory(
         new MountMemory(std::move(descriptor), static_cast<Layout*>(start)));
+    void* const names = ::mmap(nullptr, kBytes - kNameMapOffset, PROT_READ | PROT_WRITE, MAP_SHARED,
+                               memory->descriptor(), kNameMapOffset);
+    if (names == MAP_FAILED) return fail_posix(errno, "cannot map the handover state");
+    ::madvise(names, kBytes - kNameMapOffset, MADV_DONTDUMP);
+    memory->name_map_ = names;
+    return memory;
 }
 
 Result<std::unique_ptr<MountMemory>> MountMemory::create() {
@@ -56,8 +62,29 @@ std::uint64_t MountMemory::begin_gap(std::uint64_t version) const {
 void MountMemory::end_gap(std::uint64_t version) const {
     const std::uint64_t began = layout_->gap_began_at;
     if (began == 0) return;
+    if (NameTable* const table = name_table()) table->gaps_count = layout_->gaps_count + 1;
     layout_->gaps[layout_->gaps_count++ % kGaps] = {began, version};
     layout_->gap_began_at = 0;
+}
+
+MountMemory::NameTable* MountMemory::name_table() const {
+    if (layout_->removed_used > kRemovedBeforeNames) return nullptr;
+    void* const start = static_cast<char*>(name_map_) + (kNameTableOffset - kNameMapOffset);
+    return static_cast<NameTable*>(start);
+}
+
+Slots<NameSlot> MountMemory::names() const {
+    NameTable* const table = name_table();
+    if (table == nullptr) return {nullptr, 0, no_names_};
+    if (table->format != kNameTableFormat || table->gaps_count < layout_->gaps_count) {
+        for (std::uint32_t i = std::min(table->used.load(), kNames); i > 0; --i) {
+            table->slots[i - 1].number = 0;
+        }
+        table->used = 0;
+        table->gaps_count = layout_->gaps_count;
+        table->format = kNameTableFormat;
+    }
+    return {table->slots, kNames, table->used};
 }
 
 Status MountMemory::write_content(const RemovedSlot& slot, std::string_view content) const {
@@ -80,6 +107,9 @@ void MountMemory::drop_content(const RemovedSlot& slot) const {
                                   place_of(slot), static_cast<off_t>(limits::kFileBytesMax)));
 }
 
-MountMemory::~MountMemory() { ::munmap(layout_, sizeof(Layout)); }
+MountMemory::~MountMemory() {
+    if (name_map_ != nullptr) ::munmap(name_map_, kBytes - kNameMapOffset);
+    ::munmap(layout_, sizeof(Layout));
+}
 
 }  // namespace cfsgate::gateway::fuse

@@ -71,7 +71,13 @@ struct Gap {
 
 /// A file that the kernel has open.
 struct HandleSlot {
-    enum Flag : std::uint32_t { kRead = 1, kWrite = 2, kCached = 4, kSilentClose = 8 };
+    enum Flag : std::uint32_t {
+        kRead = 1,
+        kWrite = 2,
+        kCached = 4,
+        kSilentClose = 8,
+        kFollowed = 16
+    };
 
     std::atomic<std::uint64_t> number;  ///< by which the kernel names it
     std::uint64_t node;
@@ -83,7 +89,9 @@ struct HandleSlot {
     std::int32_t pid;
     std::atomic<std::uint32_t>
         hold;  ///< of a truncation (held_truncations.h), until it is published
-    std::array<std::uint32_t, 3> padding;
+    std::uint32_t padding;
+    /// With kFollowed, the kernel's node. `node` then names the file, which older releases reopen.
+    std::uint64_t bound_node;
 };
 static_assert(sizeof(HandleSlot) == 64);
 
@@ -114,6 +122,18 @@ struct RemovedSlot {
     std::uint32_t writes;  ///< so far: of two slots of a file the one with more counts
 };
 static_assert(sizeof(RemovedSlot) == 48);
+
+/// A node that the kernel holds, and its name (node_names.h).
+struct NameSlot {
+    enum Flag : std::uint32_t { kFile = 1, kFollowed = 2 };
+
+    std::atomic<std::uint64_t> number;  ///< the node
+    std::uint64_t parent;
+    std::uint64_t name_hash;
+    std::uint32_t references;  ///< the kernel's; saturates
+    std::uint32_t flags;
+};
+static_assert(sizeof(NameSlot) == 32);
 
 /// Takes and gives slots of one kind. Threads: one at a time.
 template <class Slot>
@@ -162,6 +182,7 @@ public:
     static constexpr std::uint32_t kLocks = 65536;
     static constexpr std::uint32_t kRemoved = 1024;
     static constexpr std::uint32_t kGaps = 16;
+    static constexpr std::uint32_t kNames = 262143;
 
     /// Errors: what the system says.
     static Result<std::unique_ptr<MountMemory>> create();
@@ -194,8 +215,11 @@ public:
     }
     Slots<LockSlot> locks() const { return {layout_->locks, kLocks, layout_->locks_used}; }
     Slots<RemovedSlot> removed() const {
-        return {layout_->removed, kRemoved, layout_->removed_used};
+        return {layout_->removed, kRemovedBeforeNames, layout_->removed_used};
     }
+    /// For the process that is about to serve. Empties the table if another release has served since it
+    /// was written. It has no slots if such a release has used the space for removed files.
+    Slots<NameSlot> names() const;
 
     /// The content of a removed file. Errors: what the system says.
     Status write_content(const RemovedSlot& slot, std::string_view content) const;
@@ -229,6 +253,23 @@ private:
     /// Address space: memory is taken for what is written.
     static constexpr std::size_t kBytes = sizeof(Layout) + kRemoved * limits::kFileBytesMax;
 
+    /// Layout 1 has a fixed size, so this table takes the place of the last removed files' content.
+    /// Releases that do not know it can then still take the mount over.
+    struct NameTable {
+        std::uint32_t format;
+        std::uint32_t gaps_count;  ///< lags behind the layout's once such a release has served
+        std::atomic<std::uint32_t> used;
+        alignas(32) NameSlot slots[kNames];
+    };
+    static constexpr std::uint32_t kNameTableFormat = 1;
+    static constexpr std::uint32_t kRemovedBeforeNames = 1016;
+    static constexpr std::size_t kNameTableOffset = kBytes - sizeof(NameTable);
+    /// Where its mapping starts: a multiple of every page size.
+    static constexpr std::size_t kNameMapOffset = kNameTableOffset / 65536 * 65536;
+    static_assert(sizeof(NameTable) == (kRemoved - kRemovedBeforeNames) * limits::kFileBytesMax);
+
+    NameTable* name_table() const;
+
     off_t place_of(const RemovedSlot& slot) const {
         const auto index = static_cast<std::size_t>(&slot - layout_->removed);
         return static_cast<off_t>(sizeof(Layout) + index * limits::kFileBytesMax);
@@ -240,6 +281,8 @@ private:
 
     UniqueFd descriptor_;
     Layout* const layout_;
+    void* name_map_ = nullptr;
+    mutable std::atomic<std::uint32_t> no_names_{0};
 };
 
 }  // namespace cfsgate::gateway::fuse

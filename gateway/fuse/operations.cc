@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <cerrno>
 
+#include "gateway/fuse/bound_files.h"
 #include "gateway/fuse/callback.h"
 #include "gateway/fuse/translate.h"
 
@@ -18,10 +19,11 @@ void do_lookup(fuse_req_t request, fuse_ino_t parent, const char* name) {
     MountAdapter& adapter = begin(request);
     const auto found = adapter.files.lookup(caller_of(request), FileId(parent), name);
     if (!found) return reply_error(request, found.error());
-    if (!adapter.held.pending(found->id)) return reply_entry(adapter, request, *found);
+    const NodeName place = NodeName::of(FileId(parent), name);
+    if (!adapter.held.pending(found->id)) return reply_entry(adapter, request, *found, place);
     // The request that has waited sees the result of the other one.
     const auto again = [&adapter, caller = caller_of(request), parent, name = std::string(name),
-                        answer = answer_entry(adapter, adapter.interrupts.watch(request))] {
+                        answer = answer_entry(adapter, adapter.interrupts.watch(request), place)] {
         answer(adapter.files.lookup(caller, FileId(parent), name));
     };
     if (!adapter.held.wait(found->id, again)) again();
@@ -49,10 +51,11 @@ void do_mkdir(fuse_req_t request, fuse_ino_t parent, const char* name, mode_t) {
     MountAdapter& adapter = begin(request);
     const Caller caller = caller_of(request);
     const auto reply = adapter.interrupts.watch(request);
-    const auto answer = [&adapter, caller, reply](const Result<Attributes>& made) {
+    const auto answer = [&adapter, caller, reply, place = NodeName::of(FileId(parent), name)](
+                            const Result<Attributes>& made) {
         if (!made) return reply->error(made.error().code);
         // A tool takes a lock under a timer, whose signal ends the wait.
-        if (!reply->by([&](fuse_req_t claimed) { reply_entry(adapter, claimed, *made); }))
+        if (!reply->by([&](fuse_req_t claimed) { reply_entry(adapter, claimed, *made, place); }))
             adapter.files.drop_unowned_lock(caller, made->id);
     };
     Order order = order_of(caller, FileSystem::Done<Attributes>(answer));
@@ -87,11 +90,15 @@ void do_rename(fuse_req_t request, fuse_ino_t parent, const char* name, fuse_ino
     }
     const Caller caller = caller_of(request);
     const auto reply = adapter.interrupts.watch(request);
-    const auto done = [&adapter, reply](const Result<ChangeEffect>& renamed) {
-        if (!renamed) return reply->error(renamed.error().code);
-        adapter.cache.renamed_here(renamed->id, renamed->version);
-        reply->success();
-    };
+    // An editor moves the old file aside like this. A bind mount must stay with the path.
+    const bool is_backup = parent == new_parent && new_name == std::string(name) + "~";
+    const auto done =
+        [&adapter, reply, is_backup, from = NodeName::of(FileId(parent), name),
+         to = NodeName::of(FileId(new_parent), new_name)](const Result<ChangeEffect>& renamed) {
+            if (!renamed) return reply->error(renamed.error().code);
+            if (!is_backup) adapter.cache.renamed_here(renamed->id, renamed->version, from, to);
+            reply->success();
+        };
     Order order = order_of(caller, FileSystem::Done<ChangeEffect>(done));
     if (adapter.repeats.answer_rename(order, FileId(parent), name, FileId(new_parent), new_name))
         return;
@@ -100,10 +107,13 @@ void do_rename(fuse_req_t request, fuse_ino_t parent, const char* name, fuse_ino
 
 // --- Attributes ---
 
-void do_getattr(fuse_req_t request, fuse_ino_t ino, fuse_file_info*) {
+void do_getattr(fuse_req_t request, fuse_ino_t ino, fuse_file_info* info) {
     MountAdapter& adapter = begin(request);
     const KernelNode node(ino);
-    const FileId id = file_of(node);
+    const auto meant =
+        file_to_describe(adapter, caller_of(request), node, info != nullptr ? info->fh : 0);
+    if (!meant) return reply_error(request, meant.error());
+    const FileId id = *meant;
     if (!adapter.held.pending(id)) {
         return reply_attributes(request, node, adapter.files.attributes(id));
     }
@@ -115,8 +125,7 @@ void do_getattr(fuse_req_t request, fuse_ino_t ino, fuse_file_info*) {
 }
 
 void set_size(MountAdapter& adapter, const Caller& caller, const ReplyPtr& reply, KernelNode node,
-              const HandlePtr& handle, std::uint64_t size) {
-    const FileId id = file_of(node);
+              FileId id, const HandlePtr& handle, std::uint64_t size) {
     if (const auto before = adapter.repeats.truncated(id, size)) {
         if (!*before) return reply->error(before->error().code);
         return answer_attributes(reply, node)(adapter.files.attributes(id));
@@ -152,8 +161,7 @@ void set_size(MountAdapter& adapter, const Caller& caller, const ReplyPtr& reply
 }
 
 void set_times(MountAdapter& adapter, const Caller& caller, const ReplyPtr& reply, KernelNode node,
-               const struct stat& values, int to_set) {
-    const FileId id = file_of(node);
+               FileId id, const struct stat& values, int to_set) {
     if ((to_set & FUSE_SET_ATTR_MTIME) == 0) {
         return answer_attributes(reply, node)(adapter.files.attributes(id));  // atime is not kept
     }
@@ -167,8 +175,10 @@ void do_setattr(fuse_req_t request, fuse_ino_t ino, struct stat* values, int to_
                 fuse_file_info* info) {
     MountAdapter& adapter = begin(request);
     const KernelNode node(ino);
-    const FileId id = file_of(node);
     const Caller caller = caller_of(request);
+    const auto meant = file_to_describe(adapter, caller, node, info != nullptr ? info->fh : 0);
+    if (!meant) return reply_error(request, meant.error());
+    const FileId id = *meant;
     const auto reply = adapter.interrupts.watch(request);
     NewAttributes mode;
     if ((to_set & FUSE_SET_ATTR_MODE) != 0) mode.mode = values->st_mode;
@@ -180,10 +190,10 @@ void do_setattr(fuse_req_t request, fuse_ino_t ino, struct stat* values, int to_
     if ((to_set & FUSE_SET_ATTR_SIZE) != 0) {
         const HandlePtr handle =
             info != nullptr && info->fh != 0 ? handle_of(adapter, info) : nullptr;
-        return set_size(adapter, caller, reply, node, handle,
+        return set_size(adapter, caller, reply, node, id, handle,
                         static_cast<std::uint64_t>(values->st_size));
     }
-    set_times(adapter, caller, reply, node, *values, to_set);
+    set_times(adapter, caller, reply, node, id, *values, to_set);
 }
 
 /// No entry has extended attributes. Backup programs count an error here as a failure.
@@ -214,8 +224,13 @@ constexpr std::size_t kListedNameBytesMax = 1024;
 /// Fills one reply of the kernel's size with entries.
 class ListingBuffer {
 public:
-    ListingBuffer(MountAdapter& adapter, fuse_req_t request, std::size_t size, bool plus)
-        : adapter_(adapter), request_(request), bytes_(size, '\0'), plus_(plus) {}
+    ListingBuffer(MountAdapter& adapter, fuse_req_t request, FileId directory, std::size_t size,
+                  bool plus)
+        : adapter_(adapter),
+          request_(request),
+          directory_(directory),
+          bytes_(size, '\0'),
+          plus_(plus) {}
 
     bool add(const DirectoryEntry& entry) {
         const std::string name(entry.name);
@@ -230,7 +245,7 @@ public:
             if (needed > room) return false;
             fuse_entry_param param{};
             if (entry.attributes) {
-                param = introduce(adapter_, *entry.attributes);
+                param = introduce(adapter_, *entry.attributes, {NodeName::of(directory_, name)});
             } else {
                 param.attr.st_ino = entry.id.value();
                 param.attr.st_mode = S_IFDIR;
@@ -254,6 +269,7 @@ public:
 private:
     MountAdapter& adapter_;
     fuse_req_t request_;
+    FileId directory_;
     std::string bytes_;
     std::size_t used_ = 0;
     bool plus_;
@@ -261,7 +277,7 @@ private:
 
 void list(fuse_req_t request, fuse_ino_t ino, std::size_t size, off_t offset, bool plus) {
     MountAdapter& adapter = begin(request);
-    ListingBuffer buffer(adapter, request, size, plus);
+    ListingBuffer buffer(adapter, request, FileId(ino), size, plus);
     const auto status =
         adapter.files.readdir(caller_of(request), FileId(ino), static_cast<std::uint64_t>(offset),
                               plus ? Listing::WithAttributes : Listing::NamesOnly,

@@ -54,8 +54,9 @@ struct stat to_stat(const Attributes& attributes) {
     return out;
 }
 
-fuse_entry_param introduce(MountAdapter& adapter, const Attributes& attributes) {
-    const Introduction introduction = adapter.cache.introduce(attributes);
+fuse_entry_param introduce(MountAdapter& adapter, const Attributes& attributes,
+                           const Naming& naming) {
+    const Introduction introduction = adapter.cache.introduce(attributes, naming);
     fuse_entry_param entry{};
     entry.ino = introduction.node.value();
     entry.generation = 1;
@@ -71,13 +72,15 @@ void reply_error(fuse_req_t request, const Error& error) {
 
 void reply_attributes(fuse_req_t request, KernelNode node, const Result<Attributes>& attributes) {
     if (!attributes) return reply_error(request, attributes.error());
-    adapter_of(request).cache.told(node, *attributes);
+    const bool may_cache = adapter_of(request).cache.told(node, *attributes);
     const struct stat out = to_stat(*attributes);
-    fuse_reply_attr(request, &out, attribute_timeout(*attributes));
+    fuse_reply_attr(request, &out, may_cache ? attribute_timeout(*attributes) : 0.0);
 }
 
-void reply_entry(MountAdapter& adapter, fuse_req_t request, const Attributes& attributes) {
-    const fuse_entry_param entry = introduce(adapter, attributes);
+void reply_entry(MountAdapter& adapter, fuse_req_t request, const Attributes& attributes,
+                 NodeName name) {
+    const fuse_entry_param entry =
+        introduce(adapter, attributes, {name, fuse_req_ctx(request)->pid});
     if (fuse_reply_entry(request, &entry) == -ENOENT) {
         adapter.cache.forgotten(KernelNode(entry.ino), 1);
     }
@@ -94,10 +97,11 @@ FileSystem::Done<Attributes> answer_attributes(const ReplyPtr& reply, KernelNode
     };
 }
 
-FileSystem::Done<Attributes> answer_entry(MountAdapter& adapter, const ReplyPtr& reply) {
-    return [&adapter, reply](Result<Attributes> attributes) {
+FileSystem::Done<Attributes> answer_entry(MountAdapter& adapter, const ReplyPtr& reply,
+                                          NodeName name) {
+    return [&adapter, reply, name](Result<Attributes> attributes) {
         if (!attributes) return reply->error(attributes.error().code);
-        reply->by([&](fuse_req_t request) { reply_entry(adapter, request, *attributes); });
+        reply->by([&](fuse_req_t request) { reply_entry(adapter, request, *attributes, name); });
     };
 }
 

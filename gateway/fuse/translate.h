@@ -16,18 +16,21 @@ Caller caller_of(fuse_req_t request);
 /// The nanoseconds of ctime are the version, so that two changes within one second differ.
 struct stat to_stat(const Attributes& attributes);
 /// The answer that introduces an entry to the kernel, which then holds one more reference to it.
-fuse_entry_param introduce(MountAdapter& adapter, const Attributes& attributes);
+fuse_entry_param introduce(MountAdapter& adapter, const Attributes& attributes,
+                           const Naming& naming);
 OpenMode to_mode(int flags);
 HandlePtr handle_of(const MountAdapter& adapter, const fuse_file_info* info);
 
 void reply_error(fuse_req_t request, const Error& error);
 void reply_attributes(fuse_req_t request, KernelNode node, const Result<Attributes>& attributes);
-void reply_entry(MountAdapter& adapter, fuse_req_t request, const Attributes& attributes);
+void reply_entry(MountAdapter& adapter, fuse_req_t request, const Attributes& attributes,
+                 NodeName name);
 
 /// Completions of changes: the first to claim the reply answers.
 FileSystem::Done<void> answer_status(const ReplyPtr& reply);
 FileSystem::Done<Attributes> answer_attributes(const ReplyPtr& reply, KernelNode node);
-FileSystem::Done<Attributes> answer_entry(MountAdapter& adapter, const ReplyPtr& reply);
+FileSystem::Done<Attributes> answer_entry(MountAdapter& adapter, const ReplyPtr& reply,
+                                          NodeName name);
 
 /// Changes as the kernel wants them: it keeps files open, and asks for no more than the entry.
 Order order_of(const Caller& caller, FileSystem::Done<ChangeEffect> done);

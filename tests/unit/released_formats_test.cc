@@ -16,6 +16,7 @@
 
 #include "clients/cluster/formats/invitation.h"
 #include "gateway/fuse/mount_memory.h"
+#include "gateway/fuse/node_names.h"
 
 namespace cfsgate {
 namespace {
@@ -120,6 +121,38 @@ TEST_F(HandoverLayout1, Handles) {
               (Offsets{0, 8, 16, 24, 32, 36, 40, 44, 48}));
     EXPECT_EQ((Offsets{Slot::kRead, Slot::kWrite, Slot::kCached, Slot::kSilentClose}),
               (Offsets{1, 2, 4, 8}));
+}
+
+/// Name table 1, in the last 8 MiB. It has one node, and was written after the fourth gap.
+class NameTable1 : public HandoverLayout1 {
+protected:
+    void write_table(std::uint32_t gaps) {
+        const std::vector<std::uint32_t> words{1, gaps, 1, 0, 0, 0, 0, 0, 7, 0, 5, 0, 11, 0, 2, 3};
+        ASSERT_EQ(::pwrite(memory->descriptor(), words.data(), 64, kTotalBytes - (8 << 20)), 64);
+    }
+};
+
+TEST_F(NameTable1, IsRead) {
+    write_table(4);
+    const auto slots = used(memory->names());
+    ASSERT_EQ(slots.size(), 1U);
+    const auto& slot = *slots.back();
+    EXPECT_EQ(offsets(0, slot.number, slot.parent, slot.name_hash, slot.references, slot.flags),
+              (Offsets{7, 5, 11, 2, 3}));
+    EXPECT_EQ(gateway::fuse::hash_name("foobar"), 0x85944171f73967e8U);
+    EXPECT_EQ(offsetof(gateway::fuse::HandleSlot, bound_node), 56U);
+}
+
+TEST_F(NameTable1, IsDiscardedIfAReleaseWithoutItHasServedSince) {
+    write_table(3);
+    EXPECT_TRUE(used(memory->names()).empty());
+}
+
+TEST_F(NameTable1, YieldsToRemovedFilesOfAReleaseWithoutIt) {
+    write_table(4);
+    const std::uint32_t removed_files = 1017;
+    ASSERT_EQ(::pwrite(memory->descriptor(), &removed_files, 4, 32), 4);
+    EXPECT_EQ(memory->names().take(), nullptr);
 }
 
 TEST_F(HandoverLayout1, Locks) {
