@@ -140,6 +140,7 @@ add_library(cfsgate_clients STATIC
   commands/log.cc
   commands/ls.cc
   commands/metrics.cc
+  commands/mirror.cc
   commands/mkdir.cc
   commands/mount_9p.cc
   commands/mount_nfs.cc
@@ -186,6 +187,12 @@ add_library(cfsgate_clients STATIC
   host_names.cc
   https.cc
   known_path.cc
+  mirror/declaration.cc
+  mirror/follower.cc
+  mirror/progress.cc
+  mirror/selection.cc
+  mirror/service.cc
+  mirror/target.cc
   mount_place.cc
   nfs/commands.cc
   nfs/connection.cc

@@ -49,6 +49,7 @@ extern const Command kExportCommand;
 extern const Command kAbortCommand;
 extern const Command kChooseCommand;
 extern const Command kAcknowledgeCommand;
+extern const Command kMirrorCommand;
 extern const Command kMountNfsCommand;
 extern const Command kMount9pCommand;
 extern const Command kNfsLsCommand;

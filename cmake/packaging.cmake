@@ -46,7 +46,9 @@ endforeach()
 install(TARGETS cfsgated cfsgate RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR} COMPONENT cfsgate)
 # Neither the mounts nor the timer are enabled: whoever wants them does it.
 configure_file(etc/cfsgate-backup.service.in ${generated}/cfsgate-backup.service @ONLY)
+configure_file("etc/cfsgate-mirror@.service.in" "${generated}/cfsgate-mirror@.service" @ONLY)
 install(FILES ${generated}/cfsgated.service ${generated}/cfsgate-backup.service
+    "${generated}/cfsgate-mirror@.service"
     ${generated}/cfsgated/srv-pve.mount ${generated}/cfsgated/srv-pve9p.mount
     etc/cfsgate-backup.timer
   DESTINATION ${unit_folder} COMPONENT cfsgate)
@@ -56,6 +58,7 @@ install(FILES ${generated}/corosync.service.conf
 install(FILES etc/cfsgate.tmpfiles DESTINATION lib/tmpfiles.d RENAME cfsgate.conf COMPONENT cfsgate)
 install(FILES etc/cfsgate.conf DESTINATION ${CMAKE_INSTALL_FULL_SYSCONFDIR}/cfsgate
   COMPONENT cfsgate)
+install(DIRECTORY DESTINATION ${CMAKE_INSTALL_FULL_SYSCONFDIR}/cfsgate/mirrors COMPONENT cfsgate)
 install(TARGETS cfsgate-console cfsgate-invite RUNTIME DESTINATION lib/cfsgate COMPONENT cfsgate)
 install(PROGRAMS etc/unit/limit-wait etc/unit/may-serve DESTINATION lib/cfsgate COMPONENT cfsgate)
 install(DIRECTORY etc/prometheus DESTINATION ${CMAKE_INSTALL_DOCDIR} COMPONENT cfsgate)

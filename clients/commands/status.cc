@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "clients/commands.h"
+#include "clients/mirror/progress.h"
 #include "clients/ssh_record.h"
 #include "clients/status_client.h"
 #include "clients/text/cluster.h"
@@ -79,7 +80,11 @@ int run_status(const Arguments& arguments) {
     for (Trouble& trouble : recorded_ssh_troubles(arguments.control, status)) {
         troubles.push_back(std::move(trouble));
     }
+    const auto mirrors = mirror::read_mirror_statuses(arguments.control);
+    for (Trouble& trouble : mirror::mirror_troubles(mirrors))
+        troubles.push_back(std::move(trouble));
     if (arguments.json) {
+        answer.document["mirrors"] = mirror::encode_statuses(mirrors);
         answer.document["problems"] = to_json(troubles, false);
         answer.document["warnings"] = to_json(troubles, true);
         print_json(answer.document);

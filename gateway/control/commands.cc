@@ -23,6 +23,7 @@ extern const ControlCommand kNfsClients;
 extern const ControlCommand kSync;
 extern const ControlCommand kVerify;
 extern const ControlCommand kGet;
+extern const ControlCommand kFetch;
 extern const ControlCommand kLs;
 extern const ControlCommand kSearch;
 extern const ControlCommand kPut;
@@ -65,7 +66,7 @@ const std::array kCommands{
     &kSearch,       &kBackup,
     &kExport,       &kHistory,
     &kCheckout,     &kTry,
-    &kConfirm,
+    &kConfirm,      &kFetch,
 };
 
 }  // namespace

@@ -80,6 +80,13 @@ struct Get {
 
     static void fields(auto& self, auto&& field) { field("path", self.path); }
 };
+/// A stored entry with its content or names, all of one version. A missing one is no error.
+struct Fetch {
+    static constexpr const char* kCommand = "fetch";
+    std::string path;
+
+    static void fields(auto& self, auto&& field) { field("path", self.path); }
+};
 struct Ls {
     static constexpr const char* kCommand = "ls";
     std::string path;
@@ -366,10 +373,8 @@ nlohmann::json encode(const Request& request) {
             object[key] = value;
         }
     });
-    if constexpr (
-        requires { request.path; } || requires { request.paths; }) {
-        object[kByteStrings] = true;
-    }
+    if constexpr (requires { request.path; }) object[kByteStrings] = true;
+    if constexpr (requires { request.paths; }) object[kByteStrings] = true;
     return object;
 }
 

@@ -7,6 +7,7 @@ add_library(cfsgate_daemon STATIC
   control/commands/clusterlog.cc
   control/commands/diff.cc
   control/commands/export.cc
+  control/commands/fetch.cc
   control/commands/force_quorum.cc
   control/commands/get.cc
   control/commands/history.cc

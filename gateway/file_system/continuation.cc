@@ -14,7 +14,7 @@ std::shared_ptr<OpenFile> Continuation::reopen(const Caller& caller, FileId id,
     if (const auto entry = to_virtual(id)) return files_.open_virtual(*entry, mode);
     const InodeNumber number = to_inode(id);
     auto file = std::make_shared<OpenFile>();
-    files_.open_files_->add(number);
+    files_.open_files_->add(number, mode.write);
     file->counted_in_ = files_.open_files_;
     file->id_ = id;
     file->mode_ = mode;

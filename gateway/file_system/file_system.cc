@@ -8,6 +8,7 @@
 #include <algorithm>
 
 #include "gateway/file_system/access.h"
+#include "gateway/file_system/change_signal.h"
 #include "gateway/file_system/deadlines.h"
 #include "gateway/file_system/entries.h"
 #include "gateway/file_system/lock_table.h"
@@ -41,6 +42,7 @@ FileSystem::FileSystem(store::Store& store, replication::Sequencer& sequencer,
       access_(std::make_unique<AccessRules>(options_.www_data, sequencer, options_.chmod_policy)),
       open_files_(std::make_shared<OpenFiles>()),
       locks_(std::make_unique<LockTable>()),
+      change_signal_(std::make_unique<ChangeSignal>()),
       own_values_(options_.values != nullptr ? nullptr
                                              : std::make_unique<replication::Values>(
                                                    options_.node_name, "", options_.clock)),
@@ -67,6 +69,7 @@ FileSystem::FileSystem(store::Store& store, replication::Sequencer& sequencer,
             locks_->release_network(to_file_id(change.inode));
         }
         for (const InvalidationSink& sink : sinks_) sink(changes);
+        change_signal_->raise();
     });
 }
 
@@ -305,7 +308,7 @@ Result<std::shared_ptr<OpenFile>> FileSystem::open(const Caller& caller, FileId 
     // Counted before it is looked up: see OpenFiles.
     const InodeNumber number = to_inode(id);
     auto file = std::make_shared<OpenFile>();
-    open_files_->add(number);
+    open_files_->add(number, mode.write);
     file->counted_in_ = open_files_;
     file->id_ = id;
     file->mode_ = mode;
@@ -340,7 +343,7 @@ Status FileSystem::open_removed(const Caller& caller, OpenFile& file) const {
 }
 
 OpenFile::~OpenFile() {
-    if (counted_in_ != nullptr) counted_in_->remove(to_inode(id_));
+    if (counted_in_ != nullptr) counted_in_->remove(to_inode(id_), mode_.write);
 }
 
 Result<std::string> FileSystem::read(const OpenFile& file, std::uint64_t offset,

@@ -111,6 +111,7 @@ struct FileSystemCounters {
 
 // The parts of the façade, each in its own file.
 class AccessRules;
+class ChangeSignal;
 class Deadlines;
 class Entries;
 class LockTable;
@@ -246,6 +247,7 @@ public:
     std::string virtual_text(VirtualEntry entry) const;
 
 private:
+    friend class Activity;
     friend class Continuation;
     struct Creation;
 
@@ -268,6 +270,7 @@ private:
     std::unique_ptr<AccessRules> access_;
     std::shared_ptr<OpenFiles> open_files_;
     std::unique_ptr<LockTable> locks_;
+    std::unique_ptr<ChangeSignal> change_signal_;
     std::unique_ptr<replication::Values> own_values_;  ///< where none were given
     std::unique_ptr<VirtualFiles> virtual_files_;
     std::unique_ptr<Entries> entries_;

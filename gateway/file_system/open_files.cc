@@ -25,10 +25,11 @@ void OpenFiles::keep(const Record& record) const {
     if (keeper_ != nullptr && record.pinned && record.opens > 0) keeper_->keep(*record.pinned);
 }
 
-void OpenFiles::add(InodeNumber inode) {
+void OpenFiles::add(InodeNumber inode, bool writes) {
     MutexLock lock(mutex_);
     Record& record = records_[inode];
     ++opens_;
+    if (writes) ++record.writers;
     if (++record.opens == 1) keep(record);
 }
 
@@ -40,17 +41,24 @@ void OpenFiles::drop_pin(Record& record) {
     record.pinned.reset();
 }
 
-void OpenFiles::remove(InodeNumber inode) {
+void OpenFiles::remove(InodeNumber inode, bool writes) {
     MutexLock lock(mutex_);
     const auto found = records_.find(inode);
     if (found == records_.end()) return;
     --opens_;
+    if (writes) --found->second.writers;
     if (--found->second.opens > 0) return;
     // Removed but not published yet: it can still be opened, and settle() decides.
     if (std::find(unsettled_.begin(), unsettled_.end(), inode) != unsettled_.end()) return;
     if (found->second.recent) return;
     drop_pin(found->second);
     records_.erase(found);
+}
+
+bool OpenFiles::has_writer(InodeNumber inode) const {
+    MutexLock lock(mutex_);
+    const auto found = records_.find(inode);
+    return found != records_.end() && found->second.writers > 0;
 }
 
 void OpenFiles::pin(InodeNumber inode, Pinned pinned) {

@@ -27,8 +27,9 @@ public:
 
     /// Borrows it: told of the removed files that are open. Null: nobody.
     void use(RemovedFileKeeper* keeper) CFSGATE_EXCLUDES(mutex_);
-    void add(InodeNumber inode) CFSGATE_EXCLUDES(mutex_);
-    void remove(InodeNumber inode) CFSGATE_EXCLUDES(mutex_);
+    void add(InodeNumber inode, bool writes) CFSGATE_EXCLUDES(mutex_);
+    void remove(InodeNumber inode, bool writes) CFSGATE_EXCLUDES(mutex_);
+    bool has_writer(InodeNumber inode) const CFSGATE_EXCLUDES(mutex_);
 
     void pin(InodeNumber inode, Pinned pinned) CFSGATE_EXCLUDES(mutex_);
     /// The removals so far are published: drops those that nobody has open, but for the last few.
@@ -52,6 +53,7 @@ public:
 private:
     struct Record {
         std::uint32_t opens = 0;
+        std::uint32_t writers = 0;
         std::optional<Pinned> pinned;
         bool recent = false;  ///< in recent_: stays even if nobody has it open
     };

@@ -125,7 +125,7 @@ Status parse_state_value(std::string_view raw, ConfigEntry& entry) {
 
 Status parse_entry_value(std::string_view raw, ConfigEntry& entry) {
     if (entry.key == "state") return parse_state_value(raw, entry);
-    if (entry.key == "backup.command") {
+    if (entry.key == "backup.command" || entry.key == "exec") {
         entry.value = parse_command_value(trim_blanks(raw));
     } else {
         entry.value = CFSGATE_TRY(unquote_value(trim_blanks(raw)));

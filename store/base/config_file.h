@@ -20,7 +20,8 @@ struct ConfigEntry {
 };
 
 /// Parses `key = value` lines, `[section]` lines and `#` comments. Accepts a UTF-8 BOM, CRLF, and
-/// values in single or double quotes (without escapes). In `backup.command`, `#` follows shell rules.
+/// values in single or double quotes (without escapes). In `backup.command` and a mirror's `exec`, `#`
+/// follows shell rules.
 ///
 /// Earlier releases took quotes literally. If that created a state directory, `state` keeps
 /// selecting it, with a warning, so that an upgrade does not switch stores.

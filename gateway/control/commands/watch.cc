@@ -9,6 +9,7 @@
 #include "gateway/control/past.h"
 #include "gateway/control/purge_worker.h"
 #include "gateway/control/records.h"
+#include "gateway/file_system/activity.h"
 #include "gateway/file_system/by_path.h"
 #include "store/history/change_feed.h"
 #include "store/store.h"
@@ -39,8 +40,10 @@ void KeptFeeds::keep(std::unique_ptr<store::ChangeFeed> feed) {
 
 namespace {
 
-/// How often it is looked for changes, so how many of a quick series share an answer.
-constexpr std::chrono::milliseconds kPause{20};
+/// The least time between two reads of the journal, each of which flushes it.
+constexpr std::chrono::milliseconds kPause{10};
+/// For records that change no entry, and so wake nobody.
+constexpr std::chrono::seconds kSleepMax{1};
 
 /// `since` is a cursor, or a version.
 Result<std::unique_ptr<store::ChangeFeed>> open_feed(ControlContext& context,
@@ -142,7 +145,10 @@ Result<json> answer_watch(ControlContext& context, const requests::Watch& reques
     Events events(context, request.paths);
     const auto wait = std::min(request.wait_ms, requests::Watch::kWaitMsMax);
     const auto deadline = Clock::now() + std::chrono::milliseconds(request.since ? wait : 0);
+    ChangeSignal& changes = Activity(context.files).changes();
     while (true) {
+        const std::uint64_t seen = changes.count();
+        const auto looked = Clock::now();
         const Sequence present = CFSGATE_TRY(context.store.read())->journal();
         if (present > feed->cursor().record) {
             CFSGATE_TRY(context.store.sync(present));
@@ -152,7 +158,9 @@ Result<json> answer_watch(ControlContext& context, const requests::Watch& reques
             }
         }
         if (!events.empty() || stop.stop_requested() || Clock::now() >= deadline) break;
-        if (present <= feed->cursor().record) std::this_thread::sleep_for(kPause);
+        if (present > feed->cursor().record) continue;
+        changes.wait(seen, std::min(deadline, looked + kSleepMax), stop);
+        std::this_thread::sleep_until(looked + kPause);
     }
     const std::string cursor = to_string(feed->cursor());
     context.feeds.keep(std::move(feed));

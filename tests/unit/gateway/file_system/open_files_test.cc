@@ -25,8 +25,8 @@ WriteFile write_of(std::uint32_t offset, const std::string& data) {
 
 TEST(OpenFilesTest, ARemovedFileLivesWhileItIsOpen) {
     OpenFiles files;
-    files.add(kFile);
-    files.add(kFile);
+    files.add(kFile, false);
+    files.add(kFile, false);
     files.pin(kFile, pinned("content"));
     files.settle();
     EXPECT_EQ(take(files.read(kFile, 3, 100)), "tent");
@@ -37,9 +37,9 @@ TEST(OpenFilesTest, ARemovedFileLivesWhileItIsOpen) {
     // As many others are removed as stay of those that nobody has open.
     for (std::uint64_t i = 0; i < 64; ++i) files.pin(InodeNumber(100 + i), pinned(""));
     files.settle();
-    files.remove(kFile);
+    files.remove(kFile, false);
     EXPECT_TRUE(files.attributes(kFile));
-    files.remove(kFile);
+    files.remove(kFile, false);
     EXPECT_FALSE(files.attributes(kFile));
     EXPECT_FALSE(files.read(kFile, 0, 1));
     EXPECT_EQ(files.totals().open, 0U);
@@ -50,7 +50,7 @@ TEST(OpenFilesTest, ARemovedFileLivesWhileItIsOpen) {
 TEST(OpenFilesTest, OfRemovedFilesThatNobodyHasOnlyTheLatestStay) {
     OpenFiles files;
     const InodeNumber held(1000);
-    files.add(held);
+    files.add(held, false);
     files.pin(held, pinned("held"));
     files.pin(kFile, pinned("content"));
     files.settle();
@@ -63,16 +63,16 @@ TEST(OpenFilesTest, OfRemovedFilesThatNobodyHasOnlyTheLatestStay) {
     }
     EXPECT_FALSE(files.attributes(kFile));
     EXPECT_EQ(take(files.read(held, 0, 100)), "held") << "an open one is not among them";
-    files.remove(held);
+    files.remove(held, false);
     EXPECT_FALSE(files.attributes(held));
 }
 
 TEST(OpenFilesTest, AHandleThatEndsBeforeTheRemovalIsPublishedTakesNothingAway) {
     OpenFiles files;
-    files.add(kFile);
+    files.add(kFile, false);
     files.pin(kFile, pinned("content"));
-    files.remove(kFile);
-    files.add(kFile);  // it is still there for everybody who looks it up
+    files.remove(kFile, false);
+    files.add(kFile, false);  // it is still there for everybody who looks it up
     files.settle();
     EXPECT_EQ(take(files.read(kFile, 0, 100)), "content");
 }
@@ -81,14 +81,14 @@ TEST(OpenFilesTest, AnOpenThatFailedTakesNothingAway) {
     OpenFiles files;
     files.pin(kFile, pinned("content"));
     files.settle();
-    files.add(kFile);
-    files.remove(kFile);
+    files.add(kFile, false);
+    files.remove(kFile, false);
     EXPECT_TRUE(files.attributes(kFile)) << "the second try needs it";
 }
 
 TEST(OpenFilesTest, WritesStayInIt) {
     OpenFiles files;
-    files.add(kFile);
+    files.add(kFile, false);
     files.pin(kFile, pinned("content"));
     EXPECT_EQ(take(files.write(kFile, write_of(9, "xy"), {})), 2U);
     EXPECT_EQ(take(files.read(kFile, 0, 100)), std::string("content\0\0xy", 11));
@@ -114,7 +114,7 @@ TEST(OpenFilesTest, WhatIsKeptIsBounded) {
     OpenFiles files;
     const std::string mebibyte(1 << 20, 'x');
     for (std::uint64_t i = 0; i < 300; ++i) {
-        files.add(InodeNumber(i));
+        files.add(InodeNumber(i), false);
         files.pin(InodeNumber(i), pinned(mebibyte));
     }
     EXPECT_LE(files.totals().pinned_bytes, 256ULL << 20);

@@ -1,0 +1,144 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "clients/mirror/progress.h"
+
+#include <fcntl.h>
+
+#include <cerrno>
+#include <cstdint>
+#include <ctime>
+#include <utility>
+
+#include "clients/control_client.h"
+#include "clients/text/json_fields.h"
+#include "clients/text/listing.h"
+#include "store/base/directories.h"
+#include "store/base/files.h"
+#include "store/base/json_bytes.h"
+#include "store/files/file_io.h"
+#include "store/history/change_feed.h"
+#include "store/model/limits.h"
+
+namespace cfsgate::clients::mirror {
+namespace {
+
+constexpr const char* kLockSuffix = ".lock";
+
+std::string progress_directory(const std::string& control) { return control + ".mirrors"; }
+
+struct flock whole_file_lock() {
+    struct flock lock {};
+    lock.l_type = F_WRLCK;
+    lock.l_whence = SEEK_SET;
+    return lock;
+}
+
+bool is_locked(const std::string& path) {
+    const auto file = store::open_file(path, O_RDONLY);
+    struct flock lock = whole_file_lock();
+    return file && ::fcntl(file->get(), F_OFD_GETLK, &lock) == 0 && lock.l_type != F_UNLCK;
+}
+
+std::string find_missed_change(const std::string& control, const nlohmann::json& record) {
+    const auto cursor = store::parse_cursor(text_field(record, {"cursor"}));
+    if (!cursor) return "its first copy is not complete";
+    for (const nlohmann::json& source : list_field(record, {"sources"})) {
+        const Answer answer = ask(control, requests::Log{.path = text_field(source, {}),
+                                                         .count = 1,
+                                                         .oldest_first = true,
+                                                         .from = cursor->record.value()});
+        if (!answer.response) return "cannot check its progress: " + answer.error.text;
+        for (const nlohmann::json& change : list_field(*answer.response, {"records"})) {
+            const auto time = static_cast<std::time_t>(number_field(change, {"time"}).value_or(0));
+            if (std::time(nullptr) - time <= kLagMax.count()) continue;
+            return "it has not copied the changes since " + time_text(time);
+        }
+    }
+    return {};
+}
+
+}  // namespace
+
+Result<ProgressFile> ProgressFile::open(const std::string& control,
+                                        const Declaration& declaration) {
+    ProgressFile file;
+    file.declaration_ = declaration;
+    CFSGATE_TRY(make_directory(control.substr(0, control.rfind('/') + 1) + ".", 0750));
+    CFSGATE_TRY(make_directory(progress_directory(control), 0700));
+    file.path_ = progress_directory(control) + "/" + declaration.name;
+    file.lock_ = CFSGATE_TRY(store::open_file(file.path_ + kLockSuffix, O_RDWR | O_CREAT));
+    struct flock lock = whole_file_lock();
+    if (::fcntl(file.lock_.get(), F_OFD_SETLK, &lock) == 0) return file;
+    if (errno != EAGAIN) return fail_posix(errno, "cannot lock " + file.path_ + kLockSuffix);
+    return fail(Errno::Busy,
+                "it is running; stop it first: systemctl stop cfsgate-mirror@" + declaration.name);
+}
+
+Status ProgressFile::update(const Progress& progress) {
+    if (written_ == progress) return {};
+    nlohmann::json record{{"declaration", declaration_.file},
+                          {"target", declaration_.target},
+                          {"sources", progress.sources},
+                          {"cursor", progress.cursor},
+                          {"problem", progress.problem}};
+    encode_byte_strings(record);
+    CFSGATE_TRY(write_file_atomically(path_, record.dump(), 0600, Flush::No));
+    written_ = progress;
+    return {};
+}
+
+Status ProgressFile::remove() {
+    CFSGATE_TRY(store::remove_file(path_));
+    return store::remove_file(path_ + kLockSuffix);
+}
+
+std::vector<MirrorStatus> read_mirror_statuses(const std::string& control) {
+    std::vector<MirrorStatus> mirrors;
+    const std::string directory = progress_directory(control);
+    // The directory exists only if a mirror has run.
+    const auto names = store::list_files(directory, "").value_or(std::vector<std::string>());
+    for (const std::string& name : names) {
+        if (!is_valid_name(name)) continue;
+        const std::string path = directory + "/" + name;
+        const auto text = read_small_file(path, limits::kFileBytesMax);
+        auto record = nlohmann::json::parse(text.value_or(""), nullptr, false);
+        decode_byte_strings(record);
+        MirrorStatus mirror{name, text_field(record, {"target"}), is_locked(path + kLockSuffix),
+                            text_field(record, {"problem"})};
+        if (!mirror.is_running) {
+            if (!exists(text_field(record, {"declaration"}))) continue;
+            mirror.problem =
+                "it is not running" + (mirror.problem.empty() ? "" : ": " + mirror.problem);
+        } else if (mirror.problem.empty()) {
+            mirror.problem = find_missed_change(control, record);
+        }
+        mirrors.push_back(std::move(mirror));
+    }
+    return mirrors;
+}
+
+nlohmann::json encode_statuses(const std::vector<MirrorStatus>& mirrors) {
+    nlohmann::json list = nlohmann::json::array();
+    for (const MirrorStatus& mirror : mirrors) {
+        list.push_back({{"name", mirror.name},
+                        {"target", mirror.target},
+                        {"running", mirror.is_running},
+                        {"behind", !mirror.problem.empty()}});
+    }
+    return list;
+}
+
+std::vector<Trouble> mirror_troubles(const std::vector<MirrorStatus>& mirrors) {
+    std::vector<Trouble> found;
+    for (const MirrorStatus& mirror : mirrors) {
+        if (mirror.problem.empty()) continue;
+        const std::string unit = "cfsgate-mirror@" + mirror.name;
+        found.push_back({"The mirror " + mirror.name + " is behind: " + mirror.problem,
+                         mirror.is_running
+                             ? "See: systemctl status " + unit
+                             : "To start it: systemctl start " + unit +
+                                   "; to delete its copy: cfsgate mirror --remove " + mirror.name});
+    }
+    return found;
+}
+
+}  // namespace cfsgate::clients::mirror

@@ -1,0 +1,26 @@
+// SPDX-License-Identifier: Apache-2.0
+// What is happening in the file system right now, for those who follow its changes.
+#pragma once
+
+#include "gateway/file_system/change_signal.h"
+#include "gateway/file_system/file_system.h"
+#include "gateway/file_system/open_files.h"
+
+namespace cfsgate::gateway {
+
+/// Threads: any.
+class Activity {
+public:
+    /// Borrows it.
+    explicit Activity(const FileSystem& files) : files_(files) {}
+
+    /// Raised after each published change.
+    ChangeSignal& changes() const { return *files_.change_signal_; }
+    /// Whether a client of this node has the file open for writing. NFS clients open nothing.
+    bool has_writer(InodeNumber file) const { return files_.open_files_->has_writer(file); }
+
+private:
+    const FileSystem& files_;
+};
+
+}  // namespace cfsgate::gateway
