@@ -50,7 +50,9 @@ static int stumble(const char* function, const char* path) {
         return stumble(#name, path) ? failure : real arguments;                   \
     }
 
-STEP(FILE*, NULL, fopen64, path, (const char* path, const char* mode), (path, mode))
+STEP(FILE*, NULL, fopen, path, (const char* path, const char* mode), (path, mode))
+// The libstdc++ of Debian 12 uses this name.
+FILE* fopen64(const char* path, const char* mode) { return fopen(path, mode); }
 STEP(int, -1, signalfd, "", (int fd, const sigset_t* signals, int flags), (fd, signals, flags))
 STEP(int, EIO, getgrnam_r, "",
      (const char* name, struct group* entry, char* buffer, size_t size, struct group** found),

@@ -151,7 +151,7 @@ def test_what_the_old_daemon_leaves(daemon, change):
 # --- The program before serves again ---
 
 # Of a start, in their order, each with a function that it calls there (tests/support/step_shim.c).
-STEPS = {"options": "fopen64:cfsgate.conf", "signals": "signalfd", "identity": "getgrnam_r", "directories": "chown",
+STEPS = {"options": "fopen:cfsgate.conf", "signals": "signalfd", "identity": "getgrnam_r", "directories": "chown",
          "lock": "flock", "store": "mdb_env_open", "mount": "fuse_opt_add_arg", "pid-file": "rename:/pid"}
 
 
