@@ -223,12 +223,13 @@ TEST_F(FileSystemTest, ATemporaryFileWaitsForItsRename) {
             written.sequence = Sequence(100);
             fake.completions.at(fake.completions.size() - i)(written);
         }
-        bool closed = false;
+        // An unanswered call expires when the fixture is destroyed.
+        const auto closed = std::make_shared<bool>(false);
         files->fsync(
-            *file, [&](const Status&) { closed = true; }, SyncCall::Close);
-        EXPECT_EQ(closed, fake.syncs.empty());
+            *file, [closed](const Status&) { *closed = true; }, SyncCall::Close);
+        EXPECT_EQ(*closed, fake.syncs.empty());
         files->fsync(*file, [](const Status&) {});
-        return closed;
+        return *closed;
     };
     EXPECT_TRUE(close(temporary));
     EXPECT_EQ(fake.syncs.size(), 1U) << "fsync() waits as always";
