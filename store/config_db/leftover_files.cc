@@ -52,10 +52,10 @@ bool is_leftover_edits_file(const std::string& file) {
     return times && was_restored_after(record_beside(file), *times);
 }
 
-Status renew_unpacked_record(const std::string& directory) {
+Status renew_next_generation(const std::string& directory, bool was_stopped_cleanly) {
     const std::string database = config_db_path(directory);
     const auto times = placement_times(record_beside(database));
-    if (!times || times->placed == times->modified) return {};
+    if (!times || (was_stopped_cleanly && times->placed == times->modified)) return {};
     ConfigDbRecord record = CFSGATE_TRY(read_config_db_record(directory));
     const auto stamp = CFSGATE_TRY(stamp_database(database));
     if (!record.generations || !stamp || stamp->wal_bytes > 0) return {};

@@ -18,8 +18,8 @@ bool has_leftover_wal(const std::string& database);
 /// contains `file` has a newer record, or a config.db that still has the same edits.
 bool is_leftover_edits_file(const std::string& file);
 
-/// An unpacked record can announce a generation that a later copy already has, so that copy would
-/// pass for the current one. Announces another generation, unless config.db may be using it.
-Status renew_unpacked_record(const std::string& directory);
+/// After an unpack or a crash, the record can announce a generation that a saved copy already has,
+/// so that copy would pass for the current one. Announces another, unless config.db may be using it.
+Status renew_next_generation(const std::string& directory, bool was_stopped_cleanly);
 
 }  // namespace cfsgate::store

@@ -2,7 +2,9 @@
 #include "store/config_db/shared_index.h"
 
 #include <sys/mman.h>
+#include <sys/stat.h>
 #include <sys/types.h>
+#include <unistd.h>
 
 #include <cerrno>
 #include <cstddef>
@@ -24,6 +26,14 @@ void* map_and_reserve(void* address, std::size_t bytes, int access, int flags, i
     return MAP_FAILED;
 }
 
+/// As root, SQLite sets the owner of the WAL whenever it opens it. The new ctime would make the WAL
+/// look like a member of an unpacked archive (leftover_files.h).
+int change_owner_if_different(int fd, uid_t user, gid_t group) {
+    struct stat info {};
+    if (::fstat(fd, &info) == 0 && info.st_uid == user && info.st_gid == group) return 0;
+    return ::fchown(fd, user, group);
+}
+
 }  // namespace
 
 void reserve_space_for_mappings() {
@@ -33,6 +43,8 @@ void reserve_space_for_mappings() {
         // Without a VFS, opening the database fails.
         if (vfs == nullptr) return;
         vfs->xSetSystemCall(vfs, "mmap", reinterpret_cast<sqlite3_syscall_ptr>(&map_and_reserve));
+        vfs->xSetSystemCall(vfs, "fchown",
+                            reinterpret_cast<sqlite3_syscall_ptr>(&change_owner_if_different));
     });
 }
 

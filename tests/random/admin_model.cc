@@ -77,6 +77,13 @@ void AdminModel::edit_row(const std::string& name, FileValue base, FileValue val
     };
     add(row_edits_);
     if (value) versions_.insert({{name, *value}, {name, Crc32c::of("")}});
+    // If the row still has a revoked edit, its config.db may not have been displaced after all.
+    const auto reinstate = [&](Alternative& alternative) {
+        const auto found = alternative.edits.find(name);
+        if (found != alternative.edits.end() && found->second.value == base)
+            found->second.revoked = false;
+    };
+    transform(reinstate, true);
     transform([&](Alternative& alternative) {
         if (alternative.replacement) return assign(*alternative.replacement, name, value);
         const auto found = alternative.edits.find(name);

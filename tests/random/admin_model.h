@@ -80,6 +80,7 @@ public:
     /// Whether config.db may have been deleted or replaced since the last start.
     bool database_displaced() const;
     bool must_be_replaced() const;
+    bool is_superseded(const Files& rows) const { return superseded_.contains(rows); }
     bool has_edits() const { return !row_edits_.empty(); }
     bool is_edited(const std::string& name) const { return row_edits_.contains(name); }
 

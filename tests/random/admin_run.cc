@@ -105,6 +105,7 @@ std::optional<AdminRun::json> AdminRun::ask(const json& request, Fault fault) {
     auto answer = host_.ask(request, fault);
     killed_ = !answer;
     needs_healing_ = needs_healing_ || host_.faulted();
+    if (host_.faulted()) had_lasting_eio_ = fault.kind == Fault::Kind::LastingEio;
     if (answer && !is_ok(*answer)) host_.comment(error_of(*answer));
     if (answer && host_.faulted() && !is_ok(*answer)) return {};
     return answer;
@@ -241,7 +242,7 @@ void AdminRun::check_start(const std::set<std::string>& names_before, bool fault
         }
     }
     notices_ = std::move(shown);
-    foreign_file_ = foreign_log_ = mixed_ = false;
+    foreign_file_ = foreign_log_ = own_log_ = mixed_ = false;
     copy_recorded_ = !faulted;
     if (!faulted && !exists(database_)) throw Broken("a start provides config.db", "it is missing");
 }
@@ -373,6 +374,9 @@ void AdminRun::unpack(const Act& act) {
     const auto has = [&](const char* path) { return names.find(path) != std::string::npos; };
     foreign_log_ = saved.foreign_log || (has_log(database_) && !has("/config.db-wal")) ||
                    (!whole && has("/config.db-wal"));
+    own_log_ = !whole && !has("/config.db-wal") && saved.rows && model_.is_superseded(*saved.rows);
+    // The record may survive an incomplete unpack, and then still names the overwritten copy.
+    if (!whole) model_.interrupt_update(rows_before);
     unpack_archive(members, state_, act.number == 1);
     host_.disk().sync();
     std::vector<Files> databases;
@@ -411,6 +415,9 @@ void AdminRun::choose(const Act& act) {
     if (choice == "store") model_.choose_store();
     if (choice == "empty") model_.choose({});
     if (choice == "config.db" && present) model_.choose(*present);
+    if (choice == "config.db" && own_log_) {
+        if (const auto updated = rows()) model_.add_alternatives(unchosen, {*updated});
+    }
     // This joins both stores, and the archive's config.db is not part of the result.
     if (choice == "newest") model_.add_alternatives(newest_, {present.value_or(Files())});
     if (faulted) model_.add_alternatives(unchosen, {});
@@ -432,7 +439,12 @@ void AdminRun::acknowledge(const Act& act) {
 // --- Observations ---
 
 Files AdminRun::served(const json& request) {
-    const json answer = *host_.ask(request);
+    json answer = *host_.ask(request);
+    // tree.mdb could not be reopened while every call on it failed. Recovery does that.
+    if (!is_ok(answer) && had_lasting_eio_ && needs_healing_) {
+        heal();
+        answer = *host_.ask(request);
+    }
     if (!is_ok(answer)) throw Broken("the tree can be read", error_of(answer));
     Files files;
     for (const json& entry : answer.at("entries")) {

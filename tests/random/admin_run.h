@@ -73,10 +73,12 @@ private:
     std::set<std::string> notices_;  ///< the IDs that status must show
     std::string refusal_;            ///< of the last start
     bool needs_healing_ = false;
+    bool had_lasting_eio_ = false;  ///< the last fault of a request
     bool killed_ = false;           ///< in this boot, so systemd still holds tree.mdb open
     bool copy_recorded_ = false;    ///< the store must know that it has written config.db
     bool foreign_file_ = false;     ///< config.db was put there while the daemon ran
     bool foreign_log_ = false;      ///< the WAL belongs to another config.db
+    bool own_log_ = false;          ///< the archive had the copy that the WAL was updating
     bool mixed_ = false;            ///< an archive was unpacked, so a start may be refused
     bool partial_archive_ = false;  ///< the last unpack was incomplete
     bool chose_partial_archive_ = false;

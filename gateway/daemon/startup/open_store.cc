@@ -60,7 +60,8 @@ public:
         CFSGATE_TRY(execute(plan));
         if (found_.facts.use == ConfigDbUse::Import) {
             CFSGATE_TRY(store::forget_config_db_written(found_.directory));
-        } else if (const Status renewed = store::renew_unpacked_record(found_.directory);
+        } else if (const Status renewed =
+                       store::renew_next_generation(found_.directory, found_.facts.has_exact_copy);
                    !renewed) {
             // A full disk must not prevent the start. The first update announces a generation too.
             log_->warn("cannot update the record of config.db: {}", renewed.error().detail);
