@@ -158,6 +158,8 @@ add_library(cfsgate_clients STATIC
   commands/restore.cc
   commands/rm.cc
   commands/search.cc
+  commands/shadow.cc
+  commands/shadow_status.cc
   commands/show.cc
   commands/snapshot.cc
   commands/snapshot_create.cc
@@ -205,6 +207,7 @@ add_library(cfsgate_clients STATIC
   pasted_token.cc
   question.cc
   read_input.cc
+  shadow_host.cc
   ssh_record.cc
   status_client.cc
   text/change.cc
@@ -217,6 +220,7 @@ add_library(cfsgate_clients STATIC
   text/moment.cc
   text/output.cc
   text/progress.cc
+  text/shadow_status.cc
   text/status.cc
   text/table.cc
   text/top.cc

@@ -58,7 +58,8 @@ const std::vector<CommandSection>& command_sections() {
          {&kHistoryCommand, &kDiffCommand, &kShowCommand, &kUndoCommand, &kRestoreCommand,
           &kCheckoutCommand, &kTryCommand, &kConfirmCommand, &kLogCommand, &kWatchCommand,
           &kSnapshotCreateCommand, &kSnapshotListCommand, &kSnapshotDeleteCommand,
-          &kHistoryPurgeCommand}},
+          &kHistoryPurgeCommand, &kShadowEnableCommand, &kShadowStatusCommand,
+          &kShadowDisableCommand}},
         {"Backup and repair",
          "Commands",
          {&kBackupCommand, &kBackupJobCommand, &kRecoverCommand, &kCheckCommand, &kRepairCommand,
@@ -94,9 +95,12 @@ const std::vector<CommandSection>& command_sections() {
 }
 
 const std::vector<const Command*>& hidden_commands() {
-    static const std::vector<const Command*> commands{
-        &kGetCommand, &kSnapshotCommand, &kClusterAddNodeCommand, &kClusterCatchUpCommand,
-        &kClusterMtunnelCommand};
+    static const std::vector<const Command*> commands{&kGetCommand,
+                                                      &kSnapshotCommand,
+                                                      &kClusterAddNodeCommand,
+                                                      &kClusterCatchUpCommand,
+                                                      &kClusterMtunnelCommand,
+                                                      &kShadowAdoptCommand};
     return commands;
 }
 
@@ -118,6 +122,7 @@ bool is_command_group(std::string_view word) {
 std::string_view group_summary(std::string_view word) {
     static const std::map<std::string_view, std::string_view> summaries{
         {"snapshot", "Create, list and delete snapshots"},
+        {"shadow", "Record the history of a running pmxcfs"},
         {"nfs", "Access an NFS export without mounting it"},
         {"cluster", "Manage nodes, quorum, links and keys"},
         {"guests", "Recover a failed node's guests, or find a free VMID"},

@@ -13,6 +13,7 @@
 #include "clients/control_client.h"
 #include "clients/exit_code.h"
 #include "clients/help.h"
+#include "clients/shadow_host.h"
 #include "clients/text/output.h"
 
 namespace {
@@ -21,13 +22,16 @@ using namespace cfsgate::clients;  // NOLINT(google-build-using-namespace): this
 using cfsgate::EarlyExit;
 
 int run(const Command& command, const std::vector<std::string>& words) {
-    const auto parsed = parse_arguments(command, words);
+    auto parsed = parse_arguments(command, words);
     if (const auto* exit = std::get_if<EarlyExit>(&parsed)) {
         std::fputs(exit->output.c_str(), stdout);
         if (!exit->error.empty()) std::fprintf(stderr, "cfsgate: %s\n", exit->error.c_str());
         return exit->code;
     }
-    return command.run(std::get<Arguments>(parsed));
+    auto& arguments = std::get<Arguments>(parsed);
+    select_shadow_store(arguments);
+    if (const auto refusal = shadow_refusal(command, arguments)) return report({kFailed, *refusal});
+    return command.run(arguments);
 }
 
 bool is_help(const std::string& word) { return word == "--help" || word == "-h" || word == "help"; }

@@ -34,7 +34,7 @@ endfunction()
 cfsgate_unit(cfsgated.service cfsgated "Replicated configuration file system (cfsgate)"
   CONDITION ${CMAKE_INSTALL_PREFIX}/lib/cfsgate/may-serve AFTER " pve-cluster.service")
 cfsgate_unit(pve-cluster.service pmxcfs "Replicated configuration file system (cfsgate as pmxcfs)"
-  CONFLICTS cfsgated.service WANTS " corosync.service rrdcached.service")
+  CONFLICTS "cfsgated.service cfsgate-shadow.service" WANTS " corosync.service rrdcached.service")
 
 # The mounts go and come with the daemon's unit.
 foreach(unit cfsgated pve-cluster)
@@ -46,9 +46,10 @@ endforeach()
 install(TARGETS cfsgated cfsgate RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR} COMPONENT cfsgate)
 # Neither the mounts nor the timer are enabled: whoever wants them does it.
 configure_file(etc/cfsgate-backup.service.in ${generated}/cfsgate-backup.service @ONLY)
+configure_file(etc/cfsgate-shadow.service.in ${generated}/cfsgate-shadow.service @ONLY)
 configure_file("etc/cfsgate-mirror@.service.in" "${generated}/cfsgate-mirror@.service" @ONLY)
 install(FILES ${generated}/cfsgated.service ${generated}/cfsgate-backup.service
-    "${generated}/cfsgate-mirror@.service"
+    "${generated}/cfsgate-mirror@.service" ${generated}/cfsgate-shadow.service
     ${generated}/cfsgated/srv-pve.mount ${generated}/cfsgated/srv-pve9p.mount
     etc/cfsgate-backup.timer
   DESTINATION ${unit_folder} COMPONENT cfsgate)

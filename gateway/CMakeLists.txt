@@ -66,6 +66,14 @@ target_link_libraries(cfsgate_p9 PUBLIC cfsgate_net)
 add_library(cfsgate_responses STATIC control/responses.cc control/responses_legacy.cc)
 target_link_libraries(cfsgate_responses PUBLIC cfsgate_base nlohmann_json::nlohmann_json)
 
+# Follows a running pmxcfs.
+add_library(cfsgate_shadow STATIC
+  shadow/follower.cc
+  shadow/mount_writer.cc
+  shadow/replay.cc
+  shadow/tally.cc)
+target_link_libraries(cfsgate_shadow PUBLIC cfsgate_replication cfsgate_config_db cfsgate_responses)
+
 # Answers by HTTP.
 add_library(cfsgate_http STATIC http/server.cc)
 target_link_libraries(cfsgate_http PUBLIC cfsgate_nfs_base PRIVATE PkgConfig::MICROHTTPD)

@@ -70,6 +70,8 @@ OURS = {
     "gateway/lifecycle/": ["store/base/", "gateway/control/responses.h"],
     "gateway/membership/": ["store/", "replication/", "gateway/file_system/", "gateway/net/",
                             "gateway/lifecycle/", "gateway/control/responses.h"],
+    "gateway/shadow/": ["store/", "replication/sequencer.h", "replication/apply/prepare.h",
+                        "gateway/control/responses.h", "gateway/control/responses_shadow.h"],
     "gateway/control/": ["store/", "replication/", "gateway/file_system/",
                          "gateway/membership/forced_quorum.h",
                          "gateway/nfs/service.h", "gateway/net/"],
@@ -90,7 +92,7 @@ OURS = {
     "tests/": ["store/", "replication/", "gateway/", "clients/", "tests/"],
 }
 # The commands read the old database through its own interface, and LMDB not at all.
-NEVER = {"gateway/daemon/startup/": ["store/lmdb/"],
+NEVER = {"gateway/daemon/startup/": ["store/lmdb/"], "gateway/shadow/": ["store/lmdb/"],
          "clients/": ["store/lmdb/"], "gateway/control/": ["store/lmdb/"],
          "gateway/daemon/": ["store/lmdb/"], "gateway/membership/": ["store/lmdb/"]}
 for position, directory in enumerate(CLUSTER_LAYERS):

@@ -46,11 +46,14 @@ add_library(cfsgate_config_db STATIC
   config_db/import.cc
   config_db/known_config_db.cc
   config_db/leftover_files.cc
+  config_db/live_database.cc
   config_db/new_database.cc
+  config_db/private_copy.cc
   config_db/record.cc
   config_db/startup_choice.cc
   config_db/shared_index.cc
-  config_db/tree_check.cc)
+  config_db/tree_check.cc
+  config_db/wal.cc)
 target_link_libraries(cfsgate_config_db PUBLIC cfsgate_model PRIVATE PkgConfig::SQLITE3)
 
 # The tree in LMDB, the journal and the snapshots.
@@ -59,6 +62,7 @@ add_library(cfsgate_store STATIC
   change/record.cc
   change/replay.cc
   change/take_over.cc
+  change/whole_tree.cc
   files/directory_lock.cc
   files/disk_space.cc
   files/exchange.cc
@@ -100,6 +104,7 @@ add_library(cfsgate_store STATIC
   history/time_search.cc
   history/undo_command.cc
   live/checkpoints.cc
+  live/copy_store.cc
   live/create.cc
   live/live_saves.cc
   live/live_state.cc

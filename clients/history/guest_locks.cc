@@ -70,7 +70,7 @@ Status GuestLocks::take(const nlohmann::json::array_t& guests) {
                                          [&](const auto& one) { return one.name == node; });
         if (node == answer.status->node) {
             CFSGATE_TRY(take_here(wanted.second));
-        } else if (member == members.end() || !member->online) {
+        } else if (!answer.status->shadow && (member == members.end() || !member->online)) {
             skip(node, wanted.second,
                  member == members.end() ? "it is not a member" : "it is offline");
         } else {

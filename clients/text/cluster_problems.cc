@@ -93,6 +93,8 @@ std::vector<Trouble> membership_troubles(const responses::Status& status) {
 
 std::vector<Trouble> guest_troubles(const responses::Status& status) {
     std::vector<Trouble> found;
+    // The remedies are cluster commands, which pmxcfs hosts cannot use.
+    if (status.shadow) return found;
     for (const responses::UnownedGuests& guests : status.unowned_guests) {
         const std::string what = std::to_string(guests.count) +
                                  (guests.count == 1 ? " guest is" : " guests are") +

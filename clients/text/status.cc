@@ -7,6 +7,7 @@
 #include "clients/text/history_status.h"
 #include "clients/text/listing.h"
 #include "clients/text/output.h"
+#include "clients/text/shadow_status.h"
 #include "clients/text/table.h"
 #include "store/history/undo_command.h"
 
@@ -259,6 +260,7 @@ std::vector<Trouble> find_trouble(const responses::Status& status) {
     add_store_trouble(status, found);
     add_startup_trouble(status, found);
     for (Trouble& trouble : history_troubles(status)) found.push_back(std::move(trouble));
+    for (Trouble& trouble : shadow_troubles(status)) found.push_back(std::move(trouble));
     add_internal_trouble(status, found);
     add_malformed_fields(status, found);
     // A removed node has no quorum and misses the others, but must not be told to force quorum.
@@ -297,7 +299,8 @@ std::vector<std::string> status_lines(const responses::Status& status,
                                  std::string(identifier(status.store.durability))});
     if (status.history && status.history->oldest)
         rows.push_back({"History", history_fact(*status.history)});
-    rows.push_back({"Served at", doors_fact(status)});
+    rows.push_back(status.shadow ? TableRow{"Shadow of pmxcfs", shadow_fact(*status.shadow)}
+                                 : TableRow{"Served at", doors_fact(status)});
     rows.push_back({"Running since", time_text(status.started) + ", process " +
                                          std::to_string(status.pid) + ", version " +
                                          status.version + successor_fact(status)});

@@ -73,12 +73,14 @@ struct ControlContext {
     std::string state_directory;
     std::chrono::milliseconds deadline;  ///< for a change
     std::function<Result<nlohmann::json>(bool with_checksum)> status;
-    const NfsService& nfs;
+    const NfsService* nfs;  ///< none in shadow mode
     PurgeWorker& purges;
     const replication::Values& values;
     replication::ClusterSequencer* cluster;  ///< none in local mode
     ForcedQuorum* forced_quorum;             ///< the same
-    Trial* trial = nullptr;                  ///< set before the first request
+    /// Empty outside shadow mode. Errors: why the shadow is not recording.
+    std::function<Status()> catch_up_shadow = {};
+    Trial* trial = nullptr;  ///< set before the first request
     RestoreProgress restore = {};
     KeptFeeds feeds = {};
     std::atomic<unsigned> target_writes = 0;  ///< in progress; see target_file.h

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "gateway/control/restore/trial.h"
+#include "gateway/control/shadow_rules.h"
 #include "gateway/file_system/by_path.h"
 #include "store/base/reading.h"
 
@@ -73,10 +74,10 @@ const std::array kCommands{
 
 ControlCommands::ControlCommands(store::Store& store, FileSystem& files,
                                  std::string state_directory, std::chrono::milliseconds deadline,
-                                 StatusSource status, const NfsService& nfs, PurgeWorker& purges,
+                                 StatusSource status, PurgeWorker& purges,
                                  const replication::Values& values,
-                                 replication::ClusterSequencer* cluster,
-                                 ForcedQuorum* forced_quorum, Logger log)
+                                 replication::ClusterSequencer* cluster, OptionalParts parts,
+                                 Logger log)
     : tree_(std::make_unique<TreeAccess>(files, deadline)),
       context_{.store = store,
                .files = files,
@@ -84,11 +85,12 @@ ControlCommands::ControlCommands(store::Store& store, FileSystem& files,
                .state_directory = std::move(state_directory),
                .deadline = deadline,
                .status = std::move(status),
-               .nfs = nfs,
+               .nfs = parts.nfs,
                .purges = purges,
                .values = values,
                .cluster = cluster,
-               .forced_quorum = forced_quorum},
+               .forced_quorum = parts.forced_quorum,
+               .catch_up_shadow = std::move(parts.catch_up_shadow)},
       trial_(std::make_unique<Trial>(context_, std::move(log))) {
     context_.trial = trial_.get();
 }
@@ -104,6 +106,7 @@ Result<nlohmann::json> ControlCommands::run(const nlohmann::json& request,
     if (command == kCommands.end()) {
         return fail(Errno::NotImplemented, "'" + name + "': unknown command");
     }
+    if (context_.catch_up_shadow) CFSGATE_TRY(prepare_shadow_request(context_, name));
     const ReadingFor purpose((*command)->name);
     return (*command)->run(context_, request, stop);
 }

@@ -13,17 +13,23 @@
 
 namespace cfsgate::gateway::daemon {
 
+/// The parts of the daemon that not every mode has; see ControlContext.
+struct OptionalParts {
+    const NfsService* nfs = nullptr;
+    ForcedQuorum* forced_quorum = nullptr;
+    std::function<Status()> catch_up_shadow = {};
+};
+
 /// Threads: any, each request on its own.
 class ControlCommands {
 public:
     using StatusSource = std::function<Result<nlohmann::json>(bool with_checksum)>;
 
-    /// Borrows the store, the files, the export, the worker, the values, the cluster and its quorum (none in local mode).
+    /// Borrows the store, the files, the worker, the values, the cluster (none in local mode) and the parts.
     ControlCommands(store::Store& store, FileSystem& files, std::string state_directory,
-                    std::chrono::milliseconds deadline, StatusSource status, const NfsService& nfs,
-                    PurgeWorker& purges, const replication::Values& values,
-                    replication::ClusterSequencer* cluster, ForcedQuorum* forced_quorum,
-                    Logger log);
+                    std::chrono::milliseconds deadline, StatusSource status, PurgeWorker& purges,
+                    const replication::Values& values, replication::ClusterSequencer* cluster,
+                    OptionalParts parts, Logger log);
     ~ControlCommands();
 
     /// Errors: NotImplemented for an unknown command, Invalid for a missing field, and those of the

@@ -103,6 +103,16 @@ void add_daemon(const responses::Status& status, MetricsWriter& out) {
               "Start time of the daemon, in seconds since the Unix epoch.", status.started);
     out.gauge("cfsgate_quorate", "Whether this node has quorum and accepts writes.",
               status.quorate);
+    if (const auto& shadow = status.shadow) {
+        out.gauge("cfsgate_shadow_recording", "Whether the shadow is following pmxcfs.",
+                  !shadow->failure);
+        out.counter("cfsgate_shadow_changes_total",
+                    "Changes of pmxcfs that the shadow has compared.", shadow->changes);
+        out.counter("cfsgate_shadow_differences_total",
+                    "Changes with another result in cfsgate than in pmxcfs.", shadow->differences);
+        out.counter("cfsgate_shadow_gaps_total", "Times that the shadow has missed changes.",
+                    shadow->gaps);
+    }
     out.counter("cfsgate_internal_errors_total", "Internal errors that the daemon recovered from.",
                 status.internal_errors);
 }

@@ -4,11 +4,29 @@
 #include <string>
 
 #include "replication/cluster_sequencer.h"
+#include "store/model/corosync_conf.h"
+#include "store/store.h"
 
 namespace cfsgate::gateway::daemon {
 
 using nlohmann::json;
 using store::HistoryRecord;
+
+namespace {
+
+/// In shadow mode, only the replicated corosync.conf has the names.
+Result<std::string> configured_node_name(const store::Store& store, NodeId id) {
+    const auto view = CFSGATE_TRY(store.read());
+    const Inode file = CFSGATE_TRY(view->inode(CFSGATE_TRY(view->resolve(kCorosyncConfFile))));
+    const ConfSection root = CFSGATE_TRY(parse_corosync_conf(CFSGATE_TRY(view->content(file))));
+    for (const ConfSection& node : root.section("nodelist").sections) {
+        if (node.number("nodeid", 0) == id.value())
+            return node.value("name", node.value("ring0_addr"));
+    }
+    return fail(Errno::NotFound);
+}
+
+}  // namespace
 
 std::string node_name(const ControlContext& context, NodeId id) {
     if (id == NodeId(0)) return "local";
@@ -16,6 +34,9 @@ std::string node_name(const ControlContext& context, NodeId id) {
         for (const auto& node : context.cluster->cluster_status().nodes) {
             if (node.id == id) return node.name;
         }
+    }
+    if (context.catch_up_shadow) {
+        if (auto name = configured_node_name(context.store, id)) return std::move(*name);
     }
     return "node " + std::to_string(id.value());
 }

@@ -153,6 +153,8 @@ json encode(const History& history) { return encode_value(history); }
 
 json encode(const Trial& trial) { return encode_value(trial); }
 
+json encode(const Shadow& shadow) { return encode_value(shadow); }
+
 Status decode_status(const json& response) {
     Status status;
     Status::fields(status, FieldReader(response, "", status.malformed_fields));

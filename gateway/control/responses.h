@@ -19,18 +19,20 @@
 #include "gateway/control/responses_cluster.h"
 #include "gateway/control/responses_frontends.h"
 #include "gateway/control/responses_history.h"
+#include "gateway/control/responses_shadow.h"
 #include "gateway/control/responses_store.h"
 #include "store/base/json.h"
 
 namespace cfsgate::responses {
 
-enum class DaemonMode : std::uint8_t { Unknown, Local, Cluster };
+enum class DaemonMode : std::uint8_t { Unknown, Local, Cluster, Shadow };
 
 constexpr std::string_view identifier(DaemonMode mode) {
     switch (mode) {
         case DaemonMode::Unknown: return "unknown";
         case DaemonMode::Local: return "local";
         case DaemonMode::Cluster: return "cluster";
+        case DaemonMode::Shadow: return "shadow";
     }
     return {};
 }
@@ -73,6 +75,7 @@ struct Status {
     std::optional<Restore> restore;
     std::optional<History> history;
     std::optional<Trial> trial;
+    std::optional<Shadow> shadow;
     Mount mount;
     NfsServer nfs;
     P9Server p9;
@@ -122,6 +125,7 @@ struct Status {
         field(kRestore, self.restore);
         field(kHistory, self.history);
         field(kTrial, self.trial);
+        field("shadow", self.shadow);
         field("mount", self.mount);
         field("nfs", self.nfs);
         field("9p", self.p9);
@@ -144,6 +148,7 @@ nlohmann::json encode(const Status& status);
 nlohmann::json encode(const std::optional<Restore>& restore);
 nlohmann::json encode(const History& history);
 nlohmann::json encode(const Trial& trial);
+nlohmann::json encode(const Shadow& shadow);
 
 /// Reads the response of a daemon of any version, and never fails. A key that is missing or
 /// malformed leaves its member at the default, which never claims quorum, sync or a vote. Unknown

@@ -45,6 +45,7 @@ add_library(cfsgate_daemon STATIC
   control/restore/trial.cc
   control/restore/trial_file.cc
   control/server.cc
+  control/shadow_rules.cc
   control/target_file.cc
   daemon/certificate_times.cc
   daemon/control_component.cc
@@ -70,6 +71,7 @@ add_library(cfsgate_daemon STATIC
   daemon/options.cc
   daemon/patient_log.cc
   daemon/probe.cc
+  daemon/shadow_daemon.cc
   daemon/start_report.cc
   daemon/start_time.cc
   daemon/startup/apply_edits.cc
@@ -99,7 +101,7 @@ add_library(cfsgate_daemon STATIC
   nfs/service.cc
   p9/service.cc)
 target_link_libraries(cfsgate_daemon
-  PUBLIC cfsgate_fuse cfsgate_http cfsgate_ipc cfsgate_rrd cfsgate_nfs cfsgate_p9 cfsgate_responses cfsgate_config_db nlohmann_json::nlohmann_json
+  PUBLIC cfsgate_shadow cfsgate_fuse cfsgate_http cfsgate_ipc cfsgate_rrd cfsgate_nfs cfsgate_p9 cfsgate_responses cfsgate_config_db nlohmann_json::nlohmann_json
   PRIVATE cfsgate_pve Boost::program_options PkgConfig::CRYPTO PkgConfig::SYSTEMD)
 
 add_executable(cfsgated daemon/main.cc)

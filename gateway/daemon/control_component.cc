@@ -35,14 +35,13 @@ ControlComponent::ControlComponent(const ComponentList& components, FileSystemCo
                                    const Options& options, const NodeIdentity& node)
     : components_(components), core_(core), options_(options), node_(node) {}
 
-Status ControlComponent::start(const NfsService& nfs, ForcedQuorum* forced_quorum,
-                               Logging& logging) {
+Status ControlComponent::start(OptionalParts parts, Logging& logging) {
     // The file system layer's deadline expires first; this one applies only if that is missed.
     commands_ = std::make_unique<ControlCommands>(
         core_.store(), core_.files(), options_.state_directory,
         options_.deadline + std::chrono::seconds(1),
-        [this](bool with_checksum) { return collect_status(with_checksum); }, nfs, core_.purges(),
-        core_.values(), core_.cluster(), forced_quorum, logging.part("history"));
+        [this](bool with_checksum) { return collect_status(with_checksum); }, core_.purges(),
+        core_.values(), core_.cluster(), std::move(parts), logging.part("history"));
     auto handler = [this](const nlohmann::json& request, const std::stop_token& stop) {
         return commands_->run(request, stop);
     };
@@ -75,6 +74,10 @@ Result<nlohmann::json> ControlComponent::collect_status(bool with_checksum) cons
     responses::Status status;
     CFSGATE_TRY(components_.report(status));
     CFSGATE_TRY(report_tree_facts(core_.store(), status));
+    if (status.shadow) {
+        status.mode = responses::DaemonMode::Shadow;
+        status.mount.point = options_.mount_point;
+    }
     if (with_checksum) status.tree.checksum = to_hex(CFSGATE_TRY(core_.store().tree_checksum()));
     return responses::encode(status);
 }

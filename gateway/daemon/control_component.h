@@ -11,8 +11,6 @@
 #include "gateway/daemon/options.h"
 #include "gateway/http/server.h"
 #include "gateway/lifecycle/component_list.h"
-#include "gateway/membership/forced_quorum.h"
-#include "gateway/nfs/service.h"
 #include "store/base/json.h"
 
 namespace cfsgate::gateway::daemon {
@@ -24,8 +22,7 @@ public:
     ControlComponent(const ComponentList& components, FileSystemComponent& core,
                      const Options& options, const NodeIdentity& node);
 
-    /// `forced_quorum`: null in local mode.
-    Status start(const NfsService& nfs, ForcedQuorum* forced_quorum, Logging& logging);
+    Status start(OptionalParts parts, Logging& logging);
 
     const char* name() const override { return "the control socket"; }
     void stop() override;

@@ -84,12 +84,13 @@ FileSystemComponent::FileSystemComponent(Database& database, const Options& opti
       logging_(logging),
       log_(logging.part("main")) {}
 
-Status FileSystemComponent::start() {
+Status FileSystemComponent::start(std::unique_ptr<replication::Sequencer> sequencer) {
+    sequencer_ = std::move(sequencer);
     purges_ =
         std::make_unique<PurgeWorker>(store(), logging_.part("history"), database_.renew_copy());
     values_ = std::make_unique<replication::Values>(node_.name, node_.address.value_or(""),
                                                     system_wall_clock());
-    CFSGATE_TRY(create_sequencer());
+    if (!sequencer_) CFSGATE_TRY(create_sequencer());
     FileSystemOptions options;
     options.node_name = node_.name;
     options.values = values_.get();

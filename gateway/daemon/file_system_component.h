@@ -24,8 +24,9 @@ public:
     FileSystemComponent(Database& database, const Options& options, const NodeIdentity& node,
                         Logging& logging);
 
-    /// Selects local or cluster mode. The accessors are valid from its success until stop().
-    Status start();
+    /// Without a sequencer, selects local or cluster mode. The accessors are valid from its success
+    /// until stop().
+    Status start(std::unique_ptr<replication::Sequencer> sequencer = {});
 
     store::Store& store() const { return database_.store(); }
     FileSystem& files() const { return *files_; }

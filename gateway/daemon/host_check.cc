@@ -8,6 +8,7 @@
 #include "gateway/daemon/node.h"
 #include "gateway/daemon/probe.h"
 #include "gateway/daemon/startup/inspection.h"
+#include "gateway/daemon/startup/space_check.h"
 #include "gateway/daemon/startup/start_check.h"
 #include "store/base/directories.h"
 #include "store/base/mount_table.h"
@@ -54,6 +55,15 @@ Result<std::string> check_start(const Options& options) {
         startup_options(options), [&] { return serves_tree_of_no_cluster(options); }));
     CFSGATE_TRY(check_mount_of_running(options.pid_file));
     return decision;
+}
+
+std::vector<std::string> find_switch_obstacles(const Options& options) {
+    std::vector<std::string> found;
+    for (const Status& checked : {check_node(options), check_directories(options),
+                                  check_start_space(options.state_directory, true)}) {
+        if (!checked) found.push_back(checked.error().detail);
+    }
+    return found;
 }
 
 }  // namespace cfsgate::gateway::daemon

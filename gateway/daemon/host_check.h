@@ -3,6 +3,7 @@
 #pragma once
 
 #include <string>
+#include <vector>
 
 #include "gateway/daemon/options.h"
 #include "store/base/result.h"
@@ -13,5 +14,8 @@ namespace cfsgate::gateway::daemon {
 /// Returns the startup decision as text. Errors: those of the start; NotSupported if the mount
 /// could not be handed over.
 Result<std::string> check_start(const Options& options);
+
+/// What would prevent cfsgate from replacing pmxcfs on this host. Does not open config.db.
+std::vector<std::string> find_switch_obstacles(const Options& options);
 
 }  // namespace cfsgate::gateway::daemon

@@ -17,6 +17,7 @@
 #include "gateway/daemon/logging.h"
 #include "gateway/daemon/options.h"
 #include "gateway/daemon/probe.h"
+#include "gateway/daemon/shadow_daemon.h"
 #include "gateway/daemon/start_report.h"
 #include "store/files/directory_lock.h"
 
@@ -74,6 +75,15 @@ int say_whether_it_starts(const daemon_ns::Options& options) {
     return leave(options.identity, exit);
 }
 
+int print_switch_obstacles(const daemon_ns::Options& options) {
+    cfsgate::EarlyExit exit;
+    for (const std::string& obstacle : daemon_ns::find_switch_obstacles(options)) {
+        exit.code = daemon_ns::kExitStartFailed;
+        exit.output += obstacle + "\n";
+    }
+    return leave(options.identity, exit);
+}
+
 void log_configuration_warnings(const daemon_ns::Options& options) {
     if (options.warnings.empty()) return;
     daemon_ns::Logging logging(options.identity, true, false);
@@ -83,6 +93,10 @@ void log_configuration_warnings(const daemon_ns::Options& options) {
 
 int run(const daemon_ns::Options& options, daemon_ns::Handover& handover) {
     log_configuration_warnings(options);
+    if (!options.shadow_directory.empty()) {
+        return options.check_start ? print_switch_obstacles(options)
+                                   : daemon_ns::run_shadow(options);
+    }
     if (options.check_start) return say_whether_it_starts(options);
     if (options.unmount_dead) return unmount_dead(options);
     daemon_ns::StartReport report;

@@ -169,7 +169,9 @@ po::options_description command_line_only() {
         "replace the daemon named in --pid-file and keep its mount, on hosts without systemd")(
         "unmount-dead", po::bool_switch(),
         "remove the mount of a crashed daemon, then exit; a working mount is kept, and a hung one "
-        "gives exit code 255")(
+        "gives exit code 255")("shadow", po::value<std::string>()->value_name("DIR"),
+                               "serve nothing, and record the history of a running pmxcfs in DIR; "
+                               "stays in the foreground")(
         "check-start", po::bool_switch(),
         "check whether this binary and configuration could replace the running daemon, then exit");
     return options;
@@ -318,6 +320,7 @@ Options to_options(const po::variables_map& values, const CommandLine& line) {
     options.p9 = p9_options(values, options);
     options.unmount_dead = values.count("unmount-dead") > 0 && values["unmount-dead"].as<bool>();
     options.check_start = values.count("check-start") > 0 && values["check-start"].as<bool>();
+    if (values.count("shadow") > 0) options.shadow_directory = path("shadow");
     if (values.count("use") > 0) {
         options.use = is_second(values, "use", "store", "config.db") ? DatabaseChoice::ConfigDb
                                                                      : DatabaseChoice::Store;

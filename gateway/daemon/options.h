@@ -52,6 +52,8 @@ struct Options {
     std::vector<std::string> arguments;        ///< the command line
     bool unmount_dead = false;                 ///< only take away the mount of a daemon that died
     bool check_start = false;                  ///< only say whether a start would succeed
+    /// Not empty: follow the pmxcfs of `state_directory` into a store there.
+    std::string shadow_directory;
     NfsOptions nfs;
     P9Options p9;  ///< its socket is beside the control socket
     /// The name of the IPC service, empty for none. Only a tree at the usual place has one of itself:

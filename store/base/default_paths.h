@@ -8,6 +8,7 @@ namespace cfsgate::default_paths {
 inline constexpr const char* kConfig = "/etc/cfsgate/cfsgate.conf";
 inline constexpr const char* kMountPoint = "/etc/pve";
 inline constexpr const char* kState = "/var/lib/pve-cluster";
+inline constexpr const char* kShadow = "/var/lib/cfsgate-shadow";
 inline constexpr const char* kRun = "/run/pve-cluster";
 inline constexpr const char* kPidFile = "/run/pve-cluster.pid";
 inline constexpr const char* kControl = "/run/cfsgate/control";

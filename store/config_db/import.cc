@@ -275,6 +275,26 @@ Result<ConfigDb> read_tree_table(sqlite3* database, const std::string& file, Row
     return tree;
 }
 
+Result<std::vector<Entry>> read_tree_rows(sqlite3* database, const std::string& file,
+                                          const std::set<InodeNumber>& numbers) {
+    const std::string select = std::string(kSelect) + " WHERE inode = ?1";
+    const auto row = CFSGATE_TRY(sqlite::prepare(database, select.c_str(), file));
+    Problems problems;
+    std::vector<Entry> entries;
+    for (const InodeNumber number : numbers) {
+        if (sqlite3_reset(row.get()) != SQLITE_OK ||
+            sqlite3_bind_int64(row.get(), 1, static_cast<std::int64_t>(number.value())) !=
+                SQLITE_OK) {
+            return sqlite::fail_last(database, file);
+        }
+        if (!CFSGATE_TRY(sqlite::step(row.get(), file))) continue;
+        if (auto entry = RowReader(row.get(), problems).read())
+            entries.push_back(std::move(*entry));
+    }
+    CFSGATE_TRY(problems.finish(file));
+    return entries;
+}
+
 Status read_database(const std::string& file, Wal wal,
                      const std::function<Status(sqlite3*)>& read) {
     const auto before = CFSGATE_TRY(look_at(file, wal));

@@ -4,8 +4,10 @@
 
 #include <cstdint>
 #include <functional>
+#include <set>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "store/config_db/config_db.h"
 #include "store/config_db/sqlite.h"
@@ -28,6 +30,10 @@ enum class RowNumbers : std::uint8_t {
 
 /// Reads and validates the table, with the errors of read_config_db().
 Result<ConfigDb> read_tree_table(sqlite3* database, const std::string& file, RowNumbers numbers);
+
+/// Those of these rows that exist, each validated by itself. Inode 0 is the header row.
+Result<std::vector<Entry>> read_tree_rows(sqlite3* database, const std::string& file,
+                                          const std::set<InodeNumber>& numbers);
 
 /// Calls `read` on a read-only connection to `file`. Fails if the file changed meanwhile in a way
 /// that SQLite's locks did not cover.

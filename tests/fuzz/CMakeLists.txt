@@ -59,6 +59,9 @@ cfsgate_fuzz(reply_note
 cfsgate_fuzz(snapshot
   SOURCES snapshot.cc
   LIBRARIES cfsgate_store)
+cfsgate_fuzz(wal
+  SOURCES wal.cc
+  LIBRARIES cfsgate_config_db cfsgate_store)
 
 # Proxmox VE's file formats. The seeded tests in pve_test check the same invariants.
 add_library(cfsgate_pve_invariants STATIC pve_invariants.cc)

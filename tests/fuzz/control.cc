@@ -55,8 +55,8 @@ public:
             return json{{"node", "node1"}, {"mount", {{"point", "/nowhere"}}}};
         };
         commands_ = std::make_unique<daemon_part::ControlCommands>(
-            tree_.store(), tree_.files(), tree_.directory(), std::chrono::seconds(5), status, nfs,
-            purges, values_, nullptr, nullptr, null_logger());
+            tree_.store(), tree_.files(), tree_.directory(), std::chrono::seconds(5), status,
+            purges, values_, nullptr, daemon_part::OptionalParts{.nfs = &nfs}, null_logger());
         check(input, exchange(input));
         commands_.reset();
         const auto view = test::take(tree_.store().read());

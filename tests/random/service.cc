@@ -92,8 +92,8 @@ public:
             return json{{"node", "n1"}, {"mount", {{"point", places_.root + "/mount"}}}};
         };
         commands_ = std::make_unique<part::ControlCommands>(
-            *store_, *files_, places_.state, kDeadline, status, *nfs_, *purges_, values_, nullptr,
-            nullptr, null_logger());
+            *store_, *files_, places_.state, kDeadline, status, *purges_, values_, nullptr,
+            part::OptionalParts{.nfs = nfs_.get()}, null_logger());
         control_ = CFSGATE_TRY(part::ControlServer::start(
             places_.control,
             [this](const json& request, const std::stop_token& stop) {

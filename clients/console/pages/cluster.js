@@ -186,7 +186,11 @@ export function openCluster(root) {
       ),
       cluster
         ? clusterParts(cluster)
-        : make("p", { class: "state", id: "quorum" }, t("cluster.local", { node: live.status.node })),
+        : make(
+            "p",
+            { class: "state", id: "quorum" },
+            live.status.shadow ? t("cluster.shadow", { node: live.status.node }) : t("cluster.local", { node: live.status.node }),
+          ),
     );
   };
 }

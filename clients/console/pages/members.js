@@ -133,7 +133,9 @@ export function openMembers(root) {
             ...(others.length > 0 ? removeNode(others) : []),
             quorumDevice(Boolean(cluster.votes?.device)),
           ]
-        : [make("p", {}, t("cluster.local", { node })), createCluster(), joinCluster()]),
+        : live.status.shadow
+          ? [make("p", {}, t("cluster.shadow", { node }))]
+          : [make("p", {}, t("cluster.local", { node })), createCluster(), joinCluster()]),
     );
   };
 }

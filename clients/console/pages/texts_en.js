@@ -15,6 +15,7 @@ export default {
   "cluster.alerts": "Alerts",
   "cluster.no_alerts": "No alerts.",
   "cluster.local": "{node} is a standalone node.",
+  "cluster.shadow": "pmxcfs serves {node}, and cfsgate records its history. Use Proxmox VE to manage the cluster.",
   "cluster.drawing": "Diagram of the nodes and links; the table below has the same data",
   "cluster.drawing_of": "Corosync links as seen from {node}. A dashed line is a link that is down.",
   "cluster.here": "this node",

@@ -16,6 +16,7 @@ export default {
   "cluster.alerts": "경보",
   "cluster.no_alerts": "경보가 없습니다.",
   "cluster.local": "{node} 노드는 클러스터에 속하지 않은 단독 노드입니다.",
+  "cluster.shadow": "{node} 노드는 pmxcfs가 운영하며 cfsgate는 변경 이력만 기록합니다. 클러스터 관리는 Proxmox VE에서 하십시오.",
   "cluster.drawing": "노드 및 링크 구성도. 아래 표에 같은 내용이 있습니다",
   "cluster.drawing_of": "{node}에서 본 Corosync 링크입니다. 점선은 연결이 끊어진 링크입니다.",
   "cluster.here": "현재 노드",

@@ -9,7 +9,7 @@ using nlohmann::json;
 
 Result<json> answer_nfs_clients(ControlContext& context, const requests::NfsClients&,
                                 const std::stop_token&) {
-    return context.nfs.clients();
+    return context.nfs->clients();
 }
 
 }  // namespace

@@ -22,6 +22,7 @@ std::uint64_t seconds_since_1970() { return static_cast<std::uint64_t>(std::time
 
 /// Otherwise this node may lack changes that were made through another one.
 Status require_current_tree(const ControlContext& context) {
+    if (context.catch_up_shadow) return context.catch_up_shadow();
     if (context.cluster == nullptr) return {};
     if (!context.cluster->quorate()) return fail(Errno::NoAccess, "this node has no quorum");
     if (context.cluster->cluster_status().configuration.state != replication::GroupState::InSync) {

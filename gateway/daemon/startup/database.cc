@@ -76,6 +76,13 @@ Result<std::unique_ptr<Database>> Database::open(const StartupOptions& options,
     return tl::unexpected(prepared.error());
 }
 
+std::unique_ptr<Database> Database::without_config_db(std::unique_ptr<store::Store> store,
+                                                      std::string directory) {
+    std::unique_ptr<Database> database(new Database(std::move(directory)));
+    database->store_ = std::move(store);
+    return database;
+}
+
 Status Database::prepare(const StartupOptions& options, const Logger& store_log,
                          const Logger& config_db_log) {
     merger_ = std::make_unique<EditMerger>(*store_, directory_, config_db_log);

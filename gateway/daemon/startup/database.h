@@ -26,6 +26,9 @@ public:
     static Result<std::unique_ptr<Database>> open(const StartupOptions& options,
                                                   const Logger& store_log,
                                                   const Logger& config_db_log);
+    /// For a store that has nothing to do with a config.db in its directory. Do not call start().
+    static std::unique_ptr<Database> without_config_db(std::unique_ptr<store::Store> store,
+                                                       std::string directory);
     ~Database();
     Database(const Database&) = delete;
     Database& operator=(const Database&) = delete;

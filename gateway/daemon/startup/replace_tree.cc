@@ -4,9 +4,9 @@
 #include <cstdint>
 #include <ctime>
 #include <utility>
-#include <vector>
 
 #include "store/base/files.h"
+#include "store/change/whole_tree.h"
 #include "store/config_db/known_config_db.h"
 #include "store/files/exchange.h"
 #include "store/files/layout.h"
@@ -15,43 +15,11 @@
 #include "store/files/state_file.h"
 #include "store/live/create.h"
 #include "store/model/digest.h"
-#include "store/model/index.h"
 
 namespace cfsgate::gateway::daemon {
 namespace {
 
-using store::ConfigDb;
 using store::Store;
-
-Inode root_of(const TreeHead& head) {
-    Inode root;
-    root.type = EntryType::Directory;
-    root.version = head.version;
-    root.writer = head.writer;
-    root.mtime = head.mtime;
-    return root;
-}
-
-std::string encoded_index_of(const ConfigDb& tree) {
-    Index index;
-    index.head = tree.head;
-    index.entries.push_back({kRootInode, index_digest(root_of(tree.head), {})});
-    for (const Entry& entry : tree.entries) {
-        index.entries.push_back({entry.inode.number, index_digest(entry.inode, entry.content)});
-    }
-    index.last_inode = index.entries.back().inode;
-    return encode_index(index);
-}
-
-Result<std::vector<InodeNumber>> all_inodes(const Store& store) {
-    std::vector<InodeNumber> numbers;
-    const auto view = CFSGATE_TRY(store.read());
-    CFSGATE_TRY(view->for_each_header([&](const Inode& inode) -> Status {
-        if (inode.number != kRootInode) numbers.push_back(inode.number);
-        return {};
-    }));
-    return numbers;
-}
 
 /// NFS handles name an inode, which may be another file in the new tree.
 Status begin_new_file_system(const std::string& directory) {
@@ -108,9 +76,9 @@ Status replace_store(const store::StoreOptions& options, const Replacement& repl
 Result<std::unique_ptr<Store>> replace_tree(std::unique_ptr<Store> store,
                                             const store::StoreOptions& options,
                                             Replacement replacement, const Logger& log) {
-    store::Takeover takeover;
+    store::Takeover takeover = CFSGATE_TRY(store::takeover_of_whole_tree(
+        *CFSGATE_TRY(store->read()), replacement.tree.head, std::move(replacement.tree.entries)));
     takeover.from = replacement.source;
-    takeover.index = encoded_index_of(replacement.tree);
     if (CFSGATE_TRY(store->encoded_index()) == takeover.index) {
         log->info("import skipped: {} has the same content as the store", replacement.source);
         return store;
@@ -130,9 +98,6 @@ Result<std::unique_ptr<Store>> replace_tree(std::unique_ptr<Store> store,
                                     .time = std::time(nullptr),
                                     .location = "@" + before,
                                     .message = replacement.message}));
-    takeover.removed = CFSGATE_TRY(all_inodes(*store));
-    takeover.entries = std::move(replacement.tree.entries);
-    takeover.entries.push_back({root_of(replacement.tree.head), {}});
     CFSGATE_TRY(store->sync(CFSGATE_TRY(store->take_over(takeover)).sequence));
     log->warn(
         "state replaced by {} (version {}); the previous state (version {}) is saved as snapshot "

@@ -14,7 +14,7 @@ import cfs
 from harness.profiles import ROOT_PASSWORD
 
 DOCS = pathlib.Path(cfs.HERE).parents[1] / "docs"
-PAGES = ("install.md", "migrate.md", "upgrade.md", "cluster.md")
+PAGES = ("install.md", "shadow.md", "migrate.md", "upgrade.md", "cluster.md")
 
 # The daemon polls for what these report, so they can lag behind the change before them.
 POLLED = ("cfsgate status", "cfsgate cluster qdevice-status",

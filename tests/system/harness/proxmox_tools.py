@@ -31,7 +31,7 @@ systemctl start pve-cluster
 """
 
 
-def install(node):
-    """Also restarts the daemon as pve-cluster.service, with the IPC service."""
-    node.exec("sh", "-c", INSTALL, "sh", os.environ["CFSGATE_PEER_ROOT"], cfs.program("cfsgated"),
-              check=True, timeout=200)
+def install(node, daemon=None):
+    """Also restarts cfsgated, or `daemon`, as pve-cluster.service, with the IPC service."""
+    node.exec("sh", "-c", INSTALL, "sh", os.environ["CFSGATE_PEER_ROOT"],
+              daemon or cfs.program("cfsgated"), check=True, timeout=200)

@@ -1,0 +1,153 @@
+// SPDX-License-Identifier: Apache-2.0
+// Starting and ending shadow mode.
+#include <chrono>
+#include <filesystem>
+#include <string>
+#include <system_error>
+#include <thread>
+
+#include "clients/command_process.h"
+#include "clients/commands.h"
+#include "clients/shadow_host.h"
+#include "clients/status_client.h"
+#include "clients/text/output.h"
+#include "store/base/files.h"
+#include "store/config_db/known_config_db.h"
+#include "store/files/directory_lock.h"
+#include "store/live/copy_store.h"
+
+namespace cfsgate::clients {
+namespace {
+
+constexpr Option kPurgeShadow{.name = "purge", .help = "also delete the recorded history"};
+constexpr Option kShadowStore{.name = "from",
+                              .value = "DIR",
+                              .help = "the shadow's store",
+                              .initial = default_paths::kShadow};
+constexpr std::chrono::seconds kShadowUnitTimeout{60};
+
+Status control_shadow_unit(const char* verb) {
+    const int code = CFSGATE_TRY(run_program({"systemctl", "--quiet", verb, "--now", kShadowUnit},
+                                             kShadowUnitTimeout, Messages::Show));
+    if (code == 0) return {};
+    return fail(Errno::InputOutput,
+                std::string("systemctl ") + verb + " " + kShadowUnit + " failed");
+}
+
+/// The unit does not report readiness, because pmxcfs's start would wait for that.
+Status await_shadow(const std::string& control) {
+    const auto deadline = std::chrono::steady_clock::now() + kShadowUnitTimeout;
+    while (std::chrono::steady_clock::now() < deadline) {
+        if (ask(control, requests::Sync{}).response) return {};
+        if (CFSGATE_TRY(run_program({"systemctl", "--quiet", "is-active", kShadowUnit},
+                                    kShadowUnitTimeout, Messages::Show)) != 0) {
+            break;
+        }
+        std::this_thread::sleep_for(std::chrono::milliseconds(200));
+    }
+    return fail(Errno::TimedOut,
+                std::string("it is not recording; see: journalctl -u ") + kShadowUnit);
+}
+
+Status enable_shadow(const Arguments& arguments) {
+    std::error_code not_a_link;
+    const StatusAnswer running = ask_status(arguments.control);
+    if ((running.status && !running.status->shadow) ||
+        std::filesystem::read_symlink("/usr/bin/pmxcfs", not_a_link) == "cfsgated") {
+        return fail(Errno::Invalid, "cfsgate already serves /etc/pve and records its history");
+    }
+    const std::string database = store::config_db_path(default_paths::kState);
+    if (!exists(database))
+        return fail(Errno::NotFound, database + " does not exist; this host has no pmxcfs");
+    const bool was_enabled = is_shadow_enabled();
+    CFSGATE_TRY(control_shadow_unit("enable"));
+    Status started = await_shadow(arguments.control);
+    if (!started && !was_enabled) CFSGATE_TRY(control_shadow_unit("disable"));
+    return started;
+}
+
+int run_shadow_enable(const Arguments& arguments) {
+    if (const Status enabled = enable_shadow(arguments); !enabled) {
+        return report({kFailed, "cannot enable shadow mode: " + enabled.error().detail});
+    }
+    print_line("Shadow mode is enabled. See: cfsgate shadow status");
+    return kOk;
+}
+
+Status delete_shadow_store(const std::string& directory) {
+    std::error_code error;
+    std::filesystem::remove_all(directory, error);
+    if (error) return fail_posix(error.value(), "cannot delete " + directory);
+    return {};
+}
+
+int run_shadow_disable(const Arguments& arguments) {
+    const std::string directory = default_paths::kShadow;
+    Status done = control_shadow_unit("disable");
+    if (done && arguments.has(kPurgeShadow)) done = delete_shadow_store(directory);
+    if (!done) return report({kFailed, "cannot disable shadow mode: " + done.error().detail});
+    print_line("Shadow mode is disabled.");
+    if (exists(directory)) {
+        print_line("The history in " + directory +
+                   " contains secrets. To delete it: cfsgate shadow disable --purge");
+    }
+    return kOk;
+}
+
+/// The next start compares the store with config.db, as it does with any database that is new to it.
+Status adopt_shadow_store(const std::string& from, const std::string& to) {
+    const auto no_wait = std::chrono::seconds(0);
+    const auto source_lock = CFSGATE_TRY(store::DirectoryLock::acquire(from, no_wait));
+    const auto target_lock = CFSGATE_TRY(store::DirectoryLock::acquire(to, no_wait));
+    CFSGATE_TRY(store::copy_store(from, to));
+    return delete_shadow_store(from);
+}
+
+int run_shadow_adopt(const Arguments& arguments) {
+    const std::string from = arguments.text(kShadowStore);
+    if (const Status adopted = adopt_shadow_store(from, arguments.state); !adopted) {
+        return report(
+            {kFailed, "cannot take over the history in " + from + ": " + adopted.error().detail});
+    }
+    print_line("Moved the shadow's history to " + arguments.state);
+    return kOk;
+}
+
+}  // namespace
+
+const Command kShadowEnableCommand{
+    .name = "shadow enable",
+    .summary = "Record the history of a running pmxcfs",
+    .description =
+        "Enables and starts cfsgate-shadow.service, which follows pmxcfs's database into "
+        "/var/lib/cfsgate-shadow. pmxcfs is neither changed nor restarted.",
+    .examples = {"cfsgate shadow enable"},
+    .run = run_shadow_enable,
+    .common = Common::Places,
+};
+
+const Command kShadowDisableCommand{
+    .name = "shadow disable",
+    .summary = "Stop recording the history of pmxcfs",
+    .description =
+        "Stops and disables cfsgate-shadow.service. The history is kept unless --purge is given.",
+    .examples = {"cfsgate shadow disable --purge"},
+    .options = {kPurgeShadow},
+    .run = run_shadow_disable,
+    .common = Common::Places,
+};
+
+const Command kShadowAdoptCommand{
+    .name = "shadow adopt",
+    .summary = "Move the shadow's store to the state directory",
+    .description =
+        "Installing cfsgate-pmxcfs runs this to keep the recorded history. The shadow and pmxcfs "
+        "must "
+        "be stopped, and the state directory must not have a store.",
+    .examples = {"cfsgate shadow adopt"},
+    .options = {kShadowStore},
+    .run = run_shadow_adopt,
+    .common = Common::Places,
+};
+
+}  // namespace cfsgate::clients

@@ -1,0 +1,122 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "store/config_db/wal.h"
+
+#include <unistd.h>
+
+#include <bit>
+#include <cerrno>
+#include <cstring>
+#include <utility>
+
+namespace cfsgate::store {
+namespace {
+
+constexpr std::size_t kWalHeaderBytes = 32;
+constexpr std::size_t kFrameHeaderBytes = 24;
+constexpr std::uint32_t kWalMagic = 0x377f0682;  // the lowest bit gives the checksum's byte order
+constexpr std::uint32_t kWalPageBytesMin = 512;
+constexpr std::uint32_t kWalPageBytesMax = 65536;
+
+}  // namespace
+
+ReadAt read_at_descriptor(int fd, std::string path) {
+    return [fd, path = std::move(path)](std::uint64_t offset,
+                                        std::size_t count) -> Result<std::string> {
+        std::string bytes(count, '\0');
+        const ssize_t got = ::pread(fd, bytes.data(), count, static_cast<off_t>(offset));
+        if (got < 0) return fail_posix(errno, path);
+        if (std::cmp_not_equal(got, count)) bytes.clear();
+        return bytes;
+    };
+}
+
+std::uint32_t big_endian_at(std::string_view bytes, std::size_t offset) {
+    std::uint32_t value = 0;
+    for (const char byte : bytes.substr(offset, sizeof value)) {
+        value = (value << 8U) | static_cast<unsigned char>(byte);
+    }
+    return value;
+}
+
+Result<std::optional<WalReader>> WalReader::open(ReadAt read) {
+    const std::string header = CFSGATE_TRY(read(0, kWalHeaderBytes));
+    if (header.empty()) return std::optional<WalReader>();
+    WalReader reader;
+    const std::uint32_t magic = big_endian_at(header, 0);
+    reader.read_ = std::move(read);
+    reader.salts_ = header.substr(16, 8);
+    reader.page_bytes_ = big_endian_at(header, 8);
+    reader.is_big_endian_ = (magic & 1U) != 0;
+    reader.add_to_sum(reader.position_, std::string_view(header).substr(0, 24));
+    if ((magic & ~1U) != kWalMagic || reader.position_.first_sum != big_endian_at(header, 24) ||
+        reader.position_.second_sum != big_endian_at(header, 28) ||
+        !std::has_single_bit(reader.page_bytes_) || reader.page_bytes_ < kWalPageBytesMin ||
+        reader.page_bytes_ > kWalPageBytesMax) {
+        return std::optional<WalReader>();
+    }
+    return std::optional(std::move(reader));
+}
+
+/// The size must be a multiple of 8.
+void WalReader::add_to_sum(Position& position, std::string_view bytes) const {
+    const bool swaps = is_big_endian_ != (std::endian::native == std::endian::big);
+    const auto word_at = [start = bytes.begin(), swaps](std::size_t offset) {
+        std::uint32_t word = 0;
+        std::memcpy(&word, start + offset, sizeof word);
+        return swaps ? __builtin_bswap32(word) : word;
+    };
+    for (std::size_t at = 0, size = bytes.size(); at < size; at += 8) {
+        position.first_sum += word_at(at) + position.second_sum;
+        position.second_sum += word_at(at + 4) + position.first_sum;
+    }
+}
+
+std::uint64_t WalReader::offset_of(std::uint64_t frame) const {
+    return kWalHeaderBytes + frame * (kFrameHeaderBytes + page_bytes_);
+}
+
+Result<std::optional<std::uint32_t>> WalReader::scan(Position& position,
+                                                     const PageSink* sink) const {
+    while (true) {
+        const std::string frame =
+            CFSGATE_TRY(read_(offset_of(position.frames), kFrameHeaderBytes + page_bytes_));
+        if (frame.empty() || frame.compare(8, 8, salts_) != 0) break;
+        const std::string_view page = std::string_view(frame).substr(kFrameHeaderBytes);
+        add_to_sum(position, std::string_view(frame).substr(0, 8));
+        add_to_sum(position, page);
+        const std::uint32_t number = big_endian_at(frame, 0);
+        if (number == 0 || position.first_sum != big_endian_at(frame, 16) ||
+            position.second_sum != big_endian_at(frame, 20)) {
+            break;
+        }
+        ++position.frames;
+        if (sink != nullptr) CFSGATE_TRY((*sink)(number, page));
+        if (const std::uint32_t pages = big_endian_at(frame, 4); pages != 0)
+            return std::optional(pages);
+    }
+    return std::optional<std::uint32_t>();
+}
+
+/// Reads twice, because a transaction can be larger than the memory, and may never be committed.
+Result<std::optional<std::uint32_t>> WalReader::next_commit(const PageSink& sink) {
+    Position checked = position_;
+    if (!CFSGATE_TRY(scan(checked, nullptr))) return std::optional<std::uint32_t>();
+    Position read = position_;
+    const auto pages = CFSGATE_TRY(scan(read, &sink));
+    if (!pages) return fail(Errno::Busy, "the WAL was overwritten while it was read");
+    position_ = read;
+    return pages;
+}
+
+bool WalReader::is_next_generation_of(const WalReader& earlier) const {
+    return big_endian_at(salts_, 0) == big_endian_at(earlier.salts_, 0) + 1;
+}
+
+Result<bool> WalReader::is_last_frame_intact() const {
+    if (position_.frames == 0) return false;
+    const std::string header =
+        CFSGATE_TRY(read_(offset_of(position_.frames - 1), kFrameHeaderBytes));
+    return !header.empty() && header.compare(8, 8, salts_) == 0;
+}
+
+}  // namespace cfsgate::store

@@ -1,0 +1,144 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Writes pmxcfs's schema with real SQLite in WAL mode, from a process that can be killed."""
+import contextlib
+import dataclasses
+import os
+import pickle
+import sqlite3
+import subprocess
+import sys
+
+import cfs
+
+DIRECTORY, FILE = 4, 8
+NODE_ID = 2
+
+CHILD = """
+import pickle, sqlite3, sys
+database = sqlite3.connect(sys.argv[1], isolation_level=None)
+database.execute("PRAGMA journal_mode = WAL")
+database.execute("PRAGMA synchronous = OFF")
+while sys.stdin.buffer.peek(1):
+    for statement in pickle.load(sys.stdin.buffer):
+        database.execute(*statement).fetchall()
+    sys.stdout.buffer.write(b".")
+    sys.stdout.flush()
+database.close()
+"""
+
+
+@dataclasses.dataclass(frozen=True)
+class Row:
+    inode: int
+    parent: int
+    version: int
+    writer: int
+    mtime: int
+    type: int
+    name: str
+    data: bytes = None
+
+
+def read_rows(path):
+    with contextlib.closing(sqlite3.connect(path)) as database:
+        return {row[0]: Row(*row) for row in database.execute("SELECT * FROM tree")}
+
+
+class SqliteWriter:
+    """Changes rows as pmxcfs does, and remembers each state that it has tried to commit."""
+
+    def __init__(self, directory):
+        self.path = os.path.join(directory, "config.db")
+        cfs.make_database(self.path, [])
+        self.rows = read_rows(self.path)
+        self.states = {self.state()}
+        self.process = None
+        self.start()
+
+    def start(self):
+        self.process = subprocess.Popen([sys.executable, "-ES", "-c", CHILD, self.path],
+                                        stdin=subprocess.PIPE, stdout=subprocess.PIPE)
+        self.execute(("SELECT count(*) FROM tree",))
+
+    def stop(self):
+        """SQLite checkpoints, and deletes the WAL."""
+        self.process.communicate()
+
+    def kill(self):
+        self.process.kill()
+        self.process.communicate()
+
+    def send(self, *statements):
+        pickle.dump(statements, self.process.stdin)
+        self.process.stdin.flush()
+
+    def execute(self, *statements):
+        self.send(*statements)
+        assert self.process.stdout.read(1) == b".", "SQLite failed"
+
+    def reload(self):
+        """After a kill or a replacement: continues from what SQLite finds."""
+        self.start()
+        self.rows = read_rows(self.path)
+        self.states.add(self.state())
+
+    @property
+    def version(self):
+        return self.rows[0].version
+
+    def path_of(self, row):
+        return row.name if row.parent == 0 else f"{self.path_of(self.rows[row.parent])}/{row.name}"
+
+    def find(self, path):
+        return next((row for row in self.rows.values() if row.inode and self.path_of(row) == path), None)
+
+    def state(self):
+        """Pairs of path and content; None stands for a directory."""
+        return frozenset((self.path_of(row), None if row.type == DIRECTORY else row.data or b"")
+                         for row in self.rows.values() if row.inode)
+
+    def stamp(self):
+        return {"version": self.version + 1, "writer": NODE_ID, "mtime": self.rows[0].mtime + 1}
+
+    def commit(self, written=(), removed=(), wait=True):
+        written = [*written, dataclasses.replace(self.rows[0], **self.stamp())]
+        for row in removed:
+            del self.rows[row.inode]
+        self.rows.update((row.inode, row) for row in written)
+        self.states.add(self.state())
+        (self.execute if wait else self.send)(
+            ("BEGIN",), *(("DELETE FROM tree WHERE inode = ?", (row.inode,)) for row in removed),
+            *(("REPLACE INTO tree VALUES (?,?,?,?,?,?,?,?)", dataclasses.astuple(row)) for row in written),
+            ("COMMIT",))
+
+    def place(self, path):
+        parent, name = os.path.split(path)
+        return {"parent": self.find(parent).inode if parent else 0, "name": name}
+
+    def create(self, path, kind=FILE):
+        self.commit([Row(inode=self.version + 1, type=kind, **self.place(path), **self.stamp())])
+
+    def write(self, path, data, wait=True):
+        if not self.find(path):
+            self.create(path)
+        self.commit([dataclasses.replace(self.find(path), data=data, **self.stamp())], wait=wait)
+
+    def rename(self, path, target):
+        self.commit([dataclasses.replace(self.find(path), **self.place(target), **self.stamp())],
+                    [row for row in [self.find(target)] if row])
+
+    def delete(self, path):
+        self.commit(removed=[self.find(path)])
+
+    def save(self, path, data):
+        """As Proxmox VE does: three changes."""
+        self.write(f"{path}.tmp.1", data)
+        self.rename(f"{path}.tmp.1", path)
+
+    def change_at_random(self, prng):
+        path = prng.choice("abcdef")
+        data = prng.randbytes(prng.choice([10, 3000, 70_000]))
+        if prng.random() < 0.2 and self.find(path):
+            self.delete(path)
+        else:
+            prng.choice([self.write, self.save])(path, data)

@@ -1,0 +1,60 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The shadow's unit and packaging on a real host. The stand-in writes config.db only when it stops."""
+import json
+
+import pytest
+
+from harness import scenarios
+from harness.lab import PREREQUISITES
+from harness.manual import follow
+
+pytest_plugins = ["harness.lab_fixtures"]
+pytestmark = [pytest.mark.package, pytest.mark.lane("cluster"), pytest.mark.needs(*PREREQUISITES),
+              pytest.mark.seconds(600)]
+
+
+def save(host, keyboard):
+    host(f"echo 'keyboard: {keyboard}' >/etc/pve/datacenter.cfg; systemctl restart pve-cluster")
+
+
+@pytest.fixture
+def n1(proxmox):
+    host, = proxmox.add("n1")
+    save(host, "de")
+    pmxcfs = host.unit("pve-cluster", "MainPID")
+    follow(proxmox, "shadow.md#enable-shadow-mode", output_varies=True)
+    assert host.unit("pve-cluster", "MainPID") == pmxcfs
+    save(host, "fr")
+    return host
+
+
+def test_the_history_survives_a_reboot_and_the_switch(proxmox, n1):
+    n1.reboot()
+    n1("for i in $(seq 300); do cfsgate sync && break; sleep 0.1; done")
+    assert "+keyboard: fr" in n1("cfsgate history -p datacenter.cfg")
+    assert json.loads(n1("cfsgate shadow status --json"))["obstacles"] == []
+    assert "use pvecm" in n1("! cfsgate cluster create lab 2>&1")
+    assert n1("stat -c '%U %a' /var/lib/cfsgate-shadow") == "root 700"
+    pid = n1.unit("cfsgate-shadow", "MainPID")
+    assert "Read-only" in n1(f"! nsenter -t {pid} -m touch /var/lib/pve-cluster/config.db 2>&1")
+    n1("cfsgate undo --yes datacenter.cfg 2>&1 || true")
+    assert n1("cat /etc/pve/datacenter.cfg") == "keyboard: de", "the unit cannot reach the mount"
+    save(n1, "it")
+
+    scenarios.install_cfsgate(proxmox, [n1])
+    assert n1.unit("cfsgate-shadow", "ActiveState") == "inactive"
+    assert not n1.succeeds("test -e /var/lib/cfsgate-shadow")
+    assert "+keyboard: fr" in n1("cfsgate history -p datacenter.cfg")
+    assert n1("cat /etc/pve/datacenter.cfg") == "keyboard: it"
+
+
+def test_disabling_leaves_pmxcfs_as_it_was(proxmox, n1):
+    def pmxcfs():
+        return n1.unit("pve-cluster", "MainPID"), n1("ls -l --full-time /var/lib/pve-cluster")
+
+    before = pmxcfs()
+    follow(proxmox, "shadow.md#disable-shadow-mode")
+    assert pmxcfs() == before
+    assert not n1.succeeds("test -e /var/lib/cfsgate-shadow")
+    assert n1("systemctl is-enabled cfsgate-shadow || true") == "disabled"
+    assert n1("systemctl --failed --no-legend") == ""

@@ -1,0 +1,308 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Shadow mode against real SQLite: it converges, and records only states that have existed."""
+import contextlib
+import dataclasses
+import json
+import os
+import pathlib
+import random
+import shutil
+import signal
+import stat
+import time
+
+import pytest
+
+import cfs
+import disks
+from harness.shadows import Shadow
+from harness.sqlite_writer import DIRECTORY, FILE, NODE_ID, Row, SqliteWriter, read_rows
+
+FRAME_BYTES = 24 + 4096
+
+
+@contextlib.contextmanager
+def followed_writer(state=None):
+    shadow = Shadow(state)
+    writer = SqliteWriter(shadow.source)
+    try:
+        writer.save("first", b"1")
+        shadow.start()
+        yield shadow, writer
+        assert not shadow.sanitizer_reports()
+    finally:
+        writer.process.kill()
+        writer.process.wait()
+        shadow.remove()
+
+
+@pytest.fixture
+def pair():
+    with followed_writer() as both:
+        yield both
+
+
+@contextlib.contextmanager
+def paused(shadow):
+    shadow.process.send_signal(signal.SIGSTOP)
+    cfs.wait_for(lambda: cfs.thread_states(shadow.pid) == {"T"}, "the shadow has stopped")
+    try:
+        yield
+    finally:
+        shadow.process.send_signal(signal.SIGCONT)
+
+
+def summary(shadow):
+    counts = shadow.counts()
+    return {key: counts[key] for key in ("changes", "differences", "gaps", "transfers") if counts[key]}
+
+
+def check_history(shadow, writer):
+    assert shadow.current_state() == writer.state()
+    for record in range(shadow.last_record()):
+        assert shadow.state_at(f"#{record}") in writer.states, f"record {record}"
+
+
+def wal_salt(writer):
+    with open(f"{writer.path}-wal", "rb") as wal:
+        return int.from_bytes(wal.read(20)[16:], "big")
+
+
+def test_every_kind_of_change_is_compared_and_has_its_node_and_time(pair):
+    shadow, writer = pair
+    writer.create("priv", DIRECTORY)
+    writer.save("priv/token", b"secret")
+    writer.save("first", b"2" * 100_000)
+    writer.write("first", b"3")
+    writer.delete("priv/token")
+    writer.rename("first", "priv/moved")
+    assert summary(shadow) == {"changes": 10}
+    check_history(shadow, writer)
+    last = json.loads(shadow.client("log", "--json", "-n", "1").stdout)["records"][0]
+    assert (last["version"], last["node"], last["time"]) == (
+        writer.version, NODE_ID, writer.rows[0].mtime)
+    report = cfs.cfsgate("shadow", "status", "--control", shadow.control).stdout
+    assert "10 changes followed since" in report and "0 differences, 0 gaps" in report
+    assert "does not test cfsgate's FUSE mount" in report
+    assert "cfsgate_shadow_changes_total 10" in shadow.client("metrics").stdout
+    assert stat.S_IMODE(os.stat(shadow.state).st_mode) == 0o700
+
+
+def test_automatic_checkpoints_and_resets_leave_no_gap(pair):
+    shadow, writer = pair
+    prng = random.Random(1)
+    salt, version = wal_salt(writer), writer.version
+    while wal_salt(writer) < salt + 3:
+        for _ in range(10):
+            writer.change_at_random(prng)
+        shadow.request("sync")
+    assert summary(shadow) == {"changes": writer.version - version}
+    assert shadow.current_state() == writer.state()
+
+
+def test_missed_resets_are_one_gap(pair):
+    shadow, writer = pair
+    salt = wal_salt(writer)
+    with paused(shadow):
+        while wal_salt(writer) < salt + 2:
+            writer.write("large", os.urandom(500_000))
+    assert summary(shadow)["gaps"] == 1
+    check_history(shadow, writer)
+    assert "the WAL was" in shadow.counts()["last_gaps"][0]["text"]
+
+
+def test_a_restart_of_either_side_leaves_no_gap(pair):
+    shadow, writer = pair
+    shadow.stop()
+    writer.save("while-stopped", b"1")
+    shadow.start()
+    assert summary(shadow) == {"changes": 3}
+    writer.stop()
+    assert os.listdir(shadow.source) == ["config.db"], "the final checkpoint was prevented"
+    assert read_rows(shutil.copy(writer.path, shadow.base)) == writer.rows
+    shadow.counts()
+    writer.start()
+    writer.save("after-restart", b"2")
+    assert summary(shadow) == {"changes": 6}
+    check_history(shadow, writer)
+
+
+def test_an_open_transaction_is_not_recorded(pair):
+    shadow, writer = pair
+    before = os.path.getsize(f"{writer.path}-wal")
+    writer.execute(("PRAGMA cache_size = 2",), ("BEGIN",),
+                   ("UPDATE tree SET data = randomblob(500000) WHERE name = 'first'",))
+    assert os.path.getsize(f"{writer.path}-wal") > before, "no frames were spilled"
+    assert summary(shadow) == {}
+    writer.execute(("ROLLBACK",))
+    writer.write("first", b"2")
+    assert summary(shadow) == {"changes": 1}
+    check_history(shadow, writer)
+
+
+@pytest.mark.parametrize("tear", ["truncated", "corrupt page", "corrupt header"])
+def test_a_torn_commit_is_not_recorded(pair, tear):
+    shadow, writer = pair
+    before = writer.state()
+    with paused(shadow):
+        writer.write("first", b"torn" * 5000)
+        writer.kill()
+        writer.states.remove(writer.state())
+        with open(f"{writer.path}-wal", "r+b") as wal:
+            end = wal.seek(0, os.SEEK_END)
+            if tear == "truncated":
+                wal.truncate(end - 100)
+            else:
+                wal.seek(end - (100 if tear == "corrupt page" else FRAME_BYTES - 7))
+                wal.write(b"\x55")
+    assert shadow.current_state() == before
+    writer.reload()
+    assert writer.state() == before
+    writer.write("first", b"whole")
+    assert summary(shadow) == {"changes": 1}
+    check_history(shadow, writer)
+
+
+@pytest.mark.parametrize("put_back", [shutil.copy, os.replace])
+def test_a_replaced_database_is_a_gap(pair, put_back):
+    shadow, writer = pair
+    writer.stop()
+    older = shutil.copy(writer.path, shadow.base)
+    writer.start()
+    writer.save("later", b"2")
+    gaps = summary(shadow).get("gaps", 0)
+    writer.stop()
+    put_back(older, writer.path)
+    writer.reload()
+    assert summary(shadow)["gaps"] == gaps + 1
+    writer.save("again", b"3")
+    check_history(shadow, writer)
+    assert "later" in shadow.client("history").stdout
+
+
+def test_a_state_transfer_is_copied_whole(pair):
+    shadow, writer = pair
+    writer.rows[0] = dataclasses.replace(writer.rows[0], version=200)
+    writer.commit([Row(100 + i, 0, 100 + i, 1, 5, FILE, f"new{i}", b"x") for i in range(3)],
+                  [writer.find("first")])
+    assert summary(shadow) == {"transfers": 1}
+    check_history(shadow, writer)
+
+
+def test_another_result_than_ours_is_reported_without_its_content(pair):
+    shadow, writer = pair
+    stamp = writer.stamp() | {"writer": NODE_ID + 1}
+    writer.commit([dataclasses.replace(writer.find("first"), data=b"secret", **stamp)])
+    assert summary(shadow) == {"changes": 1, "differences": 1}
+    check_history(shadow, writer)
+    shadow.kill()
+    shadow.start()
+    report = cfs.cfsgate("shadow", "status", "--control", shadow.control)
+    assert report.returncode == 1
+    assert "write first" in report.stdout and f"writer {NODE_ID + 1}" in report.stdout
+    assert "secret" not in report.stdout + shadow.log()
+
+
+@pytest.mark.seconds(300)
+@pytest.mark.parametrize("seed", range(20 if cfs.LONG else 2))
+def test_random_faults_on_both_sides(pair, seed):
+    shadow, writer = pair
+    prng = random.Random(seed)
+    saved = []
+
+    def kill_writer():
+        writer.write("a", prng.randbytes(900_000), wait=False)
+        time.sleep(prng.random() / 200)  # picks a moment of the commit
+        writer.kill()
+        writer.reload()
+
+    def replace_database():
+        writer.stop()
+        saved.append(pathlib.Path(writer.path).read_bytes())
+        pathlib.Path(writer.path).write_bytes(prng.choice(saved))
+        writer.reload()
+
+    def kill_shadow():
+        shadow.kill()
+        writer.change_at_random(prng)
+        shadow.spawn()
+
+    def fall_behind():
+        with paused(shadow):
+            for _ in range(prng.randrange(8)):
+                writer.write("a", prng.randbytes(900_000))
+
+    def checkpoint():
+        writer.execute((f"PRAGMA wal_checkpoint({prng.choice(['PASSIVE', 'RESTART', 'TRUNCATE'])})",))
+
+    for _ in range(25):
+        for _ in range(prng.randrange(4)):
+            writer.change_at_random(prng)
+        prng.choice([kill_writer, replace_database, kill_shadow, fall_behind, checkpoint,
+                     lambda: writer.execute(("VACUUM",)), shadow.counts])()
+    check_history(shadow, writer)
+    assert shadow.counts()["differences"] == 0
+
+
+def test_recording_stops_before_the_disk_is_full():
+    with disks.tmpfs(200) as disk, followed_writer(f"{disk}/store") as (shadow, writer):
+        with open(f"{disk}/filler", "wb") as filler:
+            os.posix_fallocate(filler.fileno(), 0, shutil.disk_usage(disk).free - 15 * cfs.MIB)
+        cfs.wait_for(lambda: "low on space" in shadow.client("status", check=False).stdout,
+                     "the status reports the disk", every=0.1)
+        free = shutil.disk_usage(disk).free
+        writer.save("unrecorded", os.urandom(cfs.MIB))
+        assert "not recording" in shadow.client("sync", check=False).stderr
+        assert shutil.disk_usage(disk).free >= free
+        assert shadow.client("cat", "first").stdout == "1"
+        os.unlink(f"{disk}/filler")
+        check_history(shadow, writer)
+        assert shadow.client("status").returncode == 0
+
+
+def test_commands_that_cannot_work_say_why(pair):
+    shadow, writer = pair
+    writer.save("first", b"2")
+    refused = shadow.client("undo", "--yes", "first", check=False)
+    assert refused.returncode == 1 and "pmxcfs is not serving" in refused.stderr
+    assert os.listdir(shadow.mount) == [], "pmxcfs cannot mount on a directory with files"
+    assert "not available in shadow mode" in shadow.client("verify", check=False).stderr
+
+
+def test_a_backup_has_the_latest_change(pair):
+    shadow, writer = pair
+    writer.save("first", b"2")
+    shadow.client("backup", f"{shadow.base}/backup")
+    cfs.cfsgate("recover", f"{shadow.base}/backup", "--state", f"{shadow.base}/recovered", check=True)
+    daemon = cfs.Daemon(state=f"{shadow.base}/recovered")
+    try:
+        assert daemon.start().get("first") == b"2"
+    finally:
+        daemon.remove()
+
+
+def test_the_history_survives_the_switch(pair, make_daemon):
+    shadow, writer = pair
+    writer.save("first", b"2")
+    writer.stop()
+    shadow.counts()
+    adopt = ("shadow", "adopt", "--from", shadow.state, "--state", shadow.source)
+    assert cfs.cfsgate(*adopt).returncode == 1, "the shadow is running"
+    shadow.stop()
+    cfs.cfsgate(*adopt, check=True)
+    assert not os.path.exists(shadow.state)
+    daemon = make_daemon(state=shadow.source, arguments=["--config-db", "keep"]).start()
+    assert daemon.client("status").returncode == 0
+    daemon.client("undo", "--yes", "first")
+    assert cfs.read(daemon.path("first")) == b"1"
+    daemon.stop()
+
+
+def test_counts_of_format_1_are_read(pair):
+    shadow, writer = pair
+    shadow.stop()
+    shutil.copy(f"{cfs.DATA}/formats/shadow-1/shadow.json", shadow.state)
+    shadow.start()
+    writer.write("first", b"2")
+    assert summary(shadow) == {"changes": 4712, "differences": 1, "gaps": 2, "transfers": 3}
+    assert shadow.counts()["since"] == 1798250000

@@ -1,0 +1,205 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Shadow mode beside real pmxcfs nodes."""
+import concurrent.futures
+import contextlib
+import os
+import random
+import shutil
+import signal
+import time
+
+import pytest
+
+import cfs
+import cluster
+import machines
+from harness import prerequisites, proxmox_tools
+from harness.shadows import NodeShadow
+from harness.sqlite_writer import read_rows
+
+pytestmark = [pytest.mark.pmxcfs, pytest.mark.needs(machines.why_not, prerequisites.pmxcfs)]
+
+OPERATIONS = 100_000
+ROUNDS = 10
+PLACES = ("", "d/", "d/e/", "priv/", "priv/lock/", "nodes/n1/qemu-server/", "nodes/n2/lxc/")
+NAMES = ("100.conf", "101.conf", "a", "b", "d", "e")
+
+
+@contextlib.contextmanager
+def pmxcfs_cluster():
+    with cluster.Cluster(3, daemon_command=[os.environ["CFSGATE_PEER"], "-f"], agents=False) as ring:
+        ring.start_daemons()
+        await_writable(ring)
+        yield ring
+
+
+def await_writable(ring):
+    def can_write(node):
+        with contextlib.suppress(OSError):
+            cfs.write(f"{node.tree}/probe", node.name.encode())
+            return all(cfs.read(f"{other.tree}/.members").count(b'"online": 1') == 3
+                       for other in ring.nodes)
+        return False
+    cfs.wait_for(lambda: all(map(can_write, ring.nodes)), "all nodes can write", 90, every=0.2)
+
+
+def act_at_random(tree, seed, count):
+    prng = random.Random(seed)
+
+    def pick():
+        return f"{tree}/{prng.choice(PLACES)}{prng.choice(NAMES)}"
+
+    def write_at(path):
+        with open(path, "r+b", buffering=0) as file:
+            file.seek(prng.randrange(300))
+            file.write(prng.randbytes(20))
+
+    acts = [lambda: cfs.write(pick(), prng.randbytes(prng.choice([0, 30, 9000]))),
+            lambda: cfs.replace(pick(), prng.randbytes(200)),
+            lambda: write_at(pick()),
+            lambda: os.truncate(pick(), prng.randrange(100)),
+            lambda: os.rename(pick(), pick()),
+            lambda: os.unlink(pick()),
+            lambda: os.mkdir(pick()),
+            lambda: os.rmdir(pick()),
+            lambda: os.makedirs(f"{tree}/{prng.choice(PLACES)}", exist_ok=True),
+            lambda: cfs.set_mtime(pick(), prng.choice([0, 1_700_000_000, int(time.time())]))]
+    for _ in range(count):
+        with contextlib.suppress(OSError):  # many are invalid, or meet a node without quorum
+            prng.choice(acts)()
+
+
+def files_of(directory):
+    return {os.path.relpath(os.path.join(parent, name), directory): cfs.read(os.path.join(parent, name))
+            for parent, _, names in os.walk(directory) for name in names if not name.startswith(".")}
+
+
+def check_converged(shadow):
+    shadow.await_recording()
+    shadow.node.exec("rm", "-rf", "/run/checkout", check=True)
+    shadow.client("checkout", "now", "/run/checkout")
+    assert files_of(f"{shadow.node.root}/run/checkout") == files_of(shadow.node.tree)
+
+
+@pytest.mark.seconds(1800)
+def test_random_operations_with_partitions_and_restarts():
+    prng = random.Random(1)
+    with pmxcfs_cluster() as ring, concurrent.futures.ThreadPoolExecutor(3) as pool:
+        shadows = [NodeShadow(node) for node in ring.nodes]
+        for number in range(ROUNDS):
+            victim = prng.choice(ring.nodes)
+            writers = [node for node in ring.nodes if number % 3 == 0 or node is not victim]
+            running = [pool.submit(act_at_random, node.tree, f"{number} {node.name}",
+                                   -(-OPERATIONS // ROUNDS // len(writers))) for node in writers]
+            if number % 3 == 0:
+                ring.partition([], [victim.number])
+            elif number % 3 == 1:
+                victim.kill_daemon()
+            else:
+                victim.stop_daemon()
+            for writer in running:
+                writer.result()
+            if victim.daemon is None:
+                victim.start_daemon()
+            ring.heal()
+            await_writable(ring)
+        for shadow in shadows:
+            counts = shadow.counts()
+            print(shadow.node.name, counts)
+            assert counts["last_differences"] == []
+            assert counts["changes"] > OPERATIONS / 10
+            check_converged(shadow)
+
+
+@pytest.mark.seconds(300)
+def test_100_saves_a_second_leave_no_gap():
+    with pmxcfs_cluster() as ring:
+        shadows = [NodeShadow(node) for node in ring.nodes[:2]]
+        begin = time.monotonic()
+        for number in range(2000):
+            time.sleep(max(0, begin + number / 100 - time.monotonic()))
+            cfs.replace(f"{ring[1].tree}/{number % 50}.cfg", os.urandom(2000))
+        cfs.write(f"{ring[2].tree}/barrier", b"")
+        for shadow in shadows:
+            counts = shadow.counts()
+            assert (counts["gaps"], counts["differences"], counts["transfers"]) == (0, 0, 0), counts
+            assert counts["changes"] >= 6000
+
+
+@pytest.mark.seconds(300)
+def test_undo_restore_and_try_write_through_pmxcfs():
+    with pmxcfs_cluster() as ring:
+        os.makedirs(f"{ring[2].tree}/priv/lock")
+        os.makedirs(f"{ring[2].tree}/firewall")
+        shadow = NodeShadow(ring[1])
+        there = f"{ring[3].tree}/datacenter.cfg"
+
+        def save(path, data):
+            cfs.replace(f"{ring[1].tree}/{path}", data)
+
+        def await_content(path, data):
+            cfs.wait_for(lambda: cfs.read(path) == data, f"{path} has {data}", 30, every=0.1)
+
+        save("datacenter.cfg", b"keyboard: de\n")
+        shadow.client("snapshot", "create", "german")
+        cfs.replace(f"{ring[2].tree}/datacenter.cfg", b"keyboard: fr\n")
+        await_content(f"{ring[1].tree}/datacenter.cfg", b"keyboard: fr\n")
+        assert "+keyboard: fr" in shadow.client("history", "-p", "datacenter.cfg").stdout
+        shadow.client("undo", "--yes", "datacenter.cfg")
+        await_content(there, b"keyboard: de\n")
+        assert "file-datacenter_cfg" in shadow.client("log", "priv/lock").stdout
+        assert os.listdir(f"{ring[1].tree}/priv/lock") == []
+
+        os.unlink(f"{ring[1].tree}/datacenter.cfg")
+        shadow.client("restore", "--yes", "datacenter.cfg@german")
+        assert cfs.read(f"{ring[1].tree}/datacenter.cfg") == b"keyboard: de\n"
+
+        save("firewall/cluster.fw", b"enable: 0\n")
+        shadow.client("try", "--for", "5s", "firewall")
+        save("firewall/cluster.fw", b"enable: 1\n")
+        await_content(f"{ring[1].tree}/firewall/cluster.fw", b"enable: 0\n")
+
+        save("datacenter.cfg", b"keyboard: it\n")
+        ring.partition([2, 3], [1])
+        ring.wait_ring([1], quorate=False)
+        refused = shadow.client("undo", "--yes", "datacenter.cfg", check=False)
+        assert refused.returncode == 1 and "quorum" in refused.stdout
+        assert shadow.counts()["differences"] == 0
+
+
+def stop_shadow(node):
+    NodeShadow(node).process.send(signal.SIGSTOP)
+
+
+def kill_shadow(node):
+    NodeShadow(node).process.end()
+
+
+def fill_shadows_disk(node):
+    node.exec("sh", "-c", "mkdir /run/quota && mount -t tmpfs -o size=100m none /run/quota", check=True)
+    shadow = NodeShadow(node, store="/run/quota/store")
+    node.exec("sh", "-c", "cat /dev/zero >/run/quota/filler")
+    cfs.wait_for(lambda: "not recording" in shadow.client("status", check=False).stdout,
+                 "the shadow has noticed", 30, every=0.2)
+
+
+@pytest.mark.seconds(400)
+@pytest.mark.needs(prerequisites.proxmox_tools)
+@pytest.mark.parametrize("disable", [stop_shadow, kill_shadow, fill_shadows_disk])
+def test_a_disabled_shadow_does_not_affect_pmxcfs(disable, tmp_path):
+    with machines.Machines(2) as hosts:
+        first, second = hosts.nodes
+        for node in hosts.nodes:
+            proxmox_tools.install(node, os.environ["CFSGATE_PEER"])
+            node.exec("pvecm", "updatecerts", check=True, timeout=200)
+            disable(node)
+        first.exec("pvecm", "create", "lab", check=True, timeout=200)
+        cfs.wait_for(lambda: first.exec("touch", "/etc/pve/probe").returncode == 0, "quorum", 60, 0.2)
+        second.exec("pvecm", "add", "n1", "--use_ssh", "1", check=True, timeout=200)
+        for number in range(500):  # several checkpoints
+            cfs.replace(f"{second.tree}/saved", b"%d" % number)
+        cfs.write(f"{first.tree}/barrier", b"")
+
+        first.exec("systemctl", "stop", "pve-cluster", check=True)
+        rows = read_rows(shutil.copy(f"{first.disk()}/config.db", tmp_path))
+        assert [row.data for row in rows.values() if row.name == "saved"] == [b"499"]
