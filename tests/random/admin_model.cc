@@ -55,6 +55,7 @@ void AdminModel::change(const std::string& name, FileValue value, bool interrupt
         if (!alternative.store.contains(name)) set(alternative, Crc32c::of(""));
     };
     if (value) versions_.insert({{name, *value}, {name, Crc32c::of("")}});
+    for (const Alternative& alternative : alternatives_) states_.insert(alternative.store);
     if (interrupted && value) transform(create, true);
     transform([&](Alternative& alternative) { set(alternative, value); }, interrupted);
 }
@@ -92,6 +93,10 @@ void AdminModel::edit_row(const std::string& name, FileValue base, FileValue val
             alternative.owed.emplace(name, *earlier.value);
         }
     });
+    const auto conflict = [&](Alternative& alternative) {
+        if (!alternative.replacement) alternative.edits.at(name).overtaken = true;
+    };
+    if (merged_rows_.contains(name)) transform(conflict, true);
 }
 
 void AdminModel::displace(const std::optional<Files>& rows) {
@@ -126,6 +131,7 @@ void AdminModel::interrupt_update(const std::optional<Files>& rows) {
 
 void AdminModel::record_update() {
     superseded_.clear();
+    merged_rows_.clear();
     std::erase_if(alternatives_, [](const Alternative& one) { return one.needs_stale_record; });
 }
 
@@ -147,6 +153,18 @@ void AdminModel::add_alternatives(const AdminModel& archive, const std::vector<F
     for (const Files& rows : databases) {
         transform([&](Alternative& alternative) { alternative.replacement = rows; }, true);
     }
+}
+
+void AdminModel::add_mixtures(bool is_journal_overwritten) {
+    for (const Files& state : is_journal_overwritten ? states_ : std::set<Files>()) {
+        alternatives_.insert({.store = state, .replacement = {}, .edits = {}, .owed = {}});
+    }
+    const auto merge = [&](Alternative& alternative) {
+        alternative.replacement.reset();
+        alternative.edits = row_edits_;
+        for (auto& edit : alternative.edits) edit.second.revoked = true;
+    };
+    if (!row_edits_.empty()) transform(merge, true);
 }
 
 void AdminModel::choose(const Files& files) {
@@ -228,9 +246,13 @@ std::string AdminModel::finish_start(const Files& served, const IsKept& is_kept)
                 lost = to_text(Files{*missing}) + " is neither served nor kept and reported";
                 continue;
             }
-            std::set<FileVersion> versions = std::move(versions_);
-            *this = {};
-            versions_ = std::move(versions);
+            // A start leaves the first update of config.db to the background.
+            AdminModel next;
+            next.versions_ = std::move(versions_);
+            next.superseded_ = std::move(superseded_);
+            next.states_ = std::move(states_);
+            for (const auto& edit : row_edits_) next.merged_rows_.insert(edit.first);
+            *this = std::move(next);
             transform([&](Alternative& only) { only.store = served; });
             return "";
         }

@@ -64,6 +64,9 @@ public:
     void delete_database(const Files& rows, bool certain);
     /// The directory may also hold `archive`'s store, or a config.db with these rows.
     void add_alternatives(const AdminModel& archive, const std::vector<Files>& databases);
+    /// After an incomplete unpack: the edits in config.db may be merged into any of the stores. An
+    /// overwritten journal has lost its later records, so the store may be at an earlier snapshot.
+    void add_mixtures(bool is_journal_overwritten);
     /// After a refusal, the administrator has asked for exactly this state, or for the store.
     void choose(const Files& files);
     /// The administrator has chosen an incomplete archive, whose journal can end anywhere. The start
@@ -106,6 +109,9 @@ private:
     std::optional<Files> written_;
     std::set<Files> superseded_;      ///< by interrupted updates
     std::set<FileVersion> versions_;  ///< that files have ever had
+    std::set<Files> states_;          ///< that the store has had
+    /// Their edits were merged, but config.db may not have been rewritten since.
+    std::set<std::string> merged_rows_;
     bool foreign_database_ = false;
 };
 

@@ -387,6 +387,7 @@ void AdminRun::unpack(const Act& act) {
     newest_.add_alternatives(model_, {});
     if (whole) model_ = saved.model;
     model_.add_alternatives(saved.model, databases);
+    if (!whole) model_.add_mixtures(has("/journal."));
     refusal_.clear();
     mixed_ = true;
     partial_archive_ = !whole;

@@ -30,11 +30,12 @@ def test_overview_is_grouped_and_short():
 
 
 def test_every_command_is_listed_unless_hidden(commands):
-    groups = ("cluster", "guests", "nfs", "snapshot")
+    groups = ("cluster", "guests", "nfs", "shadow", "snapshot")
     text = output("--help") + "".join(output("help", group) for group in groups)
     unlisted = {command["name"] for command in commands
                 if not re.search(rf"^  (\w+, )*{command['name']}(  |,|$)", text, re.MULTILINE)}
-    assert unlisted == {"get", "snapshot", "cluster addnode", "cluster catch-up", "cluster mtunnel"}
+    assert unlisted == {"get", "snapshot", "cluster addnode", "cluster catch-up", "cluster mtunnel",
+                        "shadow adopt"}
 
 
 def test_summaries_are_short_and_imperative(commands):

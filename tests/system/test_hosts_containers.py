@@ -36,7 +36,7 @@ cat >/etc/systemd/system/systemd-nspawn@web.service.d/app.conf <<'END'
 ExecStart=
 ExecStart=systemd-nspawn --quiet --keep-unit --register=no --settings=override --machine=web \\
     --private-users-ownership=off --resolv-conf=off --timezone=off --link-journal=no \\
-    --bind-ro=/usr --as-pid2 /bin/sh /app
+    --as-pid2 /bin/sh /app
 END
 """
 
@@ -58,7 +58,7 @@ def test_a_container_follows_its_certificate_across_an_upgrade_and_a_reboot(prox
     n1(CREATE_CONTAINER)
     follow(proxmox, "exports.md#mirror-files-for-a-container")
     follow(proxmox, "exports.md#systemd-nspawn")
-    n1(f"""echo 'Bind={SEEN}:/seen' >>/etc/systemd/nspawn/web.nspawn
+    n1(f"""printf '%s\\n' BindReadOnly=/usr Bind={SEEN}:/seen >>/etc/systemd/nspawn/web.nspawn
            systemctl daemon-reload; systemctl enable --now systemd-nspawn@web machines.target""")
     await_container(n1, "Watches established.", 1)
     assert n1(f"cat {SEEN}/map").split() == ["0", "100000", "65536"]
