@@ -2,6 +2,7 @@
 """Shadow mode beside real pmxcfs nodes."""
 import concurrent.futures
 import contextlib
+import errno
 import os
 import random
 import shutil
@@ -20,7 +21,8 @@ from harness.sqlite_writer import read_rows
 pytestmark = [pytest.mark.pmxcfs, pytest.mark.needs(machines.why_not, prerequisites.pmxcfs)]
 
 OPERATIONS = 100_000
-ROUNDS = 10
+OPERATIONS_PER_WRITER = 5000
+HUNG_SECONDS = 8
 PLACES = ("", "d/", "d/e/", "priv/", "priv/lock/", "nodes/n1/qemu-server/", "nodes/n2/lxc/")
 # pmxcfs 9.1.6 corrupts its database if a directory has a guest's name, or if renaming a directory
 # over another fails. It crashes on a file that was extended from 0 bytes by truncate.
@@ -46,7 +48,8 @@ def await_writable(ring):
     cfs.wait_for(lambda: all(map(can_write, ring.nodes)), "all nodes can write", 90, every=0.2)
 
 
-def act_at_random(tree, seed, count):
+def act_at_random(tree, seed, done):
+    """Appends to `done` for each operation."""
     prng = random.Random(seed)
 
     def pick(names=FILES):
@@ -74,14 +77,32 @@ def act_at_random(tree, seed, count):
             lambda: os.makedirs(f"{tree}/{prng.choice(PLACES)}", exist_ok=True),
             lambda: cfs.set_mtime(pick(FILES + DIRECTORIES),
                                   prng.choice([0, 1_700_000_000, int(time.time())]))]
-    for _ in range(count):
-        with contextlib.suppress(OSError):  # many are invalid, or meet a node without quorum
+    for _ in range(OPERATIONS_PER_WRITER):
+        try:
             prng.choice(acts)()
+        except OSError as error:  # many operations are invalid
+            if error.errno in (errno.ENOTCONN, errno.ECONNABORTED):
+                return
+        done.append(None)
+
+
+def await_writers(running, done):
+    """pmxcfs 9.1.6 sometimes never answers a rename. Its node is then restarted."""
+    while True:
+        count = len(done)
+        busy = concurrent.futures.wait(running, HUNG_SECONDS).not_done
+        if not busy:
+            return
+        for writer in busy if len(done) == count else ():
+            running[writer].daemon.end()
+            writer.result()
+            running[writer].kill_daemon()
 
 
 def files_of(directory):
-    return {os.path.relpath(os.path.join(parent, name), directory): cfs.read(os.path.join(parent, name))
-            for parent, _, names in os.walk(directory) for name in names if not name.startswith(".")}
+    paths = [os.path.join(parent, name) for parent, _, names in os.walk(directory) for name in names
+             if not name.startswith(".")]
+    return {os.path.relpath(path, directory): cfs.read(path) for path in paths if not os.path.islink(path)}
 
 
 def check_converged(shadow):
@@ -96,21 +117,23 @@ def test_random_operations_with_partitions_and_restarts():
     prng = random.Random(1)
     with pmxcfs_cluster() as ring, concurrent.futures.ThreadPoolExecutor(3) as pool:
         shadows = [NodeShadow(node) for node in ring.nodes]
-        for number in range(ROUNDS):
+        done, number = [], 0
+        while len(done) < OPERATIONS:
+            number += 1
             victim = prng.choice(ring.nodes)
-            writers = [node for node in ring.nodes if number % 3 == 0 or node is not victim]
-            running = [pool.submit(act_at_random, node.tree, f"{number} {node.name}",
-                                   -(-OPERATIONS // ROUNDS // len(writers))) for node in writers]
+            # pmxcfs 9.1.6 can fail to rejoin if it loses quorum while it writes.
+            running = {pool.submit(act_at_random, node.tree, f"{number} {node.name}", done): node
+                       for node in ring.nodes if node is not victim}
             if number % 3 == 0:
                 ring.partition([], [victim.number])
             elif number % 3 == 1:
                 victim.kill_daemon()
             else:
                 victim.stop_daemon()
-            for writer in running:
-                writer.result()
-            if victim.daemon is None:
-                victim.start_daemon()
+            await_writers(running, done)
+            for node in ring.nodes:
+                if node.daemon is None:
+                    node.start_daemon()
             ring.heal()
             await_writable(ring)
         for shadow in shadows:
@@ -178,7 +201,9 @@ def test_undo_restore_and_try_write_through_pmxcfs():
 
 
 def stop_shadow(node):
-    NodeShadow(node).process.send(signal.SIGSTOP)
+    process = NodeShadow(node).process
+    process.send(signal.SIGSTOP)
+    return process
 
 
 def kill_shadow(node):
@@ -197,12 +222,13 @@ def fill_shadows_disk(node):
 @pytest.mark.needs(prerequisites.proxmox_tools)
 @pytest.mark.parametrize("disable", [stop_shadow, kill_shadow, fill_shadows_disk])
 def test_a_disabled_shadow_does_not_affect_pmxcfs(disable, tmp_path):
-    with machines.Machines(2) as hosts:
+    with machines.Machines(2) as hosts, contextlib.ExitStack() as stack:
         first, second = hosts.nodes
         for node in hosts.nodes:
             proxmox_tools.install(node, os.environ["CFSGATE_PEER"])
             node.exec("pvecm", "updatecerts", check=True, timeout=200)
-            disable(node)
+            if stopped := disable(node):
+                stack.callback(stopped.send, signal.SIGCONT)
         first.exec("pvecm", "create", "lab", check=True, timeout=200)
         cfs.wait_for(lambda: first.exec("touch", "/etc/pve/probe").returncode == 0, "quorum", 60, 0.2)
         second.exec("pvecm", "add", "n1", "--use_ssh", "1", check=True, timeout=200)
