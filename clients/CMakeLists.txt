@@ -139,6 +139,7 @@ add_library(cfsgate_clients STATIC
   commands/import.cc
   commands/log.cc
   commands/ls.cc
+  commands/merge.cc
   commands/metrics.cc
   commands/mirror.cc
   commands/mkdir.cc
@@ -214,6 +215,7 @@ add_library(cfsgate_clients STATIC
   text/cluster.cc
   text/cluster_problems.cc
   text/diff.cc
+  text/divergence.cc
   text/history_status.cc
   text/json_fields.cc
   text/listing.cc

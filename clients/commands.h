@@ -48,6 +48,7 @@ extern const Command kImportCommand;
 extern const Command kExportCommand;
 extern const Command kAbortCommand;
 extern const Command kChooseCommand;
+extern const Command kMergeCommand;
 extern const Command kAcknowledgeCommand;
 extern const Command kShadowEnableCommand;
 extern const Command kShadowStatusCommand;

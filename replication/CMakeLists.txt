@@ -1,6 +1,10 @@
 # The protocol. Links nothing but model: no corosync, no threads, no store.
 add_library(cfsgate_replication_core STATIC
+  core/claim.cc
+  core/epoch_protocol.cc
+  core/epoch_steps.cc
   core/group_machine.cc
+  core/lineage.cc
   core/message.cc
   core/operation_codec.cc
   core/packing.cc
@@ -35,11 +39,19 @@ add_library(cfsgate_replication STATIC
   apply/tree_applier.cc
   cluster_sequencer.cc
   cluster_status.cc
+  lineage/checked_file.cc
+  lineage/fork_file.cc
+  lineage/fork_finder.cc
+  lineage/lineage_file.cc
+  lineage/lineage_keeper.cc
+  lineage/three_way.cc
   local_sequencer.cc
   node/absences.cc
   node/change_queue.cc
   node/cluster_node.cc
   node/group_link.cc
+  node/majority_answers.cc
+  node/majority_gate.cc
   node/quorum.cc
   node/rotation_gate.cc
   node/values_group.cc)

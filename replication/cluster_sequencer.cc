@@ -15,6 +15,7 @@
 #include "replication/corosync/cpg_group.h"
 #include "replication/corosync/node_list.h"
 #include "replication/corosync/quorum_source.h"
+#include "replication/lineage/lineage_keeper.h"
 #include "replication/node/cluster_node.h"
 #include "store/base/check.h"
 #include "store/base/contain.h"
@@ -41,6 +42,13 @@ Votes to_votes(const VoteFacts& facts) {
             facts.device,   facts.device_flags, facts.shrinks};
 }
 
+LineageOptions lineage_options(const store::StoreOptions& store, const ClusterOptions& options) {
+    return {.directory = store.directory,
+            .is_durable = store.durability == store::Durability::Durable,
+            .wants_reports = options.ack == Ack::Auto || options.ack == Ack::Majority,
+            .clock = options.clock};
+}
+
 /// Whether `.members` would read otherwise.
 bool shows_other_members(const ClusterStatus& a, const ClusterStatus& b) {
     const auto same = [](const NodeStatus& x, const NodeStatus& y) {
@@ -53,14 +61,14 @@ bool shows_other_members(const ClusterStatus& a, const ClusterStatus& b) {
 /// The thread "cluster" runs the node and owns corosync's handles. Others reach it by the mailbox.
 class Cluster final : public ClusterSequencer, private NodePorts {
 public:
-    Cluster(store::Store& store, const ClusterOptions& options, std::shared_ptr<Mailbox> mailbox,
-            const Logger& log)
+    Cluster(store::Store& store, const store::StoreOptions& store_options,
+            const ClusterOptions& options, std::shared_ptr<Mailbox> mailbox, const Logger& log)
         : values_(*options.values),
-          clock_(options.clock),
           log_(log),
           mailbox_(std::move(mailbox)),
-          node_(store, options, *this, log),
-          applier_(store, listener(), applier_callbacks(), options.apply_bytes_max, log),
+          node_(store, options, *this, log, Conduct::Ranked),
+          lineage_(store, lineage_options(store_options, options), log),
+          applier_(store, listener(), applier_callbacks(), options.apply_bytes_max, lineage_, log),
           published_(node_.describe()) {}
 
     ~Cluster() override { stop(); }
@@ -87,6 +95,11 @@ public:
         node_.submit(std::move(submission), std::move(done));
     }
     void sync(Sequence upto, SyncCompletion done) override {
+        sync_file(upto, upto, false, std::move(done));
+    }
+    void sync_file(Sequence own, Sequence upto, bool is_runtime_state,
+                   SyncCompletion done) override {
+        if (!is_runtime_state) done = node_.majority().keep_back(own, upto, std::move(done));
         applier_.sync(upto, node_.past_rotation(upto, std::move(done)));
     }
     void catch_up(SyncCompletion done) override { node_.catch_up(std::move(done)); }
@@ -111,6 +124,10 @@ public:
         node_.order_purge(path, std::move(done));
     }
     void observe_purges(PurgeObserver observer) override { purge_observer_ = std::move(observer); }
+    void give_up_state() override {
+        lineage_.give_up_state();
+        post([this] { node_.configuration().reset_backoff(); });
+    }
 
 private:
     // NodePorts
@@ -144,7 +161,7 @@ private:
     };
     void run();
     void turn();
-    Ready wait() const;
+    Ready wait();
     void take_letters();
     void tick();
     void connect_quorum();
@@ -154,7 +171,6 @@ private:
     void publish() CFSGATE_EXCLUDES(mutex_);
 
     Values& values_;
-    const WallClock clock_;
     Logger log_;
     std::shared_ptr<Mailbox> mailbox_;
     /// Others change the tree at any time, so also while the observer is set or taken away.
@@ -177,12 +193,13 @@ private:
     bool more_values_ = false;
     SteadyTime published_at_{};
     bool unpublished_ = false;
+    bool could_send_ = false;
 
+    LineageKeeper lineage_;
     ApplierThread applier_;  // its threads end before what they call
 
     mutable Mutex mutex_;
     ClusterStatus published_ CFSGATE_GUARDED_BY(mutex_);
-    std::optional<LostTree> lost_tree_ CFSGATE_GUARDED_BY(mutex_);
     std::optional<SteadyTime> oldest_ CFSGATE_GUARDED_BY(mutex_);
     std::thread thread_;
 };
@@ -195,10 +212,6 @@ TreeApplier::Listener Cluster::listener() {
             [this](Unlock unlock) { node_.send_raw(Operation(std::move(unlock))); },
             [this](std::string_view path, NodeId from) {
                 if (purge_observer_) purge_observer_(path, from);
-            },
-            [this](const store::TakeoverReport& report, NodeId winner) {
-                const MutexLock lock(mutex_);
-                lost_tree_ = {clock_(), winner, report.lost_total, report.snapshot.value_or("")};
             }};
 }
 
@@ -219,6 +232,9 @@ void Cluster::stop() {
         thread_.join();
     }
     applier_.stop();
+    if (const Status closed = lineage_.close(); !closed) {
+        log_->warn("cannot close the lineage: {}", closed.error().detail);
+    }
     // The end of one append is the beginning of the next one.
     while (true) {
         const auto letters = mailbox_->take();
@@ -249,7 +265,6 @@ ClusterStatus Cluster::cluster_status() const {
     ClusterStatus status = published_;
     status.apply_waiting = applier.waiting;
     status.apply_lag_ms = applier.oldest_ms;
-    status.lost_tree = lost_tree_;
     return status;
 }
 
@@ -305,7 +320,7 @@ void Cluster::take_letters() {
     if (!well) node_.begin_anew("an internal error");
 }
 
-Cluster::Ready Cluster::wait() const {
+Cluster::Ready Cluster::wait() {
     std::array<pollfd, 5> entries{{{mailbox_->descriptor(), POLLIN, 0},
                                    {quorum_ ? quorum_->descriptor() : -1, POLLIN, 0},
                                    {node_list_ ? node_list_->descriptor() : -1, POLLIN, 0},
@@ -319,6 +334,9 @@ Cluster::Ready Cluster::wait() const {
     if (unpublished_) {
         patience =
             std::min(patience, std::chrono::ceil<milliseconds>(published_at_ + kPublishEvery - at));
+    }
+    if (const auto due = node_.majority().gate().next_due()) {
+        patience = std::min(patience, std::chrono::ceil<milliseconds>(*due - at));
     }
     if (more_configuration_ || more_values_) patience = milliseconds(0);
     const auto timeout = std::clamp<milliseconds::rep>(patience.count(), 0, 1000);
@@ -395,7 +413,10 @@ void Cluster::publish() {
         node_.describe_counts(published_);
     }
     const SteadyTime at = now();
-    unpublished_ = at - published_at_ < kPublishEvery;
+    // Whoever has just written or synced must not see the status of before the state sync.
+    const bool can_send = node_.configuration().can_send();
+    unpublished_ =
+        std::exchange(could_send_, can_send) == can_send && at - published_at_ < kPublishEvery;
     if (unpublished_) return;
     published_at_ = at;
     ClusterStatus status = node_.describe();
@@ -408,10 +429,11 @@ void Cluster::publish() {
 }  // namespace
 
 std::unique_ptr<ClusterSequencer> make_cluster_sequencer(store::Store& store,
+                                                         const store::StoreOptions& store_options,
                                                          ClusterOptions options, Logger log) {
     auto mailbox = Mailbox::make();
     CFSGATE_CHECK(mailbox.has_value());  // no descriptor is left at the start of the daemon
-    return std::make_unique<Cluster>(store, options, std::move(*mailbox), log);
+    return std::make_unique<Cluster>(store, store_options, options, std::move(*mailbox), log);
 }
 
 }  // namespace cfsgate::replication

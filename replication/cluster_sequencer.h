@@ -35,6 +35,8 @@ public:
     virtual void order_purge(std::string_view path, OrderCompletion done) = 0;
     /// Set once, before start().
     virtual void observe_purges(PurgeObserver observer) = 0;
+    /// Lets the group's state replace this node's, although it has another cluster ID.
+    virtual void give_up_state() = 0;
     /// Begins to look for corosync, and goes on until stop().
     virtual void start() = 0;
     /// Leaves the cluster and answers all callers; nothing is called back any more when it returns.
@@ -42,8 +44,9 @@ public:
     virtual void stop() = 0;
 };
 
-/// Borrows the store.
+/// Borrows the store, which was opened with `store_options`.
 std::unique_ptr<ClusterSequencer> make_cluster_sequencer(store::Store& store,
+                                                         const store::StoreOptions& store_options,
                                                          ClusterOptions options, Logger log);
 
 }  // namespace cfsgate::replication

@@ -34,6 +34,34 @@ constexpr std::string_view identifier(GroupState state) {
     return {};
 }
 
+/// Why configuration changes are not acknowledged by a majority.
+enum class AckLimit : std::uint8_t {
+    Unknown,  ///< only in a decoded status: missing, or added by a later version
+    None,
+    Configured,       ///< ack is delivery or rotation
+    OlderMembers,     ///< pmxcfs, or cfsgate without epochs
+    TooFewDaemons,    ///< corosync has a majority, but the group does not
+    NewStores,        ///< the majority depends on stores that were emptied or restored
+    RelaxedMember,    ///< a member does not flush
+    StalledMembers,   ///< a majority is in the group, but does not report flushes
+    MinorityOfNodes,  ///< quorum is forced, or depends on a QDevice or on two_node
+};
+
+constexpr std::string_view identifier(AckLimit limit) {
+    switch (limit) {
+        case AckLimit::Unknown: return "unknown";
+        case AckLimit::None: return "none";
+        case AckLimit::Configured: return "configured";
+        case AckLimit::OlderMembers: return "older_members";
+        case AckLimit::TooFewDaemons: return "too_few_daemons";
+        case AckLimit::NewStores: return "new_stores";
+        case AckLimit::RelaxedMember: return "relaxed_member";
+        case AckLimit::StalledMembers: return "stalled_members";
+        case AckLimit::MinorityOfNodes: return "minority_of_nodes";
+    }
+    return {};
+}
+
 /// The votequorum flags of a registered QDevice, as seen by one node.
 struct QDeviceFlags {
     bool alive = false;        ///< corosync-qdevice polls corosync in time

@@ -39,14 +39,6 @@ struct Verification {
     std::uint32_t at = 0;  ///< seconds since 1970
 };
 
-/// The tree of this node that another one's has replaced, though both had changed since they were the same.
-struct LostTree {
-    std::uint32_t at = 0;  ///< seconds since 1970
-    NodeId winner;
-    std::uint64_t entries = 0;  ///< that the new tree does not have as they were
-    std::string snapshot;       ///< the file that keeps it; empty: it could not be kept
-};
-
 /// One group, as this node sees it.
 struct GroupStatus {
     GroupState state = GroupState::Disconnected;
@@ -79,11 +71,13 @@ struct ClusterStatus {
     GroupStatus values;
     std::optional<NodeId> last_leader;
     std::optional<Verification> last_verification;
-    std::uint64_t in_flight = 0;             ///< own changes that are sent and not delivered
-    std::uint64_t held = 0;                  ///< own changes that wait to be sent
-    std::uint64_t apply_waiting = 0;         ///< ordered, and not applied here yet
-    std::uint64_t apply_lag_ms = 0;          ///< age of the oldest of those
-    std::optional<LostTree> lost_tree = {};  ///< the last one since the start
+    std::uint64_t in_flight = 0;      ///< own changes that are sent and not delivered
+    std::uint64_t held = 0;           ///< own changes that wait to be sent
+    std::uint64_t apply_waiting = 0;  ///< ordered, and not applied here yet
+    std::uint64_t apply_lag_ms = 0;   ///< age of the oldest of those
+    AckLimit ack_limit = AckLimit::Unknown;
+    bool requires_majority = false;  ///< configuration changes are refused without one
+    bool is_foreign = false;  ///< stays out of the group, because its state has another cluster ID
 };
 
 /// By corosync.conf; 0: the list of nodes is not known yet.

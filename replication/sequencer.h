@@ -103,6 +103,12 @@ public:
     virtual void submit(Submission submission, Completion done) = 0;
     /// Answers when every record up to `upto` is durable.
     virtual void sync(Sequence upto, SyncCompletion done) = 0;
+    /// The same for a caller whose last write to a file has the record `own`. Runtime state does not
+    /// wait for other nodes' disks.
+    virtual void sync_file(Sequence /*own*/, Sequence upto, bool /*is_runtime_state*/,
+                           SyncCompletion done) {
+        sync(upto, std::move(done));
+    }
     /// Answers when this node has applied everything that was ordered before the call, on any node.
     /// Errors: NoAccess without quorum, Busy, TimedOut. Local mode: at once.
     virtual void catch_up(SyncCompletion done) { std::move(done)({}); }

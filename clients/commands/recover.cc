@@ -27,6 +27,8 @@ constexpr Option kReplace{.name = "replace",
 constexpr Option kNewNodeName{.name = "node-name",
                               .value = "NAME",
                               .help = "rename the directory of the backed-up node to nodes/NAME"};
+constexpr Option kAuthoritative{
+    .name = "authoritative", .help = "make this state replace those of all other cfsgate members"};
 
 /// Notes for the administrator; one a line.
 std::vector<std::string> advice(const Arguments& arguments, const store::BackupHeader& header,
@@ -49,7 +51,11 @@ std::vector<std::string> advice(const Arguments& arguments, const store::BackupH
         lines.push_back("these files still refer to " + done.moved_from + ": " +
                         joined(done.still_old));
     }
-    if (!done.cluster.empty()) {
+    if (arguments.has(kAuthoritative)) {
+        lines.emplace_back(
+            "this state replaces those of the other members when the daemon joins them; "
+            "they keep their changes for cfsgate merge");
+    } else if (!done.cluster.empty()) {
         lines.push_back(
             "the backup is from cluster " + done.cluster +
             ": the daemon needs corosync, or 'local = yes' at the top of its configuration file. "
@@ -138,6 +144,7 @@ int run_recover(const Arguments& arguments) {
     options.directory = arguments.state;
     options.node_name = arguments.text(kNewNodeName);
     options.time = static_cast<std::uint32_t>(std::time(nullptr));
+    if (arguments.has(kAuthoritative)) options.files.emplace_back(store::kAuthoritativeMarker, "");
     // Before anything moves: what is refused changes nothing.
     if (const auto possible = store::can_recover(options, *backup); !possible) {
         return report({kFailed, possible.error().detail});
@@ -158,10 +165,11 @@ const Command kRecoverCommand{
     .summary = "Create a store from a backup",
     .description =
         "The daemon must be stopped. Refuses to replace an existing store or config.db without "
-        "--replace. If other members of the cluster are still running, rejoin the cluster instead.",
+        "--replace. If other members of the cluster are still running, rejoin the cluster instead, "
+        "or roll all of them back with --authoritative.",
     .examples = {"cfsgate recover /root/pve.backup",
                  "cfsgate recover --replace --key /root/backup.key /mnt/backup/n1.cfsgate"},
-    .options = {kBackupKey, kReplace, kNewNodeName},
+    .options = {kBackupKey, kReplace, kNewNodeName, kAuthoritative},
     .run = run_recover,
 };
 

@@ -49,30 +49,6 @@ std::string planned_detail(const nlohmann::json& operation) {
     return "= " + time_text(static_cast<std::time_t>(std::strtoul(detail.c_str(), nullptr, 10)));
 }
 
-/// One line for each guest that needs attention.
-std::vector<std::string> guest_lines(const nlohmann::json& answer) {
-    std::vector<std::string> lines;
-    for (const nlohmann::json& guest : list_field(answer, {"guests"})) {
-        const std::string change = text_field(guest, {"change"});
-        if (change == "settings") continue;
-        std::vector<std::string> states;
-        for (const auto& state : list_field(guest, {"in_use"}))
-            states.push_back(text_field(state, {}));
-        const std::string name = "guest " + text_field(guest, {"vmid"}) + " on " +
-                                 text_field(guest, {"node"}) +
-                                 (states.empty() ? "" : " (" + joined(states) + ")");
-        if (change == "deleted") {
-            lines.push_back(name + ": configuration deleted; its disks stay on the storage");
-        } else if (change == "recreated") {
-            lines.push_back(name + ": configuration recreated; check that its disks still exist");
-        } else {
-            lines.push_back(name + ": its " + change +
-                            " differ in the restored configuration; the storage is not changed");
-        }
-    }
-    return lines;
-}
-
 std::string restored_state(const nlohmann::json& answer, const requests::Restore& request) {
     if (request.file) return "the directory";
     const auto time =
@@ -135,6 +111,37 @@ int print_restore_answer(const Arguments& arguments, const nlohmann::json& answe
 
 }  // namespace
 
+std::vector<std::string> guest_lines(const nlohmann::json& answer) {
+    std::vector<std::string> lines;
+    for (const nlohmann::json& guest : list_field(answer, {"guests"})) {
+        const std::string change = text_field(guest, {"change"});
+        if (change == "settings") continue;
+        std::vector<std::string> states;
+        for (const auto& state : list_field(guest, {"in_use"}))
+            states.push_back(text_field(state, {}));
+        const std::string name = "guest " + text_field(guest, {"vmid"}) + " on " +
+                                 text_field(guest, {"node"}) +
+                                 (states.empty() ? "" : " (" + joined(states) + ")");
+        if (change == "deleted") {
+            lines.push_back(name + ": configuration deleted; its disks stay on the storage");
+        } else if (change == "recreated") {
+            lines.push_back(name + ": configuration recreated; check that its disks still exist");
+        } else {
+            lines.push_back(name + ": its " + change +
+                            " differ in the restored configuration; the storage is not changed");
+        }
+    }
+    return lines;
+}
+
+void report_locks_not_taken(const Arguments& arguments, const std::vector<std::string>& lines,
+                            nlohmann::json& answer) {
+    answer["locks_not_taken"] = lines;
+    for (const std::string& line : lines) {
+        if (!arguments.json) std::fprintf(stderr, "warning: %s\n", printable(line).c_str());
+    }
+}
+
 int run_restore_request(const Arguments& arguments, requests::Restore request,
                         const std::string& operand) {
     request.force = arguments.has(kForceRestore);
@@ -157,10 +164,7 @@ int run_restore_request(const Arguments& arguments, requests::Restore request,
     request.edit = number_field(*plan.response, {"position", "edit"});
     Answer answer = ask_with_progress(arguments, request);
     if (!answer.response) return report(answer.error);
-    (*answer.response)["locks_not_taken"] = locks.not_taken();
-    for (const std::string& line : locks.not_taken()) {
-        if (!arguments.json) std::fprintf(stderr, "warning: %s\n", printable(line).c_str());
-    }
+    report_locks_not_taken(arguments, locks.not_taken(), *answer.response);
     return print_restore_answer(arguments, *answer.response, request);
 }
 

@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "clients/text/cluster.h"
+#include "clients/text/divergence.h"
 #include "clients/text/history_status.h"
 #include "clients/text/listing.h"
 #include "clients/text/output.h"
@@ -161,7 +162,7 @@ void add_forced_quorum(const responses::Cluster& cluster, std::vector<Trouble>& 
 
 /// Nothing is lost, and somebody has to choose.
 void add_lost_tree(const responses::Cluster& cluster, std::vector<Trouble>& found) {
-    if (!cluster.lost_tree) return;
+    if (!cluster.lost_tree || !cluster.forks.empty()) return;
     const responses::LostTree& lost = *cluster.lost_tree;
     const std::string& snapshot = lost.snapshot;
     found.push_back({"Split-brain: this node diverged from the cluster. At " + time_text(lost.at) +
@@ -179,7 +180,7 @@ void add_cluster_trouble(const responses::Cluster& cluster, std::vector<Trouble>
     add_forced_quorum(cluster, found);
     add_lost_tree(cluster, found);
     add_offline_nodes(cluster, found);
-    if (!cluster.is_in_sync()) {
+    if (!cluster.is_in_sync() && !cluster.is_foreign) {
         const responses::Group& group = cluster.configuration;
         found.push_back(
             {"This node is not in sync with the cluster: " + group_state_text(group.state) +
@@ -235,6 +236,8 @@ std::vector<TableRow> cluster_rows(const responses::Cluster& cluster) {
         rows.push_back({"  " + node.name + (node.id == cluster.node_id ? " (this node)" : ""),
                         node.online ? "online" : "OFFLINE"});
     }
+    if (const std::string fact = acknowledgement_fact(cluster); !fact.empty())
+        rows.push_back({"Saves", fact});
     return rows;
 }
 
@@ -266,8 +269,8 @@ std::vector<Trouble> find_trouble(const responses::Status& status) {
     // A removed node has no quorum and misses the others, but must not be told to force quorum.
     const std::vector<Trouble> removed = membership_troubles(status);
     if (status.cluster && removed.empty()) add_cluster_trouble(*status.cluster, found);
-    for (const auto& more :
-         {removed, reload_troubles(status), qdevice_troubles(status), link_troubles(status)}) {
+    for (const auto& more : {removed, divergence_troubles(status), reload_troubles(status),
+                             qdevice_troubles(status), link_troubles(status)}) {
         found.insert(found.end(), more.begin(), more.end());
     }
     add_door_trouble(status, found);

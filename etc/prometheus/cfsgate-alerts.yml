@@ -76,6 +76,13 @@ groups:
           summary: "{{ $labels.instance }} detected a checksum mismatch between nodes"
           action: "The node resyncs automatically and saves its previous state; see cfsgate snapshot list"
 
+      - alert: CfsgateUnmergedChanges
+        expr: cfsgate_unmerged_forks > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} reports changes that a split-brain has displaced"
+          action: "Run cfsgate merge on the node that cfsgate status names"
+
       - alert: CfsgateStoreFailed
         expr: cfsgate_store_failed == 1 or cfsgate_store_trouble == 1
         for: 30s

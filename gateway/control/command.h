@@ -34,6 +34,7 @@ class FileSystem;
 namespace cfsgate::gateway::daemon {
 
 class ForcedQuorum;
+class ForkNotices;
 class NfsService;
 class PurgeWorker;
 class TreeAccess;
@@ -78,6 +79,7 @@ struct ControlContext {
     const replication::Values& values;
     replication::ClusterSequencer* cluster;  ///< none in local mode
     ForcedQuorum* forced_quorum;             ///< the same
+    ForkNotices* forks;                      ///< the same
     /// Empty outside shadow mode. Errors: why the shadow is not recording.
     std::function<Status()> catch_up_shadow = {};
     Trial* trial = nullptr;  ///< set before the first request

@@ -36,6 +36,7 @@ extern const ControlCommand kWatch;
 extern const ControlCommand kShow;
 extern const ControlCommand kDiff;
 extern const ControlCommand kRestore;
+extern const ControlCommand kMerge;
 extern const ControlCommand kHistory;
 extern const ControlCommand kCheckout;
 extern const ControlCommand kTry;
@@ -68,6 +69,7 @@ const std::array kCommands{
     &kExport,       &kHistory,
     &kCheckout,     &kTry,
     &kConfirm,      &kFetch,
+    &kMerge,
 };
 
 }  // namespace
@@ -90,6 +92,7 @@ ControlCommands::ControlCommands(store::Store& store, FileSystem& files,
                .values = values,
                .cluster = cluster,
                .forced_quorum = parts.forced_quorum,
+               .forks = parts.forks,
                .catch_up_shadow = std::move(parts.catch_up_shadow)},
       trial_(std::make_unique<Trial>(context_, std::move(log))) {
     context_.trial = trial_.get();

@@ -17,6 +17,7 @@ namespace cfsgate::gateway::daemon {
 struct OptionalParts {
     const NfsService* nfs = nullptr;
     ForcedQuorum* forced_quorum = nullptr;
+    ForkNotices* forks = nullptr;
     std::function<Status()> catch_up_shadow = {};
 };
 

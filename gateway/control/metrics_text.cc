@@ -220,6 +220,11 @@ void add_replication(const responses::Cluster& cluster, MetricsWriter& out) {
     }
     out.gauge("cfsgate_group_synced", "Whether this node is in sync with the cluster.",
               cluster.is_in_sync());
+    out.gauge("cfsgate_unmerged_forks", "Sets of changes in the cluster that await cfsgate merge.",
+              cluster.forks.size());
+    out.gauge("cfsgate_majority_durable",
+              "Whether configuration changes are acknowledged by a majority.",
+              cluster.ack_limit == replication::AckLimit::None);
     out.counter("cfsgate_group_leaves_total", "Number of times this node has left the CPG group.",
                 cluster.configuration.leaves);
     out.gauge("cfsgate_changes_in_flight", "Changes sent by this node and not yet delivered.",

@@ -302,6 +302,32 @@ struct Restore {
         field("edit", self.edit);
     }
 };
+struct Merge {
+    static constexpr const char* kCommand = "merge";
+    std::optional<std::string> fork = {};  ///< its ID; by default the oldest
+    bool dry_run = false;
+    bool discard = false;
+    bool rejoin = false;  ///< give up a state with another cluster ID
+    bool credentials = false;
+    bool force = false;
+    std::vector<std::string> take = {};
+    std::vector<std::string> keep = {};
+    std::vector<std::string> guests = {};  ///< with `reviewed`, as for Restore
+    bool reviewed = false;
+
+    static void fields(auto& self, auto&& field) {
+        field("fork", self.fork);
+        field("dry_run", self.dry_run);
+        field("discard", self.discard);
+        field("rejoin", self.rejoin);
+        field("credentials", self.credentials);
+        field("force", self.force);
+        field("take", self.take);
+        field("keep", self.keep);
+        field("guests", self.guests);
+        field("reviewed", self.reviewed);
+    }
+};
 struct SnapshotCreate {
     static constexpr const char* kCommand = "snapshot-create";
     std::optional<std::string> name = {};

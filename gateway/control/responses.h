@@ -66,6 +66,7 @@ struct Status {
     std::uint64_t internal_errors = 0;
     Tree tree;
     std::uint64_t own_guests = 0;
+    bool has_corosync_conf = false;  ///< in the tree, so the node belongs to a cluster
     std::vector<UnownedGuests> unowned_guests;
     Store store;
     std::optional<ConfigDb> config_db;
@@ -116,6 +117,7 @@ struct Status {
         field("internal_errors", self.internal_errors);
         field("tree", self.tree);
         field("own_guests", self.own_guests);
+        field("has_corosync_conf", self.has_corosync_conf);
         field("unowned_guests", self.unowned_guests);
         field("store", self.store);
         field("config_db", self.config_db);

@@ -132,6 +132,23 @@ struct LostTree {
     }
 };
 
+/// Changes that a state sync has displaced, until they are merged or discarded.
+struct Fork {
+    std::string id;
+    std::uint32_t node = 0;  ///< that keeps them
+    std::int64_t at = 0;
+    std::uint32_t winner = 0;
+    std::uint64_t paths = 0;
+
+    static void fields(auto& self, auto&& field) {
+        field("id", self.id);
+        field("node", self.node);
+        field("at", self.at);
+        field("winner", self.winner);
+        field("paths", self.paths);
+    }
+};
+
 /// The last period in which this node forced quorum.
 struct ForcedQuorum {
     std::int64_t since = 0;
@@ -191,6 +208,10 @@ struct Cluster {
     std::uint64_t apply_lag_ms = 0;
     std::optional<LostTree> lost_tree;
     std::optional<ForcedQuorum> forced_quorum;
+    std::vector<Fork> forks;
+    replication::AckLimit ack_limit = replication::AckLimit::Unknown;
+    bool requires_majority = false;
+    bool is_foreign = false;  ///< stays out of the group, because its state has another cluster ID
 
     bool is_in_sync() const { return configuration.state == GroupState::InSync; }
     /// Empty if no QDevice is registered.
@@ -241,6 +262,10 @@ struct Cluster {
         field("apply_lag_ms", self.apply_lag_ms);
         field("lost_tree", self.lost_tree);
         field("forced_quorum", self.forced_quorum);
+        field("forks", self.forks);
+        field("ack_limit", self.ack_limit);
+        field("requires_majority", self.requires_majority);
+        field("is_foreign", self.is_foreign);
     }
 };
 

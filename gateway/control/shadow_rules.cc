@@ -13,7 +13,7 @@ Status prepare_shadow_request(const ControlContext& context, std::string_view co
         return std::find(commands.begin(), commands.end(), command) != commands.end();
     };
     if (is_one_of({r::Verify::kCommand, r::Values::kCommand, r::ClusterLog::kCommand,
-                   r::ForceQuorum::kCommand, r::NfsClients::kCommand})) {
+                   r::ForceQuorum::kCommand, r::NfsClients::kCommand, r::Merge::kCommand})) {
         return fail(Errno::NotSupported, std::string(command) +
                                              " is not available in shadow mode: cfsgate only "
                                              "follows pmxcfs's database on this host");

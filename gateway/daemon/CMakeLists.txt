@@ -14,6 +14,7 @@ add_library(cfsgate_daemon STATIC
   control/commands/history_purge.cc
   control/commands/log.cc
   control/commands/ls.cc
+  control/commands/merge.cc
   control/commands/metrics.cc
   control/commands/mkdir.cc
   control/commands/mv.cc
@@ -41,6 +42,7 @@ add_library(cfsgate_daemon STATIC
   control/records.cc
   control/restore/file_locks.cc
   control/restore/guest_changes.cc
+  control/restore/merge_plan.cc
   control/restore/restorer.cc
   control/restore/trial.cc
   control/restore/trial_file.cc
@@ -95,6 +97,7 @@ add_library(cfsgate_daemon STATIC
   membership/cluster_report.cc
   membership/corosync_conf.cc
   membership/forced_quorum.cc
+  membership/fork_notices.cc
   membership/invite_listener.cc
   membership/link_watch.cc
   membership/membership.cc

@@ -219,7 +219,7 @@ Status Daemon::start_components(Database& database) {
     if (core_->cluster() != nullptr) {
         phase_ = "connecting to the cluster";
         membership_ = &components_.add<Membership>(
-            database.store(), *core_->cluster(),
+            database.store(), *core_->cluster(), core_->values(),
             MembershipOptions{.node_name = node_.name,
                               .address = *node_.address,
                               .state_directory = options_.state_directory,
@@ -245,8 +245,10 @@ Status Daemon::start_interfaces() {
 
     phase_ = "starting the control socket";
     auto& control = components_.add<ControlComponent>(components_, *core_, options_, node_);
-    CFSGATE_TRY(control.start(
-        {&nfs, membership_ != nullptr ? membership_->forced_quorum() : nullptr}, logging_));
+    CFSGATE_TRY(
+        control.start({&nfs, membership_ != nullptr ? membership_->forced_quorum() : nullptr,
+                       membership_ != nullptr ? membership_->forks() : nullptr},
+                      logging_));
     // cfsgate-invite and the commands that it runs use only the default control socket.
     if (membership_ != nullptr && options_.control == default_paths::kControl) {
         components_.on_stop("the join listener", [this] { membership_->stop_join_listener(); });

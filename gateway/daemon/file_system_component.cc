@@ -11,6 +11,7 @@
 #include "gateway/daemon/start_time.h"
 #include "gateway/file_system/lock_table.h"
 #include "gateway/membership/cluster_id_maker.h"
+#include "replication/lineage/lineage_keeper.h"
 #include "store/base/bytes.h"
 #include "store/base/clock.h"
 #include "store/model/corosync_conf.h"
@@ -118,6 +119,8 @@ Status FileSystemComponent::create_sequencer() {
         if (!is_configured) {
             const Status provided = provide_cluster_id(store(), node_.start_time);
             if (!provided) log_->warn("cluster-id: {}", provided.error().detail);
+        } else {
+            replication::note_local_changes(store(), options_.state_directory, log_);
         }
         store().recover_by_itself();
         sequencer_ = replication::make_local_sequencer(store(), system_wall_clock());
@@ -132,8 +135,8 @@ Status FileSystemComponent::create_sequencer() {
     options.values = values_.get();
     options.deadline = options_.deadline;
     options.ack = options_.ack;
-    auto cluster =
-        replication::make_cluster_sequencer(store(), std::move(options), logging_.part("cluster"));
+    auto cluster = replication::make_cluster_sequencer(
+        store(), startup_options(options_).store, std::move(options), logging_.part("cluster"));
     cluster->observe_purges(
         [this](std::string_view path, NodeId from) { purges_->order(path, from); });
     cluster_ = cluster.get();

@@ -78,11 +78,12 @@ po::options_description settings() {
         "durability", word("durable|relaxed", "durable"),
         "durable: flush before close or fsync returns; relaxed: flush in the background, so a "
         "power failure can lose recent writes")(
-        "ack", word("delivery|rotation", "delivery"),
-        "delivery: acknowledge a change once corosync has ordered it and this node has stored it; "
-        "rotation: also wait until the other nodes have received it")(
-        "chmod", word("strict|lenient", "strict"),
-        "strict: reject a chmod or chown that requests other values; lenient: ignore it")(
+        "ack", word("MODE", "auto"),
+        "when a cluster acknowledges a change. majority: once a majority has flushed it, and never "
+        "without one; auto: the same where possible, else as delivery; delivery: once corosync has "
+        "ordered it and this node has stored it; rotation: once the other nodes have also received "
+        "it")("chmod", word("strict|lenient", "strict"),
+              "strict: reject a chmod or chown that requests other values; lenient: ignore it")(
         "history-days", number("DAYS", defaults.history_days),
         "maximum age of history, 1 to 36500")("history-mib", number("MIB", defaults.history_mib),
                                               "maximum size of history in MiB, 1 to 1048576")(
@@ -209,6 +210,15 @@ bool is_second(const po::variables_map& values, const char* key, const std::stri
     return text == second;
 }
 
+replication::Ack ack_mode(const std::string& text) {
+    if (text == "auto") return replication::Ack::Auto;
+    if (text == "majority") return replication::Ack::Majority;
+    if (text == "delivery") return replication::Ack::Delivery;
+    if (text == "rotation") return replication::Ack::Rotation;
+    throw BadValue{"ack: invalid value '" + text +
+                   "': expected auto, majority, delivery or rotation"};
+}
+
 bool is_enabled(const po::variables_map& values, const char* key) {
     const auto& text = values[key].as<std::string>();
     if (const auto enabled = parse_boolean(text)) return *enabled;
@@ -267,7 +277,7 @@ Options to_options(const po::variables_map& values, const CommandLine& line) {
     if (is_second(values, "durability", "durable", "relaxed")) {
         options.durability = store::Durability::Relaxed;
     }
-    if (is_second(values, "ack", "delivery", "rotation")) options.ack = replication::Ack::Rotation;
+    options.ack = ack_mode(values["ack"].as<std::string>());
     if (is_second(values, "chmod", "strict", "lenient")) {
         options.chmod_policy = ChmodPolicy::Lenient;
     }

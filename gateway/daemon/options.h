@@ -36,7 +36,7 @@ struct Options {
     std::string corosync_conf = default_paths::kCorosyncConf;
     std::string node_name;  ///< empty: the machine's
     store::Durability durability = store::Durability::Durable;
-    replication::Ack ack = replication::Ack::Delivery;
+    replication::Ack ack = replication::Ack::Auto;
     ChmodPolicy chmod_policy = ChmodPolicy::Strict;
     std::uint32_t history_days = 30;
     std::uint64_t history_mib = 256;

@@ -41,6 +41,7 @@ Status report_tree_facts(const store::Store& store, responses::Status& status) {
     const auto view = CFSGATE_TRY(store.read());
     const auto number = view->resolve(kCorosyncConfFile);
     if (!number && number.error().code != Errno::NotFound) return tl::unexpected(number.error());
+    status.has_corosync_conf = number.has_value();
     if (number) {
         const Inode inode = CFSGATE_TRY(view->inode(*number));
         const auto text = inode.is_directory() ? "" : CFSGATE_TRY(view->content(inode));

@@ -15,6 +15,7 @@
 #include "gateway/file_system/submissions.h"
 #include "store/model/limits.h"
 #include "store/model/path.h"
+#include "store/model/path_class.h"
 
 namespace cfsgate::gateway {
 
@@ -157,15 +158,16 @@ void FileSystem::truncate(OpenFile& file, std::uint64_t size, Done<Attributes> d
 
 void FileSystem::fsync(OpenFile& file, Done<void> done, SyncCall call) {
     const Sequence last(file.last_write_.load());
-    if (call == SyncCall::Fsync) {
-        // Others may have written to the file, and have it open still.
-        return last == Sequence() ? sync_directory(std::move(done)) : sync_all(std::move(done));
-    }
+    if (call == SyncCall::Fsync && last == Sequence()) return sync_directory(std::move(done));
     const auto view = store_.read();
-    const auto inode = view ? (*view)->inode(to_inode(file.id())) : fail(Errno::NotFound);
-    if (inode && !flushes_at_close(inode->name)) return done({});
+    const auto path = view ? (*view)->path_of(to_inode(file.id())) : fail(Errno::NotFound);
+    if (call != SyncCall::Fsync && path && !flushes_at_close(split_path(*path).name))
+        return done({});
     if (last == Sequence()) return catch_up(std::move(done));
-    sequencer_.sync(last, deadlines_->guard(std::move(done)));
+    // Others may have written to the file, and have it open still.
+    const Sequence upto = call == SyncCall::Fsync ? store_.journal_status().appended : last;
+    sequencer_.sync_file(last, upto, path && classify_path(*path) == PathClass::Runtime,
+                         deadlines_->guard(std::move(done)));
 }
 
 void FileSystem::catch_up(Done<void> done) {

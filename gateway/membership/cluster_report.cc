@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "gateway/membership/cluster_report.h"
 
-#include <unistd.h>
-
 #include <cstdint>
 #include <optional>
 #include <vector>
@@ -69,16 +67,6 @@ std::optional<std::vector<responses::Link>> links_part(const LinkWatch& watch) {
     return part;
 }
 
-/// Reported until the administrator deletes the snapshot.
-std::optional<responses::LostTree> lost_tree_part(const std::string& state_directory,
-                                                  const replication::LostTree& lost) {
-    if (::access((state_directory + "/" + lost.snapshot).c_str(), F_OK) != 0) return {};
-    return responses::LostTree{.at = lost.at,
-                               .winner = lost.winner.value(),
-                               .entries = lost.entries,
-                               .snapshot = lost.snapshot};
-}
-
 std::optional<responses::ForcedQuorum> forced_quorum_part(const ForcedQuorum& forced_quorum) {
     const auto period = forced_quorum.last();
     if (!period) return {};
@@ -90,9 +78,10 @@ std::optional<responses::ForcedQuorum> forced_quorum_part(const ForcedQuorum& fo
 
 }  // namespace
 
-responses::Cluster describe_cluster(const replication::ClusterStatus& cluster,
-                                    const LinkWatch& links, const ForcedQuorum& forced_quorum,
-                                    const std::string& state_directory) {
+Result<responses::Cluster> describe_cluster(const replication::ClusterStatus& cluster,
+                                            const LinkWatch& links,
+                                            const ForcedQuorum& forced_quorum,
+                                            const ForkNotices& forks) {
     responses::Cluster part;
     part.name = cluster.name;
     part.config_version = cluster.config_version;
@@ -119,7 +108,14 @@ responses::Cluster describe_cluster(const replication::ClusterStatus& cluster,
     part.held = cluster.held;
     part.apply_waiting = cluster.apply_waiting;
     part.apply_lag_ms = cluster.apply_lag_ms;
-    if (cluster.lost_tree) part.lost_tree = lost_tree_part(state_directory, *cluster.lost_tree);
+    part.ack_limit = cluster.ack_limit;
+    part.requires_majority = cluster.requires_majority;
+    part.is_foreign = cluster.is_foreign;
+    part.forks = CFSGATE_TRY(forks.list(part));
+    for (const responses::Fork& fork : part.forks) {
+        if (fork.node == part.node_id)
+            part.lost_tree = {fork.at, fork.winner, fork.paths, "fork-" + fork.id};
+    }
     part.forced_quorum = forced_quorum_part(forced_quorum);
     return part;
 }

@@ -17,7 +17,7 @@ constexpr std::chrono::milliseconds kSyncPollInterval{5};
 }  // namespace
 
 Membership::Membership(const store::Store& store, replication::ClusterSequencer& cluster,
-                       MembershipOptions options, Logger log)
+                       replication::Values& values, MembershipOptions options, Logger log)
     : store_(store), cluster_(cluster), options_(std::move(options)), log_(std::move(log)) {
     // Shared with the sequencer, which still applies changes after this component has stopped.
     const auto conf = std::make_shared<CorosyncConf>(
@@ -35,6 +35,7 @@ Membership::Membership(const store::Store& store, replication::ClusterSequencer&
             .reload = [conf] { conf->reload(); },
             .configured = [this] { return configured_votes(cluster_.cluster_status()); }},
         system_wall_clock(), log_);
+    forks_ = std::make_unique<ForkNotices>(options_.state_directory, values, log_);
     cluster_id_ = std::make_unique<ClusterIdMaker>(
         store_, cluster_,
         ClusterIdMaker::Sources{.status = [this] { return cluster_.cluster_status(); },
@@ -62,6 +63,7 @@ void Membership::await_sync(FileSystem& files,
          now = std::chrono::steady_clock::now()) {
         const auto status = cluster_.cluster_status();
         const auto& votes = status.votes;
+        if (status.is_foreign) return;
         if (votes && !status.quorate && votes->total < votes->needed) return;
         if (status.quorate && status.configuration.state == replication::GroupState::InSync) {
             const auto caught_up = await<void>(
@@ -78,13 +80,14 @@ void Membership::await_sync(FileSystem& files,
 void Membership::stop() {
     stop_join_listener();
     cluster_id_.reset();
+    forks_.reset();
     forced_quorum_.reset();
     links_.reset();
 }
 
 Status Membership::report(responses::Status& status) const {
-    status.cluster = describe_cluster(cluster_.cluster_status(), *links_, *forced_quorum_,
-                                      options_.state_directory);
+    status.cluster =
+        CFSGATE_TRY(describe_cluster(cluster_.cluster_status(), *links_, *forced_quorum_, *forks_));
     return {};
 }
 

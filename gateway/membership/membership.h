@@ -12,6 +12,7 @@
 #include "gateway/lifecycle/component.h"
 #include "gateway/membership/cluster_id_maker.h"
 #include "gateway/membership/forced_quorum.h"
+#include "gateway/membership/fork_notices.h"
 #include "gateway/membership/invite_listener.h"
 #include "gateway/membership/link_watch.h"
 #include "replication/cluster_sequencer.h"
@@ -28,13 +29,13 @@ struct MembershipOptions {
     std::uint16_t invite_port = 0;
 };
 
-/// Threads: the owner's, except report() and forced_quorum().
+/// Threads: the owner's, except report(), forced_quorum() and forks().
 class Membership final : public Component {
 public:
     /// Updates corosync's configuration file, then starts `cluster` and the background threads. Borrows
-    /// the store as long as `cluster` exists, and `cluster` until stop().
+    /// the store as long as `cluster` exists, and `cluster` and `values` until stop().
     Membership(const store::Store& store, replication::ClusterSequencer& cluster,
-               MembershipOptions options, Logger log);
+               replication::Values& values, MembershipOptions options, Logger log);
 
     /// Answers nodes that join with a token. Their requests need the control socket.
     void start_join_listener(Logger log);
@@ -47,6 +48,7 @@ public:
 
     /// Null after stop().
     ForcedQuorum* forced_quorum() const { return forced_quorum_.get(); }
+    ForkNotices* forks() const { return forks_.get(); }
 
     const char* name() const override { return "the cluster monitors"; }
     void stop() override;
@@ -59,6 +61,7 @@ private:
     const Logger log_;
     std::unique_ptr<LinkWatch> links_;
     std::unique_ptr<ForcedQuorum> forced_quorum_;
+    std::unique_ptr<ForkNotices> forks_;
     std::unique_ptr<ClusterIdMaker> cluster_id_;
     std::unique_ptr<InviteListener> join_listener_;
 };

@@ -4,6 +4,8 @@
 #include <type_traits>
 #include <utility>
 
+#include "replication/lineage/lineage_keeper.h"
+
 namespace cfsgate::replication {
 namespace {
 
@@ -21,6 +23,12 @@ void drop_one(Work& work) {
 }  // namespace
 
 std::optional<FlushWaiter> answer_caller(OrderedChange& change) {
+    if (change.flushed) {
+        return FlushWaiter{change.result->sequence,
+                           [flushed = std::move(change.flushed)](const Status& status) {
+                               if (status) flushed();
+                           }};
+    }
     if (!change.own) return {};
     const Need need = change.own->need;
     if (!change.result) {
@@ -40,8 +48,8 @@ std::optional<FlushWaiter> answer_caller(OrderedChange& change) {
                        }};
 }
 
-Applier::Applier(TreeApplier& tree, Callbacks callbacks, Logger log)
-    : tree_(tree), callbacks_(std::move(callbacks)), log_(std::move(log)) {}
+Applier::Applier(TreeApplier& tree, Callbacks callbacks, Logger log, LineageKeeper* lineage)
+    : tree_(tree), lineage_(lineage), callbacks_(std::move(callbacks)), log_(std::move(log)) {}
 
 std::vector<OrderedChange> Applier::perform_next(std::deque<Work>& works) {
     std::vector<OrderedChange> changes;
@@ -72,8 +80,10 @@ void Applier::perform(std::vector<OrderedChange>& changes) {
         for (OrderedChange& change : changes) change.result = tl::unexpected(kDropped);
         return;
     }
-    const Status applied = tree_.apply(changes);
-    if (applied) return;
+    Status applied =
+        lineage_ != nullptr ? lineage_->before_changes(changes.back().basis) : Status();
+    if (applied) applied = tree_.apply(changes);
+    if (applied) return note_in_lineage(changes);
     // The others apply what is ordered.
     const std::string why =
         "the change may have been applied on other nodes, but cannot be stored on this node: ";
@@ -81,6 +91,22 @@ void Applier::perform(std::vector<OrderedChange>& changes) {
         change.result = fail(Errno::TimedOut, why + applied.error().detail);
     }
     break_off(applied.error());
+}
+
+/// This node reports the flush of its own changes when their callers wait for it.
+void Applier::note_in_lineage(std::vector<OrderedChange>& changes) {
+    if (lineage_ == nullptr) return;
+    OrderedChange* last = nullptr;
+    for (OrderedChange& change : changes) {
+        if (!change.result || change.result->version == Version()) continue;
+        lineage_->note_change(change.result->version, change.what.from.node);
+        if (!change.own && changes_configuration(std::get<Operation>(change.what.operation)))
+            last = &change;
+    }
+    if (last == nullptr) return;
+    last->flushed = [this, report = lineage_->report_of(last->result->version)] {
+        if (report) callbacks_.answer(EpochEvent(*report));
+    };
 }
 
 void Applier::break_off(const Error& error) {
@@ -110,7 +136,23 @@ void Applier::answer(Result<T> result) {
     callbacks_.answer(std::move(*result));
 }
 
-void Applier::perform(ReadState& work) { callbacks_.answer(tree_.read_state(work)); }
+void Applier::answer_all(Result<std::vector<EpochEvent>> events) {
+    if (!events) return break_off(events.error());
+    for (EpochEvent& event : *events) callbacks_.answer(std::move(event));
+}
+
+void Applier::perform(ReadState& work) {
+    StateRead state = tree_.read_state(work);
+    if (lineage_ != nullptr && !state.state.empty()) {
+        if (const Status described = lineage_->describe(state); !described)
+            return break_off(described.error());
+    }
+    callbacks_.answer(std::move(state));
+}
+
+void Applier::perform(BeginEpoch& work) { answer_all(lineage_->begin(work)); }
+
+void Applier::perform(Seal& work) { answer_all(lineage_->seal(work)); }
 
 void Applier::perform(ReadUpdates& work) { answer(tree_.read_updates(work)); }
 
@@ -118,7 +160,19 @@ void Applier::perform(ReadMoreUpdates& work) { answer(tree_.read_more_updates(wo
 
 void Applier::perform(StopReadingUpdates& /*work*/) { tree_.stop_reading_updates(); }
 
-void Applier::perform(Commit& work) { answer(tree_.commit(std::move(work))); }
+void Applier::perform(Commit& work) {
+    if (!work.begin) return answer(tree_.commit(std::move(work)));
+    auto refusal = lineage_->before_takeover(work);
+    if (!refusal) return break_off(refusal.error());
+    if (*refusal) {
+        // The changes that follow are for the other state. This node leaves the group.
+        broken_ = true;
+        return callbacks_.answer(std::move(**refusal));
+    }
+    auto committed = tree_.commit(std::move(work));
+    if (committed) answer_all(lineage_->after_takeover());
+    if (!committed || !broken_) answer(std::move(committed));
+}
 
 void Applier::perform(ComputeChecksum& work) { answer(tree_.compute_checksum(work)); }
 

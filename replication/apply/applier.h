@@ -13,6 +13,8 @@
 
 namespace cfsgate::replication {
 
+class LineageKeeper;
+
 /// A caller who gets an answer when the journal is durable up to there.
 struct FlushWaiter {
     Sequence upto;
@@ -35,8 +37,8 @@ public:
         std::function<void(const Status&)> restarted;
     };
 
-    /// Borrows the tree.
-    Applier(TreeApplier& tree, Callbacks callbacks, Logger log);
+    /// Borrows the tree and the lineage, which is required with Conduct::Ranked.
+    Applier(TreeApplier& tree, Callbacks callbacks, Logger log, LineageKeeper* lineage = nullptr);
 
     /// Performs the first of `works`, of which there must be one, and takes it out. If it is a change, those
     /// directly behind it are performed with it, in one transaction. They are returned with their results,
@@ -60,11 +62,16 @@ private:
     void perform(Commit& work);
     void perform(ComputeChecksum& work);
     void perform(PrepareChange& work);
+    void perform(BeginEpoch& work);
+    void perform(Seal& work);
+    void note_in_lineage(std::vector<OrderedChange>& changes);
+    void answer_all(Result<std::vector<EpochEvent>> events);
     /// For the machine; an error breaks off.
     template <class T>
     void answer(Result<T> result);
 
     TreeApplier& tree_;
+    LineageKeeper* const lineage_;
     const Callbacks callbacks_;
     Logger log_;
     bool broken_ = false;

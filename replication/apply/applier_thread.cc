@@ -12,7 +12,7 @@
 namespace cfsgate::replication {
 namespace {
 
-/// A change of another node is durable there; here it may wait for company.
+/// For runtime state from other nodes. Their configuration changes are flushed at once.
 constexpr std::chrono::milliseconds kFlushWithin{1000};
 
 /// Roughly, in memory. Works of other kinds are few.
@@ -27,12 +27,13 @@ std::size_t bytes_of(const Work& work) {
 }  // namespace
 
 ApplierThread::ApplierThread(store::Store& store, TreeApplier::Listener listener,
-                             Applier::Callbacks callbacks, std::size_t bytes_max, const Logger& log)
+                             Applier::Callbacks callbacks, std::size_t bytes_max,
+                             LineageKeeper& lineage, const Logger& log)
     : store_(store),
       broken_(callbacks.broken),
       bytes_max_(bytes_max),
       tree_(store, std::move(listener), log),
-      applier_(tree_, std::move(callbacks), log),
+      applier_(tree_, std::move(callbacks), log, &lineage),
       thread_([this] { run(); }),
       flush_thread_([this] { run_flush(); }) {
     ::pthread_setname_np(thread_.native_handle(), "applier");

@@ -29,7 +29,7 @@ class ApplierThread {
 public:
     /// The callbacks come on the threads of this class, and from push().
     ApplierThread(store::Store& store, TreeApplier::Listener listener, Applier::Callbacks callbacks,
-                  std::size_t bytes_max, const Logger& log);
+                  std::size_t bytes_max, LineageKeeper& lineage, const Logger& log);
     ~ApplierThread();
 
     /// If more than `bytes_max` of ordered changes wait then, calls `broken`: the node must leave the group, and

@@ -16,7 +16,6 @@
 namespace cfsgate::replication {
 namespace {
 
-constexpr std::size_t kLostLogged = 20;
 /// Updates are read in pieces of that size, so that other work of the applier need not wait for all of them.
 /// Packed, a piece is one message, which libcpg must not have to cut (cpg_group.h).
 constexpr std::size_t kPieceBytes = 512U << 10;
@@ -223,29 +222,13 @@ Result<Committed> TreeApplier::commit(Commit effect) {
     takeover.index = std::move(effect.leader_index);
     takeover.from = describe(effect.leader);
     const store::TakeoverReport report = CFSGATE_TRY(store_.take_over(takeover));
-    tell_of_lost(report, effect.leader);
+    if (report.snapshot) {
+        log_->info("saved the state before the resync from {} in {}", takeover.from,
+                   *report.snapshot);
+    }
     if (listener_.changed && !report.changes.empty()) listener_.changed(report.changes);
     if (listener_.corosync_conf_changed) listener_.corosync_conf_changed(true);
     return Committed{effect.epoch};
-}
-
-void TreeApplier::tell_of_lost(const store::TakeoverReport& report, const Member& leader) const {
-    if (report.snapshot) {
-        log_->info("saved the state before the resync from {} in {}", describe(leader),
-                   *report.snapshot);
-    }
-    // The corosync.conf with which a new member came is all that its own tree had.
-    const bool is_new = report.lost_total == 1 && !report.lost.empty() &&
-                        report.lost.front().path == kCorosyncConfFile;
-    if (!report.diverged || is_new) return;
-    log_->warn("state diverged from {}; the resync discarded local changes to {} entries:",
-               describe(leader), report.lost_total);
-    const std::size_t shown = std::min(report.lost.size(), kLostLogged);
-    for (std::size_t i = 0; i < shown; ++i) {
-        const auto& lost = report.lost[i];
-        if (!is_private_path(lost.path)) log_->warn("{}: {}", lost.path, lost.what);
-    }
-    if (listener_.tree_lost) listener_.tree_lost(report, leader.node);
 }
 
 Result<ChecksumComputed> TreeApplier::compute_checksum(const ComputeChecksum& effect) const {

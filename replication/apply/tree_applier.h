@@ -30,6 +30,9 @@ struct OrderedChange {
     Apply what;
     std::optional<OwnChange> own;
     Result<Outcome> result = fail(Errno::InputOutput);
+    Basis basis = Basis::None;
+    /// Set for another node's configuration change, which is flushed at once. Called after that.
+    std::function<void()> flushed = {};
 };
 
 /// Virtual where the simulation lets it fail, and compares what came of it with the other nodes. Threads: one
@@ -46,8 +49,6 @@ public:
         std::function<void(Unlock)> lock_expired;
         /// Another node has asked all of them to purge a path (purge_message.h), which is as it came.
         std::function<void(std::string_view path, NodeId from)> purge_ordered = {};
-        /// Another node's tree has replaced this one's, though both had changed.
-        std::function<void(const store::TakeoverReport&, NodeId winner)> tree_lost = {};
     };
     TreeApplier(store::Store& store, Listener listener, Logger log);
     virtual ~TreeApplier() = default;
@@ -92,7 +93,6 @@ private:
     static Result<std::vector<std::string>> next_updates(Sending& sending);
     void tell_of_purges(std::span<const OrderedChange> changes) const;
     void consider_unlock(const store::ReadView& view, const UnlockRequest& request) const;
-    void tell_of_lost(const store::TakeoverReport& report, const Member& leader) const;
 
     store::Store& store_;
     Listener listener_;

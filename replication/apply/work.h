@@ -15,7 +15,8 @@ struct PrepareChange {
     std::function<void(Submission, Status)> prepared;
 };
 
-using Work = std::variant<OrderedChange, ReadState, ReadUpdates, ReadMoreUpdates,
-                          StopReadingUpdates, Commit, ComputeChecksum, PrepareChange>;
+using Work =
+    std::variant<OrderedChange, ReadState, ReadUpdates, ReadMoreUpdates, StopReadingUpdates, Commit,
+                 ComputeChecksum, PrepareChange, BeginEpoch, Seal>;
 
 }  // namespace cfsgate::replication

@@ -3,8 +3,10 @@
 
 #include <algorithm>
 #include <iterator>
+#include <type_traits>
 #include <utility>
 
+#include "replication/core/epoch_steps.h"
 #include "replication/core/packing.h"
 #include "store/base/bytes.h"
 #include "store/base/check.h"
@@ -26,6 +28,7 @@ bool is_any_left(const std::set<Member>& members, const View& next) {
 
 MessageType last_known_type(Conduct conduct) {
     switch (conduct) {
+        case Conduct::Ranked:
         case Conduct::Careful: break;
         case Conduct::Unpacked: return MessageType::GoOn;
         case Conduct::AsTheOriginal: return MessageType::Verify;
@@ -59,11 +62,22 @@ std::string_view to_string(const Mode& mode) {
 }
 
 GroupMachine::GroupMachine(GroupKind kind, Member self, Conduct conduct)
-    : kind_(kind), self_(self), conduct_(conduct) {}
+    : kind_(kind),
+      self_(self),
+      conduct_(kind == GroupKind::Values && conduct == Conduct::Ranked ? Conduct::Careful
+                                                                       : conduct),
+      epochs_(self) {}
 
 Effects GroupMachine::step(const Event& event, std::uint32_t now) {
     effects_.clear();
-    std::visit([this, now](const auto& one) { on(one, now); }, event);
+    const auto handle = [this, now]<class One>(const One& one) {
+        if constexpr (std::is_same_v<One, EpochEvent>) {
+            EpochSteps{*this, now}.carry_out(epochs_.on_event(one));
+        } else {
+            on(one, now);
+        }
+    };
+    std::visit(handle, event);
     return std::exchange(effects_, {});
 }
 
@@ -77,6 +91,7 @@ void GroupMachine::leave(std::string reason, Left::Why why) {
     const auto* const left = std::get_if<Left>(&mode_);
     if (left != nullptr && (left->why == why || left->why == Left::Why::NewerProtocol)) return;
     mode_ = Left{why, reason};
+    epochs_.end();
     patience_.unsettle();
     if (updates_.end()) effects_.push_back(StopReadingUpdates());
     effects_.push_back(Leave{std::move(reason)});
@@ -113,6 +128,7 @@ void GroupMachine::on(const ViewChanged& event, std::uint32_t now) {
         if (!somebody_has_it && !synced_.contains(queued.from)) queue_by_count(std::move(queued));
     }
     if (updates_.end()) effects_.push_back(StopReadingUpdates());
+    if (epochs_.end()) leave("the group changed during a merge");
     if (is_left()) return;
     had_view_ = true;
     view_ = View(event.members);
@@ -130,7 +146,7 @@ void GroupMachine::on(const ViewChanged& event, std::uint32_t now) {
     // node that is alone ends a round with itself before it applies what waits; values need no quorum.
     const bool changes_wait = kind_ == GroupKind::Configuration && !by_count_.empty() &&
                               conduct_ != Conduct::AsTheOriginal;
-    if (view_.size() > 1 || changes_wait) {
+    if (view_.size() > 1 || changes_wait || conduct_ == Conduct::Ranked) {
         if (event.joined) send_again_what_is_ours();
         mode_ = CollectingIndexes();
         if (is_first()) send(MessageType::SyncStart, {}, now);
@@ -159,6 +175,7 @@ void GroupMachine::send_again_what_is_ours() {
 
 void GroupMachine::on(const QuorumChanged& event, std::uint32_t) {
     quorate_ = event.quorate;
+    epochs_.note_quorum(quorate_, is_synced());
     // The others may go on in another ring.
     if (!quorate_) patience_.unsettle();
 }
@@ -169,6 +186,7 @@ void GroupMachine::on(const Restarted&, std::uint32_t) {
     const auto* const left = std::get_if<Left>(&mode_);
     if (left != nullptr && left->why == Left::Why::NewerProtocol) return;
     mode_ = Joining();
+    epochs_.end();
     member_ = false;
     by_count_.clear();
     by_arrival_.clear();
@@ -240,6 +258,7 @@ void GroupMachine::apply(const Member& from, NormalMessage message) {
         if (own) effects_.push_back(Refuse{message.count});
         return leave(operation ? "received a change without quorum" : operation.error().detail);
     }
+    if (const auto* change = std::get_if<Operation>(&*operation)) epochs_.note_change(*change);
     Apply effect{std::move(*operation), from, message.time, {}, is_first()};
     if (own) effect.own_count = message.count;
     effects_.push_back(std::move(effect));
@@ -285,6 +304,10 @@ void GroupMachine::on(const SubmitValue& event, std::uint32_t now) {
 // --- State sync ---
 
 void GroupMachine::on_sync(Member from, SyncMessage message, std::uint32_t now) {
+    if (conduct_ == Conduct::Ranked &&
+        message.type == static_cast<std::uint16_t>(MessageType::Aside)) {
+        return EpochSteps{*this, now}.on_aside(from, message);
+    }
     const bool start = message.type == static_cast<std::uint16_t>(MessageType::SyncStart);
     if (!start && message.epoch != epoch_) return;  // of another round
     if (std::holds_alternative<Joining>(mode_))
@@ -295,12 +318,13 @@ void GroupMachine::on_sync(Member from, SyncMessage message, std::uint32_t now) 
         return;
     }
     switch (static_cast<MessageType>(message.type)) {
+        case MessageType::Aside:
         case MessageType::Normal: return;  // has another frame
         case MessageType::SyncStart: return on_sync_start(from, message, now);
         case MessageType::State: return on_state(from, std::move(message), now);
         case MessageType::Update:
         case MessageType::PackedUpdates: return on_updates(from, message);
-        case MessageType::UpdateComplete: return on_update_complete();
+        case MessageType::UpdateComplete: return on_update_complete(now);
         case MessageType::VerifyRequest: return on_verify_request(from, message);
         case MessageType::Verify: return on_verify(message);
         case MessageType::GoOn: return on_go_on(from, now);
@@ -315,9 +339,8 @@ void GroupMachine::on_sync_start(const Member& from, const SyncMessage& message,
     if (collecting == nullptr) return leave("a new state sync started while waiting for updates");
     epoch_ = message.epoch;
     patience_.moved();
+    *collecting = CollectingIndexes();
     collecting->started = true;
-    collecting->received.clear();
-    collecting->plain.clear();
     effects_.push_back(ReadState{epoch_});
 }
 
@@ -335,6 +358,7 @@ void GroupMachine::tell_to_join_again(const Member& from, const Epoch& round, st
 void GroupMachine::on(const StateRead& event, std::uint32_t now) {
     if (event.epoch != epoch_ || !std::holds_alternative<CollectingIndexes>(mode_)) return;
     if (event.state.empty()) return leave("cannot read this node's state");
+    if (conduct_ == Conduct::Ranked) return EpochSteps{*this, now}.announce(event);
     SyncMessage state{static_cast<std::uint16_t>(MessageType::State), now, epoch_, event.state};
     if (kind_ == GroupKind::Configuration && conduct_ == Conduct::Careful) {
         state.abilities = kUnpacks;
@@ -353,16 +377,17 @@ void GroupMachine::on_state(Member from, SyncMessage message, std::uint32_t now)
     const bool plain = kind_ == GroupKind::Configuration && (message.abilities & kUnpacks) == 0;
     if (plain) collecting->plain.insert(from);
     patience_.moved();
-    if (collecting->received.size() < view_.size()) return;
+    if (collecting->received.size() < view_.size())
+        return EpochSteps{*this, now}.send_state_if_decided();
     plain_ = std::move(collecting->plain);
-    conclude(std::move(collecting->received), now);
+    conclude(std::move(*collecting), now);
 }
 
-void GroupMachine::conclude(std::map<Member, std::string> states, std::uint32_t now) {
-    if (kind_ == GroupKind::Values) return merge(std::move(states));
-    auto decision = decide_sync(states);
+void GroupMachine::conclude(CollectingIndexes round, std::uint32_t now) {
+    if (kind_ == GroupKind::Values) return merge(std::move(round.received));
+    auto decision = decide_sync(round.received, round.claims);
     if (!decision) return leave(decision.error().detail);
-    conclude(std::move(states), std::move(*decision), now);
+    conclude(std::move(round), std::move(*decision), now);
 }
 
 void GroupMachine::merge(std::map<Member, std::string> states) {
@@ -372,14 +397,24 @@ void GroupMachine::merge(std::map<Member, std::string> states) {
     deliver_by_count();
 }
 
-void GroupMachine::conclude(std::map<Member, std::string> states, SyncDecision decision,
-                            std::uint32_t now) {
+void GroupMachine::conclude(CollectingIndexes round, SyncDecision decision, std::uint32_t now) {
+    auto& states = round.received;
+    const EpochSteps steps{*this, now};
+    if (decision.foreign.contains(self_)) return steps.carry_out(epochs_.on_event(CommitRefused()));
     const auto own = decision.left_out.find(self_);
     if (own != decision.left_out.end()) {
         return leave("this node's state index is invalid: " + own->second);
     }
     for (auto& [member, why] : decision.left_out) {
         effects_.push_back(LeftOut{member, "its state index is invalid: " + why});
+    }
+    for (const Member& member : decision.foreign) {
+        effects_.push_back(LeftOut{member, "its state has another cluster ID"});
+    }
+    std::optional<BeginEpoch> begin;
+    if (conduct_ == Conduct::Ranked) {
+        begin = BeginEpoch{plan_epoch(epoch_, states, round.claims, decision)};
+        epochs_.conclude(begin->start);
     }
     synced_ = std::move(decision.synced);
     last_leader_ = decision.leader;
@@ -392,13 +427,16 @@ void GroupMachine::conclude(std::map<Member, std::string> states, SyncDecision d
         }
     }
     if (synced_.contains(self_)) {
+        if (begin) effects_.push_back(EpochEffect(std::move(*begin)));
         become_synced();
+        steps.carry_out(epochs_.activate());
     } else {
         patience_.unsettle();
         mode_ = AwaitingUpdates{decision.leader,
                                 std::move(states.at(self_)),
                                 std::move(states.at(decision.leader)),
-                                {}};
+                                {},
+                                std::move(begin)};
     }
     deliver_by_count();
 }
@@ -435,7 +473,7 @@ void GroupMachine::on_updates(const Member& from, const SyncMessage& message) {
     if (!kept) leave(kept.error().detail);
 }
 
-void GroupMachine::on_update_complete() {
+void GroupMachine::on_update_complete(std::uint32_t now) {
     if (std::holds_alternative<CollectingIndexes>(mode_)) {
         return leave("received an unexpected end-of-updates message");
     }
@@ -443,9 +481,11 @@ void GroupMachine::on_update_complete() {
     if (auto* awaiting = std::get_if<AwaitingUpdates>(&mode_)) {
         commit_ = epoch_;
         effects_.push_back(Commit{epoch_, awaiting->leader, std::move(awaiting->own_index),
-                                  std::move(awaiting->leader_index), std::move(awaiting->updates)});
+                                  std::move(awaiting->leader_index), std::move(awaiting->updates),
+                                  std::move(awaiting->begin)});
         become_synced();
         deliver_by_arrival();
+        EpochSteps{*this, now}.carry_out(epochs_.activate());
     }
     deliver_by_count();
 }
@@ -472,6 +512,8 @@ void GroupMachine::on(const TimePassed& event, std::uint32_t now) {
     const bool in_service = is_synced() && !commit_ && (kind_ == GroupKind::Values || quorate_);
     patience_.pass(event.now_ms, in_service);
     if (conduct_ == Conduct::AsTheOriginal) return;
+    EpochSteps{*this, now}.renew_if_outdated();
+    EpochSteps{*this, now}.send_state_if_decided();
     if (const auto* collecting = std::get_if<CollectingIndexes>(&mode_)) {
         return collecting->started ? ask_to_go_on(*collecting, now) : start_for_others(now);
     }
@@ -511,7 +553,7 @@ void GroupMachine::ask_to_go_on(const CollectingIndexes& collecting, std::uint32
     std::set<Member> may_ask;
     if (kind_ == GroupKind::Configuration) {
         if (!all_absent && !patience_.settled()) return;
-        auto decision = decide_sync(collecting.received);
+        auto decision = decide_sync(collecting.received, collecting.claims);
         if (decision) may_ask = std::move(decision->synced);
     } else {
         for (const auto& [member, state] : collecting.received) may_ask.insert(member);
@@ -534,7 +576,7 @@ void GroupMachine::on_go_on(const Member& from, std::uint32_t now) {
         return leave("the group excluded this node from the state sync");
     SyncDecision decision;
     if (kind_ == GroupKind::Configuration) {
-        auto found = decide_sync(collecting->received);
+        auto found = decide_sync(collecting->received, collecting->claims);
         if (!found || !found->synced.contains(from)) return;
         decision = std::move(*found);
         decision.leader = from;
@@ -549,10 +591,9 @@ void GroupMachine::on_go_on(const Member& from, std::uint32_t now) {
                                                ? "it sent no state and its node is offline"
                                                : "it sent no state"});
     }
-    std::map<Member, std::string> states = std::move(collecting->received);
     plain_ = std::move(collecting->plain);
-    if (kind_ == GroupKind::Values) return merge(std::move(states));
-    conclude(std::move(states), std::move(decision), now);
+    if (kind_ == GroupKind::Values) return merge(std::move(collecting->received));
+    conclude(std::move(*collecting), std::move(decision), now);
 }
 
 // --- Verification ---

@@ -39,6 +39,7 @@
 #include <variant>
 #include <vector>
 
+#include "replication/core/epoch_protocol.h"
 #include "replication/core/message.h"
 #include "replication/core/operation_codec.h"
 #include "replication/core/patience.h"
@@ -91,6 +92,8 @@ struct SubmitValue {
 struct StateRead {
     Epoch epoch;
     std::string state;
+    std::optional<Claim> claim = {};  ///< required with Conduct::Ranked
+    bool steps_back = false;          ///< any other state is to replace it
 };
 /// Answers ReadUpdates and ReadMoreUpdates with a piece; the last one says so.
 struct UpdatesRead {
@@ -123,7 +126,7 @@ struct Restarted {};
 
 using Event = std::variant<ViewChanged, Delivered, QuorumChanged, RingChanged, TimePassed, Submit,
                            SubmitValue, StateRead, UpdatesRead, Committed, ChecksumComputed,
-                           ApplierFailed, SendFailed, VerifyDue, Restarted>;
+                           ApplierFailed, SendFailed, VerifyDue, Restarted, EpochEvent>;
 
 // --- Effects ---
 
@@ -175,6 +178,7 @@ struct Commit {
     std::string own_index;
     std::string leader_index;
     std::vector<Entry> updates;
+    std::optional<BeginEpoch> begin = {};  ///< with Conduct::Ranked
 };
 /// Members' states in the values group, own one included.
 struct MergeStates {
@@ -211,7 +215,7 @@ struct VerifyFinished {
 
 using Effect = std::variant<Multicast, Apply, ApplyValue, ReadState, ReadUpdates, ReadMoreUpdates,
                             StopReadingUpdates, Commit, MergeStates, ComputeChecksum, Refuse, Leave,
-                            BecameSynced, LeftOut, VerifyFinished>;
+                            BecameSynced, LeftOut, VerifyFinished, EpochEffect>;
 using Effects = std::vector<Effect>;
 
 // --- Modes ---
@@ -222,6 +226,8 @@ struct CollectingIndexes {
     bool started = false;  ///< a sync start has come
     std::map<Member, std::string> received;
     std::set<Member> plain;  ///< of those: who does not understand packed messages
+    Claims claims;
+    std::optional<StateRead> held;  ///< this node's state, not sent yet
 };
 /// Our tree is old; the leader sends what we lack.
 struct AwaitingUpdates {
@@ -229,6 +235,7 @@ struct AwaitingUpdates {
     std::string own_index;
     std::string leader_index;
     std::vector<Entry> updates;
+    std::optional<BeginEpoch> begin = {};
 };
 struct Synced {};
 /// Out of the group, for now or until the daemon starts anew.
@@ -248,6 +255,7 @@ enum class Conduct : std::uint8_t {
     Careful,
     Unpacked,  ///< the same without packed messages, as we were before them
     AsTheOriginal,
+    Ranked,  ///< Careful with epochs, which only the configuration group has
 };
 
 /// Threads: one at a time.
@@ -287,6 +295,7 @@ public:
     std::uint64_t last_count() const { return sent_; }
 
 private:
+    struct EpochSteps;
     struct Queued {
         Member from;
         NormalMessage message;
@@ -325,14 +334,14 @@ private:
     void tell_to_join_again(const Member& from, const Epoch& round, std::uint32_t now);
     void on_state(Member from, SyncMessage message, std::uint32_t now);
     void on_updates(const Member& from, const SyncMessage& message);
-    void on_update_complete();
+    void on_update_complete(std::uint32_t now);
     void on_go_on(const Member& from, std::uint32_t now);
     void on_verify_request(Member from, const SyncMessage& message);
     void on_verify(const SyncMessage& message);
     void start_for_others(std::uint32_t now);
     void ask_to_go_on(const CollectingIndexes& collecting, std::uint32_t now);
-    void conclude(std::map<Member, std::string> states, std::uint32_t now);
-    void conclude(std::map<Member, std::string> states, SyncDecision decision, std::uint32_t now);
+    void conclude(CollectingIndexes round, std::uint32_t now);
+    void conclude(CollectingIndexes round, SyncDecision decision, std::uint32_t now);
     void merge(std::map<Member, std::string> states);
     void deliver_by_count();
     void deliver_by_arrival();
@@ -354,6 +363,7 @@ private:
     std::optional<Member> last_leader_;
 
     Patience patience_;
+    EpochProtocol epochs_;
 
     std::uint32_t epochs_made_ = 0;
     Epoch epoch_;

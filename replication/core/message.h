@@ -22,6 +22,7 @@ enum class MessageType : std::uint16_t {
     Verify = 6,
     GoOn = 7,           ///< ours: the round ends with the states that are in
     PackedUpdates = 8,  ///< ours: several entries
+    Aside = 9,          ///< ours, outside any round: epoch_protocol.h
 };
 
 /// One round of state sync. Messages of another round are dropped, bit for bit.

@@ -26,7 +26,8 @@ void collect_missing(const Index& leader, const Index& other, std::set<InodeNumb
 
 }  // namespace
 
-Result<SyncDecision> decide_sync(const std::map<Member, std::string>& indexes) {
+Result<SyncDecision> decide_sync(const std::map<Member, std::string>& indexes,
+                                 const Claims& claims) {
     SyncDecision decision;
     std::map<Member, Index> decoded;
     for (const auto& [member, bytes] : indexes) {
@@ -42,16 +43,27 @@ Result<SyncDecision> decide_sync(const std::map<Member, std::string>& indexes) {
     for (auto candidate = std::next(leader); candidate != decoded.end(); ++candidate) {
         if (is_newer(candidate->second.head, leader->second.head)) leader = candidate;
     }
+    std::map<Member, TreeHead> heads;
+    if (std::ranges::all_of(indexes, [&](const auto& one) { return claims.contains(one.first); })) {
+        for (const auto& [member, index] : decoded) heads.emplace(member, index.head);
+        Ranking ranking = rank_states(heads, claims);
+        leader = decoded.find(ranking.winner);
+        decision.heir = ranking.winner;
+        decision.foreign = std::move(ranking.foreign);
+    }
     decision.leader = leader->first;
     std::set<InodeNumber> missing;
     const std::string& best = indexes.at(leader->first);
     for (const auto& [member, index] : decoded) {
+        if (decision.foreign.contains(member)) continue;
         if (indexes.at(member) == best) {
             decision.synced.insert(member);
+            if (claims.contains(member)) heads.emplace(member, index.head);
         } else {
             collect_missing(leader->second, index, missing);
         }
     }
+    if (!decision.heir && !heads.empty()) decision.heir = rank_states(heads, claims).winner;
     decision.send.assign(missing.begin(), missing.end());
     return decision;
 }

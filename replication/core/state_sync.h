@@ -3,11 +3,13 @@
 #pragma once
 
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "replication/core/claim.h"
 #include "replication/core/view.h"
 #include "store/base/result.h"
 #include "store/model/index.h"
@@ -21,10 +23,14 @@ struct SyncDecision {
     std::vector<InodeNumber> send;  ///< ascending: what some member lacks or has otherwise
     /// Those whose index makes no sense, and why. They count for nothing.
     std::map<Member, std::string> left_out;
+    std::set<Member> foreign;    ///< their states belong to another cluster
+    std::optional<Member> heir;  ///< a synced member whose lineage all adopt
 };
 
-/// Every member's encoded index. Errors: BadMessage where none makes sense.
-Result<SyncDecision> decide_sync(const std::map<Member, std::string>& indexes);
+/// Every member's encoded index. The rank decides if all have claims, else the version.
+/// Errors: BadMessage where none makes sense.
+Result<SyncDecision> decide_sync(const std::map<Member, std::string>& indexes,
+                                 const Claims& claims = {});
 
 /// The body of an Update message. The sender's store says what the entry holds.
 std::string encode_update(const Entry& entry);

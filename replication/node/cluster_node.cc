@@ -25,6 +25,12 @@ bool has_been_ordered(const Result<Outcome>& outcome) {
     return outcome || outcome.error().code == Errno::NotFound;
 }
 
+ElectorateChanged electorate_of(const ClusterConfig& config) {
+    Electorate electorate{config.config_version, hash_to_id(config.cluster_name), {}};
+    for (const ConfiguredNode& node : config.nodes) electorate.voters[node.id] = node.votes;
+    return {std::move(electorate)};
+}
+
 }  // namespace
 
 ClusterNode::ClusterNode(store::Store& store, ClusterOptions options, NodePorts& ports, Logger log,
@@ -38,6 +44,7 @@ ClusterNode::ClusterNode(store::Store& store, ClusterOptions options, NodePorts&
       values_(*options_.values, ports, options_.clock, log_, conduct),
       queue_(options_.held_max, options_.in_flight_max, log_),
       rotation_(ports, [this](SyncCompletion back) { catch_up(std::move(back)); }),
+      majority_(options_, ports, configuration_, quorum_),
       next_verify_(ports.now() + options_.verify_every),
       quorum_changed_at_(options_.clock()) {}
 
@@ -48,11 +55,16 @@ void ClusterNode::submit(Submission submission, Completion done) {
     if (options_.ack == Ack::Rotation && submission.need >= Need::Agreed) {
         done = rotation_.keep_back(std::move(done));
     }
+    done = majority_.keep_back(submission, std::move(done));
     if (auto refused = refusal_.get()) return done(tl::unexpected(std::move(*refused)));
     HeldChange change{std::move(submission), {}, std::move(done), ports_.now(), {}, {}};
     if (change.submission.append) {
         const InodeNumber file = *change.submission.entry;
-        change.done = in_turn(file, std::move(change.done));
+        // Its answer sends the next append of that file.
+        change.done = [this, file, answer = std::move(change.done)](Result<Outcome> outcome) {
+            answer(std::move(outcome));
+            if (auto next = turns_.next(file)) post_change(std::move(*next));
+        };
         if (turns_.keep(file, change)) return;
     }
     if (can_send_.load(std::memory_order_acquire)) {
@@ -103,13 +115,6 @@ void ClusterNode::send_raw(GroupOperation operation, Completion done,
     post_change(std::move(change));
 }
 
-Completion ClusterNode::in_turn(InodeNumber file, Completion done) {
-    return [this, file, done = std::move(done)](Result<Outcome> outcome) {
-        done(std::move(outcome));
-        if (auto next = turns_.next(file)) post_change(std::move(*next));
-    };
-}
-
 // --- Quorum ---
 
 void ClusterNode::on_quorum(bool quorate, std::vector<NodeId> ring) {
@@ -117,7 +122,9 @@ void ClusterNode::on_quorum(bool quorate, std::vector<NodeId> ring) {
     configuration_.feed(RingChanged{quorum_.ring()});
     values_.link().feed(RingChanged{quorum_.ring()});
     // Not otherwise: a corosync that is ending takes a second to answer.
-    if (options_.ack == Ack::Rotation) quorum_.set_votes(ports_.votes());
+    if (options_.ack == Ack::Rotation || (quorate && !quorum_.has_majority())) {
+        quorum_.set_votes(ports_.votes());
+    }
     consider_quorum();
 }
 
@@ -131,6 +138,7 @@ void ClusterNode::on_corosync_lost() {
 void ClusterNode::on_config(ClusterConfig config) {
     corosync_config_ = std::move(config);
     quorum_.set_nodes(corosync_config_.nodes);
+    configuration_.feed(EpochEvent(electorate_of(corosync_config_)));
     std::vector<Values::NodeName> names;
     for (const auto& node : corosync_config_.nodes) names.push_back({node.id, node.name});
     options_.values->set_nodes(std::move(names));
@@ -145,6 +153,7 @@ void ClusterNode::consider_quorum() {
     const bool quorate = quorum_.may_write(present);
     if (quorate_.exchange(quorate) != quorate) {
         quorum_changed_at_ = options_.clock();
+        if (quorate && !refusal_.get()) configuration_.reset_backoff();
         log_->info(
             "this node {}{}", quorate ? "has quorum" : "has no quorum",
             quorum_.daemons_are_few(present) ? ": " + quorum_.why_not(present) : std::string());
@@ -152,6 +161,7 @@ void ClusterNode::consider_quorum() {
     next_votes_ = {};
     configuration_.feed(QuorumChanged{quorate});
     if (quorate) return;
+    majority_.advance();
     queue_.refuse_held(Errno::NoAccess, "this node has lost quorum");
     // It would be sent when quorum is back, perhaps hours after its caller was answered.
     configuration_.drop_normal("this node has lost quorum", Errno::NoAccess);
@@ -162,6 +172,7 @@ void ClusterNode::consider_quorum() {
 void ClusterNode::before_message() { ports_.take_quorum_notices(); }
 
 void ClusterNode::view_changed() {
+    majority_.gate().suspend();
     if (options_.ack == Ack::Rotation) consider_quorum();
 }
 
@@ -174,6 +185,7 @@ void ClusterNode::tick() {
     configuration_.tick(now, quorum_.ring());
     values_.link().tick(now, quorum_.ring());
     absences_.update(corosync_config_.nodes, values_.link().members(), options_.clock());
+    majority_.advance();
     if (now >= next_verify_) verify();
     if (quorum_.corosync_is_there() && now >= next_votes_) {
         // A question without an answer changes nothing.
@@ -199,6 +211,12 @@ void ClusterNode::on_applier_answer(const Event& event) {
         era_.fetch_add(1, std::memory_order_acq_rel);
         rotation_.gate().overwritten(store_.journal_status().appended);
     }
+    const auto* const epoch_event = std::get_if<EpochEvent>(&event);
+    if (const auto* const begun = std::get_if<EpochBegun>(epoch_event)) {
+        is_foreign_ = false;
+        majority_.gate().begin(*begun);
+        majority_.advance();
+    }
     configuration_.feed(event);
 }
 
@@ -212,6 +230,7 @@ void ClusterNode::on_applier_ready(const Status& ready) {
     refusal_.set({});
     configuration_.join();
     configuration_.feed(QuorumChanged{quorate()});
+    configuration_.feed(EpochEvent(electorate_of(corosync_config_)));
 }
 
 void ClusterNode::on_applier_broken(const Error& error) {
@@ -236,12 +255,33 @@ struct ClusterNode::Performer {
         OrderedChange change;
         if (apply.own_count) change.own = node.queue_.take_ordered(*apply.own_count);
         change.what = std::move(apply);
+        change.basis = node.quorum_.basis();
         node.works_.emplace_back(std::move(change));
     }
     void operator()(Commit commit) const {
         node.takes_over_ = commit.own_index != commit.leader_index;
+        if (commit.begin) expect(*commit.begin);
         node.works_.emplace_back(std::move(commit));
     }
+    void expect(BeginEpoch& begin) const {
+        begin.basis = node.quorum_.basis();
+        node.majority_.expect(begin.start);
+    }
+    void operator()(EpochEffect effect) const { std::visit(*this, std::move(effect)); }
+    void operator()(BeginEpoch begin) const {
+        expect(begin);
+        node.works_.emplace_back(std::move(begin));
+    }
+    void operator()(Seal seal) const { node.works_.emplace_back(seal); }
+    void operator()(const Confirmed& confirmed) const {
+        node.majority_.gate().confirm(confirmed);
+        node.majority_.advance();
+    }
+    void operator()(SealEchoed /*echo*/) const {
+        node.majority_.gate().note_echo();
+        node.majority_.advance();
+    }
+    void operator()(Foreign /*foreign*/) const { node.is_foreign_ = true; }
     void operator()(ReadState read) const { node.works_.emplace_back(std::move(read)); }
     void operator()(ReadUpdates read) const { node.works_.emplace_back(std::move(read)); }
     void operator()(ReadMoreUpdates read) const { node.works_.emplace_back(read); }
@@ -256,6 +296,7 @@ struct ClusterNode::Performer {
     /// Other members may have the changes that were sent, and may apply them.
     void operator()(const Leave& leave) const {
         node.out_since_ = node.ports_.now();
+        node.majority_.gate().suspend();
         node.queue_.give_up_sent("this node has left the group: " + leave.reason);
     }
     void operator()(const VerifyFinished& verified) const {
@@ -280,6 +321,7 @@ void ClusterNode::given_up(std::uint64_t own_count, const Error& error) {
 // --- Sending ---
 
 void ClusterNode::flush() {
+    majority_.advance();
     send_held();
     configuration_.flush();
     values_.link().flush();
@@ -294,6 +336,12 @@ void ClusterNode::send_held() {
     while (auto change = queue_.take_next()) {
         if (!change->raw && change->prepared_in != era_.load(std::memory_order_relaxed)) {
             prepare_again(std::move(*change));
+            continue;
+        }
+        if (!change->raw && majority_.refuses(change->submission.operation)) {
+            change->done(fail(Errno::NoAccess,
+                              "no majority can store the change, as --ack=majority requires; "
+                              "see cfsgate status"));
             continue;
         }
         const Event submit{Submit{change->raw
@@ -353,6 +401,7 @@ bool ClusterNode::release_all(const std::string& reason) {
     queue_.give_up_sent(reason);
     queue_.refuse_held(Errno::Busy, reason);
     rotation_.gate().release(reason);
+    majority_.gate().fail_all(reason);
     return false;
 }
 
@@ -375,6 +424,9 @@ ClusterStatus ClusterNode::describe() const {
     status.quorate_since = quorum_changed_at_;
     if (!status.quorate) status.why_not_quorate = quorum_.why_not(configuration_.members());
     status.votes = quorum_.votes();
+    status.ack_limit = majority_.limit();
+    status.requires_majority = options_.ack == Ack::Majority;
+    status.is_foreign = is_foreign_;
     status.configuration = configuration_.describe();
     status.values = values_.link().describe();
     status.last_verification = verification_;

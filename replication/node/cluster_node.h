@@ -24,6 +24,7 @@
 #include "replication/node/change_queue.h"
 #include "replication/node/cluster_options.h"
 #include "replication/node/group_link.h"
+#include "replication/node/majority_answers.h"
 #include "replication/node/ports.h"
 #include "replication/node/quorum.h"
 #include "replication/node/rotation_gate.h"
@@ -85,6 +86,7 @@ public:
 
     GroupLink& configuration() { return configuration_; }
     const GroupLink& configuration() const { return configuration_; }
+    MajorityAnswers& majority() { return majority_; }
     ValuesGroup& values() { return values_; }
     const ValuesGroup& values() const { return values_; }
 
@@ -102,7 +104,8 @@ public:
     std::optional<SteadyTime> oldest() const { return queue_.oldest(); }
     /// Callers who have no answer yet.
     std::size_t waiting() const {
-        return queue_.held() + queue_.in_flight() + rotation_.gate().size();
+        return queue_.held() + queue_.in_flight() + rotation_.gate().size() +
+               majority_.gate().size();
     }
     /// Whether send_held() has to look.
     bool has_held() const {
@@ -122,8 +125,6 @@ private:
 
     void consider_quorum();
     void post_change(HeldChange change);
-    /// The same change, whose answer sends the next append of that file.
-    Completion in_turn(InodeNumber file, Completion done);
     /// False: they are refused.
     bool may_wait(SteadyTime now);
     void prepare_again(HeldChange change);
@@ -147,6 +148,8 @@ private:
     ValuesGroup values_;
     ChangeQueue queue_;
     RotationAnswers rotation_;
+    MajorityAnswers majority_;
+    bool is_foreign_ = false;
     std::vector<Work> works_;
     SteadyTime out_since_{};   // of the configuration group
     bool takes_over_ = false;  // the commit under way brings another tree

@@ -15,6 +15,8 @@ namespace cfsgate::replication {
 enum class Ack : std::uint8_t {
     Delivery,  ///< it has its place in the order, and is applied and durable here
     Rotation,  ///< and a message that was sent after that has come back (rotation_gate.h)
+    Majority,  ///< a configuration change: a majority has flushed it (majority_gate.h)
+    Auto,      ///< as Majority where that is possible, else as Delivery
 };
 
 struct ClusterOptions {

@@ -275,6 +275,11 @@ void GroupLink::not_ready() {
     next_attempt_ = ports_.now() + kUntilReady;
 }
 
+void GroupLink::reset_backoff() {
+    return_delay_.reset();
+    next_attempt_ = {};
+}
+
 void GroupLink::join() {
     preparing_ = false;
     if (!group_) return;

@@ -23,6 +23,7 @@ public:
     void joined(SteadyTime now) { joined_ = now; }
     /// The moment from which on it may join again.
     SteadyTime left(SteadyTime now);
+    void reset() { next_ = {}; }
 
 private:
     std::optional<SteadyTime> joined_;
@@ -73,6 +74,8 @@ public:
     /// The owner is ready, or is not: it is asked again later.
     void join();
     void not_ready();
+    /// The cause of its leaving may be gone, so it rejoins at the next tick.
+    void reset_backoff();
     /// For the end: leaves and disconnects.
     void stop();
 

@@ -28,6 +28,21 @@ bool Quorum::daemons_are_few(const std::vector<NodeId>& members) const {
     return !votes_ || votes_of_group(members) < votes_->needed;
 }
 
+bool Quorum::has_majority() const {
+    std::uint32_t all = 0;
+    for (const ConfiguredNode& node : nodes_) all += node.votes;
+    return 2 * votes_of(ring_) > all;
+}
+
+Basis Quorum::basis() const {
+    if (!quorate_) return Basis::None;
+    if (has_majority()) return Basis::Quorum;
+    if (!votes_) return Basis::Forced;
+    const bool is_two_node = nodes_.size() == 2 && votes_->expected == 2 && votes_->needed == 1;
+    const bool has_device_vote = votes_->device_flags && votes_->device_flags->is_voting();
+    return is_two_node || has_device_vote || votes_->shrinks ? Basis::Quorum : Basis::Forced;
+}
+
 std::uint32_t Quorum::votes_of(const std::vector<NodeId>& nodes) const {
     std::uint32_t votes = 0;
     for (const ConfiguredNode& node : nodes_) {

@@ -8,6 +8,7 @@
 
 #include "replication/cluster_status.h"
 #include "replication/core/cluster_config.h"
+#include "replication/core/lineage.h"
 #include "replication/node/cluster_options.h"
 
 namespace cfsgate::replication {
@@ -35,6 +36,10 @@ public:
     std::string why_not(const std::vector<NodeId>& members) const;
     /// Whether the ring has quorum, and the daemons in the group have too few votes.
     bool daemons_are_few(const std::vector<NodeId>& members) const;
+    /// Whether the nodes in the ring have more than half of the configured votes.
+    bool has_majority() const;
+    /// `pvecm expected` bypasses the daemon, so forced quorum is recognized by the votes.
+    Basis basis() const;
 
 private:
     std::uint32_t votes_of(const std::vector<NodeId>& nodes) const;

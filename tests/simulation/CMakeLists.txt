@@ -1,10 +1,12 @@
 # Seeded histories of a whole cluster in one process, with real stores and a modelled group. See
 # docs/internals/testing.md and scripts/simulate.
 add_executable(simulate
+  divergence.cc
   group_service.cc
   history.cc
   main.cc
   process.cc
+  process_epochs.cc
   simulation.cc)
 target_link_libraries(simulate PRIVATE cfsgate_replication)
 
@@ -16,7 +18,11 @@ function(cfsgate_simulation name)
     TIMEOUT 5400 LABELS simulation RESOURCE_LOCK simulation COST 10000000)
 endfunction()
 # tests/system/test_simulation.py runs more seeds in the long tier.
-cfsgate_simulation(short --histories 700)
+cfsgate_simulation(majority --histories 100 --epochs majority)
+cfsgate_simulation(auto --histories 60 --from 1001 --epochs auto)
+cfsgate_simulation(delivery --histories 60 --from 201 --epochs delivery)
+cfsgate_simulation(upgrade --histories 60 --epochs auto --old)
+cfsgate_simulation(short --histories 300)
 cfsgate_simulation(mixed --histories 300 --mixed)
 # Without --rotation some twenty are lost in these histories.
 cfsgate_simulation(rotation --histories 300 --rotation --lost-max 3)

@@ -75,6 +75,8 @@ public:
     void receive(std::size_t node);
     /// New rings, of nodes; nodes in none of them are down.
     void regroup(const std::vector<std::vector<std::size_t>>& rings);
+    /// A ring of exactly these nodes is quorate too. Call it before regroup().
+    void favour(std::vector<std::size_t> nodes) { favoured_ = std::move(nodes); }
     /// Wherever this node is missing from now on, its process stays a member, and never speaks.
     void haunt(std::size_t node) { haunted_ = node; }
     /// Members that follow the original wait for a ghost as long as it is there, and longer.
@@ -113,7 +115,9 @@ private:
         bool member = false;  ///< the join has come back
     };
 
-    bool is_quorate(const Ring& ring) const { return ring.members.size() * 2 > stations_.size(); }
+    bool is_quorate(const Ring& ring) const {
+        return ring.members.size() * 2 > stations_.size() || ring.members == favoured_;
+    }
     void deliver(std::size_t node, const Item& item, Position at);
     void push_view(Station& station, bool joined, Position at);
     void end_order(const Ring& old, const std::vector<Ring>& rings);
@@ -125,6 +129,7 @@ private:
     std::set<Key>& partial_;  ///< not all who went on have these
     std::vector<Station> stations_;
     std::vector<Ring> rings_;
+    std::vector<std::size_t> favoured_;
     std::vector<bool> had_quorum_{false};  ///< by number; there is no ring 0
     Sabotage sabotage_ = Sabotage::None;
     std::size_t victim_ = 0;

@@ -8,6 +8,7 @@
 #include <cstdio>
 #include <cstdlib>
 #include <cstring>
+#include <span>
 #include <string>
 #include <string_view>
 
@@ -15,7 +16,9 @@
 
 namespace {
 
+using cfsgate::replication::Ack;
 using cfsgate::simulation::Broken;
+using cfsgate::simulation::kEpochSabotages;
 using cfsgate::simulation::kSabotages;
 using cfsgate::simulation::Options;
 using cfsgate::simulation::Sabotage;
@@ -30,6 +33,10 @@ constexpr const char* kHelp =
     "  --nodes N        2 to 64; 2 to 7, as the seed has it, if not given\n"
     "  --mixed          members that behave like the original come and go\n"
     "  --rotation       changes are acknowledged as by --ack=rotation\n"
+    "  --epochs ACK     members have epochs and use --ack=majority, auto or delivery; adds local "
+    "mode,\n"
+    "                   forced quorum, a QDevice, replaced stores and power failures of all nodes\n"
+    "  --old            with --epochs: members without epochs come and go; --mixed implies it\n"
     "  --lost-max N     fails if a process sees more acknowledged creations lost, in whatever way\n"
     "  --jobs N         processes, 1 if not given\n"
     "  --progress       says how far it is, and which seeds had a creation overruled, or with\n"
@@ -55,11 +62,8 @@ void report(const Options& options, const Simulation& simulation, const char* wh
     const auto& lines = simulation.trace_lines();
     const std::size_t first = lines.size() - std::min(lines.size(), kTraceLinesShown);
     for (std::size_t i = first; i < lines.size(); ++i) std::printf("  %s\n", lines[i].c_str());
-    const std::string nodes =
-        options.nodes ? " --nodes " + std::to_string(*options.nodes) : std::string();
-    std::printf("again, with its whole trace: scripts/simulate --seed %llu%s%s%s\n",
-                static_cast<unsigned long long>(options.seed), nodes.c_str(),
-                options.mixed ? " --mixed" : "", options.rotation ? " --rotation" : "");
+    std::printf("for its whole trace, repeat the command with --seed %llu\n",
+                static_cast<unsigned long long>(options.seed));
 }
 
 bool run_one(const Options& options, Totals& totals, bool quiet, std::string* found) {
@@ -95,6 +99,12 @@ void print(const Totals& totals, double seconds) {
         number(totals.verifications), number(totals.unequal), number(totals.repeated),
         number(totals.calls), number(totals.acknowledged), number(totals.creations),
         number(totals.lost_apart), number(totals.lost_overruled), number(totals.lost_undone));
+    if (totals.guaranteed + totals.forks == 0) return;
+    std::printf(
+        "%llu creations acknowledged by a majority, %llu kept in %llu forks, %llu automatic "
+        "merges\n",
+        number(totals.guaranteed), number(totals.kept_for_merge), number(totals.forks),
+        number(totals.merges));
 }
 
 /// Every `jobs`-th history, beginning with number `job`. Returns an exit code.
@@ -107,7 +117,7 @@ int run_share(const Command& command, std::uint64_t job) {
         Options options = command.options;
         options.seed = command.from + i;
         const auto odd = [&] {
-            return totals.lost_overruled + (options.rotation ? totals.lost_apart : 0);
+            return totals.lost_overruled + (options.ack == Ack::Rotation ? totals.lost_apart : 0);
         };
         const std::uint64_t before = odd();
         if (!run_one(options, totals, false, nullptr)) code = 1;
@@ -152,7 +162,9 @@ int run_shares(const Command& command) {
 
 int run_sabotages(const Command& command) {
     int code = 0;
-    for (const auto& [sabotage, name] : kSabotages) {
+    using Sabotages = std::span<const std::pair<Sabotage, std::string_view>>;
+    for (const auto& [sabotage, name] :
+         command.options.has_epochs ? Sabotages(kEpochSabotages) : kSabotages) {
         Options options = command.options;
         options.sabotage = sabotage;
         Totals totals;
@@ -184,7 +196,17 @@ Sabotage sabotage_of(std::string_view wanted) {
     for (const auto& [sabotage, name] : kSabotages) {
         if (name == wanted) return sabotage;
     }
+    for (const auto& [sabotage, name] : kEpochSabotages) {
+        if (name == wanted) return sabotage;
+    }
     fail_usage("there is no such bug");
+}
+
+Ack ack_of(std::string_view name) {
+    if (name == "majority") return Ack::Majority;
+    if (name == "auto") return Ack::Auto;
+    if (name != "delivery") fail_usage("--epochs takes majority, auto or delivery");
+    return Ack::Delivery;
 }
 
 Command read_command(int argc, char** argv) {
@@ -214,9 +236,15 @@ Command read_command(int argc, char** argv) {
         } else if (option == "--jobs") {
             command.jobs = number();
         } else if (option == "--rotation") {
-            command.options.rotation = true;
+            command.options.ack = Ack::Rotation;
+        } else if (option == "--epochs") {
+            if (++i == argc) fail_usage("--epochs needs a value");
+            command.options.has_epochs = true;
+            command.options.ack = ack_of(argv[i]);
+        } else if (option == "--old") {
+            command.options.has_old_members = true;
         } else if (option == "--mixed") {
-            command.options.mixed = true;
+            command.options.mixed = command.options.has_old_members = true;
         } else if (option == "--progress") {
             command.progress = true;
         } else if (option == "--all-sabotages") {

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "replication/core/message.h"
+#include "replication/lineage/fork_finder.h"
 #include "tests/simulation/trace_log.h"
 
 namespace cfsgate::simulation {
@@ -205,7 +206,9 @@ void Process::take_quorum_notices() {
 
 std::optional<Votes> Process::votes() {
     const auto expected = static_cast<std::uint32_t>(setup_.nodes);
-    return Votes{expected, static_cast<std::uint32_t>(ring_size_), expected / 2 + 1, {}, {}};
+    Votes votes{expected, static_cast<std::uint32_t>(ring_size_), expected / 2 + 1, {}, {}};
+    if (setup_.has_qdevice) votes.device_flags = QDeviceFlags{true, 2 * ring_size_ >= expected};
+    return votes;
 }
 
 // --- The tree ---
@@ -265,9 +268,13 @@ Result<Committed> Process::Tree::commit(Commit effect) {
     if (process_.setup_.sabotage == Sabotage::KeepAtTakeover) {
         effect.own_index = effect.leader_index;
     }
+    const std::string own_index = must(process_.store_->encoded_index(), "index");
+    const std::string own_id =
+        must(protected_cluster_id(*must(process_.store_->read(), "read")), "ID");
     const Committed committed = must(TreeApplier::commit(std::move(effect)), "takeover");
     if (theirs == nullptr) throw Broken("a takeover from one whose tree was not read");
     process_.say("took over version " + std::to_string(theirs->version));
+    process_.check_takeover(theirs, own_index, own_id);
     process_.tree_ = theirs;
     process_.performed_.clear();
     process_.arrived();
@@ -279,7 +286,7 @@ Result<Committed> Process::Tree::commit(Commit effect) {
 ClusterOptions Process::node_options() {
     ClusterOptions options;
     options.values = &values_;
-    options.ack = setup_.rotation ? Ack::Rotation : Ack::Delivery;
+    options.ack = setup_.ack;
     options.in_flight_max = 8;
     options.verify_every = std::chrono::hours(24);
     options.clock = [this] { return world_.next_time(setup_.node); };
@@ -300,7 +307,14 @@ Process::Process(Setup setup, World& world, test::Prng& prng, History& history,
       node_(*store_, node_options(), *this, trace_logger([this](const auto& line) { say(line); }),
             setup_.conduct),
       tree_applier_(std::make_unique<Tree>(*this)),
-      applier_(*tree_applier_, applier_callbacks(), null_logger()) {
+      lineage_(setup_.conduct != Conduct::Ranked
+                   ? nullptr
+                   : std::make_unique<LineageKeeper>(
+                         *store_,
+                         LineageOptions{setup_.store.directory, true, setup_.ack != Ack::Delivery,
+                                        [this] { return world_.next_time(setup_.node); }},
+                         trace_logger([this](const auto& line) { say(line); }))),
+      applier_(*tree_applier_, applier_callbacks(), null_logger(), lineage_.get()) {
     recall_tree();
     values_.connect([this](SubmitValue message) {
         post([this, message = std::move(message)] { node_.values().send(message); });
@@ -389,7 +403,8 @@ bool Process::can(Action action) const {
         case Action::Send: return node_.configuration().has_to_send();
         case Action::ValuesSend: return node_.values().link().has_to_send();
         case Action::Tick:
-            return waits_for_time(node_.configuration()) || waits_for_time(node_.values().link());
+            return awaits_majority_ || waits_for_time(node_.configuration()) ||
+                   waits_for_time(node_.values().link());
         case Action::Flush: return !durable_.empty();
     }
     return false;
@@ -464,6 +479,7 @@ void Process::submit(Call call) {
 
 void Process::answer(std::uint64_t call, const Result<Outcome>& result) {
     boundary();
+    if (lineage_ && acknowledges_weakly()) world_.weakened(setup_.node);
     if (!result && sabotages(Sabotage::NeverAnswer, 2)) return;
     if (sabotages(Sabotage::AnswerTwice, 4)) world_.answered(call, result);
     world_.answered(call, result);
@@ -472,6 +488,8 @@ void Process::answer(std::uint64_t call, const Result<Outcome>& result) {
 // --- From the node to the applier ---
 
 void Process::take_in() {
+    awaits_majority_ = node_.majority().gate().size() > 0;
+    if (lineage_ && acknowledges_weakly()) world_.weakened(setup_.node);
     const auto verification = node_.describe().last_verification;
     if (verification && verification->number != verified_) {
         verified_ = verification->number;
@@ -527,6 +545,7 @@ void Process::put_in_order_of_arrival(std::vector<Change>& changes) {
 Applier::Callbacks Process::applier_callbacks() {
     return {
         [this](Event event) {
+            sabotage_answer(event);
             post([this, event = std::move(event)] { node_.on_applier_answer(event); });
         },
         [this](const Error& error) {
@@ -550,6 +569,8 @@ void Process::work() {
         for (OrderedChange& change : applier_.perform_next(works)) {
             boundary();
             marks_.pop_front();
+            if (change.flushed && setup_.sabotage == Sabotage::NoFlush)
+                std::exchange(change.flushed, {})();
             if (auto waiter = answer_caller(change)) durable_.push_back(std::move(*waiter));
         }
         if (others_see_it) boundary();

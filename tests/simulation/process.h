@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "replication/apply/applier.h"
+#include "replication/lineage/lineage_keeper.h"
 #include "replication/node/cluster_node.h"
 #include "tests/simulation/history.h"
 
@@ -55,6 +56,8 @@ public:
     virtual void repeated(std::size_t node, const Key& change) = 0;
     /// A verification found that this node's tree is another one.
     virtual void unequal(std::size_t node) = 0;
+    /// This node may acknowledge its present calls without a majority.
+    virtual void weakened(std::size_t node) = 0;
 };
 
 class Process final : private replication::NodePorts {
@@ -64,7 +67,8 @@ public:
         Member self;
         replication::Conduct conduct = replication::Conduct::Careful;
         store::StoreOptions store;
-        bool rotation = false;               ///< callers are answered by `--ack=rotation`
+        replication::Ack ack = replication::Ack::Delivery;
+        bool has_qdevice = false;
         std::size_t nodes = 0;               ///< in the cluster, with a vote each
         Sabotage sabotage = Sabotage::None;  ///< of this node
         /// The trees that the store had, by the journal's sequence. Borrowed; empty: a new store.
@@ -112,6 +116,10 @@ public:
         try_again_ = false;
         effects_to_live_ = 0;
     }
+    /// As `--local` does, before this process has joined. It has to end afterwards.
+    void create_locally(const std::vector<std::string>& paths);
+    /// As `cfsgate merge --rejoin`.
+    void give_up_state();
     /// Killed at one of the next effects.
     void kill_after(std::size_t effects) { effects_to_live_ = effects; }
 
@@ -124,6 +132,7 @@ public:
         return values_service_ == nullptr || is_synced(node_.values().link());
     }
     bool is_quiet() const;
+    bool acknowledges_weakly() const;
     bool nothing_to_apply() const {
         return works_.empty() && !restart_asked_ && !applier_.is_broken();
     }
@@ -182,6 +191,9 @@ private:
     void note_applied(std::span<const replication::OrderedChange> changes);
     void arrived();
     void recall_tree();
+    void check_takeover(const Step* winner, const std::string& own_index,
+                        const std::string& own_id);
+    void sabotage_answer(replication::Event& event) const;
     std::uint64_t appended() const { return store_->journal_status().appended.value(); }
 
     void boundary();
@@ -209,7 +221,10 @@ private:
     replication::ClusterNode node_;
 
     const std::unique_ptr<Tree> tree_applier_;
+    const std::unique_ptr<replication::LineageKeeper> lineage_;  ///< with Conduct::Ranked
     replication::Applier applier_;
+    bool awaits_majority_ = false;
+    bool has_given_up_ = false;
     std::deque<replication::Work> works_;
     std::deque<Mark> marks_;  ///< of the changes in works_
     std::vector<replication::FlushWaiter> durable_;

@@ -28,6 +28,16 @@ enum class Sabotage : std::uint8_t {
     StayOut,            ///< one node does not join again once it has left
     OwnClock,           ///< one node stops waiting for a silent member by itself
     FalseAbility,       ///< members say that they understand packed messages and do not
+    // Of epochs:
+    NoRank,           ///< the highest version wins
+    NoPromise,        ///< epoch numbers are used again
+    NoSeal,           ///< a majority of flushes counts as confirmed
+    NoFlush,          ///< members report changes before they are flushed
+    NoTail,           ///< the last writers of an epoch are not compared
+    NoClusterId,      ///< the cluster IDs are not compared
+    CountEmptyStore,  ///< an emptied store counts toward a majority
+    EarlyEpoch,       ///< epochs claim to have begun earlier
+    ForgetFork,       ///< displaced changes are not reported
 };
 
 constexpr std::array<std::pair<Sabotage, std::string_view>, 16> kSabotages{{
@@ -47,6 +57,18 @@ constexpr std::array<std::pair<Sabotage, std::string_view>, 16> kSabotages{{
     {Sabotage::StayOut, "stay-out"},
     {Sabotage::OwnClock, "own-clock"},
     {Sabotage::FalseAbility, "false-ability"},
+}};
+
+constexpr std::array<std::pair<Sabotage, std::string_view>, 9> kEpochSabotages{{
+    {Sabotage::NoRank, "no-rank"},
+    {Sabotage::NoPromise, "no-promise"},
+    {Sabotage::NoSeal, "no-seal"},
+    {Sabotage::NoFlush, "no-flush"},
+    {Sabotage::NoTail, "no-tail"},
+    {Sabotage::NoClusterId, "no-cluster-id"},
+    {Sabotage::CountEmptyStore, "count-empty-store"},
+    {Sabotage::EarlyEpoch, "early-epoch"},
+    {Sabotage::ForgetFork, "forget-fork"},
 }};
 
 }  // namespace cfsgate::simulation

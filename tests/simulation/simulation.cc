@@ -79,6 +79,10 @@ void Totals::add(const Totals& other) {
     lost_apart += other.lost_apart;
     lost_overruled += other.lost_overruled;
     lost_undone += other.lost_undone;
+    guaranteed += other.guaranteed;
+    kept_for_merge += other.kept_for_merge;
+    forks += other.forks;
+    merges += other.merges;
     takeovers += other.takeovers;
     kills += other.kills;
     rings += other.rings;
@@ -126,6 +130,7 @@ void Simulation::say(const std::string& line) {
 void Simulation::trace(std::size_t node, const std::string& what) {
     say("node " + std::to_string(node + 1) + ": " + what);
     if (what.starts_with("took over")) ++totals_.takeovers;
+    if (what.find("merging changes to") != std::string::npos) ++totals_.merges;
     if (what.find(kPackedUnknown) != std::string::npos) misunderstood_ = node;
     if (what.find(": continuing the state sync without node") != std::string::npos)
         ++totals_.left_out;
@@ -159,7 +164,7 @@ bool Simulation::is_sabotaged(std::size_t node) const {
         case Sabotage::AnswerTwice:
         case Sabotage::NeverAnswer:
         case Sabotage::FalseAbility: return true;
-        default: return node == victim_;
+        default: return options_.has_epochs || node == victim_;
     }
 }
 
@@ -190,14 +195,15 @@ void Simulation::set_up() {
     fault_every_ = 30 + prng_.below(200);
     submit_every_ = 4 + prng_.below(30);
     // What a rotation promises is worth nothing on stores that a power cut empties.
-    durable_ = options_.rotation || prng_.one_in(2);
+    durable_ = options_.has_epochs || options_.ack == replication::Ack::Rotation || prng_.one_in(2);
+    if (options_.has_epochs) choose_scenario();
     regroup({all});
     for (const std::size_t node : all) start(node);
     say(std::to_string(count) + " nodes" + (values_ ? ", both groups" : ""));
 }
 
 /// What all trees have before the history begins.
-void Simulation::fill(Node& node) {
+void Simulation::fill(Node& node, char cluster, std::size_t files) {
     store::StoreOptions options;
     options.directory = node.directory;
     options.durability = store::Durability::Relaxed;
@@ -210,15 +216,27 @@ void Simulation::fill(Node& node) {
                              "nodes/n1/lxc", "nodes/n2", "nodes/n2/qemu-server"}) {
         batch->apply(MakeDirectory{path}, Stamp{NodeId(), 1690000000});
     }
+    if (options_.has_epochs) {
+        batch->apply(CreateFile{"cluster-id"}, Stamp{NodeId(), 1690000000});
+        batch->apply(WriteFile{"cluster-id", std::string(20, cluster), 0, true},
+                     Stamp{NodeId(), 1690000000});
+    }
+    for (std::size_t i = 0; i < files; ++i) {
+        batch->apply(CreateFile{"other" + std::to_string(i)}, Stamp{NodeId(), 1690000000});
+    }
     must(batch->commit());
     must(store->close());
 }
 
 void Simulation::start(std::size_t node) {
     Node& at = nodes_[node];
-    if (at.starts == 0 && !prng_.one_in(6)) fill(at);
+    if (at.starts == 0 && (options_.has_epochs || !prng_.one_in(6))) fill(at);
     ++at.starts;
-    if (prng_.one_in(others_one_in_)) {
+    if (options_.has_epochs) {
+        const Conduct old = options_.mixed ? Conduct::AsTheOriginal : Conduct::Careful;
+        at.conduct =
+            options_.has_old_members && prng_.one_in(others_one_in_) ? old : Conduct::Ranked;
+    } else if (prng_.one_in(others_one_in_)) {
         at.conduct = options_.mixed ? Conduct::AsTheOriginal : Conduct::Unpacked;
     } else {
         at.conduct = Conduct::Careful;
@@ -227,7 +245,9 @@ void Simulation::start(std::size_t node) {
     setup.node = node;
     setup.self = Member{id_of(node), 100 + at.starts};
     setup.conduct = at.conduct;
-    setup.rotation = options_.rotation;
+    const bool is_old = options_.has_epochs && at.conduct != Conduct::Ranked;
+    setup.ack = is_old ? replication::Ack::Delivery : options_.ack;
+    setup.has_qdevice = has_qdevice_;
     setup.nodes = nodes_.size();
     setup.store.directory = at.directory;
     setup.store.durability = durable_ ? store::Durability::Durable : store::Durability::Relaxed;
@@ -304,7 +324,10 @@ void Simulation::cut_power(std::size_t number) {
 
 void Simulation::run() {
     set_up();
+    // Most histories begin with a cluster that has a rank.
+    if (options_.has_epochs && !prng_.one_in(8)) run_until_quiet();
     std::uint64_t steps = 300 + prng_.below(700);
+    if (options_.has_epochs) steps = step_ + 2 * steps;
     if (nodes_.size() > kNodesMostly) {
         // Otherwise it would be over before they have found each other.
         run_until_quiet();
@@ -416,7 +439,9 @@ void Simulation::submit_something(std::size_t node) {
     Call call;
     call.number = number;
     // Only those who ask for that wait for a rotation of the ring.
-    caller.wants_durable = options_.rotation || prng_.one_in(2);
+    caller.wants_durable = options_.ack != replication::Ack::Delivery || prng_.one_in(2);
+    caller.is_guaranteed =
+        options_.has_epochs && !options_.has_old_members && !process->acknowledges_weakly();
     if (!caller.wants_durable) {
         call.submission.need =
             number % 2 == 0 ? replication::Need::Applied : replication::Need::Flushing;
@@ -503,6 +528,7 @@ void Simulation::let(std::size_t node, const std::function<void()>& act) {
 void Simulation::cause_something() {
     const std::size_t node = prng_.below(nodes_.size());
     Node& at = nodes_[node];
+    if (options_.has_epochs && prng_.one_in(5)) return cause_divergence(node);
     switch (prng_.below(13)) {
         case 0:
         case 1:
@@ -570,6 +596,7 @@ void Simulation::regroup(const std::vector<std::vector<std::size_t>>& rings) {
         line += " |";
     }
     say(line);
+    configuration_->favour(choose_favoured(rings));
     configuration_->regroup(rings);
     if (values_) values_->regroup(rings);
     for (const auto& ring : rings) {
@@ -659,6 +686,7 @@ void Simulation::end_faults() {
     for (const std::size_t node : all) {
         if (!nodes_[node].process) start(node);
     }
+    if (is_replacement_foreign_) nodes_[*replaced_].process->give_up_state();
 }
 
 void Simulation::run_until_quiet(std::optional<std::size_t> away) {
@@ -718,6 +746,7 @@ void Simulation::check_end() {
     for (const Node& node : nodes_) check_node(node);
     if (values_) check_values();
     check_callers();
+    if (options_.has_epochs) check_forks();
 }
 
 /// Each value of a node is the same on all others. A node that began anew has forgotten its own.
@@ -770,7 +799,7 @@ void Simulation::check_callers() {
         }
         if (!caller.acknowledged || caller.unique_path.empty()) continue;
         ++totals_.creations;
-        if (view->resolve(caller.unique_path)) continue;
+        if (options_.has_epochs || view->resolve(caller.unique_path)) continue;
         switch (history_.judge(caller.applied, final, partial_)) {
             case History::Loss::Apart:
                 ++totals_.lost_apart;

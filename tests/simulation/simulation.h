@@ -23,8 +23,10 @@ struct Options {
     std::uint64_t seed = 1;
     std::optional<std::size_t> nodes;  ///< empty: as the seed has it
     bool mixed = false;                ///< members that behave like the original come and go
-    bool rotation = false;             ///< acknowledged as by `--ack=rotation`
-    bool verbose = false;              ///< print the trace as it grows
+    replication::Ack ack = replication::Ack::Delivery;
+    bool has_epochs = false;       ///< and the faults that make replicas diverge
+    bool has_old_members = false;  ///< without epochs; they come and go
+    bool verbose = false;          ///< print the trace as it grows
     Sabotage sabotage = Sabotage::None;
 };
 
@@ -37,6 +39,10 @@ struct Totals {
     std::uint64_t lost_apart = 0;
     std::uint64_t lost_overruled = 0;
     std::uint64_t lost_undone = 0;
+    std::uint64_t guaranteed = 0;  ///< creations that a majority has acknowledged
+    std::uint64_t kept_for_merge = 0;
+    std::uint64_t forks = 0;
+    std::uint64_t merges = 0;  ///< automatic ones
     std::uint64_t takeovers = 0;
     std::uint64_t kills = 0;
     std::uint64_t rings = 0;
@@ -83,9 +89,11 @@ private:
         int answers = 0;
         bool acknowledged = false;
         bool wants_durable = false;
-        bool durable = false;   ///< acknowledged as on stable storage
-        bool not_sent = false;  ///< so it was answered
-        bool gone = false;      ///< ended with the process
+        bool durable = false;        ///< acknowledged as on stable storage
+        bool not_sent = false;       ///< so it was answered
+        bool gone = false;           ///< ended with the process
+        bool is_guaranteed = false;  ///< by a majority, if it is acknowledged
+        bool may_be_on_replaced_disk = false;
     };
     /// What the scheduler can choose.
     struct Choice {
@@ -104,11 +112,13 @@ private:
     void applied(std::uint64_t call, const Step* step) override;
     void repeated(std::size_t node, const Key& change) override;
     void unequal(std::size_t node) override;
+    void weakened(std::size_t node) override;
 
     void say(const std::string& line);
     bool is_sabotaged(std::size_t node) const;
     void set_up();
-    void fill(Node& node);
+    /// With epochs, `cluster` makes the cluster ID.
+    void fill(Node& node, char cluster = 'a', std::size_t files = 0);
     void start(std::size_t node);
     QuorumNotice notice_for(std::size_t node) const;
     void end(std::size_t node, bool power);
@@ -128,6 +138,13 @@ private:
     void start_corosync(std::size_t node);
     void repair_something();
     void stall_something();
+
+    void choose_scenario();
+    std::vector<std::size_t> choose_favoured(const std::vector<std::vector<std::size_t>>& rings);
+    void cause_divergence(std::size_t node);
+    void run_in_local_mode(std::size_t node);
+    void replace_store(std::size_t node);
+    void check_forks();
 
     void check_position(std::size_t node);
     void check_quiet_rings();
@@ -163,6 +180,10 @@ private:
     std::uint64_t submit_every_ = 0;
     std::uint64_t others_one_in_ = 0;  ///< processes that start do not understand packed messages
     bool calm_ = false;
+    bool has_qdevice_ = false;
+    bool forces_quorum_ = false;
+    std::optional<std::size_t> replaced_;  ///< the node whose store was replaced
+    bool is_replacement_foreign_ = false;
     std::deque<std::string> trace_;
     Totals totals_;
 };

@@ -64,7 +64,7 @@ def test_who_is_left_goes_on_and_both_sides_keep_what_they_did():
         lost = machines.status(first)["lost_tree"]
         assert lost["entries"] == 1 and lost["winner"] in (2, 3), lost
         text = said(first)
-        assert "replaced 1 entries on this node" in text and "Last forced quorum" in text, text
+        assert "n1 has unmerged changes to 1 path" in text and "Last forced quorum" in text, text
         assert "of n1" in first.cfsgate("diff", f"@{lost['snapshot']}").stdout
         first.cfsgate("restore", f"alone@{lost['snapshot']}")
         with open(hosts[3].tree + "/alone", encoding="ascii") as file:

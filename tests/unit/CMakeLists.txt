@@ -163,6 +163,7 @@ cfsgate_test(store_history_test
 
 cfsgate_test(replication_core_test
   SOURCES
+    replication/core/claim_test.cc
     replication/core/group_machine_silence_test.cc
     replication/core/group_machine_test.cc
     replication/core/group_machine_values_test.cc

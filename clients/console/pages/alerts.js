@@ -108,6 +108,12 @@ const rules = [
     find: (now) => when(now.value("cfsgate_verification_equal") === 0),
   },
   {
+    name: "CfsgateUnmergedChanges",
+    severity: "critical",
+    hold: 0,
+    find: (now) => when(now.value("cfsgate_unmerged_forks") > 0),
+  },
+  {
     name: "CfsgateStoreFailed",
     severity: "critical",
     hold: 30,

@@ -216,6 +216,8 @@ export default {
   "alert.CfsgateNodesDiffer": "{node} detected a checksum mismatch between nodes",
   "alert.CfsgateNodesDiffer.do":
     "The node resyncs automatically and saves its previous state; see cfsgate snapshot list",
+  "alert.CfsgateUnmergedChanges": "{node} reports changes that a split-brain has displaced",
+  "alert.CfsgateUnmergedChanges.do": "Run cfsgate merge on the node that cfsgate status names",
   "alert.CfsgateStoreFailed": "{node} cannot write changes to disk",
   "alert.CfsgateStoreFailed.do": "Run cfsgate status for the cause; see /usr/share/doc/cfsgate/reference/faults.md",
   "alert.CfsgateMountSilent": "The mount on {node} is not responding",

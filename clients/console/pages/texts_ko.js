@@ -218,6 +218,8 @@ export default {
   "alert.CfsgateNodesDiffer": "{node}에서 노드 간 체크섬 불일치를 감지했습니다",
   "alert.CfsgateNodesDiffer.do":
     "노드가 자동으로 재동기화되며 이전 상태는 스냅샷으로 저장됩니다: cfsgate snapshot list",
+  "alert.CfsgateUnmergedChanges": "{node}에서 스플릿 브레인으로 밀려난 변경 사항을 보고했습니다",
+  "alert.CfsgateUnmergedChanges.do": "cfsgate status에 표시된 노드에서 cfsgate merge를 실행하십시오",
   "alert.CfsgateStoreFailed": "{node}이(가) 변경을 디스크에 기록하지 못합니다",
   "alert.CfsgateStoreFailed.do":
     "cfsgate status로 원인을 확인하고 /usr/share/doc/cfsgate/reference/faults.md를 참조하십시오",

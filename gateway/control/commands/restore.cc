@@ -27,19 +27,6 @@ json list_of(const std::vector<Operation>& operations) {
     return list;
 }
 
-json list_of(const std::vector<GuestChange>& guests) {
-    json list = json::array();
-    for (const GuestChange& guest : guests) {
-        list.push_back({{"vmid", guest.vmid},
-                        {"node", guest.node},
-                        {"change", std::string(to_string(guest.kind))},
-                        {"in_use", guest.in_use},
-                        {"lock", guest.lock},
-                        {"key", guest.key()}});
-    }
-    return list;
-}
-
 Result<TreeThen> source_of(const ControlContext& context, const requests::Restore& request,
                            const std::string& path) {
     if (request.file) return tree_in_backup(context, *request.file, request.purged);
@@ -73,7 +60,7 @@ Result<json> answer_restore(ControlContext& context, const requests::Restore& re
     const RestoreOutcome outcome = CFSGATE_TRY(restore_paths(context, order, stop));
     json answer{{"position", outcome.position},
                 {"left", plan_to_json(outcome.plan)},
-                {"guests", list_of(outcome.guests)},
+                {"guests", describe_guest_changes(outcome.guests)},
                 {"total", outcome.plan.operations.size()},
                 {"dry_run", request.dry_run}};
     if (!outcome.snapshot.empty()) answer["snapshot"] = outcome.snapshot;

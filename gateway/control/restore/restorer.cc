@@ -38,6 +38,7 @@ Result<RestoreOutcome> plan_order(const ControlContext& context, const RestoreOr
                                       patterns.end());
     }
     RestoreOutcome outcome{describe_position(then), {}, {}};
+    if (order.planner) outcome.plan = CFSGATE_TRY(order.planner(now, then));
     auto& operations = outcome.plan.operations;
     for (const std::string& path : order.paths) {
         CFSGATE_TRY(then.require_kept(path));
@@ -155,6 +156,19 @@ private:
 };
 
 }  // namespace
+
+nlohmann::json describe_guest_changes(const std::vector<GuestChange>& guests) {
+    auto list = nlohmann::json::array();
+    for (const GuestChange& guest : guests) {
+        list.push_back({{"vmid", guest.vmid},
+                        {"node", guest.node},
+                        {"change", std::string(to_string(guest.kind))},
+                        {"in_use", guest.in_use},
+                        {"lock", guest.lock},
+                        {"key", guest.key()}});
+    }
+    return list;
+}
 
 Result<RestoreOutcome> restore_paths(ControlContext& context, const RestoreOrder& order,
                                      const std::stop_token& stop) {

@@ -32,6 +32,9 @@ struct RestoreOrder {
     std::chrono::seconds lock_wait{65};
     /// If set, the restore may make only the guest changes with these keys.
     std::optional<std::vector<std::string>> reviewed_guests = {};
+    /// If set, makes the plan in place of `paths`.
+    std::function<Result<store::RestorePlan>(const TreeThen& now, const TreeThen& then)> planner =
+        {};
 };
 
 struct RestoreOutcome {
@@ -40,6 +43,8 @@ struct RestoreOutcome {
     std::vector<GuestChange> guests;
     std::string snapshot = {};
 };
+
+nlohmann::json describe_guest_changes(const std::vector<GuestChange>& guests);
 
 /// Errors: Busy if another restore runs or a lock stays taken; NotPermitted if it needs `force`;
 /// those of the source, the plan and the changes.

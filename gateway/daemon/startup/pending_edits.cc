@@ -11,6 +11,7 @@
 
 #include "gateway/daemon/startup/apply_edits.h"
 #include "gateway/daemon/startup/inspection.h"
+#include "replication/lineage/lineage_keeper.h"
 #include "store/config_db/edits.h"
 #include "store/config_db/known_config_db.h"
 #include "store/config_db/leftover_files.h"
@@ -111,6 +112,8 @@ Status EditMerger::merge_at_start(bool is_local, const WallClock& clock) {
         return edits_corosync_conf(directory_ + "/" + name);
     });
     if (is_local || cannot_wait || !CFSGATE_TRY(is_member_store(store_))) {
+        if (CFSGATE_TRY(is_member_store(store_)))
+            replication::note_local_changes(store_, directory_, log_);
         const auto sequencer = replication::make_local_sequencer(store_, clock);
         try_merge(*sequencer, Reach::ThisNode);
         sequencer->stop();

@@ -59,7 +59,7 @@ protected:
         corosync.tell_quorum(true, {1, 2, 3});
         options.clock = [] { return kTime; };
         options.values = &values;
-        sequencer = make_cluster_sequencer(*store, options, null_logger());
+        sequencer = make_cluster_sequencer(*store, directory.options, options, null_logger());
         sequencer->start();
     }
     /// Joined, and able to change the tree.

@@ -82,6 +82,7 @@ private:
         void operator()(const Leave& effect) const {
             node.reasons_to_leave.push_back(effect.reason);
         }
+        void operator()(const EpochEffect&) const {}  // only with Conduct::Ranked
         void operator()(const VerifyFinished& effect) const {
             node.verifications.emplace_back(effect.number, effect.equal);
         }

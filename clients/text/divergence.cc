@@ -1,0 +1,73 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "clients/text/divergence.h"
+
+#include "clients/text/cluster.h"
+#include "clients/text/listing.h"
+
+namespace cfsgate::clients {
+namespace {
+
+using replication::AckLimit;
+
+const char* ack_limit_text(AckLimit limit) {
+    switch (limit) {
+        case AckLimit::Configured: return "as set by the ack option";
+        case AckLimit::OlderMembers: return "a member runs pmxcfs or an older cfsgate";
+        case AckLimit::TooFewDaemons: return "too few daemons are running";
+        case AckLimit::NewStores:
+            return "stores are new or restored, and not all nodes have been online since";
+        case AckLimit::RelaxedMember: return "a member has durability = relaxed";
+        case AckLimit::StalledMembers: return "the other nodes are not flushing their disks";
+        case AckLimit::MinorityOfNodes: return "the nodes in contact are not a majority";
+        case AckLimit::None:
+        case AckLimit::Unknown: break;
+    }
+    return "";
+}
+
+Trouble fork_trouble(const responses::Cluster& cluster, const responses::Fork& fork) {
+    const responses::Node* const node = cluster.find_node(fork.node);
+    const std::string name = node != nullptr ? node->name : "this node";
+    return {"Split-brain: " + name + " has unmerged changes to " + std::to_string(fork.paths) +
+                (fork.paths == 1 ? " path" : " paths") + ", which the state of " +
+                member_text(cluster, fork.winner) + " displaced at " + time_text(fork.at),
+            "On " + name + ", review them with: cfsgate merge --dry-run " + fork.id};
+}
+
+}  // namespace
+
+std::vector<Trouble> divergence_troubles(const responses::Status& status) {
+    std::vector<Trouble> found;
+    if (status.mode == responses::DaemonMode::Local && status.has_corosync_conf) {
+        found.push_back(
+            {"This cluster member runs in local mode",
+             "If the other nodes have quorum meanwhile, changes made here must be merged "
+             "later. Restart the daemon without --local when you are done",
+             true});
+    }
+    if (!status.cluster) return found;
+    const responses::Cluster& cluster = *status.cluster;
+    for (const responses::Fork& fork : cluster.forks) found.push_back(fork_trouble(cluster, fork));
+    if (cluster.is_foreign) {
+        found.push_back(
+            {"This node stays out of the cluster, because its state has another cluster ID",
+             "To adopt the cluster's state: cfsgate merge --rejoin. To impose this node's "
+             "state, back it up and run cfsgate recover --replace --authoritative"});
+    }
+    const bool is_limited =
+        cluster.ack_limit != AckLimit::None && cluster.ack_limit != AckLimit::MinorityOfNodes;
+    if (cluster.requires_majority && is_limited && cluster.quorate && cluster.is_in_sync()) {
+        found.push_back(
+            {std::string("Configuration changes are refused: ") + ack_limit_text(cluster.ack_limit),
+             "Fix the cause, or set ack = auto and restart the daemon"});
+    }
+    return found;
+}
+
+std::string acknowledgement_fact(const responses::Cluster& cluster) {
+    if (cluster.ack_limit == AckLimit::Unknown || !cluster.quorate) return "";
+    if (cluster.ack_limit == AckLimit::None) return "durable on a majority";
+    return std::string("not confirmed by a majority: ") + ack_limit_text(cluster.ack_limit);
+}
+
+}  // namespace cfsgate::clients

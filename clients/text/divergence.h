@@ -1,0 +1,16 @@
+// SPDX-License-Identifier: Apache-2.0
+// What `status` says about forks and about the durability of acknowledged changes.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "clients/text/status.h"
+
+namespace cfsgate::clients {
+
+std::vector<Trouble> divergence_troubles(const responses::Status& status);
+/// Empty if the daemon does not report it.
+std::string acknowledgement_fact(const responses::Cluster& cluster);
+
+}  // namespace cfsgate::clients

@@ -1,0 +1,194 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "gateway/control/restore/merge_plan.h"
+
+#include <algorithm>
+#include <map>
+#include <optional>
+#include <set>
+#include <utility>
+
+#include "store/history/safe_restore.h"
+#include "store/model/corosync_conf.h"
+#include "store/model/path.h"
+#include "store/model/path_class.h"
+
+namespace cfsgate::gateway::daemon {
+namespace {
+
+using MergeAction = MergedPath::Action;
+using replication::Fingerprint;
+using replication::fingerprint_at;
+using replication::PathListing;
+
+std::string_view change_between(const std::optional<Fingerprint>& was,
+                                const std::optional<Fingerprint>& is) {
+    if (was == is) return "unchanged";
+    if (!was) return "created";
+    return is ? "modified" : "deleted";
+}
+
+/// One more than the length of the longest of `choices` that contains the path; 0 if none does.
+std::size_t choice_strength(const std::vector<std::string>& choices, const std::string& path) {
+    std::size_t strength = 0;
+    for (const std::string& choice : choices) {
+        if (store::is_within(path, choice)) strength = std::max(strength, choice.size() + 1);
+    }
+    return strength;
+}
+
+std::map<std::uint32_t, std::string> guest_paths_in(const PathListing& listing) {
+    std::map<std::uint32_t, std::string> paths;
+    for (const auto& [path, entry] : listing) {
+        const auto guest = parse_guest_path(path);
+        if (guest && !entry.inode.is_directory()) paths.emplace(guest->vmid, path);
+    }
+    return paths;
+}
+
+class MergePlanner {
+public:
+    MergePlanner(PathListing cluster, PathListing fork, const MergeChoices& choices)
+        : cluster_(std::move(cluster)), fork_(std::move(fork)), choices_(choices) {}
+
+    void add(const std::string& path, const std::optional<Fingerprint>& ancestor, bool is_purged) {
+        const auto in_fork = fingerprint_at(fork_, path);
+        const auto in_cluster = fingerprint_at(cluster_, path);
+        if (in_fork == in_cluster) return;
+        MergedPath& merged = paths_[path] = {path, change_between(ancestor, in_fork),
+                                             change_between(ancestor, in_cluster)};
+        if (choice_strength(choices_.keep, path) > choice_strength(choices_.take, path)) {
+            merged.action = MergeAction::Keep;
+        } else if (is_purged) {
+            refuse(path, "its content has been purged");
+        } else if (in_cluster != ancestor) {
+            refuse_unless_taken(path, "both sides have changed it");
+        } else if (path == kCorosyncConfFile) {
+            if (std::ranges::count(choices_.take, path) == 0)
+                refuse(path, "it is taken only by name");
+        } else if (in_cluster && classify_path(path) == PathClass::Credentials &&
+                   !choices_.credentials) {
+            refuse_unless_taken(path, "it is a credential; --credentials takes it");
+        }
+    }
+
+    bool is_in_fork(const std::string& path) const { return fork_.contains(path); }
+    const Inode& inode_in_fork(const std::string& path) const { return fork_.at(path).inode; }
+
+    Result<MergePlan> finish(const store::ReadView& fork) {
+        MergePlan plan;
+        // One refusal can make another change impossible.
+        for (std::size_t before = 0; before != applied().size();) {
+            before = applied().size();
+            plan.double_guests = check_guests();
+            for (const std::string& path : applied()) check_surroundings(path);
+        }
+        plan.double_guests = check_guests();
+        std::set<std::string> paths = applied();
+        paths.insert(displaced_guests_.begin(), displaced_guests_.end());
+        plan.operations = CFSGATE_TRY(replication::plan_merge(paths, cluster_, fork_, fork));
+        for (auto& entry : paths_) plan.paths.push_back(std::move(entry.second));
+        return plan;
+    }
+
+private:
+    bool is_applied(const std::string& path) const {
+        const auto found = paths_.find(path);
+        return found != paths_.end() && found->second.action == MergeAction::Apply;
+    }
+    std::set<std::string> applied() const {
+        std::set<std::string> paths;
+        for (const auto& entry : paths_) {
+            if (is_applied(entry.first)) paths.insert(entry.first);
+        }
+        return paths;
+    }
+    void refuse(const std::string& path, std::string why) {
+        if (!is_applied(path)) return;
+        paths_.at(path).action = MergeAction::Conflict;
+        paths_.at(path).why = std::move(why);
+    }
+    void refuse_unless_taken(const std::string& path, std::string why) {
+        if (choice_strength(choices_.take, path) == 0) refuse(path, std::move(why));
+    }
+
+    /// A guest may be running where the cluster has it, so only the administrator can move it.
+    std::vector<DoubleGuest> check_guests() {
+        std::vector<DoubleGuest> found;
+        displaced_guests_.clear();
+        const auto in_cluster = guest_paths_in(cluster_);
+        for (const auto& [vmid, path] : guest_paths_in(fork_)) {
+            const auto other = in_cluster.find(vmid);
+            if (other == in_cluster.end() || other->second == path) continue;
+            const std::string fork_node(parse_guest_path(path)->node);
+            const std::string cluster_node(parse_guest_path(other->second)->node);
+            if (fork_node != cluster_node) found.push_back({vmid, fork_node, cluster_node});
+            refuse_unless_taken(
+                path, "the cluster has VMID " + std::to_string(vmid) + " as " + other->second);
+            const auto move = paths_.find(path);
+            if (is_applied(path)) {
+                displaced_guests_.insert(other->second);
+            } else if (move == paths_.end() || move->second.action == MergeAction::Conflict) {
+                refuse(other->second, "the fork has this guest as " + path);
+            } else if (is_applied(other->second)) {
+                paths_.at(other->second).action = MergeAction::Keep;
+            }
+        }
+        return found;
+    }
+
+    void check_surroundings(const std::string& path) {
+        for (const std::string& partner : store::key_files_of(path)) {
+            if (is_applied(partner) ||
+                fingerprint_at(fork_, partner) == fingerprint_at(cluster_, partner))
+                continue;
+            refuse(path, "it does not match the cluster's " + partner);
+        }
+        for (auto slash = path.find('/'); slash != std::string::npos;
+             slash = path.find('/', slash + 1)) {
+            const auto above = cluster_.find(path.substr(0, slash));
+            if (above == cluster_.end() || above->second.inode.is_directory() ||
+                is_applied(above->first))
+                continue;
+            refuse(path, above->first + " is a file in the cluster");
+        }
+        if (fingerprint_at(fork_, path) == replication::kDirectoryFingerprint) return;
+        const auto end = cluster_.lower_bound(path + "0");  // the character after the slash
+        for (auto below = cluster_.lower_bound(path + "/"); below != end; ++below) {
+            if (is_applied(below->first) || replication::is_routine_path(below->first)) continue;
+            refuse(path, "it contains " + below->first + ", which stays");
+        }
+    }
+
+    const PathListing cluster_;
+    const PathListing fork_;
+    const MergeChoices& choices_;
+    std::map<std::string, MergedPath> paths_;
+    std::set<std::string> displaced_guests_;
+};
+
+}  // namespace
+
+std::string_view to_string(MergedPath::Action action) {
+    switch (action) {
+        case MergeAction::Apply: return "apply";
+        case MergeAction::Keep: return "keep";
+        case MergeAction::Conflict: break;
+    }
+    return "conflict";
+}
+
+Result<MergePlan> plan_fork_merge(const store::ReadView& cluster, const store::ReadView& fork,
+                                  const replication::ChangedPaths& changes,
+                                  const MergeChoices& choices,
+                                  const std::function<bool(const Inode&)>& is_purged) {
+    MergePlanner planner(replication::list_by_path(CFSGATE_TRY(replication::list_entries(cluster))),
+                         replication::list_by_path(CFSGATE_TRY(replication::list_entries(fork))),
+                         choices);
+    for (const auto& [path, ancestor] : changes) {
+        planner.add(path, ancestor,
+                    planner.is_in_fork(path) && is_purged(planner.inode_in_fork(path)));
+    }
+    return planner.finish(fork);
+}
+
+}  // namespace cfsgate::gateway::daemon

@@ -1,0 +1,87 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "gateway/membership/fork_notices.h"
+
+#include <chrono>
+#include <sstream>
+#include <utility>
+
+#include "replication/lineage/fork_file.h"
+
+namespace cfsgate::gateway::daemon {
+namespace {
+
+/// One line for each fork: its ID, time, winner and number of paths.
+constexpr const char* kOpenForksKey = "cfsgate.forks";
+/// The IDs of the forks that were last merged or discarded on this node.
+constexpr const char* kClosedForksKey = "cfsgate.forks-closed";
+constexpr std::size_t kClosedForksMax = 16;
+constexpr std::size_t kAnnouncedBytesMax = 4096;
+constexpr std::chrono::seconds kForkPollInterval{1};
+
+}  // namespace
+
+ForkNotices::ForkNotices(std::string directory, replication::Values& values, Logger log)
+    : directory_(std::move(directory)), values_(values), log_(std::move(log)) {
+    worker_.repeat("forks", "announcing forks", [this] {
+        const Status announced = announce();
+        if (!std::exchange(has_failed_, !announced) && !announced) {
+            log_->warn("cannot announce unmerged changes: {}", announced.error().detail);
+        }
+        return kForkPollInterval;
+    });
+}
+
+Status ForkNotices::announce() {
+    const MutexLock lock(mutex_);
+    std::string text;
+    for (const replication::Fork& fork : CFSGATE_TRY(replication::list_forks(directory_))) {
+        bool is_closed = false;
+        for (const auto& table : values_.versions()) {
+            is_closed =
+                is_closed || values_.get(table.first, kClosedForksKey).value_or("").find(fork.id) !=
+                                 std::string::npos;
+        }
+        if (is_closed) {
+            CFSGATE_TRY(replication::remove_fork(directory_, fork.id));
+        } else if (text.size() < kAnnouncedBytesMax) {
+            text += fork.id + " " + std::to_string(fork.time) + " " +
+                    std::to_string(fork.winner.value()) + " " + std::to_string(fork.paths.size()) +
+                    "\n";
+        }
+    }
+    if (text == announced_) return {};
+    CFSGATE_TRY(values_.set(kOpenForksKey, text));
+    announced_ = std::move(text);
+    return {};
+}
+
+Status ForkNotices::close(const std::string& id) {
+    {
+        const MutexLock lock(mutex_);
+        CFSGATE_TRY(replication::remove_fork(directory_, id));
+        closed_.push_back(id);
+        if (closed_.size() > kClosedForksMax) closed_.pop_front();
+        std::string text;
+        for (const std::string& closed : closed_) text += closed + "\n";
+        CFSGATE_TRY(values_.set(kClosedForksKey, text));
+    }
+    return announce();
+}
+
+Result<std::vector<responses::Fork>> ForkNotices::list(const responses::Cluster& cluster) const {
+    std::vector<responses::Fork> forks;
+    for (const replication::Fork& fork : CFSGATE_TRY(replication::list_forks(directory_))) {
+        forks.push_back(
+            {fork.id, cluster.node_id, fork.time, fork.winner.value(), fork.paths.size()});
+    }
+    for (const responses::Node& node : cluster.nodes) {
+        if (node.id == cluster.node_id) continue;
+        std::istringstream lines(values_.get(node.name, kOpenForksKey).value_or(""));
+        responses::Fork fork;
+        fork.node = node.id;
+        while (lines >> fork.id >> fork.at >> fork.winner >> fork.paths) forks.push_back(fork);
+    }
+    return forks;
+}
+
+}  // namespace cfsgate::gateway::daemon

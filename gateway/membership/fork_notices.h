@@ -1,0 +1,41 @@
+// SPDX-License-Identifier: Apache-2.0
+// Tells all nodes which of them keep unmerged changes, through the values group.
+#pragma once
+
+#include <deque>
+#include <string>
+#include <vector>
+
+#include "gateway/control/responses.h"
+#include "replication/values/values.h"
+#include "store/base/log.h"
+#include "store/base/mutex.h"
+#include "store/base/worker.h"
+
+namespace cfsgate::gateway::daemon {
+
+/// Owns the thread "forks". Threads: any.
+class ForkNotices {
+public:
+    /// Borrows the values.
+    ForkNotices(std::string directory, replication::Values& values, Logger log);
+
+    /// This node's forks, then those of the other nodes in the cluster.
+    Result<std::vector<responses::Fork>> list(const responses::Cluster& cluster) const;
+    /// Ends the report of a fork here, and on other nodes that lost the same state.
+    Status close(const std::string& id) CFSGATE_EXCLUDES(mutex_);
+
+private:
+    Status announce() CFSGATE_EXCLUDES(mutex_);
+
+    const std::string directory_;
+    replication::Values& values_;
+    const Logger log_;
+    Mutex mutex_;
+    std::deque<std::string> closed_ CFSGATE_GUARDED_BY(mutex_);
+    std::string announced_ CFSGATE_GUARDED_BY(mutex_);
+    bool has_failed_ = false;  ///< of the worker
+    Worker worker_;            ///< last: its thread uses the other members
+};
+
+}  // namespace cfsgate::gateway::daemon

@@ -1,0 +1,104 @@
+// SPDX-License-Identifier: Apache-2.0
+// The part of GroupMachine that begins epochs and counts flushes. WIRE.md, "Aside messages".
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "replication/core/epoch_types.h"
+#include "replication/core/state_sync.h"
+#include "store/model/operation.h"
+
+namespace cfsgate::replication {
+
+/// No round has this epoch, so pmxcfs and older versions of cfsgate ignore a message with it.
+inline constexpr Epoch kAsideEpoch{UINT32_MAX, 0, {}};
+
+enum class AsideKind : std::uint8_t { Claim = 1, Report = 2, Seal = 3, Renew = 4, Merge = 5 };
+
+struct Aside {
+    AsideKind kind{};
+    std::uint64_t id = 0;  ///< of the epoch; for a claim, round_id()
+    std::string_view payload;
+};
+std::string encode_aside(const Aside& aside);
+/// Borrows `body`. A truncated message has kind 0.
+Aside decode_aside(std::string_view body);
+
+std::uint64_t hash_to_id(std::string_view bytes);
+std::uint64_t round_id(const Epoch& round);
+
+/// False for runtime state, and for the markers that change nothing.
+bool changes_configuration(const Operation& operation);
+
+/// `states`: of all members of the round, including those that `decision` leaves out.
+EpochStart plan_epoch(const Epoch& round, const std::map<Member, std::string>& states,
+                      const Claims& claims, const SyncDecision& decision);
+
+/// Threads: one at a time.
+class EpochProtocol {
+public:
+    /// What the machine has to do, in this order.
+    struct Output {
+        std::vector<std::string> asides;
+        std::vector<EpochEffect> effects;
+        std::vector<NormalMessage> changes;  ///< to apply
+        std::string leave;                   ///< the reason, if it has to
+    };
+
+    explicit EpochProtocol(Member self) : self_(self) {}
+
+    /// Adds what the applier does not know.
+    Claim complete(Claim claim) const;
+    void note_quorum(bool is_quorate, bool is_synced);
+
+    /// The round has concluded. Reports count from here on.
+    void conclude(EpochStart start);
+    /// The applier has been given the epoch's start, and all changes delivered since.
+    Output activate();
+    /// The view has changed. True if this node has to leave, because its applier is suspended.
+    bool end();
+    const std::optional<EpochStart>& current() const { return current_; }
+
+    void note_change(const Operation& operation);
+    Output on_event(const EpochEvent& event);
+    /// Any kind but Claim. Malformed messages are ignored.
+    Output on_aside(const Member& from, const Aside& aside);
+    /// For the first member, when all are synced.
+    Output renew_if_outdated();
+
+private:
+    struct Progress {
+        Version flushed;
+        Version confirmed;
+    };
+
+    void on_report(const Member& from, std::string_view payload, Output& output);
+    void on_seal(const Member& from, std::string_view payload, Output& output);
+    void on_renew(std::string_view payload, Output& output);
+    void on_merge(const Member& from, std::string_view payload, Output& output) const;
+    void merge(const MergeWanted& wanted, Output& output);
+    void seal_if_due(Output& output);
+    Version majority_version(Version Progress::*field) const;
+    std::string aside(AsideKind kind, ByteWriter& payload) const;
+
+    const Member self_;
+    Electorate electorate_;
+    bool is_quorate_ = false;
+    bool has_kept_quorum_ = false;
+
+    std::optional<EpochStart> current_;
+    bool is_active_ = false;
+    bool is_merging_ = false;
+    bool is_renewing_ = false;
+    bool has_configuration_changed_ = false;
+    std::map<Member, Progress> progress_;
+    Version to_seal_;
+    std::optional<Version> sealed_;
+};
+
+}  // namespace cfsgate::replication

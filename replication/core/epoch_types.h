@@ -1,0 +1,98 @@
+// SPDX-License-Identifier: Apache-2.0
+// The events and effects that GroupMachine has for epochs. Each names its epoch by ID.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <set>
+#include <variant>
+#include <vector>
+
+#include "replication/core/claim.h"
+#include "replication/core/message.h"
+
+namespace cfsgate::replication {
+
+/// The same on all members.
+struct EpochStart {
+    std::uint64_t id = 0;
+    std::uint64_t number = 0;  ///< above every member's promise
+    Electorate electorate;
+    std::set<Member> members;
+    std::set<NodeId> counted;  ///< members whose stores remember earlier epochs
+    bool is_mixed = false;
+    bool is_majority = false;  ///< so it can be established
+    bool is_durable = true;    ///< every member flushes
+    bool wants_reports = false;
+    bool follows_outage = false;
+    bool is_renewal = false;           ///< the votes have changed; each member keeps its lineage
+    std::optional<Lineage> inherited;  ///< of the winning state, unless only older members have it
+
+    bool guarantees_majority() const { return is_majority && is_durable; }
+    std::set<NodeId> nodes() const {
+        std::set<NodeId> ids;
+        for (const Member& member : members) ids.insert(member.node);
+        return ids;
+    }
+};
+
+// --- Events ---
+
+struct ElectorateChanged {
+    Electorate electorate;
+};
+/// Answers BeginEpoch, also as a part of Commit.
+struct EpochBegun {
+    std::uint64_t id = 0;
+    Sequence sequence;            ///< the last record before the epoch
+    std::optional<Version> kept;  ///< after a takeover: the last own version that the new state has
+    bool is_recorded = false;     ///< the lineage is on disk, so this node may report flushes
+};
+/// This node's progress, on stable storage. `confirmed` is 0 unless this answers Seal.
+struct Flushed {
+    std::uint64_t id = 0;
+    Version version;
+    Version confirmed;
+};
+/// Not all members have flushed this version, so a majority is to seal it.
+struct SealWanted {
+    std::uint64_t id = 0;
+    Version version;
+};
+/// Answers Commit instead of Committed: these changes must reach the winning state first.
+struct MergeWanted {
+    std::uint64_t id = 0;
+    std::vector<NormalMessage> changes;
+};
+/// Answers Commit instead of Committed: the winning state has another cluster ID.
+struct CommitRefused {};
+
+using EpochEvent =
+    std::variant<ElectorateChanged, EpochBegun, Flushed, SealWanted, MergeWanted, CommitRefused>;
+
+// --- Effects ---
+
+/// For the applier, before the epoch's first change.
+struct BeginEpoch {
+    EpochStart start;
+    Basis basis = Basis::None;  ///< set by the driver
+};
+/// For the applier: flush, and record the epoch as established and confirmed up to this version.
+struct Seal {
+    std::uint64_t id = 0;
+    Version version;
+};
+/// No state sync among ranked members can lose the changes up to `version` any more.
+struct Confirmed {
+    std::uint64_t id = 0;
+    Version version;
+    Version by_all;  ///< flushed on every member
+};
+/// This node's own request to seal has come back, so the ring was intact when it was sent.
+struct SealEchoed {};
+/// This node's state belongs to another cluster. It leaves the group.
+struct Foreign {};
+
+using EpochEffect = std::variant<BeginEpoch, Seal, Confirmed, SealEchoed, Foreign>;
+
+}  // namespace cfsgate::replication

@@ -1,0 +1,50 @@
+// SPDX-License-Identifier: Apache-2.0
+// Compares the two sides of a fork with their common ancestor, by path.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "store/model/operation.h"
+#include "store/tree/read_view.h"
+
+namespace cfsgate::replication {
+
+/// A file's content, or the constant for a directory. Times and writers do not count.
+using Fingerprint = Digest;
+inline constexpr Fingerprint kDirectoryFingerprint{};
+Fingerprint fingerprint_of(const Inode& inode, std::string_view content);
+
+struct ListedEntry {
+    Inode inode;
+    Fingerprint fingerprint{};
+};
+using EntriesByInode = std::map<InodeNumber, ListedEntry>;
+/// By path, without the root.
+using PathListing = std::map<std::string, ListedEntry>;
+
+Result<EntriesByInode> list_entries(const store::ReadView& view);
+/// Omits entries that cannot be reached from the root.
+PathListing list_by_path(const EntriesByInode& entries);
+std::optional<Fingerprint> fingerprint_at(const PathListing& listing, const std::string& path);
+
+/// What services rewrite by themselves: runtime state, the ticket keys and the cluster ID.
+bool is_routine_path(const std::string& path);
+
+/// For each path that one side has changed: the ancestor's fingerprint, if it existed.
+using ChangedPaths = std::map<std::string, std::optional<Fingerprint>>;
+/// The changes of `side` since `ancestor` that `other` lacks, without routine ones.
+ChangedPaths changes_missing_from(const PathListing& other, const PathListing& side,
+                                  const PathListing& ancestor);
+
+/// Operations that give `paths` in `target` the state that they have in `source`, which `view` shows.
+/// Creates missing parents, and deletes what lies below a deleted directory.
+Result<std::vector<Operation>> plan_merge(const std::set<std::string>& paths,
+                                          const PathListing& target, const PathListing& source,
+                                          const store::ReadView& view);
+
+}  // namespace cfsgate::replication

@@ -1,0 +1,119 @@
+// SPDX-License-Identifier: Apache-2.0
+// The faults and checks of histories with epochs: what makes replicas diverge, and what must survive it.
+#include <algorithm>
+#include <filesystem>
+#include <string>
+#include <utility>
+
+#include "replication/lineage/fork_file.h"
+#include "store/model/cluster_id.h"
+#include "tests/simulation/simulation.h"
+
+namespace cfsgate::simulation {
+
+void Simulation::choose_scenario() {
+    has_qdevice_ = nodes_.size() % 2 == 0 && prng_.one_in(2);
+    forces_quorum_ = !has_qdevice_ && prng_.one_in(2);
+}
+
+/// The partition that is quorate without a majority.
+std::vector<std::size_t> Simulation::choose_favoured(
+    const std::vector<std::vector<std::size_t>>& rings) {
+    if (rings.empty() || (!has_qdevice_ && !forces_quorum_)) return {};
+    const std::vector<std::size_t>& ring = prng_.pick(rings);
+    if (has_qdevice_ ? 2 * ring.size() != nodes_.size()
+                     : 2 * ring.size() > nodes_.size() || prng_.one_in(2)) {
+        return {};
+    }
+    say(has_qdevice_ ? "the QDevice votes for the partition of node " + std::to_string(ring[0] + 1)
+                     : "quorum is forced in the partition of node " + std::to_string(ring[0] + 1));
+    return ring;
+}
+
+void Simulation::cause_divergence(std::size_t node) {
+    switch (prng_.below(3)) {
+        case 0: return run_in_local_mode(node);
+        case 1: return replace_store(node);
+        default: break;
+    }
+    say("all nodes lose power");
+    for (std::size_t one = 0; one < nodes_.size(); ++one) end(one, true);
+    for (std::size_t one = 0; one < nodes_.size(); ++one) {
+        if (prng_.one_in(3)) continue;
+        start_corosync(one);
+        start(one);
+    }
+}
+
+void Simulation::run_in_local_mode(std::size_t node) {
+    end(node, false);
+    start(node);
+    Process& process = *nodes_[node].process;
+    say("node " + std::to_string(node + 1) + ": runs in local mode");
+    std::vector<std::string> paths(1 + prng_.below(20));
+    for (std::string& path : paths) {
+        path = "f" + std::to_string(++creations_);
+        Caller& caller = callers_[callers_.size() + 1];
+        caller.unique_path = path;
+        caller.answers = 1;
+        caller.acknowledged = caller.durable = true;
+    }
+    process.create_locally(paths);
+    end(node, false);
+    start(node);
+}
+
+/// By an empty store or one of another cluster. Only once, because a majority survives no more.
+void Simulation::replace_store(std::size_t node) {
+    if (replaced_) return;
+    replaced_ = node;
+    end(node, false);
+    Node& at = nodes_[node];
+    at.kept.reset();
+    at.trees.clear();
+    at.appended = at.durable = 0;
+    std::filesystem::remove_all(at.directory);
+    std::filesystem::create_directory(at.directory);
+    for (auto& entry : callers_) entry.second.may_be_on_replaced_disk = true;
+    is_replacement_foreign_ = !options_.has_old_members && prng_.one_in(2);
+    if (is_replacement_foreign_) fill(at, 'b', 1 + prng_.below(100));
+    say("node " + std::to_string(node + 1) +
+        (is_replacement_foreign_ ? ": gets a foreign store" : ": gets an empty store"));
+    start(node);
+}
+
+void Simulation::weakened(std::size_t node) {
+    for (auto& entry : callers_) {
+        Caller& caller = entry.second;
+        if (caller.node == node && caller.answers == 0) caller.is_guaranteed = false;
+    }
+}
+
+void Simulation::check_forks() {
+    std::set<std::string> reported;
+    for (const Node& node : nodes_) {
+        const auto forks = replication::list_forks(node.directory).value();
+        for (const replication::Fork& fork : forks) {
+            ++totals_.forks;
+            for (const auto& change : fork.paths) reported.insert(change.first);
+        }
+    }
+    const auto view = nodes_.front().process->store().read().value();
+    for (const auto& [number, caller] : callers_) {
+        if (!caller.durable || caller.unique_path.empty()) continue;
+        totals_.guaranteed += caller.is_guaranteed ? 1 : 0;
+        if (view->resolve(caller.unique_path)) continue;
+        const std::string name = "call " + std::to_string(number) + " for " + caller.unique_path;
+        if (caller.is_guaranteed)
+            throw Broken(name + " was acknowledged by a majority, and is lost");
+        if (reported.contains(caller.unique_path)) {
+            ++totals_.kept_for_merge;
+        } else if (options_.has_old_members || caller.may_be_on_replaced_disk) {
+            ++totals_.lost_apart;
+        } else {
+            throw Broken(name + " was acknowledged, and is lost silently");
+        }
+    }
+}
+
+}  // namespace cfsgate::simulation
