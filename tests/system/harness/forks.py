@@ -1,0 +1,50 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Steps for tests in which the replicas of a cluster.Cluster diverge."""
+import json
+import os
+
+import cfs
+
+
+def cfsgate(node, *words, code=0):
+    done = node.exec(cfs.program("cfsgate"), *words)
+    assert code is None or done.returncode == code, f"{node.name}: {words}: {done.stdout}"
+    return done.stdout
+
+
+def cluster_status(node):
+    """Empty while the daemon does not answer."""
+    done = node.exec(cfs.program("cfsgate"), "status", "--json")
+    return json.loads(done.stdout)["cluster"] if done.returncode == 0 else {}
+
+
+def await_group(*nodes, ack_limit=None):
+    def is_ready(node):
+        status = cluster_status(node)
+        group = status.get("configuration", {})
+        return (group.get("mode") == "synced" and len(group["members"]) == len(nodes)
+                and status["quorate"] and ack_limit in (None, status.get("ack_limit"))
+                and node.exec(cfs.program("cfsgate"), "sync").returncode == 0)
+    cfs.wait_for(lambda: all(map(is_ready, nodes)), f"a group of {len(nodes)}", 90, every=0.1)
+
+
+def save(node, path, text):
+    os.makedirs(os.path.dirname(f"{node.tree}/{path}"), exist_ok=True)
+    cfs.replace(f"{node.tree}/{path}", text.encode())
+
+
+def content(node, path):
+    """None if the file does not exist."""
+    cfsgate(node, "sync")
+    there = f"{node.tree}/{path}"
+    return cfs.read(there).decode() if os.path.exists(there) else None
+
+
+def restart_daemon(node, *arguments):
+    node.stop_daemon()
+    node.start_daemon(*arguments)
+
+
+def await_forks(nodes, count):
+    cfs.wait_for(lambda: all(len(cluster_status(node)["forks"]) == count for node in nodes),
+                 f"every node reports {count} forks", 30, every=0.1)

@@ -1,0 +1,211 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Replicas that diverge, on real corosync: who wins, what is reported, and cfsgate merge."""
+import json
+import os
+import shutil
+
+import pytest
+
+import cfs
+import cluster
+from harness.forks import (await_forks, await_group, cfsgate, cluster_status, content, restart_daemon,
+                           save)
+
+pytestmark = [pytest.mark.needs(cluster.why_not), pytest.mark.lane("cluster"), pytest.mark.seconds(300)]
+
+GUEST = "nodes/{}/qemu-server/{}.conf".format
+
+
+@pytest.fixture(scope="module")
+def running():
+    with cluster.Cluster(3, agents=False) as ring:
+        ring.start_daemons()
+        await_group(*ring.nodes, ack_limit="none")
+        cfs.wait_for(lambda: content(ring[1], "cluster-id"), "the cluster ID", 30, every=0.1)
+        os.makedirs(f"{ring[1].tree}/priv/lock")
+        yield ring
+
+
+@pytest.fixture
+def ring(running):
+    yield running
+    await_group(*running.nodes, ack_limit="none")
+    await_forks(running.nodes, 0)
+
+
+def enter_local_mode(ring):
+    await_group(*ring.nodes)
+    restart_daemon(ring[3], "--local")
+    await_group(ring[1], ring[2])
+
+
+def rejoin(ring):
+    restart_daemon(ring[3])
+    await_group(*ring.nodes)
+
+
+def force_quorum(node):
+    cfs.wait_for(lambda: node.exec("corosync-quorumtool", "-e", "1").returncode == 0
+                 and node.ring() == (True, 1), "forced quorum", 30, every=0.2)
+    await_group(node, ack_limit="minority_of_nodes")
+
+
+def test_a_replica_that_is_behind_or_has_only_routine_changes_is_not_reported(ring):
+    for path in ("same.cfg", "authkey.pub", "later.cfg"):
+        save(ring[3], path, "1")
+    enter_local_mode(ring)
+    assert "runs in local mode" in cfsgate(ring[3], "status")
+    save(ring[3], "same.cfg", "1")
+    save(ring[3], "authkey.pub", "rotated")
+    save(ring[3], "nodes/n3/lrm_status", "idle")
+    save(ring[1], "nodes/n3/lrm_status", "active")
+    save(ring[1], "later.cfg", "2")
+    rejoin(ring)
+    assert [content(ring[3], path) for path in ("authkey.pub", "later.cfg")] == ["1", "2"]
+    assert "durable on a majority" in cfsgate(ring[3], "status")
+
+
+def test_local_changes_are_kept_until_they_are_merged(ring):
+    for path in ("both.cfg", "edited.cfg", "deleted.cfg", "priv/token.cfg", GUEST("n1", 100)):
+        save(ring[1], path, "ancestor")
+    enter_local_mode(ring)
+    for number in range(20):
+        save(ring[3], "both.cfg", f"local {number}")
+    for path in ("edited.cfg", "priv/token.cfg", "new/dir/file", GUEST("n3", 101), "ha/manager_status"):
+        save(ring[3], path, "local")
+    os.unlink(f"{ring[3].tree}/deleted.cfg")
+    os.rename(f"{ring[3].tree}/{GUEST('n1', 100)}", f"{ring[3].tree}/{GUEST('n3', 100)}")
+    for path in ("both.cfg", GUEST("n1", 101), "ha/manager_status"):
+        save(ring[1], path, "cluster")
+    rejoin(ring)
+    assert content(ring[3], "both.cfg") == "cluster"
+    for _ in range(5):  # lost.snapshot files would be rotated away by now
+        ring[3].stop_daemon()
+        save(ring[1], "nodes/n1/lrm_status", str(os.urandom(4)))
+        ring[3].start_daemon()
+        await_group(*ring.nodes)
+    await_forks(ring.nodes, 1)
+    assert "On n3, review them with: cfsgate merge" in cfsgate(ring[1], "status", code=1)
+    assert "cfsgate_unmerged_forks 1" in cfsgate(ring[2], "metrics")
+    assert "no unmerged changes" in cfsgate(ring[1], "merge", code=1)
+
+    plan = json.loads(cfsgate(ring[3], "merge", "--dry-run", "--json"))
+    assert {one["path"] for one in plan["paths"] if one["action"] == "conflict"} == {
+        "both.cfg", "priv/token.cfg", GUEST("n1", 100), GUEST("n3", 100), GUEST("n3", 101)}
+    assert [guest["vmid"] for guest in plan["double_guests"]] == [100, 101]
+    assert content(ring[1], "edited.cfg") == "ancestor"
+    assert "has no change to" in cfsgate(ring[3], "merge", "--take", "misspelt", code=1)
+
+    assert "guest 100 may be running twice" in cfsgate(ring[3], "merge", code=1)
+    assert [content(ring[2], path) for path in ("edited.cfg", "deleted.cfg", "new/dir/file", "both.cfg",
+                                                "ha/manager_status")] == [
+        "local", None, "local", "cluster", "cluster"]
+    save(ring[1], "edited.cfg", "after the merge")
+    cfsgate(ring[3], "merge", "--take", "both.cfg", "--take", GUEST("n3", 100), "--credentials",
+            "--keep", GUEST("n3", 101))
+    assert [content(ring[2], path) for path in ("both.cfg", "edited.cfg", "priv/token.cfg", GUEST("n1", 100),
+                                                GUEST("n3", 100), GUEST("n1", 101))] == [
+        "local 19", "after the merge", "local", None, "ancestor", "cluster"]
+
+
+def test_forced_changes_are_not_merged_into_a_side_that_stayed_quorate(ring):
+    ring.partition([1, 2], [3])
+    ring.wait_ring([3], quorate=False)
+    force_quorum(ring[3])
+    save(ring[3], "forced.cfg", "forced")
+    ring.heal()
+    await_group(*ring.nodes)
+    await_forks(ring.nodes, 1)
+    cfsgate(ring[3], "merge", "--discard")
+    assert content(ring[3], "forced.cfg") is None
+
+
+def test_a_survivor_keeps_its_changes_when_the_others_boot_together(ring):
+    save(ring[1], "nodes/n1/lrm_status", "before")
+    for number in (1, 2):
+        ring[number].kill()
+    ring.wait_ring([3], quorate=False)
+    force_quorum(ring[3])
+    save(ring[3], GUEST("n3", 300), "alone")
+    ring.partition([1, 2], [3])
+    for number in (1, 2):
+        ring[number].restart()
+    await_group(ring[1], ring[2], ack_limit="none")
+    save(ring[1], "nodes/n1/lrm_status", "after")
+    ring.heal()
+
+    def is_merged():
+        assert os.path.exists(f"{ring[3].tree}/{GUEST('n3', 300)}"), "the other state was exposed"
+        return cfs.read(f"{ring[3].tree}/nodes/n1/lrm_status") == b"after"
+    cfs.wait_for(is_merged, "the merge", 60)
+    await_group(*ring.nodes)
+    assert content(ring[1], GUEST("n3", 300)) == "alone"
+
+
+def test_a_repair_in_local_mode_wins_if_the_others_had_no_quorum(ring):
+    for node in ring.nodes:
+        node.kill()
+    ring[3].boot()
+    ring[3].start_daemon("--local")
+    save(ring[3], "repaired.cfg", "yes")
+    ring[3].restart()
+    ring[1].restart()
+    await_group(ring[1], ring[3])
+    ring[2].restart()
+    await_group(*ring.nodes)
+    assert content(ring[2], "repaired.cfg") == "yes"
+
+
+def test_a_store_of_another_cluster_stays_out_until_the_administrator_chooses(ring):
+    save(ring[1], "ours.cfg", "ours")
+    ring[3].stop_daemon()
+    ring[3].exec("sh", "-c", "rm -r /var/lib/pve-cluster/*", check=True)
+    ring[3].start_daemon("--local")
+    for number in range(400):  # for a higher version
+        save(ring[3], "theirs.cfg", str(number))
+    save(ring[3], "corosync.conf", ring.corosync_conf())
+    restart_daemon(ring[3])
+    cfs.wait_for(lambda: cluster_status(ring[3]).get("is_foreign"), "n3 stays out", 30, every=0.1)
+    assert "cfsgate merge --rejoin" in cfsgate(ring[3], "status", code=1)
+    assert os.path.exists(f"{ring[3].tree}/theirs.cfg") and content(ring[1], "theirs.cfg") is None
+    cfsgate(ring[3], "merge", "--rejoin")
+    await_group(*ring.nodes)
+    assert content(ring[3], "ours.cfg") == "ours"
+    cfsgate(ring[3], "merge")
+    assert content(ring[1], "theirs.cfg") == "399"
+
+
+def test_restored_stores_win_only_if_they_are_authoritative(ring):
+    def recover(node, *options):
+        cfsgate(node, "recover", "--replace", *options, f"{ring.directory}/backup")
+        node.start_daemon()
+
+    save(ring[1], "restored.cfg", "old")
+    cfsgate(ring[1], "backup", f"{ring.directory}/backup")
+    save(ring[1], "restored.cfg", "new")
+    for node in ring.nodes:
+        node.stop_daemon()
+    for number in (2, 3):
+        recover(ring[number])
+    await_group(ring[2], ring[3], ack_limit="new_stores")
+    ring[1].start_daemon()
+    await_group(*ring.nodes, ack_limit="none")
+    assert content(ring[3], "restored.cfg") == "new"
+
+    ring[3].stop_daemon()
+    recover(ring[3], "--authoritative")
+    await_group(*ring.nodes)
+    assert content(ring[1], "restored.cfg") == "old"
+    await_forks(ring.nodes, 2)
+    cfsgate(ring[1], "merge", "--discard")  # also on n2, which lost the same state
+
+
+def test_files_of_format_1_are_read():
+    """A store of a node that has returned from local mode, with its lineage and one fork."""
+    with cluster.Cluster(3, agents=False) as ring:
+        shutil.unpack_archive(f"{cfs.DATA}/formats/epochs-1/store.tar.xz", ring[3].disk())
+        ring.start_daemons()
+        await_group(*ring.nodes)
+        assert "has no rank" not in ring[3].log("daemon")
+        cfsgate(ring[3], "merge")
+        assert [content(ring[1], name) for name in ("local.cfg", "cluster.cfg")] == ["local", "cluster"]

@@ -1,0 +1,179 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Changes that a majority has acknowledged survive pulled cables, power failures and stalled disks."""
+import contextlib
+import errno
+import os
+import pathlib
+import random
+import tempfile
+import threading
+import uuid
+
+import pytest
+
+import cfs
+import cluster
+from harness.forks import await_group, cfsgate, cluster_status, content, restart_daemon, save
+
+pytestmark = [pytest.mark.needs(cluster.why_not), pytest.mark.lane("cluster")]
+
+SERIES = range(4 if cfs.LONG else 1)
+CABLE_PULLS = 50 if cfs.LONG else 2
+POWER_FAILURES = 13 if cfs.LONG else 2
+
+
+@contextlib.contextmanager
+def saving(nodes, directory):
+    """Saves new files on each node. Yields the list of those that were acknowledged."""
+    acknowledged = []
+    stop = threading.Event()
+
+    def run(tree, name):
+        for number in range(10**6):
+            path = f"{directory}/{name}-{number}"
+            with contextlib.suppress(OSError):
+                cfs.replace(f"{tree}/{path}", path.encode())
+                acknowledged.append(path)
+            if stop.wait(0.03):
+                return
+
+    os.mkdir(f"{nodes[0].tree}/{directory}")
+    threads = [threading.Thread(target=run, args=(node.tree, node.name)) for node in nodes]
+    for thread in threads:
+        thread.start()
+    try:
+        cfs.wait_for(lambda: len(acknowledged) >= 10, "some saves", 60)
+        yield acknowledged
+    finally:
+        stop.set()
+        for thread in threads:
+            thread.join()
+
+
+def missing(node, paths):
+    cfsgate(node, "sync")
+    return [path for path in paths
+            if not os.path.exists(f"{node.tree}/{path}") or cfs.read(f"{node.tree}/{path}") != path.encode()]
+
+
+@pytest.mark.seconds(1500)
+@pytest.mark.parametrize("seed", SERIES)
+def test_pulled_cables_lose_nothing(seed):
+    prng = random.Random(seed)
+    with cluster.Cluster(3) as ring:
+        ring.start_daemons()
+        await_group(*ring.nodes, ack_limit="none")
+        for number in range(CABLE_PULLS):
+            victim = prng.choice(ring.nodes)
+            with saving(ring.nodes, f"round{number}") as acknowledged:
+                ring.partition([], [victim.number])
+                ring.wait_ring([victim.number], quorate=False)
+            ring.heal()
+            await_group(*ring.nodes, ack_limit="none")
+            assert missing(victim, acknowledged) == []
+
+
+def boot(node, boot_id):
+    node.restart(daemon=False)
+    node.exec("mount", "--bind", boot_id, "/proc/sys/kernel/random/boot_id", check=True)
+    node.start_daemon(wait=False)
+
+
+@contextlib.contextmanager
+def cluster_on_images():
+    """Yields the cluster, and a function that cuts the power of all nodes."""
+    def mount(node):
+        cfs.run("mount", "-o", "loop", images / node.name, node.disk(), check=True)
+
+    def cut_power():
+        for node in ring.nodes:
+            node.daemon.send(9)
+        for node in ring.nodes:
+            # The image lacks what is only in the page cache.
+            cfs.run("cp", "--sparse=always", images / node.name, images / "copy", check=True)
+            node.kill()
+            cfs.run("umount", "-l", node.disk(), check=True)
+            (images / "copy").replace(images / node.name)
+            mount(node)
+        (images / "boot_id").write_text(f"{uuid.uuid4()}\n")
+        return images / "boot_id"
+
+    with tempfile.TemporaryDirectory(prefix="cfsgate-images-") as directory:
+        images = pathlib.Path(directory)
+        ring = cluster.Cluster(3, agents=False)
+        for node in ring.nodes:
+            os.makedirs(node.disk())
+            cfs.run("mkfs.ext4", "-q", images / node.name, "128M", check=True)
+            mount(node)
+        with ring:
+            try:
+                yield ring, cut_power
+            finally:
+                for node in ring.nodes:
+                    node.kill()
+                    cfs.run("umount", "-l", node.disk())
+
+
+@pytest.mark.seconds(900)
+@pytest.mark.parametrize("seed", SERIES)
+def test_power_failures_of_all_nodes_lose_nothing(seed):
+    prng = random.Random(seed)
+    with cluster_on_images() as (ring, cut_power):
+        ring.start_daemons()
+        await_group(*ring.nodes)
+        for number in range(POWER_FAILURES):
+            writer, *others = prng.sample(ring.nodes, 3)
+            with saving([writer], f"round{number}") as acknowledged:
+                writer.daemon.send(9)
+            boot_id = cut_power()
+            for node in others:
+                boot(node, boot_id)
+            await_group(*others)
+            assert missing(others[0], acknowledged) == []
+            boot(writer, boot_id)
+            await_group(*ring.nodes)
+            assert missing(writer, acknowledged) == []
+
+
+@pytest.mark.seconds(300)
+def test_stalled_disks_and_missing_daemons(tmp_path):
+    with cluster.Cluster(3, agents=False) as ring:
+        shim = ["env", f"LD_PRELOAD={cfs.program('stall_shim.so')}"]
+        for node in ring.nodes:
+            node.start_daemon(command=[*shim, f"STALL_FILE={tmp_path}/{node.name}", *ring.daemon_command])
+        await_group(*ring.nodes, ack_limit="none")
+        save(ring[1], "nodes/n1/lrm_status", "0")
+
+        (tmp_path / "n3").touch()
+        with saving(ring.nodes[:2], "one-stalled") as acknowledged:
+            cfs.wait_for(lambda: cluster_status(ring[3])["apply_lag_ms"] > (10_000 if cfs.LONG else 1000),
+                         "n3 lags", 60, every=0.2)
+            count = len(acknowledged)
+            cfs.wait_for(lambda: len(acknowledged) > count + 5, "further saves", 30)
+        assert cluster_status(ring[1])["ack_limit"] == "none"
+
+        (tmp_path / "n2").touch()
+        save(ring[1], "nodes/n1/lrm_status", "1")
+        assert cluster_status(ring[1])["ack_limit"] == "none", "HA status has waited for other disks"
+        save(ring[1], "two-stalled", "saved")
+        cfs.wait_for(lambda: "not flushing their disks" in cfsgate(ring[1], "status", code=None),
+                     "the weaker guarantee is shown", every=0.1)
+        for name in ("n2", "n3"):
+            (tmp_path / name).unlink()
+        await_group(*ring.nodes, ack_limit="none")
+        assert missing(ring[3], acknowledged) == []
+
+        for node in ring.nodes[1:]:
+            node.stop_daemon()
+        await_group(ring[1], ack_limit="too_few_daemons")
+        save(ring[1], "alone", "saved")
+        restart_daemon(ring[1], "--ack", "majority")
+        await_group(ring[1])
+        with cfs.raises(errno.EACCES):
+            save(ring[1], "alone", "refused")
+        save(ring[1], "nodes/n1/lrm_status", "2")
+        assert "Configuration changes are refused" in cfsgate(ring[1], "status", code=1)
+        ring[2].start_daemon()
+        await_group(ring[1], ring[2], ack_limit="none")
+        save(ring[1], "again", "saved")
+        assert content(ring[2], "alone") == "saved"
