@@ -2,7 +2,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """Measure the latency of a save on three nodes with --ack=majority and --ack=delivery.
 
-Both clusters run at once and get saves in turn. Requires root; everything runs in its own namespaces.
+Both clusters run at once and get saves in turn. Requires root; everything runs in its own
+namespaces.
 """
 import argparse
 import contextlib
@@ -43,7 +44,8 @@ def main():
     with contextlib.ExitStack() as stack:
         rings = [stack.enter_context(cluster_lab.Cluster(
             3, [f"{options.build}/gateway/cfsgated", "--foreground", "--ack", mode],
-            tempfile.mkdtemp(prefix="ring-", dir=options.directory), quick=False)) for mode in MODES]
+            tempfile.mkdtemp(prefix="ring-", dir=options.directory), quick=False))
+            for mode in MODES]
         for ring in rings:
             start_cluster(ring)
         say("measuring saves")

@@ -2,8 +2,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """Measure mirrors: the time from a save on another node to the inotify event, and CPU time.
 
-One node of three runs a small and a large mirror, which get saves in turn. Requires root; everything
-runs in its own namespaces.
+One node of three runs a small and a large mirror, which get saves in turn. Requires root;
+everything runs in its own namespaces.
 """
 import argparse
 import contextlib

@@ -71,7 +71,8 @@ def main():
     os.environ["CFSGATE_BUILD"] = options.build
     text = report.Report(options, "Shadow mode")
     with contextlib.ExitStack() as stack:
-        nodes = [stack.enter_context(servers.box(ORIGINAL, options, start=False)).node for _ in "ab"]
+        nodes = [stack.enter_context(servers.box(ORIGINAL, options, start=False)).node
+                 for _ in "ab"]
         for node in nodes:
             servers.write_database(f"{node.disk()}/config.db", FILES, FILE_BYTES, DIRECTORIES)
             node.start_daemon()

@@ -8,10 +8,11 @@ import pytest
 
 import cfs
 import cluster
-from harness.forks import (await_forks, await_group, cfsgate, cluster_status, content, restart_daemon,
-                           save)
+from harness.forks import (await_forks, await_group, cfsgate, cluster_status, content,
+                           restart_daemon, save)
 
-pytestmark = [pytest.mark.needs(cluster.why_not), pytest.mark.lane("cluster"), pytest.mark.seconds(300)]
+pytestmark = [pytest.mark.needs(cluster.why_not), pytest.mark.lane("cluster"),
+              pytest.mark.seconds(300)]
 
 GUEST = "nodes/{}/qemu-server/{}.conf".format
 
@@ -71,7 +72,8 @@ def test_local_changes_are_kept_until_they_are_merged(ring):
     enter_local_mode(ring)
     for number in range(20):
         save(ring[3], "both.cfg", f"local {number}")
-    for path in ("edited.cfg", "priv/token.cfg", "new/dir/file", GUEST("n3", 101), "ha/manager_status"):
+    for path in ("edited.cfg", "priv/token.cfg", "new/dir/file", GUEST("n3", 101),
+                 "ha/manager_status"):
         save(ring[3], path, "local")
     os.unlink(f"{ring[3].tree}/deleted.cfg")
     os.rename(f"{ring[3].tree}/{GUEST('n1', 100)}", f"{ring[3].tree}/{GUEST('n3', 100)}")
@@ -97,14 +99,15 @@ def test_local_changes_are_kept_until_they_are_merged(ring):
     assert "has no change to" in cfsgate(ring[3], "merge", "--take", "misspelt", code=1)
 
     assert "guest 100 may be running twice" in cfsgate(ring[3], "merge", code=1)
-    assert [content(ring[2], path) for path in ("edited.cfg", "deleted.cfg", "new/dir/file", "both.cfg",
-                                                "ha/manager_status")] == [
+    paths = ("edited.cfg", "deleted.cfg", "new/dir/file", "both.cfg", "ha/manager_status")
+    assert [content(ring[2], path) for path in paths] == [
         "local", None, "local", "cluster", "cluster"]
     save(ring[1], "edited.cfg", "after the merge")
     cfsgate(ring[3], "merge", "--take", "both.cfg", "--take", GUEST("n3", 100), "--credentials",
             "--keep", GUEST("n3", 101))
-    assert [content(ring[2], path) for path in ("both.cfg", "edited.cfg", "priv/token.cfg", GUEST("n1", 100),
-                                                GUEST("n3", 100), GUEST("n1", 101))] == [
+    paths = ("both.cfg", "edited.cfg", "priv/token.cfg", GUEST("n1", 100), GUEST("n3", 100),
+             GUEST("n1", 101))
+    assert [content(ring[2], path) for path in paths] == [
         "local 19", "after the merge", "local", None, "ancestor", "cluster"]
 
 
@@ -208,4 +211,5 @@ def test_files_of_format_1_are_read():
         await_group(*ring.nodes)
         assert "has no rank" not in ring[3].log("daemon")
         cfsgate(ring[3], "merge")
-        assert [content(ring[1], name) for name in ("local.cfg", "cluster.cfg")] == ["local", "cluster"]
+        assert [content(ring[1], name) for name in ("local.cfg", "cluster.cfg")] == [
+            "local", "cluster"]

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Changes that a majority has acknowledged survive pulled cables, power failures and stalled disks."""
+"""Acknowledged changes survive pulled cables, power failures and stalled disks."""
 import contextlib
 import errno
 import os
@@ -20,6 +20,7 @@ pytestmark = [pytest.mark.needs(cluster.why_not), pytest.mark.lane("cluster")]
 SERIES = range(4 if cfs.LONG else 1)
 CABLE_PULLS = 50 if cfs.LONG else 2
 POWER_FAILURES = 13 if cfs.LONG else 2
+STALL_MS = 10_000 if cfs.LONG else 1000
 
 
 @contextlib.contextmanager
@@ -53,7 +54,8 @@ def saving(nodes, directory):
 def missing(node, paths):
     cfsgate(node, "sync")
     return [path for path in paths
-            if not os.path.exists(f"{node.tree}/{path}") or cfs.read(f"{node.tree}/{path}") != path.encode()]
+            if not os.path.exists(f"{node.tree}/{path}")
+            or cfs.read(f"{node.tree}/{path}") != path.encode()]
 
 
 @pytest.mark.seconds(1500)
@@ -140,13 +142,14 @@ def test_stalled_disks_and_missing_daemons(tmp_path):
     with cluster.Cluster(3, agents=False) as ring:
         shim = ["env", f"LD_PRELOAD={cfs.program('stall_shim.so')}"]
         for node in ring.nodes:
-            node.start_daemon(command=[*shim, f"STALL_FILE={tmp_path}/{node.name}", *ring.daemon_command])
+            node.start_daemon(command=[*shim, f"STALL_FILE={tmp_path}/{node.name}",
+                                       *ring.daemon_command])
         await_group(*ring.nodes, ack_limit="none")
         save(ring[1], "nodes/n1/lrm_status", "0")
 
         (tmp_path / "n3").touch()
         with saving(ring.nodes[:2], "one-stalled") as acknowledged:
-            cfs.wait_for(lambda: cluster_status(ring[3])["apply_lag_ms"] > (10_000 if cfs.LONG else 1000),
+            cfs.wait_for(lambda: cluster_status(ring[3])["apply_lag_ms"] > STALL_MS,
                          "n3 lags", 60, every=0.2)
             count = len(acknowledged)
             cfs.wait_for(lambda: len(acknowledged) > count + 5, "further saves", 30)
@@ -154,7 +157,7 @@ def test_stalled_disks_and_missing_daemons(tmp_path):
 
         (tmp_path / "n2").touch()
         save(ring[1], "nodes/n1/lrm_status", "1")
-        assert cluster_status(ring[1])["ack_limit"] == "none", "HA status has waited for other disks"
+        assert cluster_status(ring[1])["ack_limit"] == "none", "HA status waited for other disks"
         save(ring[1], "two-stalled", "saved")
         cfs.wait_for(lambda: "not flushing their disks" in cfsgate(ring[1], "status", code=None),
                      "the weaker guarantee is shown", every=0.1)

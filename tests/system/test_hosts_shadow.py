@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The shadow's unit and packaging on a real host. The stand-in writes config.db only when it stops."""
+"""The shadow's unit and packaging on a real host.
+
+The stand-in writes config.db only when it stops.
+"""
 import json
 
 import pytest

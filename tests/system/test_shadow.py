@@ -54,7 +54,8 @@ def paused(shadow):
 
 def summary(shadow):
     counts = shadow.counts()
-    return {key: counts[key] for key in ("changes", "differences", "gaps", "transfers") if counts[key]}
+    return {key: counts[key] for key in ("changes", "differences", "gaps", "transfers")
+            if counts[key]}
 
 
 def check_history(shadow, writer):
@@ -233,7 +234,8 @@ def test_random_faults_on_both_sides(pair, seed):
                 writer.write("a", prng.randbytes(900_000))
 
     def checkpoint():
-        writer.execute((f"PRAGMA wal_checkpoint({prng.choice(['PASSIVE', 'RESTART', 'TRUNCATE'])})",))
+        mode = prng.choice(["PASSIVE", "RESTART", "TRUNCATE"])
+        writer.execute((f"PRAGMA wal_checkpoint({mode})",))
 
     for _ in range(25):
         for _ in range(prng.randrange(4)):
@@ -273,7 +275,8 @@ def test_a_backup_has_the_latest_change(pair):
     shadow, writer = pair
     writer.save("first", b"2")
     shadow.client("backup", f"{shadow.base}/backup")
-    cfs.cfsgate("recover", f"{shadow.base}/backup", "--state", f"{shadow.base}/recovered", check=True)
+    cfs.cfsgate("recover", f"{shadow.base}/backup", "--state", f"{shadow.base}/recovered",
+                check=True)
     daemon = cfs.Daemon(state=f"{shadow.base}/recovered")
     try:
         assert daemon.start().get("first") == b"2"

@@ -32,7 +32,8 @@ DIRECTORIES = ("d", "e")
 
 @contextlib.contextmanager
 def pmxcfs_cluster():
-    with cluster.Cluster(3, daemon_command=[os.environ["CFSGATE_PEER"], "-f"], agents=False) as ring:
+    with cluster.Cluster(3, daemon_command=[os.environ["CFSGATE_PEER"], "-f"],
+                         agents=False) as ring:
         ring.start_daemons()
         await_writable(ring)
         yield ring
@@ -102,7 +103,8 @@ def await_writers(running, done):
 def files_of(directory):
     paths = [os.path.join(parent, name) for parent, _, names in os.walk(directory) for name in names
              if not name.startswith(".")]
-    return {os.path.relpath(path, directory): cfs.read(path) for path in paths if not os.path.islink(path)}
+    return {os.path.relpath(path, directory): cfs.read(path)
+            for path in paths if not os.path.islink(path)}
 
 
 def check_converged(shadow):
@@ -211,7 +213,8 @@ def kill_shadow(node):
 
 
 def fill_shadows_disk(node):
-    node.exec("sh", "-c", "mkdir /run/quota && mount -t tmpfs -o size=100m none /run/quota", check=True)
+    node.exec("sh", "-c", "mkdir /run/quota && mount -t tmpfs -o size=100m none /run/quota",
+              check=True)
     shadow = NodeShadow(node, store="/run/quota/store")
     node.exec("sh", "-c", "cat /dev/zero >/run/quota/filler")
     cfs.wait_for(lambda: "not recording" in shadow.client("status", check=False).stdout,
@@ -230,7 +233,8 @@ def test_a_disabled_shadow_does_not_affect_pmxcfs(disable, tmp_path):
             if stopped := disable(node):
                 stack.callback(stopped.send, signal.SIGCONT)
         first.exec("pvecm", "create", "lab", check=True, timeout=200)
-        cfs.wait_for(lambda: first.exec("touch", "/etc/pve/probe").returncode == 0, "quorum", 60, 0.2)
+        cfs.wait_for(lambda: first.exec("touch", "/etc/pve/probe").returncode == 0,
+                     "quorum", 60, 0.2)
         second.exec("pvecm", "add", "n1", "--use_ssh", "1", check=True, timeout=200)
         for number in range(500):  # several checkpoints
             cfs.replace(f"{second.tree}/saved", b"%d" % number)

@@ -36,7 +36,8 @@ class Shadow(cfs.Daemon):
         """In the form of SqliteWriter.state()."""
         target = pathlib.Path(self.base, "checkout")
         self.client("checkout", position, target)
-        state = frozenset((str(path.relative_to(target)), None if path.is_dir() else path.read_bytes())
+        state = frozenset((str(path.relative_to(target)),
+                           None if path.is_dir() else path.read_bytes())
                           for path in target.rglob("*"))
         shutil.rmtree(target)
         return state
@@ -55,7 +56,8 @@ class NodeShadow:
     def __init__(self, node, program=None, store=STORE):
         self.node = node
         self.store = store
-        self.process = node.spawn(program or cfs.program("cfsgated"), "--shadow", store, log="shadow")
+        self.process = node.spawn(program or cfs.program("cfsgated"), "--shadow", store,
+                                  log="shadow")
         self.await_recording()
 
     def client(self, *words, check=True):

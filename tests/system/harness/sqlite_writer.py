@@ -90,7 +90,8 @@ class SqliteWriter:
         return row.name if row.parent == 0 else f"{self.path_of(self.rows[row.parent])}/{row.name}"
 
     def find(self, path):
-        return next((row for row in self.rows.values() if row.inode and self.path_of(row) == path), None)
+        return next((row for row in self.rows.values() if row.inode and self.path_of(row) == path),
+                    None)
 
     def state(self):
         """Pairs of path and content; None stands for a directory."""
@@ -108,7 +109,8 @@ class SqliteWriter:
         self.states.add(self.state())
         (self.execute if wait else self.send)(
             ("BEGIN",), *(("DELETE FROM tree WHERE inode = ?", (row.inode,)) for row in removed),
-            *(("REPLACE INTO tree VALUES (?,?,?,?,?,?,?,?)", dataclasses.astuple(row)) for row in written),
+            *(("REPLACE INTO tree VALUES (?,?,?,?,?,?,?,?)", dataclasses.astuple(row))
+              for row in written),
             ("COMMIT",))
 
     def place(self, path):
