@@ -168,6 +168,7 @@ def test_a_node_that_was_away_gets_the_change():
         whole(hosts, 0)
 
 
+@pytest.mark.long
 @pytest.mark.seconds(500)
 def test_a_change_that_does_not_work_goes_back_by_itself():
     with members(3, ("10.88.0",)) as hosts:
