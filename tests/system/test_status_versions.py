@@ -10,7 +10,7 @@ import pytest
 import cfs
 
 RESPONSES = pathlib.Path(__file__).resolve().parents[1] / "data" / "status"
-NO_FINDINGS = {"problems": [], "warnings": []}
+NO_FINDINGS = {"problems": [], "warnings": [], "mirrors": []}
 
 
 def released(name):
