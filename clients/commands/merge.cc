@@ -102,8 +102,9 @@ int rejoin_cluster(const Arguments& arguments) {
 bool is_merge_accepted(const Arguments& arguments, const nlohmann::json& plan) {
     if (arguments.has(kRestoreWithoutAsking) || arguments.json || !can_ask()) return true;
     print_merge_table(plan);
-    return is_confirmed(arguments.has(kDiscardFork) ? "Discard this node's changes?"
-                                                    : "Apply these changes?");
+    return is_confirmed(arguments.has(kDiscardFork)
+                            ? "Discard the changes of fork " + text_field(plan, {"fork"}) + "?"
+                            : "Apply these changes?");
 }
 
 int run_merge(const Arguments& arguments) {

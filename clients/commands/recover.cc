@@ -14,6 +14,7 @@
 #include "clients/text/output.h"
 #include "store/base/directories.h"
 #include "store/config_db/known_config_db.h"
+#include "store/files/authoritative_marker.h"
 #include "store/files/layout.h"
 #include "store/live/create.h"
 
@@ -130,6 +131,10 @@ int run_recover(const Arguments& arguments) {
     auto backup = open_backup(arguments, file);
     if (!backup) return report({kFailed, backup.error().detail});
     const store::BackupHeader header = backup->header;
+    if (arguments.has(kAuthoritative) && store::cluster_of(backup->tree).empty()) {
+        return report(
+            {kFailed, file + " is not from a cluster, so --authoritative does not apply"});
+    }
     // Only root may read its content.
     ::umask(0027);
     if (const Status made = make_directory(arguments.state, 0750); !made) {

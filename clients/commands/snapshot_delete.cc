@@ -17,7 +17,9 @@ const Command kSnapshotDeleteCommand{
     .name = "snapshot delete",
     .operands = "NAME",
     .summary = "Delete a named snapshot",
-    .description = "Deletes the snapshot from this node. The current files are not affected.",
+    .description =
+        "Deletes the snapshot from this node. The current files are not affected. Deleting a "
+        "snapshot fork-ID permanently discards the changes that await cfsgate merge.",
     .examples = {"cfsgate snapshot delete before-upgrade"},
     .run = run_snapshot_delete,
 };

@@ -22,6 +22,7 @@ constexpr std::chrono::seconds kForkPollInterval{1};
 
 ForkNotices::ForkNotices(std::string directory, replication::Values& values, Logger log)
     : directory_(std::move(directory)), values_(values), log_(std::move(log)) {
+    values_.withdraw(kOpenForksKey);
     worker_.repeat("forks", "announcing forks", [this] {
         const Status announced = announce();
         if (!std::exchange(has_failed_, !announced) && !announced) {

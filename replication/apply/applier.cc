@@ -103,6 +103,7 @@ void Applier::note_in_lineage(std::vector<OrderedChange>& changes) {
         if (!change.own && changes_configuration(std::get<Operation>(change.what.operation)))
             last = &change;
     }
+    answer_all(lineage_->retry_record());
     if (last == nullptr) return;
     last->flushed = [this, report = lineage_->report_of(last->result->version)] {
         if (report) callbacks_.answer(EpochEvent(*report));
@@ -122,6 +123,7 @@ void Applier::restart(std::deque<Work> works) {
     tree_.stop_reading_updates();
     Status ready;
     if (broken_ || tree_.has_failed()) ready = tree_.recover();
+    if (ready && lineage_ != nullptr) ready = lineage_->save_pending_fork();
     if (ready) broken_ = false;
     callbacks_.restarted(ready);
 }

@@ -138,6 +138,7 @@ Lineage take_lineage(ByteReader& in) {
 void append_epoch(Lineage& lineage, LineageEpoch epoch) {
     auto& epochs = lineage.epochs;
     if (!epochs.empty() && epochs.back().start == epoch.start && is_solitary(epochs.back())) {
+        epoch.follows_outage = epoch.follows_outage || epochs.back().follows_outage;
         epochs.pop_back();
     }
     if (epoch.is_mixed) {

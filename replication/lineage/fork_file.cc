@@ -7,7 +7,6 @@
 #include "replication/lineage/checked_file.h"
 #include "store/base/bytes.h"
 #include "store/files/file_io.h"
-#include "store/files/snapshot_list.h"
 #include "store/model/digest.h"
 
 namespace cfsgate::replication {
@@ -60,12 +59,6 @@ Result<std::vector<Fork>> list_forks(const std::string& directory) {
         if (unreadable.id.size() != kForkIdCharacters) continue;  // a temporary file
         forks.push_back(read_fork(directory, unreadable.id).value_or(unreadable));
     }
-    if (forks.empty()) return forks;
-    const auto snapshots = CFSGATE_TRY(store::list_snapshots(directory));
-    std::erase_if(forks, [&](const Fork& fork) {
-        return std::ranges::find(snapshots, fork.snapshot(), &store::SnapshotFile::name) ==
-               snapshots.end();
-    });
     std::ranges::stable_sort(forks, {}, &Fork::time);
     return forks;
 }

@@ -28,7 +28,7 @@ std::string fork_id_of(std::string_view encoded_index);
 Status write_fork(const std::string& directory, const Fork& fork);
 /// Errors: NotFound; Corrupt, also for a newer format.
 Result<Fork> read_fork(const std::string& directory, const std::string& id);
-/// Oldest first, without those whose snapshot was deleted. A corrupt one has only its ID.
+/// Oldest first, including those whose snapshot is missing. A corrupt one has only its ID.
 Result<std::vector<Fork>> list_forks(const std::string& directory);
 /// Keeps the snapshot. A missing file is no error.
 Status remove_fork(const std::string& directory, const std::string& id);

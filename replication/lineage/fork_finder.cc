@@ -188,15 +188,19 @@ private:
         const bool is_local = std::any_of(first, own.end(), [](const LineageEpoch& epoch) {
             return epoch.basis == Basis::Local;
         });
+        // A node that boots first syncs alone and gains quorum later, so the next epoch ends the outage.
+        bool is_down = false;
         bool has_returned = false;
         for (const LineageEpoch& epoch : start_.inherited->epochs) {
-            const bool is_shared = std::ranges::find(own, epoch.id, &LineageEpoch::id) != own.end();
+            if (std::ranges::find(own, epoch.id, &LineageEpoch::id) != own.end()) continue;
+            is_down = is_down || epoch.follows_outage;
+            if (epoch.basis == Basis::None) continue;
             has_returned =
-                has_returned || (!is_shared && epoch.follows_outage && epoch.basis != Basis::None &&
-                                 epoch.time + kClockSkewSeconds >= first->time);
+                has_returned || (is_down && epoch.time + kClockSkewSeconds >= first->time);
+            is_down = false;
         }
-        return is_local ? start_.follows_outage && !has_returned
-                        : start_.follows_outage || has_returned;
+        is_down = is_down || start_.follows_outage;
+        return is_local ? is_down && !has_returned : is_down || has_returned;
     }
 
     Result<std::vector<Operation>> plan_automatic_merge(const ChangedPaths& changes) const {

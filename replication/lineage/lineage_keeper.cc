@@ -9,8 +9,8 @@
 #include "replication/lineage/fork_file.h"
 #include "replication/lineage/fork_finder.h"
 #include "store/base/files.h"
+#include "store/files/authoritative_marker.h"
 #include "store/files/state_file.h"
-#include "store/rescue/recover.h"
 
 namespace cfsgate::replication {
 namespace {
@@ -70,9 +70,12 @@ Status LineageKeeper::save(bool is_closed, const std::optional<LineageRecord>& a
     const Status written = write_lineage_file(
         options_.directory, {store_id_.value(), is_closed, record_, after_takeover});
     is_recorded_ = written.has_value();
-    if (written) return {};
-    log_->warn("cannot record the epoch, so this node does not count toward a majority: {}",
-               written.error().detail);
+    // At a stop, the previous file stays valid, as it does after a crash.
+    if (written || is_closed) return written;
+    if (!std::exchange(failed_at_, options_.clock())) {
+        log_->warn("cannot record the epoch, so this node does not count toward a majority: {}",
+                   written.error().detail);
+    }
     return remove_durably(options_.directory, kLineageFileName);
 }
 
@@ -133,7 +136,9 @@ Status LineageKeeper::forget_fork_without_takeover() {
 
 Result<std::vector<EpochEvent>> LineageKeeper::seal(const Seal& seal) {
     std::vector<EpochEvent> events;
-    if (!epoch_ || epoch_->id != seal.id || !is_recorded_) return events;
+    if (!epoch_ || epoch_->id != seal.id) return events;
+    last_seal_ = seal;
+    if (!is_recorded_) return events;
     Lineage& lineage = record_.lineage;
     if (!lineage.epochs.back().is_established) establish(lineage, *epoch_);
     const Version version = CFSGATE_TRY(store_.read())->head().version;
@@ -141,6 +146,28 @@ Result<std::vector<EpochEvent>> LineageKeeper::seal(const Seal& seal) {
     CFSGATE_TRY(save());
     if (is_recorded_) events.emplace_back(Flushed{seal.id, record_.version, lineage.confirmed});
     return events;
+}
+
+Result<std::vector<EpochEvent>> LineageKeeper::retry_record() {
+    if (!epoch_ || is_recorded_ || failed_at_ == options_.clock()) return std::vector<EpochEvent>();
+    CFSGATE_TRY(save());
+    if (!is_recorded_) return std::vector<EpochEvent>();
+    failed_at_.reset();
+    log_->info("recorded the epoch; this node counts toward a majority again");
+    std::vector<EpochEvent> events = announce({});
+    if (!last_seal_) return events;
+    for (EpochEvent& event : CFSGATE_TRY(seal(*last_seal_))) events.push_back(std::move(event));
+    return events;
+}
+
+Status LineageKeeper::save_pending_fork() {
+    if (!pending_fork_) return {};
+    const Status saved = store_.past().create_snapshot(pending_fork_->snapshot());
+    if (!saved && saved.error().code != Errno::Exists) return saved;
+    may_have_idle_fork_ = true;
+    CFSGATE_TRY(write_fork(options_.directory, *pending_fork_));
+    pending_fork_.reset();
+    return {};
 }
 
 MergeWanted LineageKeeper::encode_merge(std::uint64_t id,
@@ -172,10 +199,8 @@ Result<std::optional<EpochEvent>> LineageKeeper::before_takeover(const Commit& c
     if (!finding.paths.empty()) {
         const Fork fork{fork_id_of(CFSGATE_TRY(store_.encoded_index())), options_.clock(),
                         commit.leader.node, std::move(finding.paths)};
-        const Status saved = store_.past().create_snapshot(fork.snapshot());
-        if (!saved && saved.error().code != Errno::Exists) return tl::unexpected(saved.error());
-        may_have_idle_fork_ = true;
-        CFSGATE_TRY(write_fork(options_.directory, fork));
+        pending_fork_ = fork;
+        CFSGATE_TRY(save_pending_fork());
         log_->error(
             "split-brain: the state of node {} lacks this node's changes to {} paths; run cfsgate "
             "merge",

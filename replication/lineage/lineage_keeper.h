@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "replication/core/group_machine.h"
+#include "replication/lineage/fork_file.h"
 #include "replication/lineage/lineage_file.h"
 #include "store/base/clock.h"
 #include "store/base/log.h"
@@ -23,8 +24,8 @@ struct LineageOptions {
     WallClock clock = system_wall_clock();
 };
 
-/// If the lineage cannot be written, it is deleted: the node keeps serving, but has no rank after a
-/// restart. An error means that neither was possible. Threads: the applier's, except where noted.
+/// If the lineage cannot be written, it is deleted: the node keeps serving, but has no rank until a
+/// retry succeeds. An error means that neither was possible. Threads: the applier's, except where noted.
 class LineageKeeper {
 public:
     /// Borrows the store.
@@ -42,6 +43,11 @@ public:
     /// returns an event, the takeover must not happen.
     Result<std::optional<EpochEvent>> before_takeover(const Commit& commit);
     Result<std::vector<EpochEvent>> after_takeover();
+
+    /// After a failed write of the lineage; at most once a second.
+    Result<std::vector<EpochEvent>> retry_record();
+    /// While this fails, another state sync would fail too, and would pause the whole cluster.
+    Status save_pending_fork();
 
     Status before_changes(Basis basis);
     void note_change(Version version, NodeId writer);
@@ -73,8 +79,11 @@ private:
     std::atomic<bool> has_given_up_{false};
     std::optional<std::uint64_t> store_id_;  ///< set once loaded
     LineageRecord record_;
-    bool is_recorded_ = false;  ///< the file has the last epoch
+    bool is_recorded_ = false;                ///< the file has the last epoch
+    std::optional<std::uint32_t> failed_at_;  ///< the last failed write
     std::optional<EpochStart> epoch_;
+    std::optional<Seal> last_seal_;
+    std::optional<Fork> pending_fork_;
     std::optional<Takeover> takeover_;
     bool may_have_idle_fork_ = true;
     unsigned merge_attempts_ = 0;

@@ -58,6 +58,29 @@ std::optional<Fingerprint> fingerprint_at(const PathListing& listing, const std:
     return found->second.fingerprint;
 }
 
+std::map<std::uint32_t, std::string> guest_paths_in(const PathListing& listing) {
+    std::map<std::uint32_t, std::string> paths;
+    for (const auto& [path, entry] : listing) {
+        const auto guest = parse_guest_path(path);
+        if (guest && !entry.inode.is_directory()) paths.emplace(guest->vmid, path);
+    }
+    return paths;
+}
+
+std::map<std::string, std::string> deleted_guests_kept_in(const PathListing& other,
+                                                          const PathListing& side,
+                                                          const std::set<std::string>& gone) {
+    const auto in_other = guest_paths_in(other);
+    const auto in_side = guest_paths_in(side);
+    std::map<std::string, std::string> kept;
+    for (const std::string& path : gone) {
+        const auto guest = parse_guest_path(path);
+        if (guest && !in_side.contains(guest->vmid) && in_other.contains(guest->vmid))
+            kept.emplace(path, in_other.at(guest->vmid));
+    }
+    return kept;
+}
+
 bool is_routine_path(const std::string& path) {
     return classify_path(path) == PathClass::Runtime ||
            std::ranges::find(kRoutinePaths, path) != kRoutinePaths.end();
@@ -66,15 +89,19 @@ bool is_routine_path(const std::string& path) {
 ChangedPaths changes_missing_from(const PathListing& other, const PathListing& side,
                                   const PathListing& ancestor) {
     ChangedPaths changes;
+    std::set<std::string> gone;
     for (const PathListing* const listing : {&side, &ancestor}) {
         for (const auto& entry : *listing) {
             const std::string& path = entry.first;
             const auto is = fingerprint_at(side, path);
             const auto was = fingerprint_at(ancestor, path);
+            if (!is && !other.contains(path)) gone.insert(path);
             if (is == was || is == fingerprint_at(other, path) || is_routine_path(path)) continue;
             changes.emplace(path, was);
         }
     }
+    for (const auto& guest : deleted_guests_kept_in(other, side, gone))
+        changes.emplace(guest.first, fingerprint_at(ancestor, guest.first));
     return changes;
 }
 

@@ -2,6 +2,7 @@
 // Compares the two sides of a fork with their common ancestor, by path.
 #pragma once
 
+#include <cstdint>
 #include <map>
 #include <optional>
 #include <set>
@@ -31,6 +32,14 @@ Result<EntriesByInode> list_entries(const store::ReadView& view);
 /// Omits entries that cannot be reached from the root.
 PathListing list_by_path(const EntriesByInode& entries);
 std::optional<Fingerprint> fingerprint_at(const PathListing& listing, const std::string& path);
+
+/// By VMID.
+std::map<std::uint32_t, std::string> guest_paths_in(const PathListing& listing);
+/// Of the paths that are `gone` on both sides: the guests that `side` has deleted and `other` has
+/// moved, each with its new path.
+std::map<std::string, std::string> deleted_guests_kept_in(const PathListing& other,
+                                                          const PathListing& side,
+                                                          const std::set<std::string>& gone);
 
 /// What services rewrite by themselves: runtime state, the ticket keys and the cluster ID.
 bool is_routine_path(const std::string& path);

@@ -56,6 +56,10 @@ void MajorityGate::suspend() {
 }
 
 void MajorityGate::begin(const EpochBegun& begun) {
+    if (begun.id == begun_.id) {
+        begun_.is_recorded = begun.is_recorded;
+        return;
+    }
     begun_ = begun;
     has_majority_ = expected_[begun.id];
     if (current_ == begun.id) expected_.clear();

@@ -69,6 +69,13 @@ Status Values::set(std::string_view key, std::string_view value) {
     return {};
 }
 
+void Values::withdraw(const std::string& key) {
+    const MutexLock lock(mutex_);
+    tables_.find(node_)->second.erase(key);
+    removed_.insert(key);
+    if (send_) send_(set_message(key, {}));
+}
+
 Result<std::string> Values::get(std::string_view node, std::string_view key) const {
     const MutexLock lock(mutex_);
     const auto table = tables_.find(node.empty() ? std::string_view(node_) : node);

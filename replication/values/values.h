@@ -55,6 +55,8 @@ public:
     /// FileTooBig over 32 KiB; Invalid for a metric or an address that cannot be one, of which the
     /// others hear nothing.
     Status set(std::string_view key, std::string_view value) CFSGATE_EXCLUDES(mutex_);
+    /// Deletes a value that an earlier daemon of this node may have left on the others.
+    void withdraw(const std::string& key) CFSGATE_EXCLUDES(mutex_);
     /// A value of a node, by its name; "" is this one. Errors: NotFound.
     Result<std::string> get(std::string_view node, std::string_view key) const
         CFSGATE_EXCLUDES(mutex_);

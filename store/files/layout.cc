@@ -8,6 +8,7 @@
 #include <cerrno>
 #include <cstdio>
 
+#include "store/files/authoritative_marker.h"
 #include "store/files/file_io.h"
 #include "store/files/segment.h"
 #include "store/files/snapshot_list.h"
@@ -82,7 +83,8 @@ Result<std::vector<std::string>> history_files(const std::string& directory) {
 bool is_store_file(std::string_view name) {
     constexpr std::array<std::string_view, 3> kPrefixes{"tree.mdb", "spare.journal",
                                                         "new.snapshot."};
-    return holds_something(name) || name == kTrialFileName || starts_with_any(name, kPrefixes);
+    return holds_something(name) || name == kTrialFileName || name == kAuthoritativeMarker ||
+           starts_with_any(name, kPrefixes);
 }
 
 Result<std::vector<std::string>> store_files(const std::string& directory) {

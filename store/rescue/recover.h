@@ -10,10 +10,6 @@
 
 namespace cfsgate::store {
 
-/// An empty file in the state directory: this state is to win over those of all other nodes. The
-/// next start records that in the lineage, and deletes the file.
-inline constexpr const char* kAuthoritativeMarker = "authoritative";
-
 struct RecoverOptions {
     std::string directory;
     std::string aside;       ///< name of the folder for a store that is there; empty: there is none

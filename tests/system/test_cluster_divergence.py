@@ -111,6 +111,53 @@ def test_local_changes_are_kept_until_they_are_merged(ring):
         "local 19", "after the merge", "local", None, "ancestor", "cluster"]
 
 
+def test_guests_are_moved_and_deleted_only_by_name(ring):
+    for vmid in (200, 201):
+        save(ring[1], GUEST("n1", vmid), "ancestor")
+    os.makedirs(f"{ring[1].tree}/nodes/n2/qemu-server", exist_ok=True)
+    enter_local_mode(ring)
+    save(ring[3], GUEST("n1", 200), "local")
+    os.unlink(f"{ring[3].tree}/{GUEST('n1', 201)}")
+    for vmid in (200, 201):
+        os.rename(f"{ring[1].tree}/{GUEST('n1', vmid)}", f"{ring[1].tree}/{GUEST('n2', vmid)}")
+    rejoin(ring)
+    assert "2 conflicts" in cfsgate(ring[3], "merge", "--take", "nodes/n1", code=1)
+    assert [content(ring[1], GUEST("n2", vmid)) for vmid in (200, 201)] == ["ancestor"] * 2
+    printed = cfsgate(ring[3], "merge", "--take", GUEST("n1", 200), "--take", GUEST("n1", 201))
+    assert GUEST("n2", 200) in printed
+    paths = (GUEST("n1", 200), GUEST("n2", 200), GUEST("n2", 201))
+    assert [content(ring[1], path) for path in paths] == ["local", None, None]
+
+
+def make_fork(ring, path):
+    enter_local_mode(ring)
+    save(ring[3], path, "local")
+    rejoin(ring)
+    await_forks(ring.nodes, 1)
+
+
+def test_a_fork_is_reported_until_it_is_discarded_or_its_node_is_rebuilt(ring):
+    make_fork(ring, "recovered.cfg")
+    cfsgate(ring[3], "backup", f"{ring.directory}/with-fork")
+    ring[3].stop_daemon()
+    cfsgate(ring[3], "recover", "--replace", f"{ring.directory}/with-fork")
+    ring[3].start_daemon()
+    await_group(*ring.nodes)
+    assert "is missing" in cfsgate(ring[3], "merge", code=1)
+    assert "recovered.cfg" in cfsgate(ring[3], "merge", "--discard")
+    await_forks(ring.nodes, 0)
+
+    make_fork(ring, "deleted-snapshot.cfg")
+    cfsgate(ring[3], "snapshot", "delete", cluster_status(ring[3])["lost_tree"]["snapshot"])
+    await_forks(ring.nodes, 0)
+
+    make_fork(ring, "rebuilt.cfg")
+    ring[3].stop_daemon()
+    ring[3].exec("sh", "-c", "rm /var/lib/pve-cluster/fork.*", check=True)
+    ring[3].start_daemon()
+    await_forks(ring.nodes[:2], 0)
+
+
 def test_forced_changes_are_not_merged_into_a_side_that_stayed_quorate(ring):
     ring.partition([1, 2], [3])
     ring.wait_ring([3], quorate=False)
@@ -131,8 +178,12 @@ def test_a_survivor_keeps_its_changes_when_the_others_boot_together(ring):
     force_quorum(ring[3])
     save(ring[3], GUEST("n3", 300), "alone")
     ring.partition([1, 2], [3])
-    for number in (1, 2):
-        ring[number].restart()
+    ring[1].restart()
+    cfs.wait_for(lambda: cluster_status(ring[1]).get("configuration", {}).get("mode") == "synced",
+                 "n1 has synced alone", 30, every=0.1)
+    ring[2].restart(daemon=False)
+    cfs.wait_for(lambda: cluster_status(ring[1])["quorate"], "n1 has quorum", 30, every=0.1)
+    ring[2].start_daemon()
     await_group(ring[1], ring[2], ack_limit="none")
     save(ring[1], "nodes/n1/lrm_status", "after")
     ring.heal()
@@ -188,6 +239,8 @@ def test_restored_stores_win_only_if_they_are_authoritative(ring):
     save(ring[1], "restored.cfg", "new")
     for node in ring.nodes:
         node.stop_daemon()
+    # The option must not outlive its store.
+    cfsgate(ring[2], "recover", "--replace", "--authoritative", f"{ring.directory}/backup")
     for number in (2, 3):
         recover(ring[number])
     await_group(ring[2], ring[3], ack_limit="new_stores")

@@ -5,6 +5,7 @@ import errno
 import os
 import pathlib
 import random
+import shutil
 import tempfile
 import threading
 import uuid
@@ -20,6 +21,7 @@ pytestmark = [pytest.mark.needs(cluster.why_not), pytest.mark.lane("cluster")]
 SERIES = range(4 if cfs.LONG else 1)
 CABLE_PULLS = 50 if cfs.LONG else 2
 POWER_FAILURES = 13 if cfs.LONG else 2
+INODES = 256
 STALL_MS = 10_000 if cfs.LONG else 1000
 
 
@@ -105,7 +107,7 @@ def cluster_on_images():
         ring = cluster.Cluster(3, agents=False)
         for node in ring.nodes:
             os.makedirs(node.disk())
-            cfs.run("mkfs.ext4", "-q", images / node.name, "128M", check=True)
+            cfs.run("mkfs.ext4", "-q", "-N", INODES, images / node.name, "128M", check=True)
             mount(node)
         with ring:
             try:
@@ -180,3 +182,39 @@ def test_stalled_disks_and_missing_daemons(tmp_path):
         await_group(ring[1], ring[2], ack_limit="none")
         save(ring[1], "again", "saved")
         assert content(ring[2], "alone") == "saved"
+
+
+@contextlib.contextmanager
+def without_inodes(node):
+    """Existing files stay writable, so the node stays in the group."""
+    filler = pathlib.Path(node.disk(), "filler")
+    filler.mkdir()
+    with cfs.raises(errno.ENOSPC):
+        for number in range(INODES * 2):
+            (filler / str(number)).touch()
+    yield
+    shutil.rmtree(filler)
+
+
+@pytest.mark.seconds(300)
+def test_a_disk_that_was_full_costs_neither_rank_nor_vote():
+    with cluster_on_images() as (ring, _):
+        ring.start_daemons()
+        await_group(*ring.nodes, ack_limit="none")
+        save(ring[1], "saved", "by all")
+        with without_inodes(ring[2]):
+            ring[2].stop_daemon()
+        assert os.path.exists(f"{ring[2].disk()}/lineage")
+        ring[2].start_daemon()
+        await_group(*ring.nodes, ack_limit="none")
+
+        with without_inodes(ring[2]):
+            ring[3].stop_daemon()
+            cfs.wait_for(lambda: "cannot record the epoch" in ring[2].log("daemon"), "n2 fails", 30)
+
+        def is_confirmed():
+            save(ring[1], "saved", "again")
+            return ("counts toward a majority again" in ring[2].log("daemon")
+                    and cluster_status(ring[1])["ack_limit"] == "none")
+        cfs.wait_for(is_confirmed, "n2 counts again", 30, every=0.3)
+        assert is_confirmed()

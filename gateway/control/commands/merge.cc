@@ -11,6 +11,7 @@
 #include "gateway/membership/fork_notices.h"
 #include "replication/cluster_sequencer.h"
 #include "replication/lineage/fork_file.h"
+#include "store/files/snapshot_list.h"
 
 namespace cfsgate::gateway::daemon {
 namespace {
@@ -44,6 +45,26 @@ Result<std::vector<std::string>> chosen_paths(const ControlContext& context,
         }
     }
     return paths;
+}
+
+/// recover and repair can set the snapshot aside with the rest of a store.
+Status check_fork_snapshot(const ControlContext& context, const replication::Fork& fork) {
+    const auto snapshots = CFSGATE_TRY(store::list_snapshots(context.state_directory));
+    if (std::ranges::count(snapshots, fork.snapshot(), &store::SnapshotFile::name) != 0) return {};
+    return fail(Errno::NotFound, "the snapshot " + fork.snapshot() +
+                                     " is missing; look for it in a store that was " +
+                                     "set aside in " + context.state_directory +
+                                     ", or end the report with cfsgate merge --discard");
+}
+
+/// Needs no snapshot.
+MergePlan plan_discard(const replication::Fork& fork) {
+    MergePlan plan;
+    for (const auto& [path, ancestor] : fork.paths) {
+        plan.paths.push_back(
+            {path, ancestor ? "changed" : "created", "", MergedPath::Action::Keep});
+    }
+    return plan;
 }
 
 void describe_merge(const MergePlan& plan, json& answer) {
@@ -103,13 +124,16 @@ Result<json> answer_merge(ControlContext& context, const requests::Merge& reques
     if (request.rejoin) {
         if (!cluster.is_foreign)
             return fail(Errno::Invalid, "this node's state belongs to this cluster");
-        context.cluster->give_up_state();
+        if (!request.dry_run) context.cluster->give_up_state();
         return json::object();
     }
     replication::Fork fork = CFSGATE_TRY(select_fork(context, request.fork));
     json answer{{"fork", fork.id}, {"snapshot", fork.snapshot()}, {"dry_run", request.dry_run}};
     replication::ChangedPaths conflicts;
-    if (!request.discard) {
+    if (request.discard) {
+        describe_merge(plan_discard(fork), answer);
+    } else {
+        CFSGATE_TRY(check_fork_snapshot(context, fork));
         // The takeover that made the fork may still be in progress.
         if (cluster.configuration.state != replication::GroupState::InSync) {
             return fail(Errno::Busy,

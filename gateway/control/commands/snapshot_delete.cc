@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "gateway/control/command.h"
+#include "replication/lineage/fork_file.h"
 #include "store/store.h"
 
 namespace cfsgate::gateway::daemon {
@@ -11,6 +12,11 @@ Result<json> answer_snapshot_delete(ControlContext& context,
                                     const requests::SnapshotDelete& request,
                                     const std::stop_token&) {
     CFSGATE_TRY(context.store.past().delete_snapshot(request.name));
+    for (const replication::Fork& fork :
+         CFSGATE_TRY(replication::list_forks(context.state_directory))) {
+        if (fork.snapshot() == request.name)
+            CFSGATE_TRY(replication::remove_fork(context.state_directory, fork.id));
+    }
     return json::object();
 }
 

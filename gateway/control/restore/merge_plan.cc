@@ -18,6 +18,7 @@ namespace {
 using MergeAction = MergedPath::Action;
 using replication::Fingerprint;
 using replication::fingerprint_at;
+using replication::guest_paths_in;
 using replication::PathListing;
 
 std::string_view change_between(const std::optional<Fingerprint>& was,
@@ -36,15 +37,6 @@ std::size_t choice_strength(const std::vector<std::string>& choices, const std::
     return strength;
 }
 
-std::map<std::uint32_t, std::string> guest_paths_in(const PathListing& listing) {
-    std::map<std::uint32_t, std::string> paths;
-    for (const auto& [path, entry] : listing) {
-        const auto guest = parse_guest_path(path);
-        if (guest && !entry.inode.is_directory()) paths.emplace(guest->vmid, path);
-    }
-    return paths;
-}
-
 class MergePlanner {
 public:
     MergePlanner(PathListing cluster, PathListing fork, const MergeChoices& choices)
@@ -53,18 +45,18 @@ public:
     void add(const std::string& path, const std::optional<Fingerprint>& ancestor, bool is_purged) {
         const auto in_fork = fingerprint_at(fork_, path);
         const auto in_cluster = fingerprint_at(cluster_, path);
+        if (!in_fork && !in_cluster) gone_.insert(path);
         if (in_fork == in_cluster) return;
         MergedPath& merged = paths_[path] = {path, change_between(ancestor, in_fork),
                                              change_between(ancestor, in_cluster)};
-        if (choice_strength(choices_.keep, path) > choice_strength(choices_.take, path)) {
+        if (is_kept(path)) {
             merged.action = MergeAction::Keep;
         } else if (is_purged) {
             refuse(path, "its content has been purged");
         } else if (in_cluster != ancestor) {
             refuse_unless_taken(path, "both sides have changed it");
         } else if (path == kCorosyncConfFile) {
-            if (std::ranges::count(choices_.take, path) == 0)
-                refuse(path, "it is taken only by name");
+            refuse_unless_named(path, "it configures the cluster");
         } else if (in_cluster && classify_path(path) == PathClass::Credentials &&
                    !choices_.credentials) {
             refuse_unless_taken(path, "it is a credential; --credentials takes it");
@@ -76,6 +68,7 @@ public:
 
     Result<MergePlan> finish(const store::ReadView& fork) {
         MergePlan plan;
+        add_deleted_guests();
         // One refusal can make another change impossible.
         for (std::size_t before = 0; before != applied().size();) {
             before = applied().size();
@@ -84,13 +77,22 @@ public:
         }
         plan.double_guests = check_guests();
         std::set<std::string> paths = applied();
-        paths.insert(displaced_guests_.begin(), displaced_guests_.end());
+        for (const std::string& path : displaced_guests_) {
+            paths.insert(path);
+            paths_[path] = {path, "deleted", "present", MergeAction::Apply, "the guest moves"};
+        }
+        for (const auto& [path, moved] : deleted_guests_) {
+            if (is_applied(path)) paths.insert(moved);
+        }
         plan.operations = CFSGATE_TRY(replication::plan_merge(paths, cluster_, fork_, fork));
         for (auto& entry : paths_) plan.paths.push_back(std::move(entry.second));
         return plan;
     }
 
 private:
+    bool is_kept(const std::string& path) const {
+        return choice_strength(choices_.keep, path) > choice_strength(choices_.take, path);
+    }
     bool is_applied(const std::string& path) const {
         const auto found = paths_.find(path);
         return found != paths_.end() && found->second.action == MergeAction::Apply;
@@ -111,6 +113,21 @@ private:
         if (choice_strength(choices_.take, path) == 0) refuse(path, std::move(why));
     }
 
+    void refuse_unless_named(const std::string& path, const std::string& why) {
+        if (std::ranges::count(choices_.take, path) == 0)
+            refuse(path, why + "; it is taken only by name");
+    }
+
+    /// The cluster would keep a guest whose disks may be gone.
+    void add_deleted_guests() {
+        deleted_guests_ = replication::deleted_guests_kept_in(cluster_, fork_, gone_);
+        for (const auto& [path, moved] : deleted_guests_) {
+            paths_[path] = {path, "deleted", "moved",
+                            is_kept(path) ? MergeAction::Keep : MergeAction::Apply};
+            refuse_unless_named(path, "the cluster has this guest as " + moved);
+        }
+    }
+
     /// A guest may be running where the cluster has it, so only the administrator can move it.
     std::vector<DoubleGuest> check_guests() {
         std::vector<DoubleGuest> found;
@@ -122,7 +139,7 @@ private:
             const std::string fork_node(parse_guest_path(path)->node);
             const std::string cluster_node(parse_guest_path(other->second)->node);
             if (fork_node != cluster_node) found.push_back({vmid, fork_node, cluster_node});
-            refuse_unless_taken(
+            refuse_unless_named(
                 path, "the cluster has VMID " + std::to_string(vmid) + " as " + other->second);
             const auto move = paths_.find(path);
             if (is_applied(path)) {
@@ -164,6 +181,8 @@ private:
     const MergeChoices& choices_;
     std::map<std::string, MergedPath> paths_;
     std::set<std::string> displaced_guests_;
+    std::set<std::string> gone_;  ///< changed by the fork, and now on neither side
+    std::map<std::string, std::string> deleted_guests_;
 };
 
 }  // namespace

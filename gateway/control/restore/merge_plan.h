@@ -23,7 +23,8 @@ struct MergedPath {
     enum class Action : std::uint8_t { Apply, Keep, Conflict };
 
     std::string path;
-    /// Since the ancestor: "unchanged", "created", "modified" or "deleted".
+    /// Since the ancestor: "unchanged", "created", "modified" or "deleted". For a guest also
+    /// "moved" or "present".
     std::string_view in_fork;
     std::string_view in_cluster;
     Action action = Action::Apply;

@@ -186,8 +186,8 @@ Status EditMerger::merge_file(const std::string& name, replication::Sequencer& s
     const bool is_unreplicated = reach == Reach::ThisNode && conflicts.size() < edits.size() &&
                                  CFSGATE_TRY(is_member_store(store_));
     const std::string unreplicated =
-        "Edits of config.db were applied on this cluster node only; when it synchronizes, the "
-        "node with the highest version wins";
+        "Edits of config.db were applied on this cluster node only; the state of the other "
+        "nodes may replace them, so check cfsgate status after it synchronizes";
     if (!conflicts.empty()) {
         return set_edits_aside(
             directory_, name, "edit-conflict",

@@ -36,8 +36,10 @@ def save(node, path, text):
 def content(node, path):
     """None if the file does not exist."""
     cfsgate(node, "sync")
-    there = f"{node.tree}/{path}"
-    return cfs.read(there).decode() if os.path.exists(there) else None
+    try:  # stat may answer from the kernel's cache
+        return cfs.read(f"{node.tree}/{path}").decode()
+    except FileNotFoundError:
+        return None
 
 
 def restart_daemon(node, *arguments):
