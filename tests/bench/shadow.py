@@ -50,6 +50,10 @@ def measure_idle(options, node):
     shadow = NodeShadow(node)
     pid = shadow.process.pid
     seconds = 2 if options.quick else IDLE_SECONDS
+    # The first changes after a start still pay for reading the whole database.
+    for _ in range(3):
+        cfs.replace(f"{node.tree}/lrm_status", os.urandom(100))
+        time.sleep(1)
     before = cpu_seconds(pid)
     for _ in range(seconds):
         cfs.replace(f"{node.tree}/lrm_status", os.urandom(100))
