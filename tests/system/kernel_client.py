@@ -151,7 +151,8 @@ class Proxy:
 
     def _accept(self):
         client, address = self._listener.accept()
-        port = self._ports.setdefault(address[1], 900 - len(self._ports))
+        # The kernel's client and mount.nfs pick their ports at random, from 512 upwards.
+        port = self._ports.setdefault(address[1], 511 - len(self._ports))
         server = socket.socket()
         server.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
         try:

@@ -144,8 +144,10 @@ def test_an_exception_costs_a_member_the_group_and_nothing_else(threads, rates):
                                       *ring.daemon_command])
         for node in ring.nodes:
             node.wait_mounted()
-        cfs.wait_for(lambda: not cfs.errno_of(cfs.write, f"{ring[1].tree}/stays", b"x"),
-                     "changes are taken", 60)
+        # Two nodes have quorum without the third, whose threads are idle until it joins them.
+        for node in ring.nodes:
+            cfs.wait_for(lambda: not cfs.errno_of(cfs.write, f"{node.tree}/stays", b"x"),
+                         "changes are taken", 60)
         hit = set()
         for thread in threads:
             for every in rates:
