@@ -490,7 +490,7 @@ void Process::answer(std::uint64_t call, const Result<Outcome>& result) {
 void Process::take_in() {
     awaits_majority_ = node_.majority().gate().size() > 0;
     if (lineage_ && acknowledges_weakly()) world_.weakened(setup_.node);
-    const auto verification = node_.describe().last_verification;
+    const auto& verification = node_.last_verification();
     if (verification && verification->number != verified_) {
         verified_ = verification->number;
         if (!verification->equal) world_.unequal(setup_.node);

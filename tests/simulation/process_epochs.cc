@@ -38,10 +38,9 @@ void Process::give_up_state() {
 
 bool Process::acknowledges_weakly() const {
     using replication::AckLimit;
-    const replication::ClusterStatus status = node_.describe();
-    if (!status.quorate) return false;
+    if (!node_.quorate()) return false;
     if (setup_.ack == replication::Ack::Majority) return 2 * ring_size_ <= setup_.nodes;
-    return status.ack_limit != AckLimit::None;
+    return node_.majority().limit() != AckLimit::None;
 }
 
 void Process::check_takeover(const Step* winner, const std::string& own_index,

@@ -30,6 +30,8 @@ constexpr std::uint64_t kStepsToQuiet = 200'000;
 constexpr std::uint64_t kStepsForEachState = 8;
 constexpr int kVerificationsMax = 6;
 constexpr std::uint64_t kRecordHeaderBytes = 20;
+/// Each store allocates a share of its map in advance, which would take a third of a history's time.
+constexpr std::uint64_t kMapBytes = 4ULL << 20;
 
 template <class T>
 T must(Result<T> result) {
@@ -207,7 +209,7 @@ void Simulation::fill(Node& node, char cluster, std::size_t files) {
     store::StoreOptions options;
     options.directory = node.directory;
     options.durability = store::Durability::Relaxed;
-    options.map_bytes = 32ULL << 20;
+    options.map_bytes = kMapBytes;
     options.segment_bytes = 64ULL << 10;
     options.boot_id = [] { return std::string("before"); };
     const auto store = must(store::Store::open(options, null_logger()));
@@ -253,7 +255,7 @@ void Simulation::start(std::size_t node) {
     setup.store.durability = durable_ ? store::Durability::Durable : store::Durability::Relaxed;
     setup.trees = &at.trees;
     setup.durable = at.durable;
-    setup.store.map_bytes = 32ULL << 20;
+    setup.store.map_bytes = kMapBytes;
     setup.store.segment_bytes = 64ULL << 10;
     setup.store.boot_id = [boot = std::to_string(at.boots)] { return "boot " + boot; };
     setup.store.clock = [this, node] { return clock(node); };
