@@ -18,15 +18,15 @@ namespace cfsgate::replication {
 /// No round has this epoch, so pmxcfs and older versions of cfsgate ignore a message with it.
 inline constexpr Epoch kAsideEpoch{UINT32_MAX, 0, {}};
 
-enum class AsideKind : std::uint8_t { Claim = 1, Report = 2, Seal = 3, Renew = 4, Merge = 5 };
+enum class AsideKind : std::uint8_t { None, Claim, Report, Seal, Renew, Merge };
 
 struct Aside {
-    AsideKind kind{};
+    AsideKind kind = AsideKind::None;
     std::uint64_t id = 0;  ///< of the epoch; for a claim, round_id()
     std::string_view payload;
 };
 std::string encode_aside(const Aside& aside);
-/// Borrows `body`. A truncated message has kind 0.
+/// Borrows `body`. A truncated message has the kind None.
 Aside decode_aside(std::string_view body);
 
 std::uint64_t hash_to_id(std::string_view bytes);
