@@ -60,9 +60,9 @@ struct Status {
     std::string node;
     std::int64_t pid = 0;
     bool is_installed = true;  ///< false if an upgrade has replaced the running program's file
+    bool quorate = false;      ///< always true in local mode
     std::int64_t started = 0;
     std::optional<double> time;
-    bool quorate = false;  ///< always true in local mode
     std::uint64_t internal_errors = 0;
     Tree tree;
     std::uint64_t own_guests = 0;
