@@ -9,6 +9,8 @@
 namespace cfsgate::replication {
 namespace {
 
+constexpr Version kEmptyTree(1);
+
 struct Candidate {
     Member member;
     TreeHead head;
@@ -48,7 +50,8 @@ bool beats_ranked(const Candidate& unranked, const Candidate& ranked) {
     if (lineage.authority != ranked.lineage().authority) {
         return lineage.authority > ranked.lineage().authority;
     }
-    const bool is_accounted_for = share_an_epoch(lineage, ranked.lineage()) &&
+    const bool began_empty = !lineage.epochs.empty() && lineage.epochs.front().start <= kEmptyTree;
+    const bool is_accounted_for = (began_empty || share_an_epoch(lineage, ranked.lineage())) &&
                                   std::ranges::none_of(lineage.epochs, &LineageEpoch::is_mixed);
     return !is_accounted_for && unranked.shared_version() > ranked.shared_version();
 }

@@ -52,6 +52,16 @@ TEST_F(ClaimTest, AStateWithoutRankCompetesByItsVersionBeforeLocalMode) {
     EXPECT_EQ(winner(), 1U);
 }
 
+TEST_F(ClaimTest, AStoreThatBeganEmptyDoesNotWinByItsVersion) {
+    add(1, 100);
+    Lineage& emptied = add_unrelated(2, 200).lineage;
+    append_epoch(emptied, {.id = 7, .start = Version(1), .basis = Basis::Quorum});
+    EXPECT_EQ(winner(), 1U);
+    append_epoch(emptied,
+                 {.id = 8, .start = Version(150), .basis = Basis::Quorum, .is_mixed = true});
+    EXPECT_EQ(winner(), 2U);
+}
+
 TEST_F(ClaimTest, RemovingTheOthersGivesNoRankAgainstThem) {
     Lineage& seceded = add(1, 500, 9).lineage;
     seceded.abandoned = {NodeId(2), NodeId(3)};
