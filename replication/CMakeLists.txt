@@ -10,6 +10,8 @@ add_library(cfsgate_replication_core STATIC
   core/packing.cc
   core/patience.cc
   core/purge_message.cc
+  core/reconciliation.cc
+  core/state_steps.cc
   core/state_sync.cc)
 target_link_libraries(cfsgate_replication_core PUBLIC cfsgate_model PRIVATE PkgConfig::ZSTD)
 
@@ -18,6 +20,7 @@ add_library(cfsgate_values STATIC
   values/log.cc
   values/log_ring.cc
   values/metric_file.cc
+  values/state_items.cc
   values/text.cc
   values/values.cc)
 target_link_libraries(cfsgate_values PUBLIC cfsgate_replication_core)

@@ -188,6 +188,7 @@ EpochProtocol::Output EpochProtocol::on_aside(const Member& from, const Aside& a
         case AsideKind::Renew: on_renew(aside.payload, output); break;
         case AsideKind::Merge: on_merge(from, aside.payload, output); break;
         case AsideKind::None:
+        case AsideKind::Reconcile:
         case AsideKind::Claim: break;
     }
     return output;

@@ -18,11 +18,11 @@ namespace cfsgate::replication {
 /// No round has this epoch, so pmxcfs and older versions of cfsgate ignore a message with it.
 inline constexpr Epoch kAsideEpoch{UINT32_MAX, 0, {}};
 
-enum class AsideKind : std::uint8_t { None, Claim, Report, Seal, Renew, Merge };
+enum class AsideKind : std::uint8_t { None, Claim, Report, Seal, Renew, Merge, Reconcile };
 
 struct Aside {
     AsideKind kind = AsideKind::None;
-    std::uint64_t id = 0;  ///< of the epoch; for a claim, round_id()
+    std::uint64_t id = 0;  ///< of the epoch; for Claim and Reconcile, round_id()
     std::string_view payload;
 };
 std::string encode_aside(const Aside& aside);
@@ -66,7 +66,7 @@ public:
 
     void note_change(const Operation& operation);
     Output on_event(const EpochEvent& event);
-    /// Any kind but Claim. Malformed messages are ignored.
+    /// Any kind but Claim and Reconcile. Malformed messages are ignored.
     Output on_aside(const Member& from, const Aside& aside);
     /// For the first member, when all are synced.
     Output renew_if_outdated();

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "replication/core/epoch_steps.h"
 
-#include <algorithm>
 #include <optional>
 #include <utility>
 
+#include "replication/core/state_steps.h"
 #include "store/base/bytes.h"
 
 namespace cfsgate::replication {
@@ -32,6 +32,10 @@ void GroupMachine::EpochSteps::send_aside(std::string body) const {
     machine.effects_.emplace_back(Multicast{encode_message(message, machine.protocol()), {}});
 }
 
+void GroupMachine::EpochSteps::send_aside(const Aside& aside) const {
+    send_aside(encode_aside(aside));
+}
+
 void GroupMachine::EpochSteps::carry_out(EpochProtocol::Output output) const {
     if (machine.is_left()) return;
     for (std::string& body : output.asides) send_aside(std::move(body));
@@ -41,7 +45,7 @@ void GroupMachine::EpochSteps::carry_out(EpochProtocol::Output output) const {
 
 void GroupMachine::EpochSteps::on_aside(const Member& from, const SyncMessage& message) const {
     const Aside aside = decode_aside(message.body);
-    if (aside.kind != AsideKind::Claim) {
+    if (aside.kind != AsideKind::Claim && aside.kind != AsideKind::Reconcile) {
         EpochProtocol::Output output = machine.epochs_.on_aside(from, aside);
         for (NormalMessage& change : output.changes) {
             if (!machine.is_left()) machine.apply(from, std::move(change));
@@ -50,44 +54,39 @@ void GroupMachine::EpochSteps::on_aside(const Member& from, const SyncMessage& m
     }
     auto* const collecting = std::get_if<CollectingIndexes>(&machine.mode_);
     if (collecting == nullptr || aside.id != round_id(machine.epoch_)) return;
+    const StateSteps steps{machine, *collecting, now};
+    if (aside.kind == AsideKind::Reconcile) return steps.on_message(from, aside.payload);
     // Every member treats the sender of an invalid claim as an older member.
     if (auto claim = decode_claim(aside.payload)) collecting->claims[from] = std::move(*claim);
-    send_state_if_decided();
+    steps.send_state_if_due();
 }
 
-void GroupMachine::EpochSteps::announce(const StateRead& state) const {
-    const std::string claim = encode_claim(machine.epochs_.complete(state.claim.value()));
-    send_aside(encode_aside({AsideKind::Claim, round_id(machine.epoch_), claim}));
-    std::get<CollectingIndexes>(machine.mode_).held = state;
-    send_state_if_decided();
+void GroupMachine::EpochSteps::send_claim(const Claim& claim) const {
+    send_aside({AsideKind::Claim, round_id(machine.epoch_),
+                encode_claim(machine.epochs_.complete(claim))});
 }
 
-/// Older members choose the highest version. If they have gone on while this node was changed in local
-/// mode or under forced quorum, it sends version 0.
-void GroupMachine::EpochSteps::send_state_if_decided() const {
-    auto* const collecting = std::get_if<CollectingIndexes>(&machine.mode_);
-    if (collecting == nullptr || !collecting->held) return;
-    const StateRead& own = *collecting->held;
-    bool steps_back = own.steps_back;
-    if (const auto* const solitary =
-            first_solitary_epoch({own.claim->lineage, head_of_index(own.state).version})) {
-        bool is_complete = true;
-        for (const Member& member : machine.view_.members()) {
-            if (member == machine.self_ || collecting->claims.contains(member)) continue;
-            const auto state = collecting->received.find(member);
-            is_complete = is_complete && state != collecting->received.end();
-            if (state == collecting->received.end() || state->second == own.state) continue;
-            const TreeHead head = head_of_index(state->second);
-            steps_back =
-                steps_back || (head.version > solitary->start && head.mtime >= solitary->time);
-        }
-        if (!steps_back && !is_complete && machine.patience_.waited() < kWaitForOlderMembersMs)
-            return;
+/// Older members choose the highest version. This node steps back if they have gone on while it was
+/// changed in local mode or under forced quorum.
+std::optional<bool> GroupMachine::EpochSteps::steps_back(const CollectingIndexes& round) const {
+    const StateRead& own = *round.own;
+    const auto* const solitary =
+        first_solitary_epoch({own.claim->lineage, head_of_index(own.state).version});
+    if (own.steps_back || solitary == nullptr) return own.steps_back;
+    bool is_complete = true;
+    for (const Member& member : machine.view_.members()) {
+        if (member == machine.self_ || round.claims.contains(member)) continue;
+        const auto state = round.received.find(member);
+        is_complete = is_complete && state != round.received.end();
+        if (state == round.received.end() || state->second == own.state) continue;
+        const TreeHead head = head_of_index(state->second);
+        if (head.version > solitary->start && head.mtime >= solitary->time) return true;
     }
-    SyncMessage state{static_cast<std::uint16_t>(MessageType::State), now, machine.epoch_,
-                      std::exchange(collecting->held, {})->state, kUnpacks};
-    if (steps_back) std::fill_n(state.body.begin(), sizeof(std::uint64_t), '\0');
-    machine.effects_.emplace_back(Multicast{encode_message(state, machine.protocol()), {}});
+    if (!is_complete && !round.reconciliation &&
+        machine.patience_.waited() < kWaitForOlderMembersMs) {
+        return {};
+    }
+    return false;
 }
 
 void GroupMachine::EpochSteps::renew_if_outdated() const {

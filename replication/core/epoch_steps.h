@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-// Connects GroupMachine to its EpochProtocol. For group_machine.cc only.
+// Connects GroupMachine to its EpochProtocol. For the machine's own files only.
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 
 #include "replication/core/group_machine.h"
@@ -15,9 +16,10 @@ struct GroupMachine::EpochSteps {
 
     void carry_out(EpochProtocol::Output output) const;
     void on_aside(const Member& from, const SyncMessage& message) const;
-    /// Sends the claim. The state follows as soon as this node knows whether to step back.
-    void announce(const StateRead& state) const;
-    void send_state_if_decided() const;
+    void send_aside(const Aside& aside) const;
+    void send_claim(const Claim& claim) const;
+    /// Whether this node's full state is to lose. Empty while that depends on missing states.
+    std::optional<bool> steps_back(const CollectingIndexes& round) const;
     void renew_if_outdated() const;
 
 private:

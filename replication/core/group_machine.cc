@@ -8,6 +8,7 @@
 
 #include "replication/core/epoch_steps.h"
 #include "replication/core/packing.h"
+#include "replication/core/state_steps.h"
 #include "store/base/bytes.h"
 #include "store/base/check.h"
 
@@ -15,11 +16,6 @@ namespace cfsgate::replication {
 namespace {
 
 std::string name_of(const Member& member) { return "node " + std::to_string(member.node.value()); }
-
-bool node_has_sent(const std::map<Member, std::string>& states, NodeId node) {
-    return std::any_of(states.begin(), states.end(),
-                       [node](const auto& state) { return state.first.node == node; });
-}
 
 bool is_any_left(const std::set<Member>& members, const View& next) {
     return std::any_of(members.begin(), members.end(),
@@ -62,11 +58,7 @@ std::string_view to_string(const Mode& mode) {
 }
 
 GroupMachine::GroupMachine(GroupKind kind, Member self, Conduct conduct)
-    : kind_(kind),
-      self_(self),
-      conduct_(kind == GroupKind::Values && conduct == Conduct::Ranked ? Conduct::Careful
-                                                                       : conduct),
-      epochs_(self) {}
+    : kind_(kind), self_(self), conduct_(conduct), epochs_(self) {}
 
 Effects GroupMachine::step(const Event& event, std::uint32_t now) {
     effects_.clear();
@@ -146,7 +138,7 @@ void GroupMachine::on(const ViewChanged& event, std::uint32_t now) {
     // node that is alone ends a round with itself before it applies what waits; values need no quorum.
     const bool changes_wait = kind_ == GroupKind::Configuration && !by_count_.empty() &&
                               conduct_ != Conduct::AsTheOriginal;
-    if (view_.size() > 1 || changes_wait || conduct_ == Conduct::Ranked) {
+    if (view_.size() > 1 || changes_wait || has_epochs()) {
         if (event.joined) send_again_what_is_ours();
         mode_ = CollectingIndexes();
         if (is_first()) send(MessageType::SyncStart, {}, now);
@@ -166,6 +158,8 @@ bool GroupMachine::is_first() const {
 
 /// Those who have joined have not seen what waits here. Every sender repeats its own.
 void GroupMachine::send_again_what_is_ours() {
+    // This node's state has its values and log entries. A repeated value could overwrite a newer one.
+    if (kind_ == GroupKind::Values && conduct_ == Conduct::Ranked) return by_count_.clear();
     for (const Queued& queued : std::exchange(by_count_, {})) {
         if (queued.from != self_) continue;
         effects_.push_back(
@@ -341,6 +335,7 @@ void GroupMachine::on_sync_start(const Member& from, const SyncMessage& message,
     patience_.moved();
     *collecting = CollectingIndexes();
     collecting->started = true;
+    if (conduct_ == Conduct::Ranked) collecting->reconciliation.emplace(self_, view_);
     effects_.push_back(ReadState{epoch_});
 }
 
@@ -356,9 +351,10 @@ void GroupMachine::tell_to_join_again(const Member& from, const Epoch& round, st
 }
 
 void GroupMachine::on(const StateRead& event, std::uint32_t now) {
-    if (event.epoch != epoch_ || !std::holds_alternative<CollectingIndexes>(mode_)) return;
+    auto* const collecting = std::get_if<CollectingIndexes>(&mode_);
+    if (event.epoch != epoch_ || collecting == nullptr) return;
     if (event.state.empty()) return leave("cannot read this node's state");
-    if (conduct_ == Conduct::Ranked) return EpochSteps{*this, now}.announce(event);
+    if (conduct_ == Conduct::Ranked) return StateSteps{*this, *collecting, now}.announce(event);
     SyncMessage state{static_cast<std::uint16_t>(MessageType::State), now, epoch_, event.state};
     if (kind_ == GroupKind::Configuration && conduct_ == Conduct::Careful) {
         state.abilities = kUnpacks;
@@ -367,7 +363,8 @@ void GroupMachine::on(const StateRead& event, std::uint32_t now) {
 }
 
 void GroupMachine::on_state(Member from, SyncMessage message, std::uint32_t now) {
-    if (is_synced()) return;
+    const auto* const awaiting = std::get_if<AwaitingUpdates>(&mode_);
+    if (is_synced() || (awaiting != nullptr && awaiting->is_reconciled)) return;
     auto* const collecting = std::get_if<CollectingIndexes>(&mode_);
     if (collecting == nullptr) return leave("received a state message while waiting for updates");
     if (!view_.contains(from)) return leave("received a state message from a non-member");
@@ -376,23 +373,24 @@ void GroupMachine::on_state(Member from, SyncMessage message, std::uint32_t now)
     }
     const bool plain = kind_ == GroupKind::Configuration && (message.abilities & kUnpacks) == 0;
     if (plain) collecting->plain.insert(from);
+    const StateSteps steps{*this, *collecting, now};
+    steps.abandon_reconciliation();
     patience_.moved();
-    if (collecting->received.size() < view_.size())
-        return EpochSteps{*this, now}.send_state_if_decided();
+    if (collecting->received.size() < view_.size()) return steps.send_state_if_due();
     plain_ = std::move(collecting->plain);
     conclude(std::move(*collecting), now);
 }
 
 void GroupMachine::conclude(CollectingIndexes round, std::uint32_t now) {
-    if (kind_ == GroupKind::Values) return merge(std::move(round.received));
+    if (kind_ == GroupKind::Values) return merge({std::move(round.received)});
     auto decision = decide_sync(round.received, round.claims);
     if (!decision) return leave(decision.error().detail);
     conclude(std::move(round), std::move(*decision), now);
 }
 
-void GroupMachine::merge(std::map<Member, std::string> states) {
+void GroupMachine::merge(MergeStates states) {
     synced_.insert(view_.members().begin(), view_.members().end());
-    effects_.push_back(MergeStates{std::move(states)});
+    effects_.push_back(std::move(states));
     become_synced();
     deliver_by_count();
 }
@@ -412,7 +410,7 @@ void GroupMachine::conclude(CollectingIndexes round, SyncDecision decision, std:
         effects_.push_back(LeftOut{member, "its state has another cluster ID"});
     }
     std::optional<BeginEpoch> begin;
-    if (conduct_ == Conduct::Ranked) {
+    if (has_epochs()) {
         begin = BeginEpoch{plan_epoch(epoch_, states, round.claims, decision)};
         epochs_.conclude(begin->start);
     }
@@ -436,7 +434,8 @@ void GroupMachine::conclude(CollectingIndexes round, SyncDecision decision, std:
                                 std::move(states.at(self_)),
                                 std::move(states.at(decision.leader)),
                                 {},
-                                std::move(begin)};
+                                std::move(begin),
+                                round.reconciliation.has_value()};
     }
     deliver_by_count();
 }
@@ -500,6 +499,9 @@ std::vector<Member> GroupMachine::awaited() const {
     if (const auto* awaiting = std::get_if<AwaitingUpdates>(&mode_)) return {awaiting->leader};
     const auto* const collecting = std::get_if<CollectingIndexes>(&mode_);
     if (collecting == nullptr) return {};
+    if (const auto& reconciliation = collecting->reconciliation) {
+        return {reconciliation->awaited().begin(), reconciliation->awaited().end()};
+    }
     std::vector<Member> missing;
     for (const Member& member : view_.members()) {
         if (!collecting->started && !patience_.has_given_up(member)) return {member};
@@ -513,8 +515,9 @@ void GroupMachine::on(const TimePassed& event, std::uint32_t now) {
     patience_.pass(event.now_ms, in_service);
     if (conduct_ == Conduct::AsTheOriginal) return;
     EpochSteps{*this, now}.renew_if_outdated();
-    EpochSteps{*this, now}.send_state_if_decided();
-    if (const auto* collecting = std::get_if<CollectingIndexes>(&mode_)) {
+    if (auto* collecting = std::get_if<CollectingIndexes>(&mode_)) {
+        StateSteps{*this, *collecting, now}.send_state_if_due();
+        if (collecting->reconciliation) return;
         return collecting->started ? ask_to_go_on(*collecting, now) : start_for_others(now);
     }
     const auto* const awaiting = std::get_if<AwaitingUpdates>(&mode_);
@@ -537,17 +540,31 @@ void GroupMachine::start_for_others(std::uint32_t now) {
     send(MessageType::SyncStart, {}, now);
 }
 
+/// A node has one daemon. If another process speaks for it, this one has ended.
+bool GroupMachine::is_ghost(const Member& member, const CollectingIndexes& round) const {
+    const auto speaks_for_it = [&](const Member& other) {
+        const bool has_spoken = round.reconciliation ? round.reconciliation->has_summary_of(other)
+                                                     : round.received.contains(other);
+        return other.node == member.node && other != member && has_spoken;
+    };
+    return patience_.is_absent(member) || std::ranges::any_of(view_.members(), speaks_for_it);
+}
+
+Patience::Milliseconds GroupMachine::patience_with(const Member& member,
+                                                   const CollectingIndexes& round) const {
+    Patience::Milliseconds wait = patience_.with(member);
+    if (is_ghost(member, round)) wait = std::min(wait, Patience::kForAbsent);
+    const auto silent = round.silent_ms.find(member);
+    return silent == round.silent_ms.end() ? wait : wait - std::min(wait, silent->second);
+}
+
 void GroupMachine::ask_to_go_on(const CollectingIndexes& collecting, std::uint32_t now) {
     Patience::Milliseconds wait = 0;
     bool all_absent = true;
     for (const Member& member : awaited()) {
         if (member == self_) return;
-        // A node has one daemon. If another process speaks for it, this one has ended.
-        const bool is_ghost =
-            patience_.is_absent(member) || node_has_sent(collecting.received, member.node);
-        wait = std::max(wait, is_ghost ? std::min(patience_.with(member), Patience::kForAbsent)
-                                       : patience_.with(member));
-        all_absent = all_absent && is_ghost;
+        wait = std::max(wait, patience_with(member, collecting));
+        all_absent = all_absent && is_ghost(member, collecting);
     }
     if (patience_.waited() < wait) return;
     std::set<Member> may_ask;
@@ -592,7 +609,7 @@ void GroupMachine::on_go_on(const Member& from, std::uint32_t now) {
                                                : "it sent no state"});
     }
     plain_ = std::move(collecting->plain);
-    if (kind_ == GroupKind::Values) return merge(std::move(collecting->received));
+    if (kind_ == GroupKind::Values) return merge({std::move(collecting->received)});
     conclude(std::move(*collecting), std::move(decision), now);
 }
 

@@ -43,6 +43,7 @@
 #include "replication/core/message.h"
 #include "replication/core/operation_codec.h"
 #include "replication/core/patience.h"
+#include "replication/core/reconciliation.h"
 #include "replication/core/state_sync.h"
 #include "replication/core/update_flow.h"
 #include "replication/core/view.h"
@@ -94,6 +95,7 @@ struct StateRead {
     std::string state;
     std::optional<Claim> claim = {};  ///< required with Conduct::Ranked
     bool steps_back = false;          ///< any other state is to replace it
+    Items items = {};                 ///< the same state, for reconciling the values group
 };
 /// Answers ReadUpdates and ReadMoreUpdates with a piece; the last one says so.
 struct UpdatesRead {
@@ -183,6 +185,7 @@ struct Commit {
 /// Members' states in the values group, own one included.
 struct MergeStates {
     std::map<Member, std::string> states;
+    std::vector<SharedState> reconciled = {};  ///< in place of `states`
 };
 /// The checksum of the tree as it is at this point of the order: ChecksumComputed.
 struct ComputeChecksum {
@@ -227,7 +230,12 @@ struct CollectingIndexes {
     std::map<Member, std::string> received;
     std::set<Member> plain;  ///< of those: who does not understand packed messages
     Claims claims;
-    std::optional<StateRead> held;  ///< this node's state, not sent yet
+    // With Conduct::Ranked:
+    std::optional<StateRead> own;
+    bool has_sent_state = false;
+    std::optional<Reconciliation> reconciliation;  ///< until a full state is delivered
+    /// How long the reconciliation had waited for these members by then.
+    std::map<Member, Patience::Milliseconds> silent_ms;
 };
 /// Our tree is old; the leader sends what we lack.
 struct AwaitingUpdates {
@@ -236,6 +244,7 @@ struct AwaitingUpdates {
     std::string leader_index;
     std::vector<Entry> updates;
     std::optional<BeginEpoch> begin = {};
+    bool is_reconciled = false;  ///< so a member that had lost patience may still send its state
 };
 struct Synced {};
 /// Out of the group, for now or until the daemon starts anew.
@@ -255,7 +264,7 @@ enum class Conduct : std::uint8_t {
     Careful,
     Unpacked,  ///< the same without packed messages, as we were before them
     AsTheOriginal,
-    Ranked,  ///< Careful with epochs, which only the configuration group has
+    Ranked,  ///< Careful with reconciliation, and with epochs in the configuration group
 };
 
 /// Threads: one at a time.
@@ -296,6 +305,7 @@ public:
 
 private:
     struct EpochSteps;
+    struct StateSteps;
     struct Queued {
         Member from;
         NormalMessage message;
@@ -318,6 +328,9 @@ private:
     void on(const Restarted& event, std::uint32_t now);
 
     std::uint32_t protocol() const { return kind_ == GroupKind::Configuration ? 1 : 0; }
+    bool has_epochs() const {
+        return kind_ == GroupKind::Configuration && conduct_ == Conduct::Ranked;
+    }
     bool is_left() const { return std::holds_alternative<Left>(mode_); }
     void leave(std::string reason, Left::Why why = Left::Why::Again);
     void become_synced();
@@ -338,11 +351,14 @@ private:
     void on_go_on(const Member& from, std::uint32_t now);
     void on_verify_request(Member from, const SyncMessage& message);
     void on_verify(const SyncMessage& message);
+    bool is_ghost(const Member& member, const CollectingIndexes& round) const;
+    Patience::Milliseconds patience_with(const Member& member,
+                                         const CollectingIndexes& round) const;
     void start_for_others(std::uint32_t now);
     void ask_to_go_on(const CollectingIndexes& collecting, std::uint32_t now);
     void conclude(CollectingIndexes round, std::uint32_t now);
     void conclude(CollectingIndexes round, SyncDecision decision, std::uint32_t now);
-    void merge(std::map<Member, std::string> states);
+    void merge(MergeStates states);
     void deliver_by_count();
     void deliver_by_arrival();
     void queue_by_count(Queued queued);

@@ -5,11 +5,15 @@
 
 #include <algorithm>
 #include <iterator>
+#include <utility>
 
 #include "store/base/bytes.h"
 
 namespace cfsgate::replication {
 namespace {
+
+constexpr std::size_t kIndexHeaderBytes = 32;
+constexpr std::size_t kIndexEntryBytes = 40;
 
 bool is_newer(const TreeHead& a, const TreeHead& b) {
     return a.version > b.version || (a.version == b.version && a.mtime > b.mtime);
@@ -66,6 +70,23 @@ Result<SyncDecision> decide_sync(const std::map<Member, std::string>& indexes,
     if (!decision.heir && !heads.empty()) decision.heir = rank_states(heads, claims).winner;
     decision.send.assign(missing.begin(), missing.end());
     return decision;
+}
+
+Items items_of_index(std::string_view index) {
+    Items items{std::string(index.substr(0, kIndexHeaderBytes))};
+    for (std::size_t at = kIndexHeaderBytes; at < index.size(); at += kIndexEntryBytes) {
+        items.emplace_back(index.substr(at, kIndexEntryBytes));
+    }
+    return items;
+}
+
+std::string index_of_items(Items items) {
+    std::ranges::sort(items, {}, [](const std::string& item) {
+        return std::pair(item.size(), ByteReader(item).take<std::uint64_t>());
+    });
+    std::string index;
+    for (const std::string& item : items) index += item;
+    return index;
 }
 
 std::string encode_update(const Entry& entry) {

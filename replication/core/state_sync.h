@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "replication/core/claim.h"
+#include "replication/core/reconciliation.h"
 #include "replication/core/view.h"
 #include "store/base/result.h"
 #include "store/model/index.h"
@@ -31,6 +32,11 @@ struct SyncDecision {
 /// Errors: BadMessage where none makes sense.
 Result<SyncDecision> decide_sync(const std::map<Member, std::string>& indexes,
                                  const Claims& claims = {});
+
+/// An index as its header and its entries.
+Items items_of_index(std::string_view index);
+/// The reverse. Other items give an invalid index.
+std::string index_of_items(Items items);
 
 /// The body of an Update message. The sender's store says what the entry holds.
 std::string encode_update(const Entry& entry);

@@ -2,6 +2,8 @@
 // The group in which nodes tell each other their values and log entries (replication/values).
 #pragma once
 
+#include <map>
+#include <string>
 #include <vector>
 
 #include "replication/node/group_link.h"
@@ -32,6 +34,7 @@ private:
     NodePorts& ports_;
     GroupLink link_;
     std::vector<SubmitValue> held_log_entries_;
+    std::map<std::string, SubmitValue> held_values_;  ///< the last message of each key
 };
 
 }  // namespace cfsgate::replication

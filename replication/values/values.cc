@@ -4,6 +4,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "replication/values/state_items.h"
+
 namespace cfsgate::replication {
 namespace {
 
@@ -239,6 +241,55 @@ void Values::merge(const std::map<Member, std::string>& states, Member self) {
     for (const auto& [key, value] : tables_.find(node_)->second) {
         send_(set_message(key, value.bytes));
     }
+}
+
+Items Values::items(const View& view, Member self) {
+    ValuesState state{log_.newest(kLogRingBytes), {}};
+    const MutexLock lock(mutex_);
+    for (const Member& member : view.members()) {
+        const std::string* const name = member.node == self.node ? &node_ : name_of(member.node);
+        const auto table = name != nullptr ? tables_.find(*name) : tables_.end();
+        if (table == tables_.end()) continue;
+        for (const auto& [key, value] : table->second) state.values[member.node][key] = value.bytes;
+    }
+    return to_items(state);
+}
+
+void Values::merge(const std::vector<SharedState>& states, Member self) {
+    std::vector<std::optional<LogRing>> rings;
+    for (const SharedState& shared : states) {
+        auto state = from_items(shared.items);
+        const MutexLock lock(mutex_);
+        if (!state) {
+            ++malformed_;
+            continue;
+        }
+        rings.emplace_back();
+        if (!shared.members.contains(self)) rings.back() = sorted_ring(std::move(state->log));
+        for (const Member& member : shared.members) {
+            if (member.node != self.node) replace_values(member.node, state->values[member.node]);
+        }
+    }
+    log_.merge(rings);
+}
+
+void Values::replace_values(NodeId id, const std::map<std::string, std::string>& values) {
+    const std::string* const name = name_of(id);
+    if (name == nullptr || *name == node_ || (values.empty() && !tables_.contains(*name))) return;
+    Table& table = tables_[*name];
+    std::erase_if(table, [&](const auto& one) { return !values.contains(one.first); });
+    for (const auto& [key, bytes] : values) {
+        const auto known = table.find(key);
+        if (known == table.end() || known->second.bytes != bytes) apply(*name, key, bytes);
+    }
+}
+
+std::optional<std::string> Values::reconciled_key(const SubmitValue& message) {
+    std::string key = without_end(message.body);
+    if (message.subtype != kSetValue || key.starts_with(kMetricPrefix) || key == kAddressKey) {
+        return {};
+    }
+    return key;
 }
 
 std::optional<SubmitValue> Values::became_synced() {

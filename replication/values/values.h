@@ -93,6 +93,12 @@ public:
     /// Merges the members' states, and sends this node's values: who has joined knows none of them, and who was
     /// away does not know which are gone.
     void merge(const std::map<Member, std::string>& states, Member self) CFSGATE_EXCLUDES(mutex_);
+    /// The log and the values of these members, for reconciliation.
+    Items items(const View& view, Member self) CFSGATE_EXCLUDES(mutex_);
+    /// Merges the logs, and takes each other member's values from that member's own state.
+    void merge(const std::vector<SharedState>& states, Member self) CFSGATE_EXCLUDES(mutex_);
+    /// The key of a message that sets a value which items() includes.
+    static std::optional<std::string> reconciled_key(const SubmitValue& message);
     /// This node's address, which it sends whenever it is in sync.
     std::optional<SubmitValue> became_synced() CFSGATE_EXCLUDES(mutex_);
 
@@ -105,6 +111,9 @@ private:
     enum class Outcome : std::uint8_t { Taken, AddressChanged, Refused };
     const std::string* name_of(NodeId id) const CFSGATE_REQUIRES(mutex_);
     Outcome apply(const std::string& node, std::string_view key, std::string_view value)
+        CFSGATE_REQUIRES(mutex_);
+
+    void replace_values(NodeId id, const std::map<std::string, std::string>& values)
         CFSGATE_REQUIRES(mutex_);
 
     struct Metric {

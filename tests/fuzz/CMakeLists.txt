@@ -53,6 +53,9 @@ cfsgate_fuzz(nfs_record
 cfsgate_fuzz(p9_session
   SOURCES p9_session.cc
   LIBRARIES cfsgate_nfs cfsgate_p9 cfsgate_test_support)
+cfsgate_fuzz(reconciliation
+  SOURCES reconciliation.cc
+  LIBRARIES cfsgate_values)
 cfsgate_fuzz(reply_note
   SOURCES reply_note.cc
   LIBRARIES cfsgate_nfs)

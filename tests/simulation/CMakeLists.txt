@@ -7,7 +7,8 @@ add_executable(simulate
   main.cc
   process.cc
   process_epochs.cc
-  simulation.cc)
+  simulation.cc
+  traffic.cc)
 target_link_libraries(simulate PRIVATE cfsgate_replication)
 
 # They need processors and nothing else. So they run beside all other tests from the beginning, one after the other, and

@@ -79,7 +79,11 @@ bool GroupService::can_order(std::size_t node) const {
 
 void GroupService::order(std::size_t node) {
     Station& station = stations_[node];
-    rings_[*station.ring].order.push_back(std::move(station.queue.front()));
+    Ring& ring = rings_[*station.ring];
+    if (const auto& bytes = station.queue.front().bytes) {
+        bytes_sent_ += bytes->size() * (ring.members.size() - 1);
+    }
+    ring.order.push_back(std::move(station.queue.front()));
     station.queue.pop_front();
 }
 

@@ -87,6 +87,8 @@ public:
         return rings_[ring].members;
     }
     bool has_quorum(std::size_t node) const;
+    /// Counts a message once for each other node of its ring, as corosync sends it.
+    std::uint64_t bytes_sent() const { return bytes_sent_; }
     /// Whether the ring with that number has, or had.
     bool had_quorum(std::uint64_t ring) const { return had_quorum_[ring]; }
 
@@ -135,6 +137,7 @@ private:
     std::size_t victim_ = 0;
     std::optional<std::size_t> haunted_;
     bool ghosts_allowed_ = true;
+    std::uint64_t bytes_sent_ = 0;
     std::optional<Member> ghost_;  ///< in the present rings
     std::map<std::size_t, Member> last_processes_;
 };

@@ -41,6 +41,8 @@ constexpr const char* kHelp =
     "  --jobs N         processes, 1 if not given\n"
     "  --progress       says how far it is, and which seeds had a creation overruled, or with\n"
     "                   --rotation lost in any way\n"
+    "  --traffic FILES  with --epochs: no faults; prints the bytes that a restart of one daemon "
+    "sends\n"
     "  --sabotage NAME  with this bug\n"
     "  --all-sabotages  each bug must be found within the histories\n";
 
@@ -187,6 +189,21 @@ int run_sabotages(const Command& command) {
     return code;
 }
 
+int print_traffic(Options options, std::uint64_t seed) {
+    options.seed = seed;
+    Simulation simulation(options);
+    try {
+        const auto traffic = simulation.measure_traffic();
+        std::printf("restart: %llu bytes\nreturn after 100 changes: %llu bytes\n",
+                    static_cast<unsigned long long>(traffic.restart_bytes),
+                    static_cast<unsigned long long>(traffic.return_bytes));
+        return 0;
+    } catch (const Broken& broken) {
+        report(options, simulation, broken.what());
+        return 1;
+    }
+}
+
 [[noreturn]] void fail_usage(const std::string& what) {
     std::fprintf(stderr, "simulate: %s; see --help\n", what.c_str());
     std::exit(2);
@@ -231,6 +248,8 @@ Command read_command(int argc, char** argv) {
         } else if (option == "--nodes") {
             command.options.nodes = number();
             if (*command.options.nodes < 2 || *command.options.nodes > 64) fail_usage("2 to 64");
+        } else if (option == "--traffic") {
+            command.options.files = std::max<std::uint64_t>(number(), 1);
         } else if (option == "--lost-max") {
             command.lost_max = number();
         } else if (option == "--jobs") {
@@ -259,6 +278,8 @@ Command read_command(int argc, char** argv) {
             fail_usage("there is no option " + std::string(option));
         }
     }
+    if (command.options.files && !command.options.has_epochs)
+        fail_usage("--traffic needs --epochs");
     if (single) {
         command.histories = 1;
         command.jobs = 1;
@@ -271,5 +292,6 @@ Command read_command(int argc, char** argv) {
 
 int main(int argc, char** argv) {
     const Command command = read_command(argc, argv);
+    if (command.options.files) return print_traffic(command.options, command.from);
     return command.all_sabotages ? run_sabotages(command) : run_shares(command);
 }

@@ -177,7 +177,7 @@ void Simulation::set_up() {
     configuration_ =
         std::make_unique<GroupService>(GroupKind::Configuration, count, prng_, partial_);
     configuration_->sabotage(options_.sabotage, victim_);
-    if (prng_.one_in(4)) {
+    if (prng_.one_in(4) || options_.files) {
         values_ = std::make_unique<GroupService>(GroupKind::Values, count, prng_, partial_);
     }
     if (options_.mixed) {
@@ -232,7 +232,9 @@ void Simulation::fill(Node& node, char cluster, std::size_t files) {
 
 void Simulation::start(std::size_t node) {
     Node& at = nodes_[node];
-    if (at.starts == 0 && (options_.has_epochs || !prng_.one_in(6))) fill(at);
+    if (at.starts == 0 && (options_.has_epochs || !prng_.one_in(6))) {
+        fill(at, 'a', options_.files.value_or(0));
+    }
     ++at.starts;
     if (options_.has_epochs) {
         const Conduct old = options_.mixed ? Conduct::AsTheOriginal : Conduct::Careful;
@@ -434,6 +436,10 @@ std::string Simulation::some_path() {
 void Simulation::submit_something(std::size_t node) {
     Process* const process = nodes_[node].process.get();
     if (process == nullptr) return;
+    // Reconciliation must keep the order of values that are on their way.
+    if (options_.has_epochs && values_) {
+        must(process->values().set("busy", std::to_string(prng_.below(3))));
+    }
     const std::uint64_t number = callers_.size() + 1;
     Caller caller;
     caller.node = node;

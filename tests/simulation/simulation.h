@@ -28,6 +28,12 @@ struct Options {
     bool has_old_members = false;  ///< without epochs; they come and go
     bool verbose = false;          ///< print the trace as it grows
     Sabotage sabotage = Sabotage::None;
+    std::optional<std::size_t> files;  ///< in every store, for measure_traffic()
+};
+
+struct Traffic {
+    std::uint64_t restart_bytes = 0;  ///< one daemon stops and starts
+    std::uint64_t return_bytes = 0;   ///< the same, and it misses 100 changes
 };
 
 struct Totals {
@@ -61,6 +67,8 @@ public:
 
     /// Throws Broken.
     void run();
+    /// In place of run(). Requires Options::files. Throws Broken.
+    Traffic measure_traffic();
 
     const Totals& totals() const { return totals_; }
     /// The last lines of what happened.

@@ -172,6 +172,8 @@ cfsgate_test(replication_core_test
     replication/core/message_test.cc
     replication/core/operation_codec_test.cc
     replication/core/packing_test.cc
+    replication/core/reconciliation_test.cc
+    replication/core/state_steps_test.cc
     replication/core/state_sync_test.cc
   LIBRARIES cfsgate_replication_core cfsgate_store cfsgate_test_support)
 
@@ -184,6 +186,7 @@ cfsgate_test(values_test
   SOURCES
     replication/values/log_test.cc
     replication/values/metric_file_test.cc
+    replication/values/state_items_test.cc
     replication/values/text_test.cc
     replication/values/values_test.cc
   LIBRARIES cfsgate_values cfsgate_test_support)
