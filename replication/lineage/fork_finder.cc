@@ -133,8 +133,10 @@ private:
 
     /// None if only routine writes show a fork, because the estimate would then blame other changes.
     std::optional<Version> estimate_fork_version() const {
-        if (!has_contradiction_ && index_.head.version > own_.version) return known_fork_version();
-        const auto known = known_fork_version();
+        auto known = known_fork_version();
+        // After a crash, an older release has served this store without extending the lineage.
+        if (known && newest_shared_ > *known) known.reset();
+        if (!has_contradiction_ && index_.head.version > own_.version) return known;
         return known && *known <= index_.head.version ? *known : newest_shared_;
     }
 

@@ -20,9 +20,9 @@ function(cfsgate_simulation name)
 endfunction()
 # tests/system/test_simulation.py runs more seeds in the long tier.
 cfsgate_simulation(majority --histories 100 --epochs majority)
-cfsgate_simulation(auto --histories 60 --from 1001 --epochs auto)
+cfsgate_simulation(auto --histories 60 --epochs auto)
 cfsgate_simulation(delivery --histories 60 --from 201 --epochs delivery)
-cfsgate_simulation(upgrade --histories 60 --epochs auto --old)
+cfsgate_simulation(upgrade --histories 60 --from 2801 --epochs auto --old)
 cfsgate_simulation(short --histories 300)
 cfsgate_simulation(mixed --histories 300 --mixed)
 # Without --rotation some twenty are lost in these histories.
