@@ -25,6 +25,8 @@ constexpr std::size_t kWaitingMax = 65536;
 constexpr unsigned long kStepSeconds = 60;
 constexpr std::array kLibraryNames{"librrd.so.8", "librrd.so"};
 constexpr std::chrono::seconds kPatience{5};
+/// pvestatd sends its updates within this time. Storing them meanwhile would slow it down.
+constexpr std::chrono::milliseconds kBurst{20};
 // The end of the daemon waits no longer for an rrdcached that hangs.
 constexpr std::chrono::milliseconds kBetweenLooks{100};
 
@@ -134,15 +136,17 @@ void MetricFiles::add(std::string_view key, std::string_view value) {
         return;
     }
     waiting_.push_back(std::move(*update));
-    worker_.wake();
+    if (waiting_.size() == 1) worker_.wake();
 }
 
 /// One in each turn, so that an end need not wait for a slow disk many times.
 void MetricFiles::store_next() {
+    if (is_caught_up_ && !worker_.pause(kBurst)) return;
     format_ = find_format();
     replication::MetricUpdate update;
     {
         const MutexLock lock(mutex_);
+        is_caught_up_ = waiting_.size() <= 1;
         if (waiting_.empty()) return;
         update = std::move(waiting_.front());
         waiting_.pop_front();

@@ -62,6 +62,7 @@ private:
     UniqueFd cached_;                   // of the thread
     std::string said_;                  // of the thread: the last failure that was logged
     std::atomic<replication::MetricFormat> format_;
+    bool is_caught_up_ = true;  ///< only for the worker
     std::atomic<std::uint64_t> written_{0};
     std::atomic<std::uint64_t> failed_{0};
     Mutex mutex_;

@@ -129,6 +129,7 @@ void GroupMachine::on(const ViewChanged& event, std::uint32_t now) {
     member_ = view_.contains(self_);
     synced_.clear();
     plain_.clear();
+    packs_values_ = false;
     if (!member_) {
         if (!std::holds_alternative<Joining>(mode_))
             leave("this node is no longer in the CPG membership");
@@ -295,6 +296,21 @@ void GroupMachine::on(const SubmitValue& event, std::uint32_t now) {
     multicast_normal(event.subtype, event.body, now);
 }
 
+void GroupMachine::on(const SubmitValues& event, std::uint32_t now) {
+    CFSGATE_CHECK(kind_ == GroupKind::Values && can_send());
+    if (packs_values_) return send(MessageType::PackedUpdates, pack(event.bodies), now);
+    for (const std::string& body : event.bodies) multicast_normal(kSetValueSubtype, body, now);
+}
+
+void GroupMachine::on_packed_values(const Member& from, const SyncMessage& message) {
+    const Status unpacked = unpack(message.body, [&](std::string_view body) -> Status {
+        apply(from, {kSetValueSubtype, message.time, 0, std::string(body)});
+        return {};
+    });
+    // An empty body is counted as malformed.
+    if (!unpacked) apply(from, {kSetValueSubtype, message.time, 0, {}});
+}
+
 // --- State sync ---
 
 void GroupMachine::on_sync(Member from, SyncMessage message, std::uint32_t now) {
@@ -390,6 +406,7 @@ void GroupMachine::conclude(CollectingIndexes round, std::uint32_t now) {
 
 void GroupMachine::merge(MergeStates states) {
     synced_.insert(view_.members().begin(), view_.members().end());
+    packs_values_ = !states.reconciled.empty();
     effects_.push_back(std::move(states));
     become_synced();
     deliver_by_count();
@@ -458,6 +475,7 @@ void GroupMachine::on(const UpdatesRead& event, std::uint32_t now) {
 /// The sender does not matter: peers do not compare it with the leader.
 void GroupMachine::on_updates(const Member& from, const SyncMessage& message) {
     if (is_synced()) {
+        if (packs_values_) return on_packed_values(from, message);
         if (from != self_) return;
         updates_.came_back(message.body.size());
         if (updates_.takes_more()) effects_.push_back(ReadMoreUpdates{epoch_});

@@ -84,10 +84,15 @@ struct TimePassed {
 struct Submit {
     GroupOperation operation;  ///< of the configuration group
 };
+inline constexpr std::uint16_t kSetValueSubtype = 1;
 /// The same of the values group: a value of this node, or an entry of the cluster log.
 struct SubmitValue {
     std::uint16_t subtype = 0;
     std::string body;
+};
+/// Values that a membership change may lose, in one message if all members understand that.
+struct SubmitValues {
+    std::vector<std::string> bodies;  ///< of kSetValueSubtype; less than 1 MiB in all
 };
 /// Answers ReadState.
 struct StateRead {
@@ -126,9 +131,10 @@ struct VerifyDue {};
 /// The driver is about to join the group again.
 struct Restarted {};
 
-using Event = std::variant<ViewChanged, Delivered, QuorumChanged, RingChanged, TimePassed, Submit,
-                           SubmitValue, StateRead, UpdatesRead, Committed, ChecksumComputed,
-                           ApplierFailed, SendFailed, VerifyDue, Restarted, EpochEvent>;
+using Event =
+    std::variant<ViewChanged, Delivered, QuorumChanged, RingChanged, TimePassed, Submit,
+                 SubmitValue, SubmitValues, StateRead, UpdatesRead, Committed, ChecksumComputed,
+                 ApplierFailed, SendFailed, VerifyDue, Restarted, EpochEvent>;
 
 // --- Effects ---
 
@@ -318,6 +324,7 @@ private:
     void on(const TimePassed& event, std::uint32_t now);
     void on(const Submit& event, std::uint32_t now);
     void on(const SubmitValue& event, std::uint32_t now);
+    void on(const SubmitValues& event, std::uint32_t now);
     void on(const StateRead& event, std::uint32_t now);
     void on(const UpdatesRead& event, std::uint32_t now);
     void on(const Committed& event, std::uint32_t now);
@@ -347,6 +354,7 @@ private:
     void tell_to_join_again(const Member& from, const Epoch& round, std::uint32_t now);
     void on_state(Member from, SyncMessage message, std::uint32_t now);
     void on_updates(const Member& from, const SyncMessage& message);
+    void on_packed_values(const Member& from, const SyncMessage& message);
     void on_update_complete(std::uint32_t now);
     void on_go_on(const Member& from, std::uint32_t now);
     void on_verify_request(Member from, const SyncMessage& message);
@@ -384,6 +392,7 @@ private:
     std::uint32_t epochs_made_ = 0;
     Epoch epoch_;
     std::set<Member> plain_;
+    bool packs_values_ = false;    // the round was reconciled, so no member is older
     UpdateFlow updates_;           // runs while we lead, until the last of them is sent
     std::optional<Epoch> commit_;  // told to the applier, not answered yet
 

@@ -184,6 +184,7 @@ void ClusterNode::tick() {
     if (failure) on_applier_broken({Errno::ReadOnly, *failure});
     configuration_.tick(now, quorum_.ring());
     values_.link().tick(now, quorum_.ring());
+    values_.send_metrics();
     absences_.update(corosync_config_.nodes, values_.link().members(), options_.clock());
     majority_.advance();
     if (now >= next_verify_) verify();

@@ -7,6 +7,8 @@ namespace cfsgate::replication {
 namespace {
 
 constexpr std::size_t kLogEntriesHeld = 256;
+/// Each has little more than 4 KiB at most.
+constexpr std::size_t kMetricsPerMessage = 128;
 
 }  // namespace
 
@@ -49,6 +51,18 @@ void ValuesGroup::send(const SubmitValue& message) {
         held_values_.insert_or_assign(*key, message);
     } else if (message.subtype == Values::kLogEntry && held_log_entries_.size() < kLogEntriesHeld) {
         held_log_entries_.push_back(message);
+    }
+}
+
+void ValuesGroup::send_metrics() {
+    SubmitValues batch;
+    std::vector<std::string> bodies = values_.take_metric_messages();
+    for (std::string& body : bodies) {
+        batch.bodies.push_back(std::move(body));
+        if (batch.bodies.size() < kMetricsPerMessage && &body != &bodies.back()) continue;
+        if (!link_.can_send()) return;
+        link_.feed(std::exchange(batch, {}));
+        link_.flush();
     }
 }
 

@@ -25,6 +25,8 @@ public:
     const GroupLink& link() const { return link_; }
     /// A value, or an entry of the cluster log.
     void send(const SubmitValue& message);
+    /// Those set since the last call. During a state sync they are dropped; the next ones follow soon.
+    void send_metrics();
 
 private:
     void perform(Effect effect) override;

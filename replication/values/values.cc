@@ -64,8 +64,12 @@ Status Values::set(std::string_view key, std::string_view value) {
         } else if (was_there) {
             removed_.emplace(key);
         }
-        if (send_) send_(set_message(key, value));
-        if (key.starts_with(kMetricPrefix)) observer = metric_observer_;
+        if (key.starts_with(kMetricPrefix)) {
+            if (send_) metric_messages_.push_back(set_message(key, value).body);
+            observer = metric_observer_;
+        } else if (send_) {
+            send_(set_message(key, value));
+        }
     }
     if (observer) observer(key.substr(kMetricPrefix.size()), without_end(value));
     return {};
@@ -144,6 +148,11 @@ void Values::observe_metrics(MetricObserver observer) {
 void Values::connect(Send send) {
     const MutexLock lock(mutex_);
     send_ = std::move(send);
+}
+
+std::vector<std::string> Values::take_metric_messages() {
+    const MutexLock lock(mutex_);
+    return std::exchange(metric_messages_, {});
 }
 
 void Values::set_nodes(std::vector<NodeName> nodes) {
@@ -286,9 +295,7 @@ void Values::replace_values(NodeId id, const std::map<std::string, std::string>&
 
 std::optional<std::string> Values::reconciled_key(const SubmitValue& message) {
     std::string key = without_end(message.body);
-    if (message.subtype != kSetValue || key.starts_with(kMetricPrefix) || key == kAddressKey) {
-        return {};
-    }
+    if (message.subtype != kSetValue || key == kAddressKey) return {};
     return key;
 }
 

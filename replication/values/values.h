@@ -29,7 +29,8 @@ inline constexpr std::size_t kValueKeyBytesMax = 255;
 class Values {
 public:
     // Subtypes of the group's normal messages.
-    static constexpr std::uint16_t kSetValue = 1;  ///< 256 bytes of key with NUL | value
+    static constexpr std::uint16_t kSetValue =
+        kSetValueSubtype;                          ///< 256 bytes of key with NUL | value
     static constexpr std::uint16_t kLogEntry = 3;  ///< log_ring.h
 
     struct NodeName {
@@ -84,6 +85,9 @@ public:
 
     /// From now on what is set here goes to the others. None: not any more.
     void connect(Send send) CFSGATE_EXCLUDES(mutex_);
+    /// The messages for the metrics set since the last call. They do not go to `Send`: Proxmox VE sets
+    /// them in bursts, which waking corosync for each would slow down.
+    std::vector<std::string> take_metric_messages() CFSGATE_EXCLUDES(mutex_);
     /// The configured nodes. What others send is ignored while theirs is not among them.
     void set_nodes(std::vector<NodeName> nodes) CFSGATE_EXCLUDES(mutex_);
     /// Takes in a message of another node. Returns whether an address has changed.
@@ -127,6 +131,7 @@ private:
     ClusterLog log_;
     mutable Mutex mutex_;
     Send send_ CFSGATE_GUARDED_BY(mutex_);
+    std::vector<std::string> metric_messages_ CFSGATE_GUARDED_BY(mutex_);
     MetricObserver metric_observer_ CFSGATE_GUARDED_BY(mutex_);
     std::vector<NodeName> nodes_ CFSGATE_GUARDED_BY(mutex_);
     std::map<std::string, Table, std::less<>> tables_ CFSGATE_GUARDED_BY(mutex_);

@@ -24,6 +24,7 @@ from servers import say, wait_for
 GUESTS = 1000
 PERIODS_PER_ROUND = 8
 PAUSE_SECONDS = 0.02
+METRICS_DELAY_SECONDS = 1.1  # cfsgate sends them once a second; that CPU time must count too
 RRD_SOCKET = "/var/run/rrdcached.sock"
 OPERATIONS = {"status": "pvestatd round", "heartbeat": "HA status", "read": "IPC reads",
               "save": "save"}
@@ -43,7 +44,7 @@ class Subject:
         self.members = [stack.enter_context(rings.member(node)) for node in self.ring.nodes]
         self.daemons = [node.daemon for node in self.ring.nodes]
         self.processes = self.daemons + [node.corosync for node in self.ring.nodes]
-        self.periods = 0
+        self.periods = self.last_cpu = 0
         self.forget()
 
     def forget(self):
@@ -61,16 +62,25 @@ class Subject:
             return after - before < PAUSE_SECONDS / 20 and after
         return wait_for(settled, 120, "the daemons are idle", every=0)
 
-    def run_period(self):
-        self.periods += 1
-        saver = self.members[self.periods % len(self.members)]
-        steps = [(ask, name) for name in ("status", "heartbeat", "read", "heartbeat")
-                 for ask in self.members] + [(saver, "save")]
+    def run(self, steps):
         cpu = self.settled_cpu()
         for ask, name in steps:
             self.times[name] += ask(name)
             before, cpu = cpu, self.settled_cpu()
             self.cpu[name] += 1000 * (cpu - before)
+        self.last_cpu = cpu
+
+    def begin_period(self):
+        self.run([(ask, "status") for ask in self.members])
+
+    def count_late_cpu(self):
+        self.cpu["status"] += 1000 * (self.settled_cpu() - self.last_cpu)
+
+    def end_period(self):
+        self.periods += 1
+        names = ("heartbeat", "read", "heartbeat")
+        saver = self.members[self.periods % len(self.members)]
+        self.run([(ask, name) for name in names for ask in self.members] + [(saver, "save")])
 
     def figures(self):
         found = {}
@@ -108,16 +118,25 @@ def flush_ms(directory):
     return statistics.median(times)
 
 
+def run_period(subjects):
+    for subject in subjects:
+        subject.begin_period()
+    time.sleep(METRICS_DELAY_SECONDS)
+    for subject in subjects:
+        subject.count_late_cpu()
+    for subject in subjects:
+        subject.end_period()
+
+
 def measure(options, count):
     with contextlib.ExitStack() as stack:
         subjects = {name: Subject(stack, options, command, count)
                     for name, command in commands_for(options, count).items()}
+        run_period(subjects.values())  # creates the RRD files
         for subject in subjects.values():
-            subject.run_period()  # creates the RRD files
             subject.forget()
         for number in range(2 if options.quick else PERIODS_PER_ROUND * options.rounds):
-            for subject in list(subjects.values())[::1 if number % 2 else -1]:
-                subject.run_period()
+            run_period(list(subjects.values())[::1 if number % 2 else -1])
         return {name: subject.figures() for name, subject in subjects.items()}
 
 

@@ -95,6 +95,23 @@ protected:
     ReconcilingValuesTest() : ReconcilingMachineTest(GroupKind::Values) {}
 };
 
+TEST_F(ReconcilingValuesTest, ValuesArePackedOnlyAfterAReconciliation) {
+    const SubmitValues batch{{"first", "second"}};
+    collect({1, 2});
+    const Effects offered = machine.step(StateRead{epoch, "log"}, kNow);
+    echo(offered);
+    deliver(1, only<Multicast>(offered).bytes);
+    const Effects packed = machine.step(batch, kNow);
+    ASSERT_EQ(sent_types(packed), Types{MessageType::PackedUpdates});
+    const auto applied = all_of<ApplyValue>(deliver(1, only<Multicast>(packed).bytes));
+    ASSERT_EQ(applied.size(), 2U);
+    EXPECT_EQ(applied[1].body, "second");
+
+    collect({1, 2, 3});
+    for (const std::uint32_t node : {1U, 2U, 3U}) deliver(node, MessageType::State, "log");
+    EXPECT_EQ(sent_types(machine.step(batch, kNow)), Types(2, MessageType::Normal));
+}
+
 TEST_F(ReconcilingValuesTest, AValueIsNotSentAgainBehindANewerOne) {
     view({2});
     const Effects submitted = machine.step(SubmitValue{1, "older"}, kNow);

@@ -124,6 +124,14 @@ TEST_F(ValuesTest, MetricsOfFiveMinutesAreShownAndMadeAnewAfterTwoSeconds) {
                                         "pve-storage-9.0/node2/local=1700000000:1000:500"}));
 }
 
+TEST_F(ValuesTest, MetricsAreCollectedInsteadOfSent) {
+    const std::string metric("1\0", 2);
+    EXPECT_TRUE(values.set("rrd/pve2-node/node1", metric));
+    EXPECT_TRUE(sent.empty());
+    EXPECT_EQ(values.take_metric_messages(), std::vector{body_of("rrd/pve2-node/node1", metric)});
+    EXPECT_TRUE(values.take_metric_messages().empty());
+}
+
 TEST_F(ValuesTest, AfterAMergeTheOthersGetThisNodesValues) {
     EXPECT_TRUE(values.set("tasklist", "[]"));
     EXPECT_TRUE(values.set("rrd/pve2-node/node1", std::string("1\0", 2)));
