@@ -67,7 +67,8 @@ def test_a_host_joins_by_the_web_api():
         code, said = join("n1", "--fingerprint", fingerprint.lower())
         assert code == 1 and "All changes were rolled back" in said, said
         second.exec("umount", "/usr/sbin/corosync", check=True)
-        assert machines.nodes(first) == {"n1": (1, True)}
+        # The API answers before corosync has reloaded.
+        cluster.wait_for(lambda: machines.nodes(first) == {"n1": (1, True)}, 60, "n2 is removed")
         assert not os.path.exists(second.root + "/etc/corosync/authkey")
 
         code, said = join(information)
