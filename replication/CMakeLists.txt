@@ -12,7 +12,8 @@ add_library(cfsgate_replication_core STATIC
   core/purge_message.cc
   core/reconciliation.cc
   core/state_steps.cc
-  core/state_sync.cc)
+  core/state_sync.cc
+  core/value_batches.cc)
 target_link_libraries(cfsgate_replication_core PUBLIC cfsgate_model PRIVATE PkgConfig::ZSTD)
 
 # The values of nodes and the cluster log: what programs tell each other. No thread, no socket.

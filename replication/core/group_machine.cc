@@ -9,6 +9,7 @@
 #include "replication/core/epoch_steps.h"
 #include "replication/core/packing.h"
 #include "replication/core/state_steps.h"
+#include "replication/core/value_batches.h"
 #include "store/base/bytes.h"
 #include "store/base/check.h"
 
@@ -65,6 +66,8 @@ Effects GroupMachine::step(const Event& event, std::uint32_t now) {
     const auto handle = [this, now]<class One>(const One& one) {
         if constexpr (std::is_same_v<One, EpochEvent>) {
             EpochSteps{*this, now}.carry_out(epochs_.on_event(one));
+        } else if constexpr (std::is_same_v<One, SubmitValues>) {
+            ValueBatches{*this}.send(one, now);
         } else {
             on(one, now);
         }
@@ -139,7 +142,8 @@ void GroupMachine::on(const ViewChanged& event, std::uint32_t now) {
     // node that is alone ends a round with itself before it applies what waits; values need no quorum.
     const bool changes_wait = kind_ == GroupKind::Configuration && !by_count_.empty() &&
                               conduct_ != Conduct::AsTheOriginal;
-    if (view_.size() > 1 || changes_wait || has_epochs()) {
+    const bool has_epochs = kind_ == GroupKind::Configuration && conduct_ == Conduct::Ranked;
+    if (view_.size() > 1 || changes_wait || has_epochs) {
         if (event.joined) send_again_what_is_ours();
         mode_ = CollectingIndexes();
         if (is_first()) send(MessageType::SyncStart, {}, now);
@@ -296,21 +300,6 @@ void GroupMachine::on(const SubmitValue& event, std::uint32_t now) {
     multicast_normal(event.subtype, event.body, now);
 }
 
-void GroupMachine::on(const SubmitValues& event, std::uint32_t now) {
-    CFSGATE_CHECK(kind_ == GroupKind::Values && can_send());
-    if (packs_values_) return send(MessageType::PackedUpdates, pack(event.bodies), now);
-    for (const std::string& body : event.bodies) multicast_normal(kSetValueSubtype, body, now);
-}
-
-void GroupMachine::on_packed_values(const Member& from, const SyncMessage& message) {
-    const Status unpacked = unpack(message.body, [&](std::string_view body) -> Status {
-        apply(from, {kSetValueSubtype, message.time, 0, std::string(body)});
-        return {};
-    });
-    // An empty body is counted as malformed.
-    if (!unpacked) apply(from, {kSetValueSubtype, message.time, 0, {}});
-}
-
 // --- State sync ---
 
 void GroupMachine::on_sync(Member from, SyncMessage message, std::uint32_t now) {
@@ -427,7 +416,7 @@ void GroupMachine::conclude(CollectingIndexes round, SyncDecision decision, std:
         effects_.push_back(LeftOut{member, "its state has another cluster ID"});
     }
     std::optional<BeginEpoch> begin;
-    if (has_epochs()) {
+    if (conduct_ == Conduct::Ranked) {
         begin = BeginEpoch{plan_epoch(epoch_, states, round.claims, decision)};
         epochs_.conclude(begin->start);
     }
@@ -475,7 +464,7 @@ void GroupMachine::on(const UpdatesRead& event, std::uint32_t now) {
 /// The sender does not matter: peers do not compare it with the leader.
 void GroupMachine::on_updates(const Member& from, const SyncMessage& message) {
     if (is_synced()) {
-        if (packs_values_) return on_packed_values(from, message);
+        if (packs_values_) return ValueBatches{*this}.receive(from, message);
         if (from != self_) return;
         updates_.came_back(message.body.size());
         if (updates_.takes_more()) effects_.push_back(ReadMoreUpdates{epoch_});
@@ -558,31 +547,14 @@ void GroupMachine::start_for_others(std::uint32_t now) {
     send(MessageType::SyncStart, {}, now);
 }
 
-/// A node has one daemon. If another process speaks for it, this one has ended.
-bool GroupMachine::is_ghost(const Member& member, const CollectingIndexes& round) const {
-    const auto speaks_for_it = [&](const Member& other) {
-        const bool has_spoken = round.reconciliation ? round.reconciliation->has_summary_of(other)
-                                                     : round.received.contains(other);
-        return other.node == member.node && other != member && has_spoken;
-    };
-    return patience_.is_absent(member) || std::ranges::any_of(view_.members(), speaks_for_it);
-}
-
-Patience::Milliseconds GroupMachine::patience_with(const Member& member,
-                                                   const CollectingIndexes& round) const {
-    Patience::Milliseconds wait = patience_.with(member);
-    if (is_ghost(member, round)) wait = std::min(wait, Patience::kForAbsent);
-    const auto silent = round.silent_ms.find(member);
-    return silent == round.silent_ms.end() ? wait : wait - std::min(wait, silent->second);
-}
-
-void GroupMachine::ask_to_go_on(const CollectingIndexes& collecting, std::uint32_t now) {
+void GroupMachine::ask_to_go_on(CollectingIndexes& collecting, std::uint32_t now) {
+    const StateSteps steps{*this, collecting, now};
     Patience::Milliseconds wait = 0;
     bool all_absent = true;
     for (const Member& member : awaited()) {
         if (member == self_) return;
-        wait = std::max(wait, patience_with(member, collecting));
-        all_absent = all_absent && is_ghost(member, collecting);
+        wait = std::max(wait, steps.patience_with(member));
+        all_absent = all_absent && steps.is_ghost(member);
     }
     if (patience_.waited() < wait) return;
     std::set<Member> may_ask;

@@ -312,6 +312,7 @@ public:
 private:
     struct EpochSteps;
     struct StateSteps;
+    struct ValueBatches;
     struct Queued {
         Member from;
         NormalMessage message;
@@ -324,7 +325,6 @@ private:
     void on(const TimePassed& event, std::uint32_t now);
     void on(const Submit& event, std::uint32_t now);
     void on(const SubmitValue& event, std::uint32_t now);
-    void on(const SubmitValues& event, std::uint32_t now);
     void on(const StateRead& event, std::uint32_t now);
     void on(const UpdatesRead& event, std::uint32_t now);
     void on(const Committed& event, std::uint32_t now);
@@ -335,9 +335,6 @@ private:
     void on(const Restarted& event, std::uint32_t now);
 
     std::uint32_t protocol() const { return kind_ == GroupKind::Configuration ? 1 : 0; }
-    bool has_epochs() const {
-        return kind_ == GroupKind::Configuration && conduct_ == Conduct::Ranked;
-    }
     bool is_left() const { return std::holds_alternative<Left>(mode_); }
     void leave(std::string reason, Left::Why why = Left::Why::Again);
     void become_synced();
@@ -354,16 +351,12 @@ private:
     void tell_to_join_again(const Member& from, const Epoch& round, std::uint32_t now);
     void on_state(Member from, SyncMessage message, std::uint32_t now);
     void on_updates(const Member& from, const SyncMessage& message);
-    void on_packed_values(const Member& from, const SyncMessage& message);
     void on_update_complete(std::uint32_t now);
     void on_go_on(const Member& from, std::uint32_t now);
     void on_verify_request(Member from, const SyncMessage& message);
     void on_verify(const SyncMessage& message);
-    bool is_ghost(const Member& member, const CollectingIndexes& round) const;
-    Patience::Milliseconds patience_with(const Member& member,
-                                         const CollectingIndexes& round) const;
     void start_for_others(std::uint32_t now);
-    void ask_to_go_on(const CollectingIndexes& collecting, std::uint32_t now);
+    void ask_to_go_on(CollectingIndexes& collecting, std::uint32_t now);
     void conclude(CollectingIndexes round, std::uint32_t now);
     void conclude(CollectingIndexes round, SyncDecision decision, std::uint32_t now);
     void merge(MergeStates states);

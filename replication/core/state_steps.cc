@@ -70,10 +70,28 @@ void GroupMachine::StateSteps::abandon_reconciliation() const {
     round.reconciliation.reset();
 }
 
+/// A node has one daemon. If another process speaks for it, this one has ended.
+bool GroupMachine::StateSteps::is_ghost(const Member& member) const {
+    const auto speaks_for_it = [&](const Member& other) {
+        const bool has_spoken = round.reconciliation ? round.reconciliation->has_summary_of(other)
+                                                     : round.received.contains(other);
+        return other.node == member.node && other != member && has_spoken;
+    };
+    return machine.patience_.is_absent(member) ||
+           std::ranges::any_of(machine.view_.members(), speaks_for_it);
+}
+
+Patience::Milliseconds GroupMachine::StateSteps::patience_with(const Member& member) const {
+    Patience::Milliseconds wait = machine.patience_.with(member);
+    if (is_ghost(member)) wait = std::min(wait, Patience::kForAbsent);
+    const auto silent = round.silent_ms.find(member);
+    return silent == round.silent_ms.end() ? wait : wait - std::min(wait, silent->second);
+}
+
 /// Only full states let a round end without a member (GoOn).
 bool GroupMachine::StateSteps::is_waiting_in_vain() const {
     return std::ranges::all_of(round.reconciliation->awaited(), [this](const Member& member) {
-        return machine.patience_.waited() >= machine.patience_with(member, round);
+        return machine.patience_.waited() >= patience_with(member);
     });
 }
 

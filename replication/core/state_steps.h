@@ -22,6 +22,10 @@ struct GroupMachine::StateSteps {
     void abandon_reconciliation() const;
     void send_state_if_due() const;
 
+    bool is_ghost(const Member& member) const;
+    /// How long this round waits for the member without progress.
+    Patience::Milliseconds patience_with(const Member& member) const;
+
 private:
     void send(std::string_view message) const;
     bool is_waiting_in_vain() const;

@@ -87,8 +87,6 @@ public:
     GroupLink& configuration() { return configuration_; }
     const GroupLink& configuration() const { return configuration_; }
     MajorityAnswers& majority() { return majority_; }
-    const MajorityAnswers& majority() const { return majority_; }
-    const std::optional<Verification>& last_verification() const { return verification_; }
     ValuesGroup& values() { return values_; }
     const ValuesGroup& values() const { return values_; }
 

@@ -43,7 +43,8 @@ void reconcile_with(const Items& lines) {
                                                      {other, second.offer(lines)}};
     for (std::size_t turn = 0; !order.empty(); order.pop_front()) {
         auto [from, message] = order.front();
-        if (from == other && ++turn < lines.size() && turn <= lines[0].size() &&
+        if (from == other) ++turn;
+        if (from == other && turn < lines.size() && turn <= lines[0].size() &&
             lines[0][turn - 1] == '!') {
             message = lines[turn];
         }

@@ -490,7 +490,7 @@ void Process::answer(std::uint64_t call, const Result<Outcome>& result) {
 void Process::take_in() {
     awaits_majority_ = node_.majority().gate().size() > 0;
     if (lineage_ && acknowledges_weakly()) world_.weakened(setup_.node);
-    const auto& verification = node_.last_verification();
+    const auto verification = has_summed_ ? node_.describe().last_verification : std::nullopt;
     if (verification && verification->number != verified_) {
         verified_ = verification->number;
         if (!verification->equal) world_.unequal(setup_.node);
@@ -509,6 +509,7 @@ void Process::take_in() {
             continue;
         }
         hand_over();
+        has_summed_ = has_summed_ || std::holds_alternative<replication::ComputeChecksum>(work);
         if (const auto* const read = std::get_if<ReadState>(&work)) round_ = round_of(read->epoch);
         works_.push_back(std::move(work));
     }

@@ -132,7 +132,7 @@ public:
         return values_service_ == nullptr || is_synced(node_.values().link());
     }
     bool is_quiet() const;
-    bool acknowledges_weakly() const;
+    bool acknowledges_weakly();
     bool nothing_to_apply() const {
         return works_.empty() && !restart_asked_ && !applier_.is_broken();
     }
@@ -218,6 +218,7 @@ private:
     std::deque<std::function<void()>> letters_;
     std::size_t ring_size_ = 0;
     std::uint64_t verified_ = 0;  ///< the last verification whose result was looked at
+    bool has_summed_ = false;     ///< for a verification; describe() is slow
     replication::ClusterNode node_;
 
     const std::unique_ptr<Tree> tree_applier_;

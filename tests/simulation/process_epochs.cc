@@ -36,7 +36,7 @@ void Process::give_up_state() {
     if (lineage_) lineage_->give_up_state();
 }
 
-bool Process::acknowledges_weakly() const {
+bool Process::acknowledges_weakly() {
     using replication::AckLimit;
     if (!node_.quorate()) return false;
     if (setup_.ack == replication::Ack::Majority) return 2 * ring_size_ <= setup_.nodes;
