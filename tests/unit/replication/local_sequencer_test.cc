@@ -355,8 +355,8 @@ TEST_F(LocalSequencerTest, AFlushBeginsWithoutBeingAskedFor) {
 
 TEST_F(LocalSequencerTest, AReplacedFileCostsOneFlush) {
     open(store::Durability::Durable);
-    sequencer = make_local_sequencer(
-        *store, [this] { return directory.now; }, std::chrono::hours(1));
+    const auto clock = [this] { return directory.now; };
+    sequencer = make_local_sequencer(*store, clock, std::chrono::hours(1));
     for (Submission one : {of(CreateFile{"f.tmp.1"}), of(WriteFile{"f.tmp.1", "new", 0, false})}) {
         one.need = Need::Soon;
         take(submit(one));
@@ -405,8 +405,8 @@ TEST_F(LocalSequencerTest, WhoWaitsAtTheEndIsAnsweredBeforeIt) {
 
 TEST_F(LocalSequencerTest, WhoMustNotWaitLeavesTheFlushToAnotherThread) {
     open(store::Durability::Durable);
-    sequencer = make_local_sequencer(
-        *store, [this] { return directory.now; }, std::chrono::hours(1));
+    const auto clock = [this] { return directory.now; };
+    sequencer = make_local_sequencer(*store, clock, std::chrono::hours(1));
     Submission later = of(CreateFile{"later"});
     later.need = Need::Soon;  // it sleeps until that is due
     take(submit(later));

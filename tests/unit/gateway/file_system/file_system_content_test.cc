@@ -225,8 +225,8 @@ TEST_F(FileSystemTest, ATemporaryFileWaitsForItsRename) {
         }
         // An unanswered call expires when the fixture is destroyed.
         const auto closed = std::make_shared<bool>(false);
-        files->fsync(
-            *file, [closed](const Status&) { *closed = true; }, SyncCall::Close);
+        const auto done = [closed](const Status&) { *closed = true; };
+        files->fsync(*file, done, SyncCall::Close);
         EXPECT_EQ(*closed, fake.syncs.empty());
         files->fsync(*file, [](const Status&) {});
         return *closed;

@@ -694,8 +694,8 @@ protected:
         const TreeHead head{Version(version), NodeId(0), 1};
         ConfigDbCopy copy(directory_.path(), 1);
         CFSGATE_TRY(copy.refresh());
-        return copy.rewrite(
-            head, [](const RowSink&) { return Status(); }, time);
+        const auto no_rows = [](const RowSink&) { return Status(); };
+        return copy.rewrite(head, no_rows, time);
     }
 };
 

@@ -309,10 +309,9 @@ TEST(LiveStateTest, TheIdsAreToldWhileTheFileIsFlushed) {
     const test::StoreDirectory directory;
     LiveState state(directory.path(), system_boot_id);
     take(state.set_file_system_id(5));
+    const JournalMark segment{1, Sequence(1)};
     const std::function<Status()> changes[] = {
-        [&] {
-            return state.note_segment({1, Sequence(1)});
-        },
+        [&] { return state.note_segment(segment); },
         [&] { return state.set_file_system_id(6); },
         [&] { return state.write(); },
     };
