@@ -87,6 +87,14 @@ def act_at_random(tree, seed, done):
         done.append(None)
 
 
+def stop_or_kill(node):
+    """pmxcfs 9.1.6 sometimes hangs when it is stopped just after its start."""
+    try:
+        node.stop_daemon()
+    except cluster.cluster_lab.LabError:
+        node.kill_daemon()
+
+
 def await_writers(running, done):
     """pmxcfs 9.1.6 sometimes never answers a rename. Its node is then restarted."""
     while True:
@@ -131,7 +139,7 @@ def test_random_operations_with_partitions_and_restarts():
             elif number % 3 == 1:
                 victim.kill_daemon()
             else:
-                victim.stop_daemon()
+                stop_or_kill(victim)
             await_writers(running, done)
             for node in ring.nodes:
                 if node.daemon is None:
