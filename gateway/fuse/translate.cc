@@ -10,8 +10,10 @@ namespace {
 constexpr double kAttributeSeconds = 0.4;
 
 double attribute_timeout(const Attributes& attributes) {
-    // A virtual file's size is that of the text of this very moment.
-    return to_virtual(attributes.id) && attributes.kind == FileKind::File ? 0.0 : kAttributeSeconds;
+    // A virtual file's size is that of the text of this very moment, and Proxmox VE reads the
+    // quorum from the mode of the link `local`.
+    const bool is_live = to_virtual(attributes.id) && attributes.kind != FileKind::Directory;
+    return is_live ? 0.0 : kAttributeSeconds;
 }
 
 }  // namespace
