@@ -142,7 +142,6 @@ void MetricFiles::add(std::string_view key, std::string_view value) {
 /// One in each turn, so that an end need not wait for a slow disk many times.
 void MetricFiles::store_next() {
     if (is_caught_up_ && !worker_.pause(kBurst)) return;
-    format_ = find_format();
     replication::MetricUpdate update;
     {
         const MutexLock lock(mutex_);
@@ -152,6 +151,7 @@ void MetricFiles::store_next() {
         waiting_.pop_front();
         if (!waiting_.empty()) worker_.wake();
     }
+    format_ = find_format();
     if (const Status done = write(update); done) {
         ++written_;
         said_.clear();

@@ -190,6 +190,7 @@ Values::Outcome Values::apply(const std::string& node, std::string_view key,
     } else {
         ++found->second.version;
         found->second.bytes = value;
+        found->second.is_orphaned = false;
     }
     return Outcome::Taken;
 }
@@ -259,7 +260,9 @@ Items Values::items(const View& view, Member self) {
         const std::string* const name = member.node == self.node ? &node_ : name_of(member.node);
         const auto table = name != nullptr ? tables_.find(*name) : tables_.end();
         if (table == tables_.end()) continue;
-        for (const auto& [key, value] : table->second) state.values[member.node][key] = value.bytes;
+        for (const auto& [key, value] : table->second) {
+            if (!value.is_orphaned) state.values[member.node][key] = value.bytes;
+        }
     }
     return to_items(state);
 }
@@ -276,17 +279,20 @@ void Values::merge(const std::vector<SharedState>& states, Member self) {
         rings.emplace_back();
         if (!shared.members.contains(self)) rings.back() = sorted_ring(std::move(state->log));
         for (const Member& member : shared.members) {
-            if (member.node != self.node) replace_values(member.node, state->values[member.node]);
+            if (member.node != self.node) take_values(member.node, state->values[member.node]);
         }
     }
     log_.merge(rings);
+    const MutexLock lock(mutex_);
+    if (!send_) return;
+    for (const std::string& key : removed_) send_(set_message(key, {}));
 }
 
-void Values::replace_values(NodeId id, const std::map<std::string, std::string>& values) {
+void Values::take_values(NodeId id, const std::map<std::string, std::string>& values) {
     const std::string* const name = name_of(id);
     if (name == nullptr || *name == node_ || (values.empty() && !tables_.contains(*name))) return;
     Table& table = tables_[*name];
-    std::erase_if(table, [&](const auto& one) { return !values.contains(one.first); });
+    for (auto& [key, value] : table) value.is_orphaned = !values.contains(key);
     for (const auto& [key, bytes] : values) {
         const auto known = table.find(key);
         if (known == table.end() || known->second.bytes != bytes) apply(*name, key, bytes);

@@ -40,6 +40,9 @@ public:
     struct Value {
         std::uint32_t version = 0;  ///< one more for each further set; a new key begins at 0
         std::string bytes;
+        /// Set by an earlier daemon of its node. It stays readable, because pvestatd does not set
+        /// every value again, but is not reconciled.
+        bool is_orphaned = false;
     };
     using Table = std::map<std::string, Value, std::less<>>;
     /// Takes the metrics for `rrd/KEY`, from all nodes and this one.
@@ -99,7 +102,8 @@ public:
     void merge(const std::map<Member, std::string>& states, Member self) CFSGATE_EXCLUDES(mutex_);
     /// The log and the values of these members, for reconciliation.
     Items items(const View& view, Member self) CFSGATE_EXCLUDES(mutex_);
-    /// Merges the logs, and takes each other member's values from that member's own state.
+    /// Merges the logs, takes each other member's values from that member's own state, and sends
+    /// this node's deletions.
     void merge(const std::vector<SharedState>& states, Member self) CFSGATE_EXCLUDES(mutex_);
     /// The key of a message that sets a value which items() includes.
     static std::optional<std::string> reconciled_key(const SubmitValue& message);
@@ -117,7 +121,7 @@ private:
     Outcome apply(const std::string& node, std::string_view key, std::string_view value)
         CFSGATE_REQUIRES(mutex_);
 
-    void replace_values(NodeId id, const std::map<std::string, std::string>& values)
+    void take_values(NodeId id, const std::map<std::string, std::string>& values)
         CFSGATE_REQUIRES(mutex_);
 
     struct Metric {

@@ -36,13 +36,29 @@ protected:
 };
 
 TEST_F(ReconciledValuesTest, EachNodeDecidesItsOwnValues) {
-    ASSERT_TRUE(one.set("kept", "new"));
-    tell(two, 1, "kept", "old");
-    tell(two, 1, "of an earlier daemon", "x");
+    ASSERT_TRUE(one.set("key", "new"));
+    tell(two, 1, "key", "old");
     reconcile();
-    EXPECT_EQ(two.get("one", "kept").value(), "new");
-    EXPECT_FALSE(two.get("one", "of an earlier daemon"));
-    EXPECT_FALSE(one.get("", "of an earlier daemon"));
+    EXPECT_EQ(two.get("one", "key").value(), "new");
+    EXPECT_EQ(one.get("", "key").value(), "new");
+}
+
+TEST_F(ReconciledValuesTest, TheValuesOfAnEarlierDaemonStayOnTheOthers) {
+    tell(two, 1, "kv/cpuflags-kvm", "aes");
+    reconcile();
+    EXPECT_EQ(two.get("one", "kv/cpuflags-kvm").value_or(""), "aes");
+    EXPECT_TRUE(std::ranges::is_permutation(one.items(view, first), two.items(view, second)));
+}
+
+TEST_F(ReconciledValuesTest, ADeletionThatWasNotSentFollows) {
+    tell(two, 1, "key", "value");
+    one.withdraw("key");
+    std::vector<SubmitValue> sent;
+    one.connect([&](SubmitValue message) { sent.push_back(std::move(message)); });
+    reconcile();
+    ASSERT_EQ(sent.size(), 1U);
+    two.receive({sent[0].subtype, sent[0].body, first, 0, false});
+    EXPECT_FALSE(two.get("one", "key"));
 }
 
 TEST_F(ReconciledValuesTest, AnUnchangedValueKeepsItsVersion) {
