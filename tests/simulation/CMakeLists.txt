@@ -5,6 +5,7 @@ add_executable(simulate
   group_service.cc
   history.cc
   main.cc
+  majorities.cc
   process.cc
   process_epochs.cc
   simulation.cc
@@ -20,6 +21,7 @@ function(cfsgate_simulation name)
 endfunction()
 # tests/system/test_simulation.py runs more seeds in the long tier.
 cfsgate_simulation(majority --histories 100 --epochs majority)
+cfsgate_simulation(majorities --histories 40 --epochs majority --majorities)
 cfsgate_simulation(auto --histories 60 --epochs auto)
 cfsgate_simulation(delivery --histories 60 --from 201 --epochs delivery)
 cfsgate_simulation(upgrade --histories 60 --from 2801 --epochs auto --old)

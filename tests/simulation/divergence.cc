@@ -75,7 +75,8 @@ void Simulation::replace_store(std::size_t node) {
     std::filesystem::remove_all(at.directory);
     std::filesystem::create_directory(at.directory);
     for (auto& entry : callers_) entry.second.may_be_on_replaced_disk = true;
-    is_replacement_foreign_ = !options_.has_old_members && prng_.one_in(2);
+    is_replacement_foreign_ =
+        !options_.has_old_members && !options_.changes_majorities && prng_.one_in(2);
     if (is_replacement_foreign_) fill(at, 'b', 1 + prng_.below(100));
     say("node " + std::to_string(node + 1) +
         (is_replacement_foreign_ ? ": gets a foreign store" : ": gets an empty store"));

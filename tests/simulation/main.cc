@@ -37,6 +37,8 @@ constexpr const char* kHelp =
     "mode,\n"
     "                   forced quorum, a QDevice, replaced stores and power failures of all nodes\n"
     "  --old            with --epochs: members without epochs come and go; --mixed implies it\n"
+    "  --majorities     with --epochs: one majority follows another, each cut off just after an\n"
+    "                   acknowledgement; no other faults\n"
     "  --lost-max N     fails if a process sees more acknowledged creations lost, in whatever way\n"
     "  --jobs N         processes, 1 if not given\n"
     "  --progress       says how far it is, and which seeds had a creation overruled, or with\n"
@@ -169,6 +171,9 @@ int run_sabotages(const Command& command) {
          command.options.has_epochs ? Sabotages(kEpochSabotages) : kSabotages) {
         Options options = command.options;
         options.sabotage = sabotage;
+        options.changes_majorities = cfsgate::simulation::needs_changing_majorities(sabotage);
+        // A majority never acknowledges the changes that only this rule protects.
+        if (sabotage == Sabotage::NoTail) options.ack = Ack::Delivery;
         Totals totals;
         std::string found;
         std::uint64_t seed = command.from;
@@ -260,6 +265,8 @@ Command read_command(int argc, char** argv) {
             if (++i == argc) fail_usage("--epochs needs a value");
             command.options.has_epochs = true;
             command.options.ack = ack_of(argv[i]);
+        } else if (option == "--majorities") {
+            command.options.changes_majorities = true;
         } else if (option == "--old") {
             command.options.has_old_members = true;
         } else if (option == "--mixed") {
@@ -278,8 +285,9 @@ Command read_command(int argc, char** argv) {
             fail_usage("there is no option " + std::string(option));
         }
     }
-    if (command.options.files && !command.options.has_epochs)
-        fail_usage("--traffic needs --epochs");
+    if ((command.options.files || command.options.changes_majorities) &&
+        !command.options.has_epochs)
+        fail_usage("--traffic and --majorities need --epochs");
     if (single) {
         command.histories = 1;
         command.jobs = 1;

@@ -71,4 +71,11 @@ constexpr std::array<std::pair<Sabotage, std::string_view>, 9> kEpochSabotages{{
     {Sabotage::ForgetFork, "forget-fork"},
 }};
 
+/// Faults at random moments hardly ever expose these.
+constexpr bool needs_changing_majorities(Sabotage sabotage) {
+    return sabotage == Sabotage::NoRank || sabotage == Sabotage::NoPromise ||
+           sabotage == Sabotage::NoSeal || sabotage == Sabotage::NoFlush ||
+           sabotage == Sabotage::NoTail || sabotage == Sabotage::CountEmptyStore;
+}
+
 }  // namespace cfsgate::simulation

@@ -171,7 +171,9 @@ bool Simulation::is_sabotaged(std::size_t node) const {
 }
 
 void Simulation::set_up() {
-    const std::size_t count = options_.nodes.value_or(2 + prng_.below(6));
+    const std::size_t chosen = 2 + prng_.below(6);
+    const std::size_t odd = chosen == 5 ? 5 : 3;
+    const std::size_t count = options_.nodes.value_or(options_.changes_majorities ? odd : chosen);
     nodes_.resize(count);
     victim_ = prng_.below(count);
     configuration_ =
@@ -198,7 +200,7 @@ void Simulation::set_up() {
     submit_every_ = 4 + prng_.below(30);
     // What a rotation promises is worth nothing on stores that a power cut empties.
     durable_ = options_.has_epochs || options_.ack == replication::Ack::Rotation || prng_.one_in(2);
-    if (options_.has_epochs) choose_scenario();
+    if (options_.has_epochs && !options_.changes_majorities) choose_scenario();
     regroup({all});
     for (const std::size_t node : all) start(node);
     say(std::to_string(count) + " nodes" + (values_ ? ", both groups" : ""));
@@ -326,8 +328,7 @@ void Simulation::cut_power(std::size_t number) {
 
 // --- Scheduling ---
 
-void Simulation::run() {
-    set_up();
+void Simulation::run_random_faults() {
     // Most histories begin with a cluster that has a rank.
     if (options_.has_epochs && !prng_.one_in(8)) run_until_quiet();
     std::uint64_t steps = 300 + prng_.below(700);
@@ -348,6 +349,15 @@ void Simulation::run() {
         step();
         if (step_ % 16 == 0) check_quiet_rings();
     }
+}
+
+void Simulation::run() {
+    set_up();
+    if (options_.changes_majorities) {
+        run_changing_majorities();
+    } else {
+        run_random_faults();
+    }
     end_faults();
     run_until_quiet();
     if (options_.mixed) verify_until_equal();
@@ -366,7 +376,7 @@ std::vector<Simulation::Choice> Simulation::choices() {
             if (group->can_order(node)) {
                 result.push_back({Choice::Kind::Order, node, {}, group});
             }
-            if (group->can_receive(node)) {
+            if (group->can_receive(node) && !nodes_[node].is_deaf) {
                 result.push_back({Choice::Kind::Receive, node, {}, group});
             }
         }
@@ -593,6 +603,11 @@ void Simulation::regroup_at_random() {
 }
 
 void Simulation::regroup(const std::vector<std::vector<std::size_t>>& rings) {
+    form_rings(rings);
+    tell_quorum(rings);
+}
+
+void Simulation::form_rings(const std::vector<std::vector<std::size_t>>& rings) {
     ++totals_.rings;
     std::string line = "rings:";
     for (auto& node : nodes_) node.corosync = false;
@@ -607,6 +622,9 @@ void Simulation::regroup(const std::vector<std::vector<std::size_t>>& rings) {
     configuration_->favour(choose_favoured(rings));
     configuration_->regroup(rings);
     if (values_) values_->regroup(rings);
+}
+
+void Simulation::tell_quorum(const std::vector<std::vector<std::size_t>>& rings) {
     for (const auto& ring : rings) {
         for (const std::size_t node : ring) {
             if (nodes_[node].process) {

@@ -24,9 +24,10 @@ struct Options {
     std::optional<std::size_t> nodes;  ///< empty: as the seed has it
     bool mixed = false;                ///< members that behave like the original come and go
     replication::Ack ack = replication::Ack::Delivery;
-    bool has_epochs = false;       ///< and the faults that make replicas diverge
-    bool has_old_members = false;  ///< without epochs; they come and go
-    bool verbose = false;          ///< print the trace as it grows
+    bool has_epochs = false;          ///< and the faults that make replicas diverge
+    bool has_old_members = false;     ///< without epochs; they come and go
+    bool changes_majorities = false;  ///< in place of faults at random moments
+    bool verbose = false;             ///< print the trace as it grows
     Sabotage sabotage = Sabotage::None;
     std::optional<std::size_t> files;  ///< in every store, for measure_traffic()
 };
@@ -80,6 +81,7 @@ private:
         std::string directory;
         replication::Conduct conduct = replication::Conduct::Careful;
         bool corosync = false;
+        bool is_deaf = false;  ///< it receives nothing, which no node has noticed yet
         std::uint32_t starts = 0;
         std::uint32_t boots = 1;
         std::uint32_t skew = 0;
@@ -142,10 +144,20 @@ private:
     std::string some_path();
     void regroup_at_random();
     void regroup(const std::vector<std::vector<std::size_t>>& rings);
+    void form_rings(const std::vector<std::vector<std::size_t>>& rings);
+    void tell_quorum(const std::vector<std::vector<std::size_t>>& rings);
     void stop_corosync(std::size_t node);
     void start_corosync(std::size_t node);
     void repair_something();
     void stall_something();
+
+    void run_random_faults();
+    void run_changing_majorities();
+    /// Ends early if nothing is left to do.
+    void run_steps(std::uint64_t most, bool ends_at_acknowledgement);
+    std::vector<std::size_t> form_majority();
+    void write_until_acknowledged(const std::vector<std::size_t>& ring);
+    void break_up();
 
     void choose_scenario();
     std::vector<std::size_t> choose_favoured(const std::vector<std::vector<std::size_t>>& rings);

@@ -9,6 +9,7 @@ import cfs
 @pytest.mark.seconds(1800)
 @pytest.mark.parametrize("options", ["", "--epochs majority", "--epochs auto", "--epochs delivery",
                                      "--epochs auto --old", "--epochs auto --mixed",
+                                     "--epochs majority --majorities",
                                      "--epochs majority --all-sabotages"])
 def test_2000_histories_keep_the_invariants(options):
     done = cfs.run(f"{cfs.build_directory()}/tests/simulation/simulate", "--histories", "2000",
