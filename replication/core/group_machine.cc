@@ -34,7 +34,7 @@ MessageType last_known_type(Conduct conduct) {
 }
 
 /// One index lists at most this many entries.
-std::size_t entries_of(const std::string& index) { return index.size() / 40; }
+std::size_t entries_of(const std::string& index) { return index.size() / kIndexEntryBytes; }
 
 Status keep_update(AwaitingUpdates& awaiting, std::string_view body) {
     auto update = CFSGATE_TRY(decode_update(body));

@@ -12,9 +12,6 @@
 namespace cfsgate::replication {
 namespace {
 
-constexpr std::size_t kIndexHeaderBytes = 32;
-constexpr std::size_t kIndexEntryBytes = 40;
-
 bool is_newer(const TreeHead& a, const TreeHead& b) {
     return a.version > b.version || (a.version == b.version && a.mtime > b.mtime);
 }

@@ -12,10 +12,9 @@
 namespace cfsgate {
 namespace {
 
-constexpr std::uint64_t kHeaderBytes = 32;
-constexpr std::uint64_t kEntryBytes = 40;
-
-std::uint64_t encoded_bytes(std::uint64_t entries) { return kHeaderBytes + kEntryBytes * entries; }
+std::uint64_t encoded_bytes(std::uint64_t entries) {
+    return kIndexHeaderBytes + kIndexEntryBytes * entries;
+}
 
 std::string_view as_bytes(const Digest& digest) {
     return {reinterpret_cast<const char*>(digest.data()), digest.size()};

@@ -2,6 +2,7 @@
 // The index: what members compare when they synchronise.
 #pragma once
 
+#include <cstddef>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -28,7 +29,10 @@ struct Index {
     friend bool operator==(const Index&, const Index&) = default;
 };
 
-/// 32 bytes of header and 40 for each entry.
+inline constexpr std::size_t kIndexHeaderBytes = 32;
+inline constexpr std::size_t kIndexEntryBytes = 40;
+
+/// The header, then each entry.
 std::string encode_index(const Index& index);
 
 /// Errors: BadMessage where lengths or counts disagree, or inodes do not ascend.
