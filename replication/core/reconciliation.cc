@@ -13,6 +13,7 @@
 #include "replication/core/packing.h"
 #include "store/base/bytes.h"
 #include "store/base/check.h"
+#include "store/base/fnv1a.h"
 #include "store/model/digest.h"
 
 namespace cfsgate::replication {
@@ -29,8 +30,7 @@ constexpr std::size_t kSummaryBytes = 4 + sizeof(Digest);
 
 /// FNV-1a with the finalizer of SplitMix64. A collision only makes the reconciliation fail.
 std::uint64_t hash_of_item(std::string_view bytes) {
-    std::uint64_t hash = 0xcbf29ce484222325;
-    for (const char byte : bytes) hash = (hash ^ static_cast<std::uint8_t>(byte)) * 0x100000001b3;
+    std::uint64_t hash = fnv1a(bytes);
     hash = (hash ^ (hash >> 30)) * 0xbf58476d1ce4e5b9;
     hash = (hash ^ (hash >> 27)) * 0x94d049bb133111eb;
     return hash ^ (hash >> 31);

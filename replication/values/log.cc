@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "replication/values/text.h"
+#include "store/base/fnv1a.h"
 
 namespace cfsgate::replication {
 

@@ -9,6 +9,7 @@
 
 #include "replication/values/text.h"
 #include "store/base/bytes.h"
+#include "store/base/fnv1a.h"
 
 namespace cfsgate::replication {
 namespace {

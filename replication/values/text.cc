@@ -143,13 +143,4 @@ std::string log_text_to_json(std::string_view stored) {
     return out + "\"";
 }
 
-std::uint64_t fnv1a(std::string_view bytes) {
-    std::uint64_t digest = 0xcbf29ce484222325;
-    for (const char c : bytes) {
-        digest ^= static_cast<unsigned char>(c);
-        digest *= 0x100000001b3;
-    }
-    return digest;
-}
-
 }  // namespace cfsgate::replication

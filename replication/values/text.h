@@ -21,7 +21,4 @@ std::string to_log_text(std::string_view text, std::size_t room,
 /// and escapes the backslashes that were the author's.
 std::string log_text_to_json(std::string_view stored);
 
-/// FNV-1a with 64 bits: how the cluster log names nodes and users.
-std::uint64_t fnv1a(std::string_view bytes);
-
 }  // namespace cfsgate::replication

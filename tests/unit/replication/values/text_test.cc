@@ -3,6 +3,7 @@
 
 #include <gtest/gtest.h>
 
+#include "store/base/fnv1a.h"
 #include "tests/support/vectors.h"
 
 namespace cfsgate::replication {
