@@ -61,7 +61,9 @@ std::string hash_of_stamp(const std::string& stamp) {
 
 bool is_stale_wal(const std::vector<DatabaseHeader>& wal, const DatabaseHeader& file,
                   const DatabaseStamp& stamp, const CopyGenerations& recorded) {
-    const bool is_file_swapped = recorded.blocked_wal == hash_of_stamp(stamp.wal) &&
+    // The first hash initializes OpenSSL, which would delay every start by a tenth.
+    const bool is_file_swapped = recorded.blocked_wal != CopyGenerations().blocked_wal &&
+                                 recorded.blocked_wal == hash_of_stamp(stamp.wal) &&
                                  recorded.blocked_file != hash_of_stamp(stamp.file);
     if (wal.empty()) return is_file_swapped && !recorded.contains(file.generation);
     if (wal.back().generation == file.generation) return false;
