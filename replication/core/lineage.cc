@@ -192,6 +192,11 @@ std::optional<Version> common_version(LineageTip one, LineageTip other) {
     return common;
 }
 
+std::optional<Version> recorded_since(const Lineage& one, const Lineage& other) {
+    if (one.epochs.empty() || other.epochs.empty()) return {};
+    return std::max(one.epochs.front().start, other.epochs.front().start);
+}
+
 const LineageEpoch* first_solitary_epoch(LineageTip tip) {
     const LineageEpoch* first = nullptr;
     const auto& epochs = tip.lineage.epochs;

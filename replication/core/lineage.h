@@ -81,6 +81,9 @@ struct LineageTip {
 bool share_an_epoch(const Lineage& one, const Lineage& other);
 /// The last version that both states have passed through. None if they share no epoch.
 std::optional<Version> common_version(LineageTip one, LineageTip other);
+/// For states that share no epoch: the version since which both lineages record every change, so that
+/// the later changes differ. None if one of them is empty.
+std::optional<Version> recorded_since(const Lineage& one, const Lineage& other);
 /// The epoch since which the state has been changed only in local mode or under forced quorum, and
 /// has reached no older member. Null if there are no such changes.
 const LineageEpoch* first_solitary_epoch(LineageTip tip);

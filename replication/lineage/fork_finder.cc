@@ -84,14 +84,17 @@ private:
     /// What the lineages show although they share no epoch.
     std::optional<Version> known_fork_version() const {
         std::optional<Version> version;
+        const auto differ_after = [&](Version last) {
+            if (last < own_.version) version = std::min(version.value_or(last), last);
+        };
         if (const LineageEpoch* const solitary = first_solitary_epoch(own_))
-            version = solitary->start;
+            differ_after(solitary->start);
         const auto& winner = start_.inherited;
-        if (winner && winner->authority > own_.lineage.authority) {
-            const Version recovered =
-                winner->epochs.empty() ? index_.head.version : winner->epochs.front().start;
-            if (recovered < own_.version)
-                version = std::min(version.value_or(recovered), recovered);
+        if (!winner) return version;
+        if (const auto since = recorded_since(own_.lineage, *winner)) differ_after(*since);
+        if (winner->authority > own_.lineage.authority) {
+            differ_after(winner->epochs.empty() ? index_.head.version
+                                                : winner->epochs.front().start);
         }
         return version;
     }
