@@ -379,7 +379,7 @@ void GroupMachine::on_state(Member from, SyncMessage message, std::uint32_t now)
     const bool plain = kind_ == GroupKind::Configuration && (message.abilities & kUnpacks) == 0;
     if (plain) collecting->plain.insert(from);
     const StateSteps steps{*this, *collecting, now};
-    steps.abandon_reconciliation();
+    steps.abandon_reconciliation(name_of(from) + " sent its full state");
     patience_.moved();
     if (collecting->received.size() < view_.size()) return steps.send_state_if_due();
     plain_ = std::move(collecting->plain);

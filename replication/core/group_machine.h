@@ -217,14 +217,19 @@ struct LeftOut {
     Member member;
     std::string why;
 };
+/// The round continues with full states. For the log.
+struct ReconciliationAbandoned {
+    std::string why;
+};
 struct VerifyFinished {
     std::uint64_t number = 0;
     bool equal = false;  ///< not equal: this node leaves
 };
 
-using Effect = std::variant<Multicast, Apply, ApplyValue, ReadState, ReadUpdates, ReadMoreUpdates,
-                            StopReadingUpdates, Commit, MergeStates, ComputeChecksum, Refuse, Leave,
-                            BecameSynced, LeftOut, VerifyFinished, EpochEffect>;
+using Effect =
+    std::variant<Multicast, Apply, ApplyValue, ReadState, ReadUpdates, ReadMoreUpdates,
+                 StopReadingUpdates, Commit, MergeStates, ComputeChecksum, Refuse, Leave,
+                 BecameSynced, LeftOut, ReconciliationAbandoned, VerifyFinished, EpochEffect>;
 using Effects = std::vector<Effect>;
 
 // --- Modes ---

@@ -47,7 +47,7 @@ void GroupMachine::StateSteps::on_message(const Member& from, std::string_view m
         for (const std::string& reply : *replies) send(reply);
         if (round.reconciliation->awaited().empty()) return conclude();
     } else {
-        abandon_reconciliation();
+        abandon_reconciliation(replies.error().detail);
     }
     send_state_if_due();
 }
@@ -62,8 +62,9 @@ void GroupMachine::StateSteps::conclude() const {
     machine.conclude(std::move(round), now);
 }
 
-void GroupMachine::StateSteps::abandon_reconciliation() const {
+void GroupMachine::StateSteps::abandon_reconciliation(std::string why) const {
     if (!round.reconciliation) return;
+    machine.effects_.emplace_back(ReconciliationAbandoned{std::move(why)});
     for (const Member& member : round.reconciliation->awaited()) {
         round.silent_ms[member] = machine.patience_.waited();
     }

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstdint>
+#include <string>
 #include <string_view>
 
 #include "replication/core/group_machine.h"
@@ -19,7 +20,7 @@ struct GroupMachine::StateSteps {
     void announce(const StateRead& state) const;
     void on_message(const Member& from, std::string_view message) const;
     /// A full state has been delivered, or the reconciliation has failed. All members send theirs.
-    void abandon_reconciliation() const;
+    void abandon_reconciliation(std::string why) const;
     void send_state_if_due() const;
 
     bool is_ghost(const Member& member) const;

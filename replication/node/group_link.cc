@@ -90,6 +90,9 @@ void GroupLink::carry_out(Effects effects) {
             log_->warn("{}: continuing the state sync without node {}: {}", group_name(kind_),
                        missing->member.node.value(), missing->why);
         }
+        if (const auto* abandoned = std::get_if<ReconciliationAbandoned>(&effect)) {
+            log_->info("{}: exchanging full states: {}", group_name(kind_), abandoned->why);
+        }
         owner_.perform(std::move(effect));
     }
 }

@@ -49,13 +49,17 @@ TEST_F(ReconcilingMachineTest, TheStateOfAnOlderMemberIsAnsweredInFull) {
     const Effects answer = deliver(1, MessageType::State, index_of(9));
     ASSERT_EQ(sent_types(answer), Types{MessageType::State});
     EXPECT_TRUE(only<Multicast>(answer).bytes.ends_with(index_of(9)));
+    EXPECT_EQ(only<ReconciliationAbandoned>(answer).why, "node 1 sent its full state");
     echo(answer);
     EXPECT_TRUE(machine.is_synced());
 }
 
 TEST_F(ReconcilingMachineTest, AMalformedMessageIsAnsweredInFull) {
     offer(index_of(9));
-    EXPECT_EQ(sent_types(deliver(1, aside(AsideKind::Reconcile, "?"))), Types{MessageType::State});
+    const Effects answer = deliver(1, aside(AsideKind::Reconcile, "?"));
+    EXPECT_EQ(sent_types(answer), Types{MessageType::State});
+    EXPECT_EQ(only<ReconciliationAbandoned>(answer).why,
+              "reconciliation: a message is out of turn");
 }
 
 TEST_F(ReconcilingMachineTest, AGhostIsNotAwaitedTwice) {

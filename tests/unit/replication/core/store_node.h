@@ -83,6 +83,7 @@ private:
             node.reasons_to_leave.push_back(effect.reason);
         }
         void operator()(const EpochEffect&) const {}  // only with Conduct::Ranked
+        void operator()(const ReconciliationAbandoned&) const {}
         void operator()(const VerifyFinished& effect) const {
             node.verifications.emplace_back(effect.number, effect.equal);
         }
