@@ -10,7 +10,8 @@ namespace cfsgate::simulation {
 namespace {
 
 constexpr std::size_t kLogEntries = 1500;  ///< fill the log
-constexpr std::size_t kTasks = 50;         ///< in each node's task list
+constexpr std::size_t kConcurrentLogEntries = 4;
+constexpr std::size_t kTasks = 50;  ///< in each node's task list
 constexpr std::size_t kMissedChanges = 100;
 
 std::string some_task(test::Prng& prng) {
@@ -18,7 +19,7 @@ std::string some_task(test::Prng& prng) {
     return "UPID:pve:" + std::to_string(prng.next()) + ":qmstart:" + guest + ":root@pam:";
 }
 
-void add_status_data(replication::Values& values, std::size_t log_entries, test::Prng& prng) {
+void set_task_list(replication::Values& values, test::Prng& prng) {
     std::string tasks;
     for (std::size_t i = 0; i < kTasks; ++i) {
         tasks += R"({"type":"qmstart","user":"root@pam","status":"OK","saved":"1","starttime":)" +
@@ -26,9 +27,6 @@ void add_status_data(replication::Values& values, std::size_t log_entries, test:
                  some_task(prng) + "\"},";
     }
     if (!values.set("tasklist", tasks)) throw Broken("cannot set a task list");
-    for (std::size_t i = 0; i < log_entries; ++i) {
-        values.report({6, "root@pam", "pvedaemon", "starting task " + some_task(prng), 1});
-    }
 }
 
 }  // namespace
@@ -37,8 +35,12 @@ Traffic Simulation::measure_traffic() {
     calm_ = true;
     set_up();
     run_until_quiet();
-    for (const Node& node : nodes_) {
-        add_status_data(node.process->values(), kLogEntries / nodes_.size(), prng_);
+    for (const Node& node : nodes_) set_task_list(node.process->values(), prng_);
+    // In one burst, each node would store its own entries first, and so evict others than its peers.
+    for (std::size_t i = 0; i < kLogEntries; ++i) {
+        nodes_[i % nodes_.size()].process->values().report(
+            {6, "root@pam", "pvedaemon", "starting task " + some_task(prng_), 1});
+        if (i % kConcurrentLogEntries == 0) run_until_quiet();
     }
     run_until_quiet();
 
