@@ -172,8 +172,10 @@ int run_sabotages(const Command& command) {
         Options options = command.options;
         options.sabotage = sabotage;
         options.changes_majorities = cfsgate::simulation::needs_changing_majorities(sabotage);
-        // A majority never acknowledges the changes that only this rule protects.
-        if (sabotage == Sabotage::NoTail) options.ack = Ack::Delivery;
+        // A majority never acknowledges the changes that only these rules protect.
+        if (sabotage == Sabotage::NoTail || sabotage == Sabotage::NoOrigin) {
+            options.ack = Ack::Delivery;
+        }
         Totals totals;
         std::string found;
         std::uint64_t seed = command.from;

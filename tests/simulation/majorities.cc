@@ -18,13 +18,43 @@ constexpr std::uint64_t kStepsToSync = 2000;
 }  // namespace
 
 void Simulation::run_changing_majorities() {
-    if (!prng_.one_in(8)) run_until_quiet();
+    if (!prng_.one_in(6)) {
+        run_until_quiet();
+    } else if (prng_.one_in(3)) {
+        write_before_meeting();
+    }
     for (std::size_t turns = 3 + prng_.below(4); turns > 0; --turns) {
         const std::vector<std::size_t> ring = form_majority();
         run_steps(prng_.one_in(6) ? prng_.below(200) : kStepsToSync, false);
         write_until_acknowledged(ring);
         break_up();
     }
+}
+
+/// Two states without a common epoch. The second overwrites its changes, so its entries hide the fork.
+void Simulation::write_before_meeting() {
+    const std::size_t first = prng_.below(nodes_.size());
+    for (std::size_t node = 0; node < nodes_.size(); ++node) {
+        if (node != first) end(node, false);
+    }
+    run_steps(kStepsToSync, false);
+    for (std::size_t calls = 1 + prng_.below(3); calls > 0; --calls) submit_something(first);
+    run_steps(kStepsToSync, false);
+    end(first, false);
+    for (std::size_t node = 0; node < nodes_.size(); ++node) {
+        if (node != first) start(node);
+    }
+    run_steps(kStepsToSync, false);
+    const auto change = [&](Operation operation) {
+        Call call;
+        call.raw = std::move(operation);
+        nodes_[(first + 1) % nodes_.size()].process->submit(std::move(call));
+    };
+    change(CreateFile{"rewritten"});
+    for (std::size_t writes = prng_.below(8); writes > 0; --writes) {
+        change(WriteFile{"rewritten", std::to_string(writes), 0, true});
+    }
+    run_steps(kStepsToSync, false);
 }
 
 void Simulation::run_steps(std::uint64_t most, bool ends_at_acknowledgement) {

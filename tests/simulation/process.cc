@@ -418,7 +418,7 @@ bool Process::is_quiet() const {
 }
 
 void Process::perform(Action action) {
-    if (prng_.one_in(32)) tick(prng_.below(4000));
+    if (setup_.has_pauses && prng_.one_in(32)) tick(prng_.below(4000));
     switch (action) {
         case Action::Inbox: node_.configuration().dispatch(1); break;
         case Action::ValuesInbox: node_.values().link().dispatch(1); break;
@@ -509,6 +509,7 @@ void Process::take_in() {
             continue;
         }
         hand_over();
+        if (auto* const commit = std::get_if<Commit>(&work)) sabotage_commit(*commit);
         has_summed_ = has_summed_ || std::holds_alternative<replication::ComputeChecksum>(work);
         if (const auto* const read = std::get_if<ReadState>(&work)) round_ = round_of(read->epoch);
         works_.push_back(std::move(work));

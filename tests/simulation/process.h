@@ -69,6 +69,7 @@ public:
         store::StoreOptions store;
         replication::Ack ack = replication::Ack::Delivery;
         bool has_qdevice = false;
+        bool has_pauses = true;              ///< seconds pass between some of its steps
         std::size_t nodes = 0;               ///< in the cluster, with a vote each
         Sabotage sabotage = Sabotage::None;  ///< of this node
         /// The trees that the store had, by the journal's sequence. Borrowed; empty: a new store.
@@ -193,7 +194,8 @@ private:
     void recall_tree();
     void check_takeover(const Step* winner, const std::string& own_index,
                         const std::string& own_id);
-    void sabotage_answer(replication::Event& event) const;
+    void sabotage_answer(replication::Event& event);
+    void sabotage_commit(replication::Commit& commit) const;
     std::uint64_t appended() const { return store_->journal_status().appended.value(); }
 
     void boundary();
@@ -226,6 +228,7 @@ private:
     replication::Applier applier_;
     bool awaits_majority_ = false;
     bool has_given_up_ = false;
+    replication::Lineage claimed_;  // in the last state sync
     std::deque<replication::Work> works_;
     std::deque<Mark> marks_;  ///< of the changes in works_
     std::vector<replication::FlushWaiter> durable_;

@@ -62,7 +62,14 @@ void Process::check_takeover(const Step* winner, const std::string& own_index,
         require(replication::remove_fork(directory, fork->id));
 }
 
-void Process::sabotage_answer(replication::Event& event) const {
+void Process::sabotage_commit(replication::Commit& commit) const {
+    if (setup_.sabotage != Sabotage::NoOrigin) return;
+    auto& winner = commit.begin.value().start.inherited;
+    if (!winner || winner->epochs.empty() || replication::share_an_epoch(claimed_, *winner)) return;
+    winner->epochs.front().start = decode_index(commit.leader_index).value().head.version;
+}
+
+void Process::sabotage_answer(replication::Event& event) {
     if (auto* const flushed =
             std::get_if<replication::Flushed>(std::get_if<replication::EpochEvent>(&event))) {
         if (setup_.sabotage == Sabotage::NoSeal) flushed->confirmed = flushed->version;
@@ -70,6 +77,7 @@ void Process::sabotage_answer(replication::Event& event) const {
     auto* const state = std::get_if<replication::StateRead>(&event);
     if (state == nullptr || !state->claim) return;
     replication::Claim& claim = *state->claim;
+    claimed_ = claim.lineage;
     auto& epochs = claim.lineage.epochs;
     switch (setup_.sabotage) {
         case Sabotage::NoRank:

@@ -34,6 +34,7 @@ enum class Sabotage : std::uint8_t {
     NoSeal,           ///< a majority of flushes counts as confirmed
     NoFlush,          ///< members report changes before they are flushed
     NoTail,           ///< the last writers of an epoch are not compared
+    NoOrigin,         ///< without a common epoch, only the content is compared
     NoClusterId,      ///< the cluster IDs are not compared
     CountEmptyStore,  ///< an emptied store counts toward a majority
     EarlyEpoch,       ///< epochs claim to have begun earlier
@@ -59,12 +60,13 @@ constexpr std::array<std::pair<Sabotage, std::string_view>, 16> kSabotages{{
     {Sabotage::FalseAbility, "false-ability"},
 }};
 
-constexpr std::array<std::pair<Sabotage, std::string_view>, 9> kEpochSabotages{{
+constexpr std::array<std::pair<Sabotage, std::string_view>, 10> kEpochSabotages{{
     {Sabotage::NoRank, "no-rank"},
     {Sabotage::NoPromise, "no-promise"},
     {Sabotage::NoSeal, "no-seal"},
     {Sabotage::NoFlush, "no-flush"},
     {Sabotage::NoTail, "no-tail"},
+    {Sabotage::NoOrigin, "no-origin"},
     {Sabotage::NoClusterId, "no-cluster-id"},
     {Sabotage::CountEmptyStore, "count-empty-store"},
     {Sabotage::EarlyEpoch, "early-epoch"},
@@ -75,7 +77,8 @@ constexpr std::array<std::pair<Sabotage, std::string_view>, 9> kEpochSabotages{{
 constexpr bool needs_changing_majorities(Sabotage sabotage) {
     return sabotage == Sabotage::NoRank || sabotage == Sabotage::NoPromise ||
            sabotage == Sabotage::NoSeal || sabotage == Sabotage::NoFlush ||
-           sabotage == Sabotage::NoTail || sabotage == Sabotage::CountEmptyStore;
+           sabotage == Sabotage::NoTail || sabotage == Sabotage::NoOrigin ||
+           sabotage == Sabotage::CountEmptyStore;
 }
 
 }  // namespace cfsgate::simulation

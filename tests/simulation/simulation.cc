@@ -254,6 +254,7 @@ void Simulation::start(std::size_t node) {
     const bool is_old = options_.has_epochs && at.conduct != Conduct::Ranked;
     setup.ack = is_old ? replication::Ack::Delivery : options_.ack;
     setup.has_qdevice = has_qdevice_;
+    setup.has_pauses = !options_.files;
     setup.nodes = nodes_.size();
     setup.store.directory = at.directory;
     setup.store.durability = durable_ ? store::Durability::Durable : store::Durability::Relaxed;

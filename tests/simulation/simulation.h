@@ -153,6 +153,7 @@ private:
 
     void run_random_faults();
     void run_changing_majorities();
+    void write_before_meeting();
     /// Ends early if nothing is left to do.
     void run_steps(std::uint64_t most, bool ends_at_acknowledgement);
     std::vector<std::size_t> form_majority();
