@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "store/base/base64.h"
 
+#include <array>
 #include <cstdint>
 
 namespace cfsgate {
@@ -13,19 +14,15 @@ std::uint32_t byte_at(std::string_view bytes, std::size_t index) {
     return index < bytes.size() ? static_cast<unsigned char>(bytes[index]) : 0U;
 }
 
-/// The 6 bits of a character, or 64 for one that is not in the alphabet.
-std::uint32_t value_of(char character) {
-    if (character >= 'A' && character <= 'Z') return static_cast<std::uint32_t>(character - 'A');
-    if (character >= 'a' && character <= 'z') {
-        return static_cast<std::uint32_t>(character - 'a') + 26;
+/// The 6 bits of each character, or 64 for one that is not in the alphabet.
+constexpr auto kValueOfCharacter = [] {
+    std::array<std::uint8_t, 256> values{};
+    values.fill(64);
+    for (std::size_t i = 0; i < kAlphabet.size(); ++i) {
+        values[static_cast<unsigned char>(kAlphabet[i])] = static_cast<std::uint8_t>(i);
     }
-    if (character >= '0' && character <= '9') {
-        return static_cast<std::uint32_t>(character - '0') + 52;
-    }
-    if (character == '+') return 62;
-    if (character == '/') return 63;
-    return 64;
-}
+    return values;
+}();
 
 std::size_t padding_of(std::string_view text) {
     if (text.ends_with("==")) return 2;
@@ -58,7 +55,7 @@ Result<std::string> decode_base64(std::string_view text) {
     std::uint32_t bits = 0;
     unsigned held = 0;  // number of bits in `bits` that are not yet written
     for (std::size_t i = 0; i < digits; ++i) {
-        const std::uint32_t value = value_of(text[i]);
+        const std::uint32_t value = kValueOfCharacter[byte_at(text, i)];
         if (value == 64) return fail(Errno::BadMessage, "base64: invalid character");
         bits = (bits << 6 | value) & 0xffffU;
         held += 6;
