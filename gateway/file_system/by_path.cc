@@ -129,11 +129,11 @@ Result<std::shared_ptr<OpenFile>> TreeAccess::open_for_put(const Place& place,
 Status TreeAccess::fill(OpenFile& file, std::string content, const std::stop_token& stop) {
     CFSGATE_TRY(await<std::uint32_t>(
         [&](auto done) {
-            files_.write(file, 0, std::move(content), {.truncate = true, .append = false},
+            files_.write(file, 0, std::move(content), {.truncate = true, .is_durable = true},
                          std::move(done));
         },
         deadline_, stop));
-    return await<void>([&](auto done) { files_.fsync(file, std::move(done)); }, deadline_, stop);
+    return {};
 }
 
 Status TreeAccess::put_once(const std::string& path, const std::string& content,

@@ -60,6 +60,7 @@ void FileSystem::submit_write(OpenFile& file, InodeNumber inode, Submission subm
     // Most files are written at once and closed. Who writes many times flushes at the end.
     submission.need = file.written_.exchange(true) ? Need::Applied : Need::Flushing;
     if (!flushes_at_close(split_path(kept->write.path).name)) submission.need = Need::Soon;
+    if (mode.is_durable) submission.need = Need::Durable;
     submission.check = [is_wanted = mode.is_wanted, has_room = submissions_->room_for_write(inode)](
                            const store::ReadView& now, const Operation& operation) -> Status {
         if (is_wanted && !is_wanted()) return fail(Errno::Interrupted, "the request was canceled");

@@ -115,8 +115,9 @@ struct UncommittedChange {
 using BeforeCommit = std::function<void(const UncommittedChange&)>;
 
 struct WriteMode {
-    bool truncate = false;  ///< cut the file behind the data
-    bool append = false;    ///< at the file's end; the offset is ignored
+    bool truncate = false;    ///< cut the file behind the data
+    bool append = false;      ///< at the file's end; the offset is ignored
+    bool is_durable = false;  ///< answered as if fsync() had followed
     BeforeCommit before_commit = {};
     /// Asked when its turn has come, on this node; false refuses it: Interrupted. May be empty. Must not block.
     std::function<bool()> is_wanted = {};

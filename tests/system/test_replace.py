@@ -251,6 +251,18 @@ def test_a_replacement_costs_one_flush(make_daemon):
     daemon.stop()
 
 
+@pytest.mark.parametrize("path", ["f", "f.tmp.1"])
+def test_put_answers_after_its_one_flush(make_daemon, path):
+    with make_daemon() as daemon:
+        daemon.request("put", path=path, data=b"created")
+        before = daemon.status()["sequencer"]["flushes"]
+        for number in range(1, 21):
+            daemon.request("put", path=path, data=b"%d" % number)
+            status = daemon.request("status")
+            assert status["store"]["journal"]["synced"] == status["store"]["journal"]["appended"]
+            assert status["sequencer"]["flushes"] == before + number
+
+
 def test_the_close_of_a_temporary_file_is_no_request(make_daemon):
     daemon = make_daemon().start()
 
