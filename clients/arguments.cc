@@ -239,7 +239,7 @@ std::variant<Arguments, EarlyExit> parse(const Command& command, const Texts& wo
     return arguments;
 }
 
-/// "PATH [FILE]" is one or two, "[PATH...]" any number.
+/// "PATH [FILE]" is one or two, "[PATH...]" any number, "PATH..." at least one.
 bool fits(const std::string& operands, std::size_t count) {
     std::istringstream words(operands);
     std::size_t least = 0;
@@ -247,6 +247,7 @@ bool fits(const std::string& operands, std::size_t count) {
     bool optional = false;
     for (std::string word; words >> word; ++most) {
         if (word.ends_with("...]")) return count >= least;
+        if (word.ends_with("...")) return count > least;
         optional = optional || word.starts_with('[');
         if (!optional) ++least;
     }
