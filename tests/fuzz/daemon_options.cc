@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Command line and configuration file of the daemon and of the command: words up to an empty line,
 // then the file.
+#include <algorithm>
 #include <cstdint>
 #include <string>
 #include <vector>
@@ -41,7 +42,11 @@ void try_command(std::vector<std::string> words, const std::string& file) {
             const std::uint32_t number = arguments->number(option);
             expect(number >= option.min && number <= option.max, option.name);
         }
-        expect(arguments->operands.size() <= 2, "the operands");
+        const auto named = static_cast<std::size_t>(std::ranges::count(command->operands, ' ')) +
+                           (command->operands.empty() ? 0 : 1);
+        expect(command->operands.find("...") != std::string::npos ||
+                   arguments->operands.size() <= named,
+               "the operands");
     }
 }
 
