@@ -289,6 +289,10 @@ Result<std::string> merge_storage(const Section& own, const std::string& node,
     CFSGATE_TRY(check_same_storage(parse_storages(own.text).at(name), storage, {}));
     if (storage.nodes.empty() || storage.nodes.contains(node)) return cluster;
     CFSGATE_TRY(check_clear(*other));
+    // Proxmox VE would split such a list only there, and so not see the new node.
+    if (other->value("nodes").find('\0') != std::string_view::npos) {
+        return fail(Errno::Invalid, "the node list of storage '" + name + "' contains a NUL byte");
+    }
     TextEditor editor(cluster);
     editor.insert_after(other->value("nodes"), "," + node);
     return editor.result();
