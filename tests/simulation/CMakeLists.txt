@@ -22,6 +22,7 @@ endfunction()
 # tests/system/test_simulation.py runs more seeds in the long tier.
 cfsgate_simulation(majority --histories 100 --epochs majority)
 cfsgate_simulation(majorities --histories 40 --epochs majority --majorities)
+cfsgate_simulation(strangers --histories 10 --from 81 --epochs auto --majorities)
 cfsgate_simulation(auto --histories 60 --epochs auto)
 cfsgate_simulation(delivery --histories 60 --from 201 --epochs delivery)
 cfsgate_simulation(upgrade --histories 60 --from 2801 --epochs auto --old)

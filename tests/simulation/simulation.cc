@@ -240,8 +240,9 @@ void Simulation::start(std::size_t node) {
     ++at.starts;
     if (options_.has_epochs) {
         const Conduct old = options_.mixed ? Conduct::AsTheOriginal : Conduct::Careful;
-        at.conduct =
-            options_.has_old_members && prng_.one_in(others_one_in_) ? old : Conduct::Ranked;
+        const bool is_old = options_.has_old_members &&
+                            (options_.files ? node % 2 == 1 : prng_.one_in(others_one_in_));
+        at.conduct = is_old ? old : Conduct::Ranked;
     } else if (prng_.one_in(others_one_in_)) {
         at.conduct = options_.mixed ? Conduct::AsTheOriginal : Conduct::Unpacked;
     } else {
@@ -251,8 +252,8 @@ void Simulation::start(std::size_t node) {
     setup.node = node;
     setup.self = Member{id_of(node), 100 + at.starts};
     setup.conduct = at.conduct;
-    const bool is_old = options_.has_epochs && at.conduct != Conduct::Ranked;
-    setup.ack = is_old ? replication::Ack::Delivery : options_.ack;
+    const bool lacks_epochs = options_.has_epochs && at.conduct != Conduct::Ranked;
+    setup.ack = lacks_epochs ? replication::Ack::Delivery : options_.ack;
     setup.has_qdevice = has_qdevice_;
     setup.has_pauses = !options_.files;
     setup.nodes = nodes_.size();

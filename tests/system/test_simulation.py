@@ -1,17 +1,32 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The replication simulator, with more seeds than the default tier has time for."""
+"""The replication simulator: membership traffic, and more seeds than CTest's entries have."""
+import re
+
 import pytest
 
 import cfs
+
+
+def simulate(*arguments):
+    done = cfs.run(f"{cfs.build_directory()}/tests/simulation/simulate", *arguments, timeout=1800)
+    assert done.returncode == 0, done.stdout + done.stderr
+    return done.stdout
+
+
+def test_a_restart_sends_no_index_unless_a_member_is_older():
+    def restart_bytes(files, *options):
+        output = simulate("--epochs", "auto", "--nodes", 5, "--traffic", files, *options)
+        return int(re.match(r"restart: (\d+) bytes", output)[1])
+    reconciled = restart_bytes(5000)
+    assert reconciled < 1.2 * restart_bytes(50)
+    assert restart_bytes(5000, "--old") > 10 * reconciled
 
 
 @pytest.mark.long
 @pytest.mark.seconds(1800)
 @pytest.mark.parametrize("options", ["", "--epochs majority", "--epochs auto", "--epochs delivery",
                                      "--epochs auto --old", "--epochs auto --mixed",
-                                     "--epochs majority --majorities",
+                                     "--epochs majority --majorities", "--epochs auto --majorities",
                                      "--epochs majority --all-sabotages"])
 def test_2000_histories_keep_the_invariants(options):
-    done = cfs.run(f"{cfs.build_directory()}/tests/simulation/simulate", "--histories", "2000",
-                   "--jobs", "2", *options.split(), timeout=1800)
-    assert done.returncode == 0, done.stdout + done.stderr
+    simulate("--histories", "2000", "--jobs", "2", *options.split())
