@@ -55,8 +55,8 @@ void GroupMachine::StateSteps::on_message(const Member& from, std::string_view m
 void GroupMachine::StateSteps::conclude() const {
     std::vector<SharedState> states = round.reconciliation->take_states();
     if (machine.kind_ == GroupKind::Values) return machine.merge({{}, std::move(states)});
-    for (SharedState& state : states) {
-        const std::string index = index_of_items(std::move(state.items));
+    for (const SharedState& state : states) {
+        const std::string index = index_of_items(state.items);
         for (const Member& member : state.members) round.received.emplace(member, index);
     }
     machine.conclude(std::move(round), now);

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <iterator>
+#include <tuple>
 #include <utility>
 
 #include "store/base/bytes.h"
@@ -71,18 +72,24 @@ Result<SyncDecision> decide_sync(const std::map<Member, std::string>& indexes,
 
 Items items_of_index(std::string_view index) {
     Items items{std::string(index.substr(0, kIndexHeaderBytes))};
+    items.reserve(1 + (index.size() / kIndexEntryBytes));
     for (std::size_t at = kIndexHeaderBytes; at < index.size(); at += kIndexEntryBytes) {
         items.emplace_back(index.substr(at, kIndexEntryBytes));
     }
     return items;
 }
 
-std::string index_of_items(Items items) {
-    std::ranges::sort(items, {}, [](const std::string& item) {
-        return std::pair(item.size(), ByteReader(item).take<std::uint64_t>());
-    });
+std::string index_of_items(const Items& items) {
+    // The header is shorter than an entry, and an entry begins with its inode number.
+    std::vector<std::tuple<std::size_t, std::uint64_t, std::string_view>> sorted;
+    sorted.reserve(items.size());
+    for (const std::string& item : items) {
+        sorted.emplace_back(item.size(), ByteReader(item).take<std::uint64_t>(), item);
+    }
+    std::ranges::sort(sorted);
     std::string index;
-    for (const std::string& item : items) index += item;
+    index.reserve(items.size() * kIndexEntryBytes);
+    for (const auto& item : sorted) index += std::get<std::string_view>(item);
     return index;
 }
 

@@ -36,7 +36,7 @@ Result<SyncDecision> decide_sync(const std::map<Member, std::string>& indexes,
 /// An index as its header and its entries.
 Items items_of_index(std::string_view index);
 /// The reverse. Other items give an invalid index.
-std::string index_of_items(Items items);
+std::string index_of_items(const Items& items);
 
 /// The body of an Update message. The sender's store says what the entry holds.
 std::string encode_update(const Entry& entry);
