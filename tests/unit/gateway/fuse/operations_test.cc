@@ -12,6 +12,7 @@
 #include "gateway/fuse/request_loop.h"
 #include "replication/sequencer.h"
 #include "tests/support/store_directory.h"
+#include "tests/support/wait_for.h"
 #include "tests/unit/gateway/fuse/played_kernel.h"
 #include "tests/unit/gateway/fuse/signaled_process.h"
 
@@ -107,6 +108,11 @@ protected:
         body.fh = file.handle;
         kernel.ask(FUSE_RELEASE, file.node, body);
         EXPECT_EQ(kernel.answer().header.error, 0);
+        // The answer does not wait for a truncation that the release has submitted.
+        test::wait_for([this] {
+            const replication::SequencerStatus status = sequencer.status();
+            return status.completed == status.submitted;
+        });
     }
 
     test::StoreDirectory directory;
