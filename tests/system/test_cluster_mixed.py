@@ -66,7 +66,10 @@ def listing(node):
 
 
 def same(ring):
-    trees = {number: listing(ring[number]) for number in ring.kinds if ring[number].mounted()}
+    try:
+        trees = {number: listing(ring[number]) for number in ring.kinds if ring[number].mounted()}
+    except FileNotFoundError:  # an HA agent has renamed its temporary file; the caller tries again
+        return False
     first = next(iter(trees.values()))
     return all(tree == first for tree in trees.values())
 
