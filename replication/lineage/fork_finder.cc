@@ -36,7 +36,20 @@ public:
           commit_(commit),
           start_(commit.begin.value().start) {}
 
-    Result<ForkFinding> run() {
+    Result<ForkFinding> run(const ChangedPaths& suspected) {
+        ForkFinding finding = CFSGATE_TRY(compare_states());
+        if (finding.kept != Version() || suspected.empty()) return finding;
+        // Without a common epoch, only equal content proves that this winner has such a change.
+        CFSGATE_TRY(list_both_sides());
+        for (const auto& change : suspected) {
+            if (fingerprint_at(winner_, change.first) != fingerprint_at(loser_, change.first))
+                finding.paths.insert(change);
+        }
+        return finding;
+    }
+
+private:
+    Result<ForkFinding> compare_states() {
         index_ = CFSGATE_TRY(decode_index(commit_.leader_index));
         ForkFinding finding;
         std::optional<Version> common;
@@ -72,7 +85,6 @@ public:
         return finding;
     }
 
-private:
     Result<bool> has_other_cluster_id() const {
         const std::string id = CFSGATE_TRY(protected_cluster_id(view_));
         return !id.empty() && std::ranges::any_of(commit_.updates, [&](const Entry& entry) {
@@ -242,9 +254,10 @@ Result<std::string> protected_cluster_id(const store::ReadView& view) {
 }
 
 Result<ForkFinding> find_fork(const store::Store& store, const std::string& directory,
-                              const Lineage& own, const Commit& commit) {
+                              const Lineage& own, const Commit& commit,
+                              const ChangedPaths& suspected) {
     const auto view = CFSGATE_TRY(store.read());
-    return ForkFinder(*view, directory, own, commit).run();
+    return ForkFinder(*view, directory, own, commit).run(suspected);
 }
 
 }  // namespace cfsgate::replication

@@ -23,8 +23,10 @@ struct ForkFinding {
 /// The state's cluster ID. Empty if it has none, or nothing else that a new member would not have.
 Result<std::string> protected_cluster_id(const store::ReadView& view);
 
-/// `commit` has a start. `own` describes the store's present state.
+/// `commit` has a start. `own` describes the store's present state. `suspected`: the changes that the
+/// winner of a failed takeover lacked.
 Result<ForkFinding> find_fork(const store::Store& store, const std::string& directory,
-                              const Lineage& own, const Commit& commit);
+                              const Lineage& own, const Commit& commit,
+                              const ChangedPaths& suspected);
 
 }  // namespace cfsgate::replication

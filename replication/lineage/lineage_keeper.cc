@@ -134,6 +134,14 @@ Status LineageKeeper::forget_fork_without_takeover() {
     return remove_fork(options_.directory, fork_id_of(CFSGATE_TRY(store_.encoded_index())));
 }
 
+Result<ChangedPaths> LineageKeeper::paths_of_fork_without_takeover() const {
+    auto forks = CFSGATE_TRY(list_forks(options_.directory));
+    if (!may_have_idle_fork_ || forks.empty()) return ChangedPaths();
+    const std::string id = fork_id_of(CFSGATE_TRY(store_.encoded_index()));
+    const auto fork = std::ranges::find(forks, id, &Fork::id);
+    return fork == forks.end() ? ChangedPaths() : std::move(fork->paths);
+}
+
 Result<std::vector<EpochEvent>> LineageKeeper::seal(const Seal& seal) {
     std::vector<EpochEvent> events;
     if (!epoch_ || epoch_->id != seal.id) return events;
@@ -185,8 +193,8 @@ Result<std::optional<EpochEvent>> LineageKeeper::before_takeover(const Commit& c
     CFSGATE_TRY(load());
     epoch_.reset();
     const BeginEpoch& begin = commit.begin.value();
-    ForkFinding finding =
-        CFSGATE_TRY(find_fork(store_, options_.directory, record_.lineage, commit));
+    ForkFinding finding = CFSGATE_TRY(find_fork(store_, options_.directory, record_.lineage, commit,
+                                                CFSGATE_TRY(paths_of_fork_without_takeover())));
     // Among ranked members, the state sync has already excluded foreign states.
     if (finding.is_foreign && begin.start.is_mixed && !has_given_up_)
         return Refusal(CommitRefused());
@@ -205,6 +213,8 @@ Result<std::optional<EpochEvent>> LineageKeeper::before_takeover(const Commit& c
             "split-brain: the state of node {} lacks this node's changes to {} paths; run cfsgate "
             "merge",
             fork.winner.value(), fork.paths.size());
+    } else {
+        CFSGATE_TRY(forget_fork_without_takeover());
     }
     BeginEpoch adopted = begin;
     if (!adopted.start.inherited) adopted.start.inherited.emplace();

@@ -71,6 +71,7 @@ private:
     LineageRecord with_epoch(const BeginEpoch& begin, Version version) const;
     std::vector<EpochEvent> announce(std::optional<Version> kept) const;
     Status forget_fork_without_takeover();
+    Result<ChangedPaths> paths_of_fork_without_takeover() const;
     MergeWanted encode_merge(std::uint64_t id, const std::vector<Operation>& operations) const;
 
     store::Store& store_;

@@ -26,6 +26,8 @@ cfsgate_simulation(strangers --histories 10 --from 81 --epochs auto --majorities
 cfsgate_simulation(auto --histories 60 --epochs auto)
 cfsgate_simulation(delivery --histories 60 --from 201 --epochs delivery)
 cfsgate_simulation(upgrade --histories 60 --from 2801 --epochs auto --old)
+# A takeover fails after its fork was written, and the next winner has those changes.
+cfsgate_simulation(failed_takeover --histories 1 --from 54596 --epochs auto --old)
 cfsgate_simulation(short --histories 300)
 cfsgate_simulation(mixed --histories 300 --mixed)
 # Without --rotation some twenty are lost in these histories.
