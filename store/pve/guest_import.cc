@@ -291,7 +291,9 @@ Result<std::string> merge_storage(const Section& own, const std::string& node,
     CFSGATE_TRY(check_clear(*other));
     // Proxmox VE would split such a list only there, and so not see the new node.
     if (other->value("nodes").find('\0') != std::string_view::npos) {
-        return fail(Errno::Invalid, "the node list of storage '" + name + "' contains a NUL byte");
+        return fail(Errno::Invalid, "cannot add this node to storage '" + name +
+                                        "': its node list in the cluster's storage.cfg contains a "
+                                        "NUL byte; remove that byte and try again");
     }
     TextEditor editor(cluster);
     editor.insert_after(other->value("nodes"), "," + node);
