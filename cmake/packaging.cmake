@@ -54,8 +54,10 @@ install(FILES ${generated}/cfsgated.service ${generated}/cfsgate-backup.service
     etc/cfsgate-backup.timer
   DESTINATION ${unit_folder} COMPONENT cfsgate)
 configure_file(etc/corosync.service.conf.in ${generated}/corosync.service.conf @ONLY)
-install(FILES ${generated}/corosync.service.conf
-  DESTINATION ${unit_folder}/corosync.service.d RENAME cfsgate.conf COMPONENT cfsgate)
+# The generator activates this drop-in only on hosts where cfsgate serves /etc/pve.
+install(FILES ${generated}/corosync.service.conf DESTINATION lib/cfsgate COMPONENT cfsgate)
+install(PROGRAMS etc/unit/corosync-generator
+  DESTINATION lib/systemd/system-generators RENAME cfsgate-corosync-generator COMPONENT cfsgate)
 install(FILES etc/cfsgate.tmpfiles DESTINATION lib/tmpfiles.d RENAME cfsgate.conf COMPONENT cfsgate)
 install(FILES etc/cfsgate.conf DESTINATION ${CMAKE_INSTALL_FULL_SYSCONFDIR}/cfsgate
   COMPONENT cfsgate)

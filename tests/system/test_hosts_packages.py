@@ -136,6 +136,7 @@ def check_upgrade(lab, setup, command):
         n1(command)
         n1("apt-get check; apt-get --fix-broken install; apt-get dist-upgrade; apt-get autoremove")
     assert is_installed(n1, "cfsgate-pmxcfs") and is_installed(n1, "pve-cluster")
+    assert "catch-up" in n1.unit("corosync", "ExecStartPre")
     assert program(lab, n1) == "/usr/bin/cfsgated"
     assert n1("sha256sum /usr/bin/pvecm") == pvecm
     assert outcomes.guests(n1) == {100: "n1"}

@@ -61,3 +61,25 @@ def test_disabling_leaves_pmxcfs_as_it_was(proxmox, n1):
     assert not n1.succeeds("test -e /var/lib/cfsgate-shadow")
     assert n1("systemctl is-enabled cfsgate-shadow || true") == "disabled"
     assert n1("systemctl --failed --no-legend") == ""
+
+
+def has_corosync_hook(host):
+    return "catch-up" in host("systemctl cat corosync")
+
+
+def test_corosync_has_the_hook_only_while_cfsgate_serves(proxmox, n1):
+    assert not has_corosync_hook(n1)
+    scenarios.install_cfsgate(proxmox, [n1])
+    assert has_corosync_hook(n1)
+    follow(proxmox, "migrate.md#revert-to-pmxcfs")
+    assert not has_corosync_hook(n1)
+
+
+def test_corosync_has_the_hook_on_debian(debian):
+    host, = debian.add("n1")
+    host("apt install ./cfsgate_*.deb corosync")
+    assert has_corosync_hook(host)
+    host.reboot()
+    assert "catch-up" in host.unit("corosync", "ExecStartPre")
+    host("apt remove cfsgate")
+    assert not has_corosync_hook(host)
