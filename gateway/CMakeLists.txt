@@ -71,7 +71,8 @@ add_library(cfsgate_shadow STATIC
   shadow/follower.cc
   shadow/mount_writer.cc
   shadow/replay.cc
-  shadow/tally.cc)
+  shadow/tally.cc
+  shadow/view_check.cc)
 target_link_libraries(cfsgate_shadow PUBLIC cfsgate_replication cfsgate_config_db cfsgate_responses)
 
 # Answers by HTTP.

@@ -40,6 +40,7 @@ add_library(cfsgate_config_db STATIC
   config_db/copied_rows.cc
   config_db/copy.cc
   config_db/copy_writer.cc
+  config_db/deleted_wal.cc
   config_db/edits.cc
   config_db/export.cc
   config_db/generation.cc

@@ -10,12 +10,14 @@
 #include <memory>
 #include <stop_token>
 #include <string>
+#include <vector>
 
 #include "gateway/control/read_request.h"
 #include "gateway/control/requests.h"
 #include "store/base/json.h"
 #include "store/base/mutex.h"
 #include "store/base/result.h"
+#include "store/model/operation.h"
 
 // Each command includes what it uses of these.
 namespace cfsgate::store {
@@ -82,6 +84,8 @@ struct ControlContext {
     ForkNotices* forks;                      ///< the same
     /// Empty outside shadow mode. Errors: why the shadow is not recording.
     std::function<Status()> catch_up_shadow = {};
+    /// The same. Errors: the shadow's view of the plan's paths is not that of pmxcfs's mount.
+    std::function<Status(const std::vector<Operation>&)> check_shadow_plan = {};
     Trial* trial = nullptr;  ///< set before the first request
     RestoreProgress restore = {};
     KeptFeeds feeds = {};

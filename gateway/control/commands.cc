@@ -93,7 +93,8 @@ ControlCommands::ControlCommands(store::Store& store, FileSystem& files,
                .cluster = cluster,
                .forced_quorum = parts.forced_quorum,
                .forks = parts.forks,
-               .catch_up_shadow = std::move(parts.catch_up_shadow)},
+               .catch_up_shadow = std::move(parts.catch_up_shadow),
+               .check_shadow_plan = std::move(parts.check_shadow_plan)},
       trial_(std::make_unique<Trial>(context_, std::move(log))) {
     context_.trial = trial_.get();
 }

@@ -7,6 +7,7 @@
 #include <memory>
 #include <stop_token>
 #include <string>
+#include <vector>
 
 #include "gateway/control/command.h"
 #include "store/base/log.h"
@@ -19,6 +20,7 @@ struct OptionalParts {
     ForcedQuorum* forced_quorum = nullptr;
     ForkNotices* forks = nullptr;
     std::function<Status()> catch_up_shadow = {};
+    std::function<Status(const std::vector<Operation>&)> check_shadow_plan = {};
 };
 
 /// Threads: any, each request on its own.

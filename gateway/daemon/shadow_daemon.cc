@@ -7,6 +7,7 @@
 #include <atomic>
 #include <cerrno>
 #include <filesystem>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <utility>
@@ -91,11 +92,16 @@ private:
                 .add<FollowerComponent>(directories_, database.store(), logging_.part("shadow"))
                 .follower();
         auto& core = components_.add<FileSystemComponent>(database, options_, node_, logging_);
-        CFSGATE_TRY(core.start(
-            shadow::make_mount_writer(options_.mount_point, database.store(), follower)));
+        auto sequencer =
+            shadow::make_mount_writer(options_.mount_point, database.store(), follower);
+        const auto check_plan =
+            std::bind_front(&shadow::ShadowSequencer::check_plan, sequencer.get());
+        CFSGATE_TRY(core.start(std::move(sequencer)));
         CFSGATE_TRY(follower.start());
         return components_.add<ControlComponent>(components_, core, options_, node_)
-            .start({.catch_up_shadow = [&follower] { return follower.catch_up(); }}, logging_);
+            .start({.catch_up_shadow = [&follower] { return follower.catch_up(); },
+                    .check_shadow_plan = check_plan},
+                   logging_);
     }
 
     Status lock_directory() {

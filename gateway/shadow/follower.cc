@@ -26,10 +26,6 @@ constexpr std::chrono::seconds kTallyInterval{60};
 constexpr int kAttachAttempts = 5;
 constexpr std::uint64_t kReserveBytesMax = 2ULL << 30;
 
-std::string copy_path(const Directories& directories) {
-    return directories.store + "/shadow-copy.db";
-}
-
 /// pmxcfs does not recover from a full disk, and usually shares this one.
 Status check_space(const Directories& directories) {
     const auto space = store::disk_space(directories.store);
@@ -52,17 +48,20 @@ struct Attachment {
 Result<Attachment> attach_at(const Directories& directories,
                              const std::optional<TreeHead>& resume) {
     const std::string file = store::config_db_path(directories.source);
+    const store::AttachOptions options{.scratch = directories.store + "/shadow-copy.db",
+                                       .resume = resume};
     for (int attempt = 1;; ++attempt) {
-        auto database = store::LiveDatabase::attach(file, copy_path(directories), resume);
+        auto database = store::LiveDatabase::attach(file, options);
         if (!database && database.error().code == Errno::Busy && attempt < kAttachAttempts) {
             std::this_thread::sleep_for(kPollInterval);
             continue;
         }
         Attachment attachment{CFSGATE_TRY(std::move(database)), {}};
-        auto tree = attachment.database->copy().tree();
-        if (!tree)
-            return fail(tree.error().code, "cannot read " + file + ": " + tree.error().detail);
-        attachment.tree = std::move(*tree);
+        if (attachment.database->wal_place() == store::WalPlace::Unknown) {
+            return fail(Errno::NoAccess, file + " has no WAL, and searching pmxcfs's descriptors " +
+                                             "for a deleted one requires CAP_SYS_PTRACE");
+        }
+        attachment.tree = CFSGATE_TRY(attachment.database->copy().tree());
         return attachment;
     }
 }
@@ -130,6 +129,15 @@ Status Follower::catch_up() {
     return last_result_;
 }
 
+void Follower::report_gap(const std::string& evidence) {
+    const MutexLock lock(mutex_);
+    log_->warn("gap in the history: {}", evidence);
+    tally_.add_gap({system_wall_clock()(), evidence});
+    next_save_ = {};
+    detached_because_ = evidence;
+    database_.reset();
+}
+
 Status Follower::follow() {
     for (int attachments = 0;;) {
         CFSGATE_TRY(check_space_if_due());
@@ -165,7 +173,7 @@ Status Follower::attach() {
     auto found = attach_at(directories_, head);
     if (!found || !CFSGATE_TRY(has_same_tree(store_, found->tree))) {
         if (!found || found->database->has_resumed()) {
-            // Both would use the same file.
+            // There may be space for only one copy.
             found = fail(Errno::Busy);
             found = attach_at(directories_, {});
         }
@@ -180,6 +188,11 @@ Status Follower::attach() {
         }
     }
     database_ = std::move(found->database);
+    if (database_->wal_place() == store::WalPlace::Deleted) {
+        log_->warn(
+            "pmxcfs writes to a deleted WAL; following it. pmxcfs loses its latest changes if it "
+            "crashes. To fix this, run: systemctl restart pve-cluster");
+    }
     found->tree = {};
     // The whole tree was in memory, and malloc would keep that.
     ::malloc_trim(0);

@@ -39,6 +39,8 @@ public:
     /// Returns when the store has everything that pmxcfs committed before the call.
     /// Errors: why the shadow is not recording.
     Status catch_up() CFSGATE_EXCLUDES(mutex_);
+    /// Counts a gap that the caller has noticed, and makes the next catch_up() attach again.
+    void report_gap(const std::string& evidence) CFSGATE_EXCLUDES(mutex_);
     responses::Shadow status() const { return tally_.read(); }
 
 private:

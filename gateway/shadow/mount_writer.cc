@@ -10,10 +10,14 @@
 #include <array>
 #include <atomic>
 #include <cerrno>
+#include <chrono>
 #include <cstdio>
 #include <deque>
+#include <functional>
+#include <future>
 #include <utility>
 
+#include "gateway/shadow/view_check.h"
 #include "replication/apply/prepare.h"
 #include "store/files/file_io.h"
 
@@ -23,6 +27,8 @@ namespace {
 using replication::Completion;
 using replication::Outcome;
 using replication::Submission;
+
+constexpr std::chrono::seconds kViewCheckTimeout{30};
 
 /// Performs an operation with system calls, relative to the mount's root.
 class MountCalls {
@@ -94,7 +100,7 @@ const std::string& subject_of(const Operation& operation) {
     return std::visit([](const auto& one) -> const std::string& { return one.path; }, operation);
 }
 
-class MountWriter final : public replication::Sequencer {
+class MountWriter final : public ShadowSequencer {
 public:
     MountWriter(std::string mount_point, store::Store& store, Follower& follower)
         : mount_point_(std::move(mount_point)), store_(store), follower_(follower) {
@@ -106,11 +112,26 @@ public:
 
     void submit(Submission submission, Completion done) override {
         ++submitted_;
-        {
-            const MutexLock lock(mutex_);
-            queue_.emplace_back(std::move(submission), std::move(done));
+        post([this, submission = std::move(submission), done = std::move(done)]() mutable {
+            Result<Outcome> outcome = perform(submission);
+            ++completed_;
+            done(std::move(outcome));
+        });
+    }
+    Status check_plan(const std::vector<Operation>& operations) override {
+        for (const Operation& operation : operations) {
+            const auto checked = std::make_shared<std::promise<Status>>();
+            std::future<Status> result = checked->get_future();
+            post([this, operation, checked] {
+                const auto root = open_checked_mount(operation);
+                checked->set_value(root ? Status() : tl::unexpected(root.error()));
+            });
+            if (result.wait_for(kViewCheckTimeout) != std::future_status::ready) {
+                return fail(Errno::TimedOut, "pmxcfs does not respond on " + mount_point_);
+            }
+            CFSGATE_TRY(result.get());
         }
-        is_stopped_ ? run() : worker_.wake();
+        return {};
     }
     /// pmxcfs offers no durability.
     void sync(Sequence, replication::SyncCompletion done) override { done({}); }
@@ -131,17 +152,29 @@ public:
     }
 
 private:
-    std::deque<std::pair<Submission, Completion>> take_queue() CFSGATE_EXCLUDES(mutex_) {
+    using Task = std::function<void()>;
+
+    void post(Task task) CFSGATE_EXCLUDES(mutex_) {
+        {
+            const MutexLock lock(mutex_);
+            queue_.push_back(std::move(task));
+        }
+        is_stopped_ ? run() : worker_.wake();
+    }
+
+    std::deque<Task> take_queue() CFSGATE_EXCLUDES(mutex_) {
         const MutexLock lock(mutex_);
         return std::exchange(queue_, {});
     }
 
     void run() {
-        for (auto& [submission, done] : take_queue()) {
-            Result<Outcome> outcome = perform(submission);
-            ++completed_;
-            done(std::move(outcome));
-        }
+        for (const Task& task : take_queue()) task();
+    }
+
+    Result<UniqueFd> open_checked_mount(const Operation& operation) {
+        UniqueFd root = CFSGATE_TRY(open_pmxcfs_mount(mount_point_));
+        CFSGATE_TRY(check_view(root.get(), store_, follower_, operation));
+        return root;
     }
 
     Result<Outcome> perform(Submission& submission) {
@@ -153,7 +186,7 @@ private:
             CFSGATE_TRY(replication::prepare(*before, submission));
             inode = before->resolve(subject_of(operation)).value_or(InodeNumber());
         }
-        const UniqueFd root = CFSGATE_TRY(open_pmxcfs_mount(mount_point_));
+        const UniqueFd root = CFSGATE_TRY(open_checked_mount(operation));
         CFSGATE_TRY(std::visit(MountCalls(root.get()), operation));
         if (const Status recorded = follower_.catch_up(); !recorded) {
             return fail(Errno::TimedOut,
@@ -173,14 +206,14 @@ private:
     std::atomic<std::uint64_t> completed_{0};
     std::atomic<bool> is_stopped_{false};
     Mutex mutex_;
-    std::deque<std::pair<Submission, Completion>> queue_ CFSGATE_GUARDED_BY(mutex_);
+    std::deque<Task> queue_ CFSGATE_GUARDED_BY(mutex_);
     Worker worker_;  ///< last: its thread uses the other members
 };
 
 }  // namespace
 
-std::unique_ptr<replication::Sequencer> make_mount_writer(std::string mount_point,
-                                                          store::Store& store, Follower& follower) {
+std::unique_ptr<ShadowSequencer> make_mount_writer(std::string mount_point, store::Store& store,
+                                                   Follower& follower) {
     return std::make_unique<MountWriter>(std::move(mount_point), store, follower);
 }
 

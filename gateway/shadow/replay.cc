@@ -35,6 +35,22 @@ Result<std::optional<Entry>> own_row(const store::ReadView& view, InodeNumber nu
     return std::optional(CFSGATE_TRY(std::move(entry)));
 }
 
+/// pmxcfs commits each write(2) and truncation of a save by itself. The history joins them into one
+/// edit only if the later ones have an offset, so the write starts at the first byte that differs.
+WriteFile write_between(std::string path, const std::string& before, const std::string& after) {
+    const auto same = std::ranges::mismatch(before, after).in2 - after.begin();
+    const auto offset = static_cast<std::uint32_t>(same);
+    const bool shrinks = after.size() < before.size();
+    // Only a write of the whole file both changes bytes and shrinks it.
+    if (offset == 0 || (shrinks && offset < after.size())) {
+        return {.path = std::move(path), .data = after, .truncate = true};
+    }
+    return {.path = std::move(path),
+            .data = after.substr(offset),
+            .offset = offset,
+            .truncate = shrinks};
+}
+
 /// The operation that leads from `view` to the one written row. Errors: NotFound if there is none.
 Result<Operation> operation_writing(const store::ReadView& view, const Entry& row, bool removes) {
     const Inode& inode = row.inode;
@@ -54,7 +70,7 @@ Result<Operation> operation_writing(const store::ReadView& view, const Entry& ro
     if (is_moved) return Operation(Rename{CFSGATE_TRY(view.path_of(inode.number)), path});
     // A write of the same bytes leaves the same row as setting the time.
     if (!is_written) return Operation(SetMtime{path, inode.mtime});
-    return Operation(WriteFile{.path = path, .data = row.content, .truncate = true});
+    return Operation(write_between(path, before->content, row.content));
 }
 
 /// Errors: NotFound if there is none.

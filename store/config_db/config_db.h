@@ -24,7 +24,7 @@ struct ConfigDb {
 /// Whether a write-ahead log beside a database belongs to it.
 enum class Wal : std::uint8_t { Apply, Ignore };
 
-/// Reads `file` without changing it.
+/// Reads a private copy of `file`, so a daemon may be using it.
 /// Refuses (Corrupt; the detail names the rows, all of them up to a limit, by inode and name):
 /// a table or column that is missing; a value of the wrong kind or out of range; a name that is
 /// empty, NULL, too long (over limits::kNameBytesStoredMax), `.`, `..`, or holds a slash or NUL; a

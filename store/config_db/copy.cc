@@ -165,7 +165,7 @@ Result<ConfigDbCopy::Found> ConfigDbCopy::examine(const DatabaseStamp& stamp) {
 Result<ConfigDbCopy::Found> ConfigDbCopy::load() {
     CFSGATE_TRY(backdate(file_));
     const DatabaseStamp stamp = CFSGATE_TRY(stamp_existing(file_));
-    const auto copy = read_copy(file_);
+    const auto copy = read_own_copy(file_);
     if (CFSGATE_TRY(identify_copy(file_, stamp, *record_)).generation != generation_ ||
         CFSGATE_TRY(stamp_database(file_)) != stamp) {
         return fail_changed(file_);

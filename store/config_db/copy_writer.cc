@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "store/config_db/copy_writer.h"
 
+#include <filesystem>
 #include <utility>
 
+#include "store/base/files.h"
 #include "store/config_db/edits.h"
 #include "store/config_db/generation.h"
 #include "store/config_db/tree_table.h"
@@ -10,6 +12,7 @@
 namespace cfsgate::store {
 namespace {
 
+constexpr int kReaderPatienceMs = 10'000;
 constexpr int kWriterPatienceMs = 100;
 constexpr int kCheckpointPauseMs = 20;
 
@@ -49,7 +52,33 @@ std::string generation_pragmas(std::uint32_t generation, std::uint32_t predecess
            "; PRAGMA application_id = " + std::to_string(predecessor);
 }
 
+/// `path` as a URI of SQLite; the characters with a meaning there are escaped.
+std::string file_uri(const std::string& path, const char* query) {
+    std::string uri = "file://";
+    for (const char c : std::filesystem::absolute(path).string()) {
+        switch (c) {
+            case '%': uri += "%25"; break;
+            case '?': uri += "%3f"; break;
+            case '#': uri += "%23"; break;
+            default: uri += c;
+        }
+    }
+    return uri + query;
+}
+
 }  // namespace
+
+/// Without a log, or with an empty WAL, "immutable" keeps SQLite from creating or changing files.
+Result<sqlite::Database> open_own_copy(const std::string& file) {
+    const auto stamp = CFSGATE_TRY(stamp_database(file));
+    const bool has_wal = stamp && stamp->wal_bytes > 0;
+    const auto uri = file_uri(file, has_wal || exists(file + "-journal") ? "" : "?immutable=1");
+    auto database = CFSGATE_TRY(
+        sqlite::open(uri, SQLITE_OPEN_READONLY | SQLITE_OPEN_URI, "cannot open " + file));
+    sqlite3_db_config(database.get(), SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, 1, nullptr);
+    sqlite3_busy_timeout(database.get(), kReaderPatienceMs);
+    return database;
+}
 
 Status write_whole_copy(const std::string& file, const TreeHead& head, const RowSource& entries,
                         std::uint32_t generation) {

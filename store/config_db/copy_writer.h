@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// The SQL that writes the daemon's copy, for this directory only.
+// The connections to the daemon's copy, for this directory only. They are the only ones that open a
+// config.db in place, which requires the directory's lock and a file with the daemon's generation.
 #pragma once
 
 #include <cstdint>
@@ -14,6 +15,10 @@ namespace cfsgate::store {
 /// Fills the empty file with a complete copy in WAL mode. Does not sync it.
 Status write_whole_copy(const std::string& file, const TreeHead& head, const RowSource& entries,
                         std::uint32_t generation);
+
+/// A read-only connection that sees what a CopyWriter will see. The caller must check afterwards that
+/// the file did not change.
+Result<sqlite::Database> open_own_copy(const std::string& file);
 
 /// A connection for one update. No connection exists between updates, so no cached page or lock of
 /// the daemon can affect a file that replaces the copy. Errors of all methods: Busy, NoSpace,

@@ -6,6 +6,8 @@
 #include <unordered_map>
 #include <utility>
 
+#include "store/config_db/copy_writer.h"
+#include "store/config_db/live_database.h"
 #include "store/config_db/new_database.h"
 #include "store/config_db/tree_table.h"
 #include "store/model/digest.h"
@@ -111,6 +113,19 @@ void add_moves(BaseByPath& before, const EntriesByPath& after, std::vector<PathE
     }
 }
 
+Result<CopyContents> read_copy_tables(sqlite3* database, const std::string& file) {
+    CopyContents copy;
+    // One transaction, so that all statements see the same state.
+    CFSGATE_TRY(sqlite::execute(database, "BEGIN", file));
+    copy.tree = CFSGATE_TRY(read_tree_table(database, file, RowNumbers::Any));
+    const auto pragma = CFSGATE_TRY(sqlite::prepare(database, "PRAGMA user_version", file));
+    CFSGATE_TRY(sqlite::step(pragma.get(), file));
+    copy.generation = static_cast<std::uint32_t>(sqlite3_column_int(pragma.get(), 0));
+    CFSGATE_TRY(read_base_table(database, file, copy));
+    copy.edited = edited_inodes(copy);
+    return copy;
+}
+
 }  // namespace
 
 std::uint64_t short_digest(std::string_view content) {
@@ -123,15 +138,15 @@ std::uint64_t short_digest(std::string_view content) {
 Result<CopyContents> read_copy(const std::string& file, Wal wal) {
     CopyContents copy;
     CFSGATE_TRY(read_database(file, wal, [&](sqlite3* database) -> Status {
-        CFSGATE_TRY(sqlite::execute(database, "BEGIN", file));
-        copy.tree = CFSGATE_TRY(read_tree_table(database, file, RowNumbers::Any));
-        const auto pragma = CFSGATE_TRY(sqlite::prepare(database, "PRAGMA user_version", file));
-        CFSGATE_TRY(sqlite::step(pragma.get(), file));
-        copy.generation = static_cast<std::uint32_t>(sqlite3_column_int(pragma.get(), 0));
-        return read_base_table(database, file, copy);
+        copy = CFSGATE_TRY(read_copy_tables(database, file));
+        return {};
     }));
-    copy.edited = edited_inodes(copy);
     return copy;
+}
+
+Result<CopyContents> read_own_copy(const std::string& file) {
+    const auto database = CFSGATE_TRY(open_own_copy(file));
+    return read_copy_tables(database.get(), file);
 }
 
 std::vector<PathEdit> path_edits(const CopyContents& copy) {

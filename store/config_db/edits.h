@@ -34,6 +34,8 @@ struct CopyContents {
 
 /// Errors: those of read_config_db(); NotSupported if the base table is missing or inconsistent.
 Result<CopyContents> read_copy(const std::string& file, Wal wal = Wal::Apply);
+/// The same in place, for the daemon that keeps the copy: see open_own_copy() in copy_writer.h.
+Result<CopyContents> read_own_copy(const std::string& file);
 
 struct PathEdit {
     /// In the order in which they must be applied.

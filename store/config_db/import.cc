@@ -1,16 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
-#include <sys/stat.h>
-
 #include <algorithm>
 #include <array>
-#include <cerrno>
-#include <filesystem>
 #include <limits>
 #include <optional>
 #include <string_view>
 
-#include "store/base/files.h"
 #include "store/config_db/config_db.h"
+#include "store/config_db/live_database.h"
 #include "store/config_db/sqlite.h"
 #include "store/config_db/tree_check.h"
 #include "store/config_db/tree_table.h"
@@ -22,7 +18,6 @@ namespace {
 
 using sqlite::text_of;
 
-constexpr int kBusyMs = 10'000;
 constexpr std::string_view kHeaderName = "__version__";
 
 // In the order of kSelect.
@@ -33,63 +28,6 @@ std::string name_of(Column column) { return kColumnNames[static_cast<std::size_t
 
 constexpr const char* kSelect =
     "SELECT inode, parent, version, writer, mtime, type, name, data FROM tree";
-
-/// Tells whether somebody wrote to the file between two looks at it.
-struct FileState {
-    ino_t inode = 0;
-    off_t size = 0;
-    std::int64_t seconds = 0;
-    std::int64_t nanoseconds = 0;
-    bool has_log = false;
-
-    friend bool operator==(const FileState&, const FileState&) = default;
-};
-
-Result<FileState> look_at(const std::string& file, Wal wal) {
-    struct stat status {};
-    if (::stat(file.c_str(), &status) != 0) {
-        if (errno == ENOENT || errno == ENOTDIR) return fail_posix(ENOENT, file);
-        return fail(Errno::InputOutput, fail_posix(errno, file).value().detail);
-    }
-    if (!S_ISREG(status.st_mode)) return fail(Errno::Corrupt, file + ": not a regular file");
-    struct stat log {};
-    const bool has_wal =
-        wal == Wal::Apply && ::stat((file + "-wal").c_str(), &log) == 0 && log.st_size > 0;
-    return FileState{status.st_ino, status.st_size, status.st_mtim.tv_sec, status.st_mtim.tv_nsec,
-                     has_wal || exists(file + "-journal")};
-}
-
-/// `path` as an URI of SQLite; the characters with a meaning there are escaped.
-std::string file_uri(const std::string& path, const char* query) {
-    std::string uri = "file://";
-    for (const char c : std::filesystem::absolute(path).string()) {
-        switch (c) {
-            case '%': uri += "%25"; break;
-            case '?': uri += "%3f"; break;
-            case '#': uri += "%23"; break;
-            default: uri += c;
-        }
-    }
-    return uri + query;
-}
-
-/// With a log beside it the file is read under SQLite's locks, the log taken into account. Without
-/// one, or with an empty WAL, "immutable" keeps SQLite from creating or changing files beside it
-/// (and from needing a directory that can be written).
-Result<sqlite::Database> open_for_reading(const std::string& file, const FileState& state) {
-    const auto uri = file_uri(file, state.has_log ? "" : "?immutable=1");
-    auto database = CFSGATE_TRY(
-        sqlite::open(uri, SQLITE_OPEN_READONLY | SQLITE_OPEN_URI, "cannot open " + file));
-    sqlite3_db_config(database.get(), SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, 1, nullptr);
-    sqlite3_busy_timeout(database.get(), kBusyMs);
-    return database;
-}
-
-Status check_unchanged(const std::string& file, const FileState& before, Wal wal) {
-    if (before.has_log) return {};  // SQLite's locks gave us one snapshot
-    if (CFSGATE_TRY(look_at(file, wal)) == before) return {};
-    return fail(Errno::Busy, file + ": changed while it was read");
-}
 
 Status check_table(sqlite3* database, const std::string& file) {
     auto table = CFSGATE_TRY(sqlite::prepare(
@@ -295,16 +233,6 @@ Result<std::vector<Entry>> read_tree_rows(sqlite3* database, const std::string& 
     return entries;
 }
 
-Status read_database(const std::string& file, Wal wal,
-                     const std::function<Status(sqlite3*)>& read) {
-    const auto before = CFSGATE_TRY(look_at(file, wal));
-    const auto database = CFSGATE_TRY(open_for_reading(file, before));
-    Status done = read(database.get());
-    // A file that is being written can look corrupt.
-    CFSGATE_TRY(check_unchanged(file, before, wal));
-    return done;
-}
-
 Result<bool> has_corrupt_pages(const std::string& file, Wal wal) {
     const Status checked =
         read_database(file, wal, [&](sqlite3* database) { return check_pages(database, file); });
@@ -315,8 +243,6 @@ Result<bool> has_corrupt_pages(const std::string& file, Wal wal) {
 Result<ConfigDb> read_config_db(const std::string& file, Wal wal) {
     ConfigDb tree;
     CFSGATE_TRY(read_database(file, wal, [&](sqlite3* database) -> Status {
-        // One transaction, so that all statements see the same state.
-        CFSGATE_TRY(sqlite::execute(database, "BEGIN", file));
         tree = CFSGATE_TRY(read_tree_table(database, file, RowNumbers::UpToHead));
         return {};
     }));

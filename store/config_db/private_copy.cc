@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "store/config_db/private_copy.h"
 
-#include <sys/sendfile.h>
+#include <sys/mman.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <cerrno>
 #include <iterator>
+#include <memory>
 #include <utility>
 
 #include "store/base/files.h"
@@ -37,6 +39,29 @@ std::uint64_t take_varint(std::string_view& bytes) {
     return value;
 }
 
+tl::unexpected<Error> fail_copy(int error, const std::string& name) {
+    return fail_posix(error, "cannot take a private copy of " + name);
+}
+
+Result<UniqueFd> create_unnamed_file(const std::string& name, const std::string& scratch) {
+    if (scratch.empty()) {
+        UniqueFd file(::memfd_create("config.db copy", MFD_CLOEXEC));
+        if (!file.valid()) return fail_copy(errno, name);
+        return file;
+    }
+    UniqueFd file = CFSGATE_TRY(create_file(scratch));
+    if (::unlink(scratch.c_str()) != 0) return fail_posix(errno, "cannot remove " + scratch);
+    return file;
+}
+
+/// Keeps a mistaken argument, such as a disk image, from exhausting the host's memory.
+Status check_fits_memory(const std::string& name, int source) {
+    struct stat info {};
+    if (::fstat(source, &info) != 0) return fail_posix(errno, name);
+    if (info.st_size / ::sysconf(_SC_PAGESIZE) < ::sysconf(_SC_PHYS_PAGES) / 4) return {};
+    return fail(Errno::FileTooBig, name + ": larger than a quarter of this host's memory");
+}
+
 }  // namespace
 
 std::set<std::pair<InodeNumber, std::string>> leaf_cells(std::string_view page) {
@@ -53,36 +78,68 @@ std::set<std::pair<InodeNumber, std::string>> leaf_cells(std::string_view page) 
     return cells;
 }
 
-Result<PrivateCopy> PrivateCopy::create(const std::string& path, int source) {
-    constexpr std::size_t kPieceBytes = 16U << 20U;
-    UniqueFd file = CFSGATE_TRY(create_file(path));
+Result<PrivateCopy> PrivateCopy::create(const std::string& name, int source,
+                                        const std::string& scratch) {
+    constexpr std::size_t kPieceBytes = 256U << 10U;
+    if (scratch.empty()) CFSGATE_TRY(check_fits_memory(name, source));
+    PrivateCopy copy(name, CFSGATE_TRY(create_unnamed_file(name, scratch)));
     // Not copy_file_range(): shared blocks would make the source's next writes need new space.
+    std::string piece(kPieceBytes, '\0');
     off_t offset = 0;
-    while (const ssize_t count = ::sendfile(file.get(), source, &offset, kPieceBytes)) {
-        if (count < 0) return fail_posix(errno, "cannot copy config.db to " + path);
+    while (const ssize_t count = ::pread(source, piece.data(), piece.size(), offset)) {
+        if (count < 0) return fail_posix(errno, name);
+        CFSGATE_TRY(copy.write(static_cast<std::uint64_t>(offset),
+                               {piece.data(), static_cast<std::size_t>(count)}));
+        offset += count;
     }
-    return PrivateCopy(path, std::move(file));
+    return copy;
 }
 
-Result<std::optional<std::set<InodeNumber>>> PrivateCopy::apply_next(WalReader& wal) {
-    const ReadAt read = read_at_descriptor(file_.get(), path_);
+Status PrivateCopy::write(std::uint64_t offset, std::string_view bytes) {
+    const auto put = [this](std::uint64_t at, std::string_view data) -> Status {
+        const ssize_t count =
+            ::pwrite(file_.get(), data.begin(), data.size(), static_cast<off_t>(at));
+        if (std::cmp_equal(count, data.size())) return {};
+        return fail_copy(count < 0 ? errno : ENOSPC, name_);
+    };
+    CFSGATE_TRY(put(offset, bytes));
+    // SQLite refuses a database in memory whose header selects WAL mode.
+    constexpr std::size_t kFormatVersionsAt = 18;
+    const bool selects_wal = offset == 0 && bytes.size() > kFormatVersionsAt &&
+                             bytes.substr(kFormatVersionsAt, 2) == "\2\2";
+    return selects_wal ? put(kFormatVersionsAt, "\1\1") : Status();
+}
+
+Result<bool> PrivateCopy::apply(WalReader& wal,
+                                const std::function<Status(std::uint64_t)>& before_write) {
+    const std::uint64_t page_bytes = wal.page_bytes();
+    const auto pages =
+        CFSGATE_TRY(wal.next_commit([&](std::uint32_t number, std::string_view page) -> Status {
+            const std::uint64_t offset = (number - 1) * page_bytes;
+            CFSGATE_TRY(before_write(offset));
+            return write(offset, page);
+        }));
+    if (pages && ::ftruncate(file_.get(), static_cast<off_t>(*pages * page_bytes)) != 0) {
+        return fail_copy(errno, name_);
+    }
+    return pages.has_value();
+}
+
+Result<bool> PrivateCopy::advance(WalReader& wal) {
+    return apply(wal, [](std::uint64_t) { return Status(); });
+}
+
+Result<std::optional<std::set<InodeNumber>>> PrivateCopy::advance_with_rows(WalReader& wal) {
+    const ReadAt read = read_at_descriptor(file_.get(), "the private copy of " + name_);
     const std::size_t page_bytes = wal.page_bytes();
     std::set<std::uint64_t> offsets;
     std::set<std::pair<InodeNumber, std::string>> before;
-    const auto write_page = [&](std::uint32_t number, std::string_view page) -> Status {
-        const std::uint64_t offset = std::uint64_t{number - 1} * page_bytes;
+    const auto note_cells = [&](std::uint64_t offset) -> Status {
         if (offsets.insert(offset).second)
             before.merge(leaf_cells(CFSGATE_TRY(read(offset, page_bytes))));
-        const ssize_t count =
-            ::pwrite(file_.get(), page.begin(), page.size(), static_cast<off_t>(offset));
-        if (std::cmp_equal(count, page.size())) return {};
-        return fail_posix(count < 0 ? errno : ENOSPC, "cannot write " + path_);
+        return {};
     };
-    const auto pages = CFSGATE_TRY(wal.next_commit(write_page));
-    if (!pages) return std::optional<std::set<InodeNumber>>();
-    if (::ftruncate(file_.get(), static_cast<off_t>(*pages * page_bytes)) != 0) {
-        return fail_posix(errno, "cannot resize " + path_);
-    }
+    if (!CFSGATE_TRY(apply(wal, note_cells))) return std::optional<std::set<InodeNumber>>();
     std::set<std::pair<InodeNumber, std::string>> after;
     for (const std::uint64_t offset : offsets)
         after.merge(leaf_cells(CFSGATE_TRY(read(offset, page_bytes))));
@@ -94,10 +151,39 @@ Result<std::optional<std::set<InodeNumber>>> PrivateCopy::apply_next(WalReader& 
     return std::optional(std::move(numbers));
 }
 
+Status PrivateCopy::read(const DatabaseReader& reader) const {
+    struct stat info {};
+    if (::fstat(file_.get(), &info) != 0) return fail_copy(errno, name_);
+    const auto bytes = static_cast<std::size_t>(info.st_size);
+    void* const memory =
+        bytes == 0 ? nullptr : ::mmap(nullptr, bytes, PROT_READ, MAP_SHARED, file_.get(), 0);
+    if (memory == MAP_FAILED) return fail_copy(errno, name_);
+    const auto unmap = [bytes](void* mapped) { ::munmap(mapped, bytes); };
+    const std::unique_ptr<void, decltype(unmap)> mapping(memory, unmap);
+    const auto database =
+        CFSGATE_TRY(sqlite::open(":memory:", SQLITE_OPEN_READWRITE, "cannot open " + name_));
+    // An empty file is an empty database, which the connection already has.
+    if (mapping &&
+        sqlite3_deserialize(database.get(), "main", static_cast<unsigned char*>(memory),
+                            info.st_size, info.st_size, SQLITE_DESERIALIZE_READONLY) != SQLITE_OK) {
+        return sqlite::fail_last(database.get(), name_);
+    }
+    return reader(database.get());
+}
+
 Result<std::vector<Entry>> PrivateCopy::rows(const std::set<InodeNumber>& numbers) const {
     std::vector<Entry> found;
-    CFSGATE_TRY(read_database(path_, Wal::Ignore, [&](sqlite3* database) -> Status {
-        found = CFSGATE_TRY(read_tree_rows(database, path_, numbers));
+    CFSGATE_TRY(read([&](sqlite3* database) -> Status {
+        found = CFSGATE_TRY(read_tree_rows(database, name_, numbers));
+        return {};
+    }));
+    return found;
+}
+
+Result<ConfigDb> PrivateCopy::tree() const {
+    ConfigDb found;
+    CFSGATE_TRY(read([&](sqlite3* database) -> Status {
+        found = CFSGATE_TRY(read_tree_table(database, name_, RowNumbers::UpToHead));
         return {};
     }));
     return found;

@@ -35,6 +35,8 @@ inline tl::unexpected<Error> fail_last(sqlite3* database, const std::string& wha
     }
 }
 
+/// Only for a file that this process has created, and for the daemon's own copy (copy_writer.h). A
+/// connection to any other config.db can kill pmxcfs; use read_database() in live_database.h.
 inline Result<Database> open(const std::string& name, int flags, const std::string& what) {
     reserve_space_for_mappings();
     sqlite3* raw = nullptr;

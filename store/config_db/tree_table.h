@@ -3,7 +3,6 @@
 #pragma once
 
 #include <cstdint>
-#include <functional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -34,9 +33,5 @@ Result<ConfigDb> read_tree_table(sqlite3* database, const std::string& file, Row
 /// Those of these rows that exist, each validated by itself. Inode 0 is the header row.
 Result<std::vector<Entry>> read_tree_rows(sqlite3* database, const std::string& file,
                                           const std::set<InodeNumber>& numbers);
-
-/// Calls `read` on a read-only connection to `file`. Fails if the file changed meanwhile in a way
-/// that SQLite's locks did not cover.
-Status read_database(const std::string& file, Wal wal, const std::function<Status(sqlite3*)>& read);
 
 }  // namespace cfsgate::store

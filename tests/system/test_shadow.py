@@ -31,8 +31,7 @@ def followed_writer(state=None):
         yield shadow, writer
         assert not shadow.sanitizer_reports()
     finally:
-        writer.process.kill()
-        writer.process.wait()
+        writer.kill()
         shadow.remove()
 
 
@@ -126,6 +125,110 @@ def test_a_restart_of_either_side_leaves_no_gap(pair):
     writer.save("after-restart", b"2")
     assert summary(shadow) == {"changes": 6}
     check_history(shadow, writer)
+
+
+def dump(writer):
+    """A backup as many scripts take it."""
+    cfs.run("sqlite3", writer.path, ".dump", check=True)
+    assert not os.path.exists(f"{writer.path}-wal")
+
+
+def test_a_deleted_wal_is_followed_until_the_writer_restarts(pair):
+    shadow, writer = pair
+    version = writer.version
+    for _ in range(2):
+        dump(writer)
+        writer.save("first", os.urandom(10))
+        assert shadow.current_state() == writer.state()
+    for _ in range(12):  # past an automatic checkpoint
+        writer.write("large", os.urandom(500_000))
+        shadow.request("sync")
+    assert "pmxcfs writes to a deleted WAL" in shadow.log()
+    writer.stop()
+    shadow.counts()
+    writer.start()
+    writer.save("after-restart", b"2")
+    assert summary(shadow) == {"changes": writer.version - version}
+    assert shadow.current_state() == writer.state()
+
+
+def test_a_wal_that_was_deleted_before_the_start_is_found(pair):
+    shadow, writer = pair
+    shadow.stop()
+    dump(writer)
+    writer.save("first", b"2")
+    shadow.start()
+    writer.save("later", b"3")
+    assert summary(shadow) == {"changes": 6}
+    check_history(shadow, writer)
+
+
+def test_a_wal_that_is_created_and_deleted_between_two_polls_is_found(pair):
+    shadow, writer = pair
+    writer.stop()
+    shadow.counts()
+    with paused(shadow):
+        writer.start()
+        dump(writer)
+    writer.save("first", b"2")
+    assert shadow.current_state() == writer.state()
+
+
+def test_changes_that_a_crash_loses_with_the_deleted_wal_are_a_gap(pair):
+    shadow, writer = pair
+    dump(writer)
+    writer.save("first", b"lost")
+    shadow.counts()
+    writer.kill()
+    writer.reload()
+    assert summary(shadow) == {"changes": 3, "gaps": 1}
+    check_history(shadow, writer)
+
+
+def test_the_private_copy_has_no_name(pair):
+    shadow, _ = pair
+    shadow.kill()
+    assert not [name for name in os.listdir(shadow.state) if name.endswith(".db")]
+
+
+@pytest.mark.parametrize("steps", [
+    pytest.param([b"", b"a\n", b"a\nb\n", b"a\nb\nc\n"], id="truncate and append"),
+    pytest.param([b"new 1\nold 2\nold 3\n", b"new 1\nnew 2\nold 3\n", b"new 1\nnew 2\n"],
+                 id="overwrite and truncate")])
+def test_a_save_of_several_writes_is_one_edit(pair, steps):
+    shadow, writer = pair
+    writer.save("first", b"old 1\nold 2\nold 3\n")
+    writer.rows[0] = dataclasses.replace(writer.rows[0], mtime=writer.rows[0].mtime + 60)
+    for content in steps:
+        writer.write("first", content)
+    assert "differences" not in summary(shadow)
+    last = shadow.client("history", "-n", "1", "-p", "first").stdout.splitlines()
+    assert {"-old 1", "-old 2", "-old 3"} <= set(last), last
+    check_history(shadow, writer)
+
+
+def test_nothing_is_written_if_the_mount_differs_from_the_view(pair, make_daemon):
+    shadow, writer = pair
+    writer.save("second", b"1")
+    before = writer.version
+    for name in ("first", "second"):
+        writer.save(name, b"2")
+    shadow.stop()
+    # The mount of a daemon whose latest change the shadow cannot see.
+    served = make_daemon().start()
+    cfs.write(served.path("first"), b"2")
+    cfs.write(served.path("second"), b"3")
+    own_mount, shadow.mount = shadow.mount, served.mount
+    try:
+        shadow.start()
+        for command in (["restore", "--yes", "--all", "--version", before],
+                        ["undo", "--yes", "second"], ["rm", "second"], ["mv", "first", "second"]):
+            refused = shadow.client(*command, check=False)
+            assert refused.returncode == 1 and "second in pmxcfs's mount differs" in refused.stderr
+    finally:
+        shadow.mount = own_mount
+    assert [cfs.read(served.path(name)) for name in ("first", "second")] == [b"2", b"3"]
+    assert "second in pmxcfs's mount" in shadow.counts()["last_gaps"][-1]["text"]
 
 
 def test_an_open_transaction_is_not_recorded(pair):

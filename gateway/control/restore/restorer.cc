@@ -181,6 +181,11 @@ Result<RestoreOutcome> restore_paths(ControlContext& context, const RestoreOrder
     RestoreOutcome outcome = CFSGATE_TRY(plan_under_locks(context, order, locks));
     if (order.dry_run) return outcome;
     const std::vector<Operation>& operations = outcome.plan.operations;
+    if (context.check_shadow_plan) {
+        if (const Status checked = context.check_shadow_plan(operations); !checked) {
+            return fail(checked.error().code, "nothing was changed: " + checked.error().detail);
+        }
+    }
     context.restore.done = 0;
     context.restore.total = operations.size();
     context.restore.ever = true;

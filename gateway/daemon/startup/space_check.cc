@@ -24,7 +24,7 @@ constexpr std::uint64_t kImportEntryBytes = 160;
 std::uint64_t import_bytes(const std::string& directory) {
     const std::string file = store::config_db_path(directory);
     const auto database = store::read_config_db(file);
-    // It is missing, or locked by a running pmxcfs.
+    // It is missing, or changes too fast to be copied.
     if (!database) {
         return kImportCopies * (store::file_bytes(file) + store::file_bytes(file + "-wal"));
     }

@@ -9,20 +9,6 @@
 #include "store/rescue/checker.h"
 
 namespace cfsgate::gateway::daemon {
-namespace {
-
-/// A running daemon or pmxcfs can write config.db while it is being read.
-Result<Inspection> inspect_while_running(const StartupOptions& options,
-                                         const StandaloneProbe& is_standalone) {
-    constexpr int kAttempts = 5;
-    auto found = inspect(options, is_standalone);
-    for (int i = 1; i < kAttempts && !found && found.error().code == Errno::Busy; ++i) {
-        found = inspect(options, is_standalone);
-    }
-    return found;
-}
-
-}  // namespace
 
 Result<std::string> check_startup(const StartupOptions& options,
                                   const std::function<bool()>& serves_standalone_tree) {
@@ -31,7 +17,7 @@ Result<std::string> check_startup(const StartupOptions& options,
         CFSGATE_TRY(check_start_space(directory, false));
         return std::string("a start first completes an interrupted store replacement\n");
     }
-    Inspection found = CFSGATE_TRY(inspect_while_running(options, [&]() -> Result<bool> {
+    Inspection found = CFSGATE_TRY(inspect(options, [&]() -> Result<bool> {
         const auto lock = store::DirectoryLock::share(directory);
         return lock ? is_stored_tree_standalone(options.store) : serves_standalone_tree();
     }));

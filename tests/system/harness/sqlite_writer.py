@@ -1,12 +1,18 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Writes pmxcfs's schema with real SQLite in WAL mode, from a process that can be killed."""
+"""Writes pmxcfs's schema with real SQLite in WAL mode, from a process that can be killed.
+
+Like pmxcfs, the process forks after opening the database, and so holds none of SQLite's locks.
+"""
 import contextlib
 import dataclasses
 import os
 import pickle
+import shutil
+import signal
 import sqlite3
 import subprocess
 import sys
+import tempfile
 
 import cfs
 
@@ -14,10 +20,14 @@ DIRECTORY, FILE = 4, 8
 NODE_ID = 2
 
 CHILD = """
-import pickle, sqlite3, sys
+import os, pickle, sqlite3, sys
 database = sqlite3.connect(sys.argv[1], isolation_level=None)
 database.execute("PRAGMA journal_mode = WAL")
 database.execute("PRAGMA synchronous = OFF")
+database.execute("SELECT count(*) FROM tree").fetchall()
+if child := os.fork():
+    print(child, flush=True)
+    os._exit(0)
 while sys.stdin.buffer.peek(1):
     for statement in pickle.load(sys.stdin.buffer):
         database.execute(*statement).fetchall()
@@ -40,8 +50,13 @@ class Row:
 
 
 def read_rows(path):
-    with contextlib.closing(sqlite3.connect(path)) as database:
-        return {row[0]: Row(*row) for row in database.execute("SELECT * FROM tree")}
+    """Reads a copy, because a connection would delete the WAL of an idle writer."""
+    with tempfile.TemporaryDirectory() as directory:
+        copy = shutil.copy(path, directory)
+        with contextlib.suppress(FileNotFoundError):
+            shutil.copy(f"{path}-wal", directory)
+        with contextlib.closing(sqlite3.connect(copy)) as database:
+            return {row[0]: Row(*row) for row in database.execute("SELECT * FROM tree")}
 
 
 class SqliteWriter:
@@ -52,21 +67,24 @@ class SqliteWriter:
         cfs.make_database(self.path, [])
         self.rows = read_rows(self.path)
         self.states = {self.state()}
-        self.process = None
+        self.process = self.pid = None
         self.start()
 
     def start(self):
         self.process = subprocess.Popen([sys.executable, "-ES", "-c", CHILD, self.path],
                                         stdin=subprocess.PIPE, stdout=subprocess.PIPE)
-        self.execute(("SELECT count(*) FROM tree",))
+        self.pid = int(self.process.stdout.readline())
+        self.process.wait()
 
     def stop(self):
         """SQLite checkpoints, and deletes the WAL."""
-        self.process.communicate()
+        self.process.communicate()  # Reads until the forked process has closed its output.
+        self.pid = None
 
     def kill(self):
-        self.process.kill()
-        self.process.communicate()
+        if self.pid:
+            os.kill(self.pid, signal.SIGKILL)
+            self.stop()
 
     def send(self, *statements):
         pickle.dump(statements, self.process.stdin)
