@@ -129,7 +129,12 @@ def test_a_reader_of_config_db_does_not_expose_its_shared_index(node):
         cfs.wait_for(lambda: os.path.getsize(f"{database}-wal") > 0, "the update is in the WAL")
         node.daemon.kill()
         node.fill()
-        assert cfs.run(*node.daemon.command(), "--check-start").returncode == 255
-        btrfs.empty(node.disk)
-        node.daemon.start()
+        try:
+            # The check reads a private copy; the daemon opens its own copy in place.
+            cfs.run(*node.daemon.command(), "--check-start", check=True)
+            node.daemon.start()
+            cfs.wait_for(lambda: "disk I/O error" in node.daemon.log(), "SQLite fails to map")
+            node.assert_serves()
+        finally:
+            node.free()  # Otherwise the reader would die of SIGBUS when it closes.
     node.assert_intact_after_restart()

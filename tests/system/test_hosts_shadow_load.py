@@ -84,7 +84,7 @@ def test_pmxcfs_is_not_disturbed(debian):
 
     # The shadow runs outside its unit here, so that it is traced and nothing confines it.
     strace = f"{lend(debian, shutil.which('strace'))} {' '.join(shadow_commands.STRACE[1:])}"
-    n1(f"cat >/run/traced; {strace} --output=/run/trace env -u LD_LIBRARY_PATH bash -ex /run/traced",
+    n1(f"cat >/run/traced; {strace} -o /run/trace env -u LD_LIBRARY_PATH bash -ex /run/traced",
        f"dpkg -i cfsgate_*.deb\n({shadow_commands.with_shadow(commands)})\ndpkg --purge cfsgate")
     reading, others = shadow_commands.calls_in_state(n1(f"grep {shadow_commands.STATE} /run/trace"))
     assert any("config.db-wal" in line for line in reading), "the trace misses the shadow"

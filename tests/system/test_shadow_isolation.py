@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""No program writes in the state directory of a running pmxcfs, whose part a forking writer takes."""
+"""No program writes in the state directory of a running pmxcfs. A forking writer stands in."""
 import contextlib
 import fcntl
 import os
