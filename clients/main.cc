@@ -15,6 +15,7 @@
 #include "clients/help.h"
 #include "clients/shadow_host.h"
 #include "clients/text/output.h"
+#include "store/base/build_version.h"
 
 namespace {
 
@@ -83,7 +84,7 @@ int print_help(std::vector<std::string> words) {
 int dispatch(std::vector<std::string> words) {
     const std::string name = take_name(words);
     if (is_help(name)) return print_help(std::move(words));
-    if (name == "--version") return print_output("cfsgate " CFSGATE_VERSION "\n");
+    if (name == "--version") return print_output("cfsgate " + cfsgate::build_version() + "\n");
     if (name == "--help-json") return print_output(help_json());
     const bool is_group = is_command_group(name);
     if (is_group && !words.empty() && is_help(words[0])) {

@@ -128,15 +128,20 @@ install(FILES ARCHITECTURE.md DESTINATION ${CMAKE_INSTALL_DOCDIR} COMPONENT cfsg
 
 # From SOURCE_DATE_EPOCH where it is set.
 string(TIMESTAMP package_date "%a, %d %b %Y %H:%M:%S +0000" UTC)
-set(package_version ${PROJECT_VERSION}-${CFSGATE_PACKAGE_RELEASE})
-configure_file(etc/deb/changelog.in ${generated}/deb/changelog @ONLY)
+# Sets CPACK_PACKAGE_VERSION. Each build updates it, together with the version of the programs.
+set(version_file ${PROJECT_BINARY_DIR}/build_version.cmake)
 configure_file(etc/deb/copyright ${generated}/deb/copyright COPYONLY)
 add_custom_command(OUTPUT ${generated}/deb/changelog.gz ${generated}/deb/changelog.Debian.gz
   COMMAND ${GZIP} -9nc ${PROJECT_SOURCE_DIR}/CHANGELOG.md > ${generated}/deb/changelog.gz
+  COMMAND ${CMAKE_COMMAND} -DVERSION_FILE=${version_file}
+    -DINPUT=${PROJECT_SOURCE_DIR}/etc/deb/changelog.in -DOUTPUT=${generated}/deb/changelog
+    -DCFSGATE_PACKAGE_RELEASE=${CFSGATE_PACKAGE_RELEASE} "-DCFSGATE_MAINTAINER=${CFSGATE_MAINTAINER}"
+    "-Dpackage_date=${package_date}" -P ${PROJECT_SOURCE_DIR}/cmake/debian_changelog.cmake
   COMMAND ${GZIP} -9nc ${generated}/deb/changelog > ${generated}/deb/changelog.Debian.gz
-  DEPENDS CHANGELOG.md ${generated}/deb/changelog VERBATIM)
+  DEPENDS CHANGELOG.md etc/deb/changelog.in cmake/debian_changelog.cmake ${version_file} VERBATIM)
 add_custom_target(package_changelogs ALL
   DEPENDS ${generated}/deb/changelog.gz ${generated}/deb/changelog.Debian.gz)
+add_dependencies(package_changelogs build_version)
 foreach(package cfsgate pmxcfs pvecm)
   string(REGEX REPLACE "^p" "cfsgate-p" folder ${package})
   install(FILES ${generated}/deb/copyright ${generated}/deb/changelog.gz
@@ -155,7 +160,7 @@ set(CPACK_INSTALL_DEFAULT_DIRECTORY_PERMISSIONS OWNER_READ OWNER_WRITE OWNER_EXE
   GROUP_READ GROUP_EXECUTE WORLD_READ WORLD_EXECUTE)
 set(CPACK_PACKAGE_DIRECTORY ${PROJECT_BINARY_DIR}/packages)
 set(CPACK_PACKAGE_NAME cfsgate)
-set(CPACK_PACKAGE_VERSION ${PROJECT_VERSION})
+set(CPACK_PROJECT_CONFIG_FILE ${version_file})
 set(CPACK_PACKAGE_CONTACT ${CFSGATE_MAINTAINER})
 set(CPACK_COMPONENTS_ALL cfsgate pmxcfs pvecm)
 set(CPACK_COMPONENTS_GROUPING IGNORE)

@@ -21,6 +21,18 @@ add_library(cfsgate_base STATIC
 target_link_libraries(cfsgate_base
   PUBLIC cfsgate_options spdlog::spdlog Threads::Threads PRIVATE PkgConfig::ISAL)
 
+# The version of this build, in a library of its own: a new commit only relinks the programs.
+set(version_files ${PROJECT_BINARY_DIR}/build_version)
+add_custom_target(build_version
+  COMMAND ${CMAKE_COMMAND} -DSOURCE=${PROJECT_SOURCE_DIR} -DRELEASE=${PROJECT_VERSION}
+    -DOUTPUT=${version_files} -P ${PROJECT_SOURCE_DIR}/cmake/build_version.cmake
+  BYPRODUCTS ${version_files}.cc ${version_files}.cmake
+  COMMENT "Determining the build version" VERBATIM)
+add_library(cfsgate_version STATIC ${version_files}.cc)
+add_dependencies(cfsgate_version build_version)
+set_target_properties(cfsgate_version PROPERTIES UNITY_BUILD OFF)
+target_link_libraries(cfsgate_version PRIVATE cfsgate_options)
+
 # Plain values: paths, entries, operations, digests. No I/O.
 add_library(cfsgate_model STATIC
   model/cluster_id.cc
@@ -146,7 +158,8 @@ add_library(cfsgate_store STATIC
   tree/lock_leases.cc
   tree/scan.cc
   tree/tables.cc)
-target_link_libraries(cfsgate_store PUBLIC cfsgate_model PRIVATE PkgConfig::LMDB PkgConfig::ZSTD)
+target_link_libraries(cfsgate_store
+  PUBLIC cfsgate_model cfsgate_version PRIVATE PkgConfig::LMDB PkgConfig::ZSTD)
 
 # Proxmox VE's file formats, guests and storages. No I/O.
 add_library(cfsgate_pve STATIC

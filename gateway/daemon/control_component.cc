@@ -11,6 +11,7 @@
 
 #include "gateway/control/metrics_text.h"
 #include "gateway/daemon/tree_report.h"
+#include "store/base/build_version.h"
 #include "store/base/contain.h"
 #include "store/model/digest.h"
 
@@ -89,7 +90,7 @@ void ControlComponent::stop() {
 }
 
 Status ControlComponent::report(responses::Status& status) const {
-    status.version = CFSGATE_VERSION;
+    status.version = build_version();
     status.node = node_.name;
     status.pid = ::getpid();
     status.is_installed = is_own_program_installed();

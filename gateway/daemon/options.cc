@@ -14,6 +14,7 @@
 
 #include "gateway/daemon/startup/inspection.h"
 #include "gateway/http/server.h"
+#include "store/base/build_version.h"
 #include "store/base/config_file.h"
 #include "store/base/files.h"
 #include "store/base/help_text.h"
@@ -521,7 +522,7 @@ std::variant<Options, EarlyExit> parse(const std::vector<std::string>& arguments
         return EarlyExit{
             0, options_to_json<nlohmann::json>(help_of(line.visible)).dump() + "\n", {}};
     }
-    if (values.count("version") > 0) return EarlyExit{0, "cfsgated " CFSGATE_VERSION "\n", {}};
+    if (values.count("version") > 0) return EarlyExit{0, "cfsgated " + build_version() + "\n", {}};
     if (values.count("left-over") > 0) {
         const auto& first = values["left-over"].as<std::vector<std::string>>().front();
         return EarlyExit{kExitStartFailed, {}, "unexpected argument '" + first + "'; see --help"};

@@ -8,7 +8,7 @@ packages_to_build="cmake g++ libboost-dev libboost-program-options-dev libcmap-d
     nlohmann-json3-dev pkg-config rpcsvc-proto"
 packages_to_run="fuse3 mount"
 # scripts/package.
-packages_to_package="dpkg-dev file gzip python3"
+packages_to_package="dpkg-dev file git gzip python3"
 # The tests: their framework, the checks, and the tools whose behaviour on the mount they look at.
 packages_to_test="ansible-core btrfs-progs chromium chromium-driver clang-format corosync corosync-qdevice corosync-qnetd curl dropbear-bin e2fsprogs git
     groff-base iproute2 libgmock-dev libgtest-dev libqb-dev mmdebstrap mold nano nfs-common openssh-client openssl procps prometheus

@@ -10,6 +10,7 @@
 #include <cstdio>
 #include <utility>
 
+#include "store/base/build_version.h"
 #include "store/base/bytes.h"
 #include "store/files/file_io.h"
 #include "store/model/corosync_conf.h"
@@ -145,7 +146,7 @@ std::string temporary_beside(const std::string& file) {
 
 Result<std::string> encode_backup(BackupHeader& header, const ReadView& view) {
     header.cluster = cluster_of(view);
-    header.program = "cfsgate " CFSGATE_VERSION;
+    header.program = "cfsgate " + build_version();
     header.head = view.head();
     header.entries = view.usage().entries - 1;
     header.content_bytes = view.usage().content_bytes;
