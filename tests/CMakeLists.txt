@@ -18,6 +18,9 @@ add_test(NAME check.classes_self_test
 add_test(NAME check.docs COMMAND ${PROJECT_SOURCE_DIR}/scripts/check_docs.py)
 add_test(NAME check.docs_self_test
   COMMAND ${PROJECT_SOURCE_DIR}/scripts/check_docs.py --self-test)
+add_test(NAME check.tests COMMAND ${PROJECT_SOURCE_DIR}/scripts/check_tests.py)
+add_test(NAME check.tests_self_test
+  COMMAND ${PROJECT_SOURCE_DIR}/scripts/check_tests.py --self-test)
 add_test(NAME check.run_tests_self_test
   COMMAND python3 -B ${PROJECT_SOURCE_DIR}/scripts/lib/run_tests.py --self-test)
 add_test(NAME check.format COMMAND ${PROJECT_SOURCE_DIR}/scripts/format --check)
@@ -32,7 +35,7 @@ add_test(NAME check.word_size COMMAND ${CMAKE_COMMAND} -DCMAKE_SIZEOF_VOID_P=4
 set_tests_properties(check.word_size PROPERTIES
   PASS_REGULAR_EXPRESSION "cfsgate needs a 64-bit system")
 set_tests_properties(check.layers check.layers_self_test check.classes check.classes_self_test
-  check.docs check.docs_self_test
+  check.docs check.docs_self_test check.tests check.tests_self_test
   check.run_tests_self_test check.format check.man_check
   check.man_self-test check.word_size PROPERTIES
   TIMEOUT ${CFSGATE_TEST_SECONDS} LABELS check)

@@ -31,14 +31,5 @@ function(cfsgate_random name)
 endfunction()
 cfsgate_random(store --sequences 30)
 cfsgate_random(admin --admin --sequences 100)
-set(regressions
-  leftover_edits.txt
-  leftover_wal.txt
-  newer_copy_after_archive.txt
-  newer_copy_after_live_archive.txt
-  possible_loss.txt
-  previous_copy_after_power_failure.txt
-  refusal_with_leftovers.txt
-  restore_after_failed_record.txt)
-list(TRANSFORM regressions PREPEND ${CMAKE_CURRENT_SOURCE_DIR}/regressions/)
+file(GLOB regressions CONFIGURE_DEPENDS regressions/*)
 cfsgate_random(regressions --as-it-is ${regressions})
