@@ -59,8 +59,8 @@ std::string digest_bytes(std::uint8_t first) {
 
 class Run {
 public:
-    Run(GroupKind kind, std::string_view script)
-        : kind_(kind), machine_(kind, member(2)), in_(script) {}
+    Run(GroupKind kind, Conduct conduct, std::string_view script)
+        : kind_(kind), machine_(kind, member(2), conduct), in_(script) {}
 
     void go() {
         for (std::size_t i = 0; i < kEventsMax && in_.remaining() > 0; ++i) one_event();
@@ -234,7 +234,7 @@ private:
             expect(decode_message(sent->bytes, protocol()).has_value(), "what is sent decodes");
             outbox_.push_back(sent->bytes);
         } else if (const auto* const state = std::get_if<ReadState>(&effect)) {
-            asked_.push_back(StateRead{state->epoch, small_index(8, 0x15)});
+            asked_.push_back(StateRead{state->epoch, small_index(8, 0x15), Claim()});
         } else if (const auto* const read = std::get_if<ReadUpdates>(&effect)) {
             UpdatesRead answer{read->epoch, {}, true};
             for (const auto inode : read->inodes) {
@@ -272,7 +272,7 @@ private:
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
     const std::string_view script(reinterpret_cast<const char*>(data),
                                   std::min<std::size_t>(size, 4096));
-    Run(GroupKind::Configuration, script).go();
-    Run(GroupKind::Values, script).go();
+    Run(GroupKind::Configuration, Conduct::Ranked, script).go();
+    Run(GroupKind::Values, Conduct::Ranked, script).go();
     return 0;
 }

@@ -100,7 +100,7 @@ inline NormalMessage create(std::uint64_t count, const std::string& path) {
 class GroupMachineTest : public testing::Test {
 protected:
     explicit GroupMachineTest(GroupKind kind = GroupKind::Configuration,
-                              Conduct conduct = Conduct::Careful)
+                              Conduct conduct = Conduct::Ranked)
         : machine(kind, member(2), conduct), protocol(kind == GroupKind::Configuration ? 1 : 0) {
         machine.step(QuorumChanged{true}, kNow);
     }
@@ -167,6 +167,13 @@ protected:
         return deliver(2, MessageType::State, index_of(9));
     }
 
+    /// The only member, and synced.
+    void be_alone() {
+        view({2});
+        conclude_alone();
+        ASSERT_TRUE(machine.is_synced());
+    }
+
     template <class ModeType>
     bool in() const {
         return std::holds_alternative<ModeType>(machine.mode());
@@ -176,6 +183,12 @@ protected:
     GroupMachine machine;
     std::uint32_t protocol;
     Epoch epoch{.counter = 7, .time = kNow - 1, .maker = member(1)};
+};
+
+/// A member that runs 56b277a.
+class CarefulConductTest : public GroupMachineTest {
+protected:
+    CarefulConductTest() : GroupMachineTest(GroupKind::Configuration, Conduct::Careful) {}
 };
 
 class OriginalConductTest : public GroupMachineTest {

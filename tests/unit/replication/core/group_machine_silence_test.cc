@@ -97,7 +97,6 @@ TEST_F(SilenceTest, ASilentMemberWhoseNodeIsThereIsGivenMoreTime) {
 TEST_F(SilenceTest, EachStateBeginsTheWaitAnew) {
     settle_and_meet_node_3();
     ring({1, 2, 3});
-    pass(9);
     deliver(2, MessageType::State, index_of(9));
     pass(9);
     deliver(1, MessageType::State, index_of(8));

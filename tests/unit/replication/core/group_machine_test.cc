@@ -15,7 +15,16 @@ TEST_F(GroupMachineTest, StartsJoining) {
     EXPECT_FALSE(machine.can_send());
 }
 
-TEST_F(GroupMachineTest, AViewOfOneIsSyncedAtOnceWithoutAWord) {
+TEST_F(GroupMachineTest, AViewOfOneBeginsAnEpochWithARoundOfItsOwn) {
+    EXPECT_EQ(sent_types(view({2})), Types{MessageType::SyncStart});
+    EXPECT_FALSE(machine.can_send());
+    const Effects effects = conclude_alone();
+    EXPECT_EQ(std::get<BeginEpoch>(only<EpochEffect>(effects)).start.members, std::set{member(2)});
+    EXPECT_EQ(machine.synced(), std::set{member(2)});
+    EXPECT_TRUE(machine.can_send());
+}
+
+TEST_F(CarefulConductTest, AViewOfOneIsSyncedAtOnceWithoutAWord) {
     const Effects effects = view({2});
     EXPECT_TRUE(machine.is_synced());
     EXPECT_EQ(machine.synced(), std::set{member(2)});
@@ -23,7 +32,7 @@ TEST_F(GroupMachineTest, AViewOfOneIsSyncedAtOnceWithoutAWord) {
     EXPECT_TRUE(std::holds_alternative<BecameSynced>(effects[0]));
 }
 
-TEST_F(GroupMachineTest, SyncedAloneStaysSyncedWithoutBecomingIt) {
+TEST_F(CarefulConductTest, SyncedAloneStaysSyncedWithoutBecomingIt) {
     view({2});
     EXPECT_TRUE(view({2}).empty());
 }
@@ -94,7 +103,8 @@ TEST_F(GroupMachineTest, AViewChangeForgetsTheStatesOfTheRoundBefore) {
 
 TEST_F(GroupMachineTest, LeftAloneWhileAwaitingUpdatesWeGoOnWithWhatWeHave) {
     await_updates();
-    const Effects effects = view({2}, false);
+    EXPECT_TRUE(all_of<Commit>(view({2}, false)).empty());
+    const Effects effects = conclude_alone();
     EXPECT_TRUE(machine.is_synced());
     EXPECT_TRUE(all_of<Commit>(effects).empty());
     EXPECT_EQ(all_of<BecameSynced>(effects).size(), 1U);
@@ -302,9 +312,10 @@ INSTANTIATE_TEST_SUITE_P(
 TEST_F(GroupMachineTest, TheStartOfARoundAsksForOurStateUnderItsEpoch) {
     view({1, 2});
     EXPECT_EQ(only<ReadState>(deliver(1, MessageType::SyncStart)).epoch, epoch);
-    const auto sent = only<Multicast>(machine.step(StateRead{epoch, "state"}, kNow));
-    const SyncMessage expected{static_cast<std::uint16_t>(MessageType::State), kNow, epoch, "state",
-                               kUnpacks};
+    machine.step(StateRead{epoch, index_of(8), Claim()}, kNow);
+    const auto sent = only<Multicast>(deliver(1, MessageType::State, index_of(9)));
+    const SyncMessage expected{static_cast<std::uint16_t>(MessageType::State), kNow, epoch,
+                               index_of(8), kUnpacks};
     EXPECT_EQ(sent.bytes, encode_message(expected, 1));
 }
 
@@ -347,7 +358,7 @@ TEST_F(GroupMachineTest, AStateThatMakesNoSenseCostsItsSenderTheMembershipAndNob
     std::swap_ranges(disordered.begin() + 32, disordered.begin() + 72, disordered.begin() + 72);
     for (const std::string& bad : {disordered, index_of(9) + 'x', std::string()}) {
         collect({1, 2, 3});
-        EXPECT_TRUE(deliver(1, MessageType::State, bad).empty());
+        EXPECT_FALSE(leaves(deliver(1, MessageType::State, bad)));
         deliver(2, MessageType::State, good);
         const Effects effects = deliver(3, MessageType::State, good);
         EXPECT_TRUE(machine.is_synced());
@@ -495,7 +506,7 @@ TEST_F(GroupMachineTest, ACommitThatFailsMakesUsLeave) {
     deliver(1, MessageType::UpdateComplete);
     EXPECT_EQ(only<Leave>(machine.step(ApplierFailed{"disk full"}, kNow)).reason, "disk full");
     machine.step(Restarted{}, kNow);
-    view({2});
+    be_alone();
     EXPECT_TRUE(machine.can_send()) << "the commit that failed is not waited for";
 }
 
@@ -561,7 +572,7 @@ TEST_F(GroupMachineTest, InSyncedEverySenderCounts) {
 }
 
 TEST_F(GroupMachineTest, TheLowestNodeIsTold) {
-    view({2});
+    be_alone();
     EXPECT_TRUE(only<Apply>(deliver(2, create(1, "f"))).lowest);
 }
 
@@ -737,7 +748,7 @@ TEST_F(GroupMachineTest, AMalformedOrUnknownOperationMakesUsLeave) {
          {NormalMessage{kCreate, kNow, 3, "short"}, NormalMessage{9, kNow, 3, create(1, "f").body},
           NormalMessage{0, kNow, 3, create(1, "f").body}}) {
         machine.step(Restarted{}, kNow);
-        view({2});
+        be_alone();
         const Effects effects = deliver(2, bad);
         EXPECT_TRUE(leaves(effects));
         EXPECT_EQ(only<Refuse>(effects).own_count, 3U);

@@ -136,8 +136,7 @@ TEST_F(VerificationTest, MalformedBodiesMakeUsLeave) {
 }
 
 TEST_F(VerificationTest, AloneANodeVerifiesItself) {
-    view({2});
-    epoch = Epoch{2, kNow, member(2)};
+    be_alone();
     const auto request = only<Multicast>(machine.step(VerifyDue{}, kNow));
     deliver(2, request.bytes);
     const auto verify = only<Multicast>(computed(1, good));

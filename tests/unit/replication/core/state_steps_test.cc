@@ -10,7 +10,7 @@ namespace {
 class ReconcilingMachineTest : public GroupMachineTest {
 protected:
     explicit ReconcilingMachineTest(GroupKind kind = GroupKind::Configuration)
-        : GroupMachineTest(kind, Conduct::Ranked) {}
+        : GroupMachineTest(kind) {}
 
     std::string aside(AsideKind kind, const std::string& payload) const {
         const SyncMessage message{static_cast<std::uint16_t>(MessageType::Aside), kNow, kAsideEpoch,
