@@ -6,11 +6,13 @@ import os
 import re
 
 import cfs
-from harness import (interface_names, interface_output, interface_scenario, released_store,
-                     releases)
+from harness import (interface_names, interface_output, interface_scenario, released_samples,
+                     released_store, releases)
 
-OPTION = re.compile(r"^  (?:(-\w) \[ )?(--[\w.-]+)(?: \])?(?: (\S+))?(?: \(=(\S+)\))?", re.M)
-COMMAND = re.compile(r"^  ([a-z][a-z0-9-]*(?: [a-z][a-z0-9-]*)?)  ", re.M)
+OPTION = re.compile(r"^  (?:(-\w),|   ) (--[\w.-]+)(?: (\S+))?(.*(?:\n {10,}\S.*)*)", re.M)
+DEFAULT = re.compile(r"\(default:\s+(\S+)\)")
+# One command with its summary, or a list of commands.
+COMMAND = re.compile(r"^  ([a-z][a-z0-9, -]*?)(?: \.\.\.)?(?:  |$)", re.M)
 
 
 def help_of(node, command):
@@ -18,9 +20,12 @@ def help_of(node, command):
 
 
 def documented_commands(node):
-    names = set(COMMAND.findall(help_of(node, "cfsgate")))
+    def listed(command):
+        return {name for line in COMMAND.findall(help_of(node, command))
+                for name in line.split(", ") if not name.startswith("cfsgate")}
+    names = listed("cfsgate")
     for group in {name.split()[0] for name in names}:
-        names.update(COMMAND.findall(help_of(node, f"cfsgate {group}")))
+        names.update(name for name in listed(f"cfsgate {group}") if name.startswith(f"{group} "))
     # The help of a group lists commands instead of options.
     return {f"cfsgate {name}" for name in names
             if OPTION.search(help_of(node, f"cfsgate {name}"))}
@@ -34,9 +39,9 @@ def documented_options(node, command):
 
 def documented_settings(node):
     """Each daemon option with its default and the values that its help enumerates."""
-    return {long[2:]: {word for word in (*value.split("|"), default)
+    return {long[2:]: {word for word in (*value.split("|"), *DEFAULT.findall(text))
                        if word and not re.search("[A-Z]", word)}
-            for _, long, value, default in OPTION.findall(help_of(node, "cfsgated"))}
+            for _, long, value, text in OPTION.findall(help_of(node, "cfsgated"))}
 
 
 def record_names(directory):
@@ -45,6 +50,7 @@ def record_names(directory):
         return [releases.read(path) for path in releases.DIRECTORY.glob(f"*/{name}.txt")]
     with interface_names.idle_node() as node:
         commands = documented_commands(node) | {"cfsgated", "pmxcfs", "scripts/run"}
+        assert "cfsgate status" in commands, "the format of the help has changed"
         documented = {command: documented_options(node, command) for command in commands}
         options = releases.merge([documented, *earlier("options")])
         releases.write(directory / "options.txt", interface_names.accepted_options(node, options))
@@ -74,6 +80,7 @@ def main():
     record_names(directory)
     record_output(directory)
     released_store.generate(directory / "store.tar.gz")
+    released_samples.generate(directory / "samples.tar.xz")
 
 
 if __name__ == "__main__":

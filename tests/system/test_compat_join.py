@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Joining works with the programs of the latest release on either side."""
+"""Joining works with the programs of 56b277a on either side."""
 import json
 
 import pytest
@@ -30,7 +30,7 @@ class MixedMachines(machines.Machines):
 @pytest.mark.parametrize("released", ["n1", "n2"], ids=["released-member", "released-joiner"])
 @pytest.mark.parametrize("transport", ["token", "ssh"])
 def test_join(released, transport, tmp_path):
-    cfs.run("dpkg-deb", "--extract", packages.find("cfsgate", released_build.latest_packages()),
+    cfs.run("dpkg-deb", "--extract", packages.find("cfsgate", released_build.second_packages()),
             tmp_path, check=True)
     with MixedMachines(released, tmp_path) as hosts:
         first, second = hosts.nodes

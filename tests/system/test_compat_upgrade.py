@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A rolling upgrade from the latest release, under write load, with each mount handed over."""
+"""A rolling upgrade from a release, under write load, with each mount handed over."""
 import errno
 import fcntl
 import itertools
@@ -86,8 +86,9 @@ def assert_writes_are_kept(reader, writer, count):
 
 
 @pytest.mark.seconds(released_build.BUILD_SECONDS + 600)
-def test_a_cluster_is_upgraded_node_by_node(tmp_path):
-    command = [released_build.daemon(), "--foreground"]
+@pytest.mark.parametrize("release", [released_build.SECOND, released_build.LATEST])
+def test_a_cluster_is_upgraded_node_by_node(tmp_path, release):
+    command = [released_build.daemon(release), "--foreground"]
     with cluster.Cluster(3, daemon_command=command, token=3000) as ring:
         ring.start_daemons()
         for node in ring.nodes:

@@ -242,7 +242,7 @@ def test_the_released_binary_recognizes_the_copy(node, how):
     node.save_and_wait(c="1")
     node.save(**{"d.tmp.7": "only in the store"})
     end(node, how)
-    node.start(released_build.daemon())
+    node.start(released_build.daemon(released_build.SECOND))
     node.save(e="1")
     node.stop()
     node.start()

@@ -107,8 +107,8 @@ def test_revert_and_migrate_a_cluster_node_by_node(proxmox):
 # --- Install commands that the manual does not give ---
 
 def released_host(lab):
-    """Runs the packages of the latest release."""
-    shutil.copytree(released_build.latest_packages(), lab.share / "released")
+    """Runs the packages of 56b277a."""
+    shutil.copytree(released_build.second_packages(), lab.share / "released")
     n1, = lab.add("n1")
     n1(f"cd {SHARE}/released; apt install -y ./cfsgate_*.deb ./cfsgate-pmxcfs_*.deb")
     scenarios.add_guest(n1, 100)

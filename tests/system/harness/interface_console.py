@@ -11,10 +11,11 @@ from harness.interface_output import json_keys
 
 # Without fields these fail in the daemon at worst; the console must forward them.
 REQUESTS = ["status", "metrics", "ls", "get", "log", "show", "diff", "search", "restore",
-            "snapshot-list"]
+            "snapshot-list", "history"]
 COMMANDS = ["cluster nodes", "cluster networks", "cluster create", "cluster join",
             "cluster invite", "cluster invitations", "cluster delnode", "cluster remove",
-            "cluster qdevice-setup", "cluster qdevice-remove", "guests take", "log"]
+            "cluster qdevice-setup", "cluster qdevice-remove", "guests take", "log",
+            "restore", "undo"]
 
 
 class Client:

@@ -124,6 +124,27 @@ OFFLINE = """
     cfsgate backup /run/b2 --state /run/s1 --json
     cfsgate export /run/e2 --state /run/s1 --json
 """
+EDITS = """
+    cfsgate history --json
+    cfsgate history -p h/a -n 1 --since 1h --json
+    cfsgate history --guest 100 --json
+    cfsgate diff h/a --json
+    cfsgate diff --names h@h --json
+    cfsgate undo h/a --dry-run --json
+    cfsgate undo h/a --yes --json
+    cfsgate undo none --json
+    cfsgate checkout h /run/checkout --json
+    cfsgate restore --from /run/checkout h --dry-run --json
+    cfsgate try --for 1h h --json
+    cfsgate confirm --json
+    cfsgate confirm
+    cfsgate merge --dry-run --json
+    cfsgate acknowledge --json
+    cfsgate choose store
+    cfsgate mirror --once none
+    cfsgate shadow status --json
+    cfsgate doctor --fix --dry-run --json
+"""
 # A dry run prints the same keys as the change itself.
 MEMBER = """
     cfsgate cluster status --json
@@ -294,6 +315,22 @@ def observe_requests(observer, node):
     request("history-purge", path="r", all_nodes=True)
 
 
+def observe_edits(observer, node):
+    shell(node, """cfsgate mkdir h; echo one | cfsgate put h/a; cfsgate snapshot create h
+        cfsgate put h/a </run/two""")
+    observer.request(node, "fetch", path="h/a")
+    observer.request(node, "fetch", "(directory)", path="h")
+    observer.request(node, "history", path="h", since=0, until=4000000000, after=0,
+                     before=1000000, count=10, patch=True)
+    observer.request(node, "history", "(guest)", guest=100)
+    observer.request(node, "checkout", at="h")
+    observer.request(node, "restore", "(undo)", path="h/a", undo=True, dry_run=True)
+    observer.request(node, "try", paths=["h"], seconds=3600)
+    observer.request(node, "confirm")
+    observer.request(node, "merge", dry_run=True)
+    observer.run(node, EDITS)
+
+
 def observe_qdevice(observer, node, server):
     shell(server, "mkdir -p /etc/corosync/qnetd")
     observer.run(server, "cfsgate cluster witness lab --json")
@@ -362,6 +399,7 @@ def observe():
         observe_commands(observer, first)
         observe_requests(observer, first)
         interface_console.observe(observer, first)
+        observe_edits(observer, first)
         observe_qdevice(observer, first, third)
         observe_lost_quorum(observer, first, second)
         observe_local_mode(observer, first)

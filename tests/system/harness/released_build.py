@@ -8,10 +8,12 @@ import cfs
 from harness import packages
 from harness.checkout import REPOSITORY
 
-FIRST, LATEST = "455f11f", "56b277a"
+# SECOND is the last release without epochs, with the legacy join requests, and with packages that
+# require each other's exact version.
+FIRST, SECOND, LATEST = "455f11f", "56b277a", "e0897f6"
 # Names an existing build of LATEST.
 VARIABLE = "CFSGATE_RELEASED_BUILD"
-# Names a directory with the packages of LATEST.
+# Names a directory with the packages of SECOND.
 PACKAGES_VARIABLE = "CFSGATE_RELEASED_PACKAGES"
 BUILD_SECONDS = 3000
 
@@ -55,11 +57,11 @@ def _configure(commit):
     return source, build
 
 
-def daemon():
-    """The path of the latest release's cfsgated."""
-    build = os.environ.get(VARIABLE)
+def daemon(commit=LATEST):
+    """The path of the release's cfsgated."""
+    build = os.environ.get(VARIABLE) if commit == LATEST else None
     if not build:
-        _, build = _configure(LATEST)
+        _, build = _configure(commit)
         cfs.run("cmake", "--build", build, "--target", "cfsgated",
                 "--parallel", len(os.sched_getaffinity(0)), check=True, timeout=BUILD_SECONDS)
     return os.path.abspath(f"{build}/gateway/cfsgated")
@@ -73,15 +75,15 @@ def package(commit):
 
 
 def missing_packages():
-    """What is missing for latest_packages(), or None."""
+    """What is missing for second_packages(), or None."""
     directory = os.environ.get(PACKAGES_VARIABLE)
     if not directory:
-        return missing_source(LATEST)
+        return missing_source(SECOND)
     if all(packages.find(name, directory) for name in packages.NAMES):
         return None
-    return f"the packages of {LATEST} in {directory}, which {PACKAGES_VARIABLE} names"
+    return f"the packages of {SECOND} in {directory}, which {PACKAGES_VARIABLE} names"
 
 
-def latest_packages():
-    """The directory with all packages of the latest release."""
-    return os.environ.get(PACKAGES_VARIABLE) or os.path.dirname(package(LATEST))
+def second_packages():
+    """The directory with all packages of the second release."""
+    return os.environ.get(PACKAGES_VARIABLE) or os.path.dirname(package(SECOND))
