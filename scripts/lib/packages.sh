@@ -18,6 +18,18 @@ packages_to_lint="clang-tidy-22 flake8 git mypy python3 shellcheck"
 # Only the tiers package and suites.
 packages_for_package_tier="lintian"
 packages_for_suites_tier="dbench stress-ng"
+# Only the tier proxmox: what the Proxmox VE services run and load.
+packages_for_proxmox_tier="faketime openssh-server qemu-system-x86 qemu-utils rrdcached socat zstd
+    libanyevent-http-perl libanyevent-perl libapt-pkg-perl libauthen-pam-perl libclass-methodmaker-perl
+    libclone-perl libcrypt-openssl-bignum-perl libcrypt-openssl-random-perl libcrypt-openssl-rsa-perl
+    libcrypt-ssleay-perl libdevel-cycle-perl libdigest-hmac-perl libencode-locale-perl libfile-chdir-perl
+    libfile-readbackwards-perl libfile-slurp-perl libfilesys-df-perl libhtml-parser-perl libhttp-daemon-perl
+    libhttp-date-perl libhttp-message-perl libio-multiplex-perl libio-socket-ssl-perl libio-stringy-perl
+    libjson-perl libjson-xs-perl liblinux-inotify2-perl liblwp-protocol-https-perl libmime-base32-perl
+    libnet-dbus-perl libnet-dns-perl libnet-ip-perl libnet-ldap-perl libnet-ssleay-perl libnet-subnet-perl
+    libnetaddr-ip-perl libposix-strptime-perl librrds-perl libstring-shellquote-perl libtemplate-perl
+    libterm-readline-gnu-perl libtimedate-perl liburi-perl libuuid-perl libwww-perl libxml-libxml-perl
+    libyaml-libyaml-perl"
 # Only scripts/fuzz.
 packages_to_fuzz="clang libclang-rt-dev"
 # Only scripts/bench: the plots of its report.

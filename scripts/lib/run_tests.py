@@ -29,7 +29,7 @@ FINDINGS = re.compile(
 # repeated; tests/system/conftest.py prints the line that says so.
 DATA = re.compile(
     r"^(?:[at]san\.|system\.(?:backup|cluster\w*|compat\w*|fault_table|faults|fuse_suites|history|import|kill"
-    r"|linearizability|nfs_restart|nfs_suites|overwrite|peer|power|races|recovery|replace"
+    r"|linearizability|nfs_restart|nfs_suites|overwrite|peer|power|pve_\w*|races|recovery|replace"
     r"|storage\w*|visibility)(?:\.|$))")
 SYSTEM = re.compile(r"^(?:[at]san\.)?system\.")
 ONLY_WAITED = "failed: only by waiting too long"

@@ -10,6 +10,7 @@ HOW_TO_RUN = {
     "long": "scripts/test --long",
     "package": "scripts/test --tier package",
     "pmxcfs": "CFSGATE_PEER=FILE CFSGATE_PEER_ROOT=DIR scripts/test --tier pmxcfs",
+    "proxmox": "CFSGATE_PEER=FILE CFSGATE_PEER_ROOT=DIR scripts/test --tier proxmox",
     "suites": "CFSGATE_SUITES=DIR scripts/test --tier suites",
 }
 

@@ -7,6 +7,7 @@ DEFAULT = "default"
 # Each is a pytest marker. A test with several of them belongs to the first.
 OPTIONAL = {
     "pmxcfs": "runs against pmxcfs and Proxmox VE's tools, built outside the repository",
+    "proxmox": "compares cfsgate with pmxcfs under the Proxmox VE services",
     "suites": "runs a third-party file system test suite",
     "package": "runs a packaging test or a documented procedure on real hosts",
     "long": "takes too long for the default tier",
