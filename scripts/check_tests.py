@@ -14,7 +14,7 @@ REPOSITORY = pathlib.Path(__file__).resolve().parent.parent
 LISTED = ("tests/data/releases/", "tests/random/regressions/")
 # Tools that a developer runs by hand, and files that tools find by their name.
 STANDALONE = {"README.md", "CMakeLists.txt", "__init__.py", "conftest.py", "pytest.ini",
-              "record_release.py"}
+              "record_operations.py", "record_release.py"}
 
 Files = dict[str, str]
 
