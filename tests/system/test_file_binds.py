@@ -10,6 +10,7 @@ import pytest
 
 import cfs
 import cluster
+from harness import recordings, replay
 from harness.clusters import start_cluster
 
 pytestmark = pytest.mark.lane("cluster")  # mostly waits for the kernel's caches
@@ -50,9 +51,7 @@ def save_by_socket(daemon, path, data):
 
 
 def save_like_an_editor(daemon, path, data):
-    with contextlib.suppress(FileNotFoundError):
-        os.rename(daemon.path(path), daemon.path(path + "~"))
-    cfs.write(daemon.path(path), data)
+    replay.save_like(recordings.load("vim"), daemon.path(path), data)
 
 
 def save_by_deleting(daemon, path, data):

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """history, undo, checkout, try and the safeguards of restore, on a running daemon."""
+import dataclasses
 import fcntl
 import json
 import os
@@ -12,9 +13,11 @@ import time
 import pytest
 
 import cfs
+from harness import recordings, replay
 from ipc_client import Client
 
 GUEST = "nodes/pve1/qemu-server/100.conf"
+RECORDED_GUEST = "nodes/n1/qemu-server/100.conf"
 
 
 @pytest.fixture
@@ -95,15 +98,32 @@ def test_a_deletion_is_undone(daemon):
     assert text(daemon, "firewall/cluster.fw") == "rules\n"
 
 
-def test_a_guest_is_followed_and_its_two_saves_are_one_edit(daemon):
-    moved = GUEST.replace("pve1", "pve2")
-    for content in ("cores: 1\n", "cores: 1\n[PENDING]\ncores: 2\n", "cores: 2\n"):
-        save(daemon, GUEST, content)
-    os.rename(daemon.path(GUEST), daemon.path(moved))
-    assert edits(daemon, "--guest", "100") == [("move", moved), ("modify", GUEST),
-                                               ("create", GUEST)]
-    assert "guest 100 on pve2 was not taken: it is not a member" in run(daemon, "undo", moved)
-    assert text(daemon, moved) == "cores: 1\n"
+def test_a_guest_is_followed_and_its_two_saves_are_one_edit():
+    create, change = map(recordings.load, ("qm-create", "qm-set-one-option"))
+    moved = RECORDED_GUEST.replace("n1", "n2")
+    with replay.daemon_before(create) as daemon:
+        for recording in (create, change):
+            replay.play(recording, daemon.mount)
+        os.rename(daemon.path(RECORDED_GUEST), daemon.path(moved))
+        assert edits(daemon, "--guest", "100") == [("move", moved), ("modify", RECORDED_GUEST),
+                                                   ("create", RECORDED_GUEST)]
+        assert "guest 100 on n2 was not taken: it is not a member" in run(daemon, "undo", moved)
+        assert daemon.get(moved) == create.after[RECORDED_GUEST]
+
+
+@pytest.fixture
+def after_qm_set():
+    recording = recordings.load("qm-set-stopped")
+    with replay.daemon_before(recording) as daemon:
+        replay.play(recording, daemon.mount)
+        yield daemon, recording
+
+
+@pytest.mark.xfail(reason="each option is taken for an edit, so undo leaves the others pending")
+def test_undo_reverts_all_options_of_one_qm_set(after_qm_set):
+    daemon, recording = after_qm_set
+    run(daemon, "undo", RECORDED_GUEST)
+    assert daemon.get(RECORDED_GUEST) == recording.before[RECORDED_GUEST]
 
 
 @pytest.mark.parametrize("words, said", [
@@ -162,17 +182,19 @@ def test_a_time_is_a_position_unless_a_snapshot_has_that_name(daemon):
     assert text(daemon, "f") == "first\n"
 
 
-def test_watch_reports_the_edits_of_history(daemon):
-    save(daemon, GUEST, "cores: 1\n")
-    since = str(daemon.status()["tree"]["version"])
-    with subprocess.Popen(command(daemon, "watch", "--saves", "--json", "-n", "2", "--since",
-                                  since), stdout=subprocess.PIPE, text=True) as watcher:
-        save(daemon, "ha/manager_status", "beat")
-        save(daemon, GUEST, "cores: 1\n[PENDING]\ncores: 2\n")
-        save(daemon, GUEST, "cores: 2\n")
-        save(daemon, "storage.cfg", "new\n")
-        events = [json.loads(line) for line in watcher.communicate(timeout=60)[0].splitlines()]
-    assert events[::-1] == json.loads(run(daemon, "history", "--json", "-n", "2"))["edits"]
+def test_watch_reports_the_edits_of_history():
+    beats, change, storage = map(recordings.load,
+                                 ("ha-heartbeats", "qm-set-one-option", "storage-add"))
+    state = {path: value for path, value in beats.before.items() if not path.endswith("/100.conf")}
+    with replay.daemon_before(dataclasses.replace(change, before=state | change.before)) as daemon:
+        since = str(daemon.status()["tree"]["version"])
+        with subprocess.Popen(command(daemon, "watch", "--saves", "--json", "-n", "2", "--since",
+                                      since), stdout=subprocess.PIPE, text=True) as watcher:
+            for recording in (beats, change, storage):
+                replay.play(recording, daemon.mount)
+            events = [json.loads(line) for line in watcher.communicate(timeout=60)[0].splitlines()]
+        assert [event["path"] for event in events] == [RECORDED_GUEST, "storage.cfg"]
+        assert events[::-1] == json.loads(run(daemon, "history", "--json", "-n", "2"))["edits"]
 
 
 def test_every_command_reads_the_condensed_history():
