@@ -8,6 +8,7 @@ bridge for each side of a partition. Nothing is named outside of these namespace
 number of clusters can run at once, and nothing of the machine's is changed.
 """
 import atexit
+import contextlib
 import json
 import os
 import shutil
@@ -19,6 +20,7 @@ import time
 MOUNT = "/etc/pve"
 # What a node keeps when its power is cut.
 DISK = {"state": "/var/lib/pve-cluster", "ring": "/var/lib/corosync", "conf": "/etc/corosync"}
+FORKING = "Type=forking"  # as the first word of a daemon command; see forking()
 QNETD = 100  # the number of the node that is the quorum device's server
 
 # Links are up after one answer, and a ring of many waits for a lost node no longer than one of two.
@@ -102,6 +104,12 @@ def _only_child(pid):
     except OSError:
         return None
     return int(children[0]) if children else None
+
+
+def forking(*command):
+    """A daemon command that is started as pve-cluster.service starts pmxcfs. The fork matters: the
+    child does not inherit the SQLite locks on config.db."""
+    return [FORKING, *command]
 
 
 class Process:
@@ -309,10 +317,26 @@ class Node:
         """Starts the cluster's daemon (or another `command`) with further arguments, and waits
         until it has mounted."""
         command = list(command or self.cluster.daemon_command) + list(arguments)
-        self.daemon = self.spawn(*command, log="daemon")
+        if command[0] == FORKING:
+            self.daemon = self._start_forking(command[1:], seconds)
+        else:
+            self.daemon = self.spawn(*command, log="daemon")
         if wait:
             self.wait_mounted(seconds)
         self.cluster.daemon_started(self)
+
+    def _start_forking(self, command, seconds):
+        """Waits for the parent to exit, and returns the process that its PID file names."""
+        self.exec(*command, timeout=seconds, check=True)
+        with open(self.root + "/run/pve-cluster.pid", encoding="ascii") as file:
+            inner = file.read().strip()
+        with open(f"/proc/{self.init.pid}/task/{self.init.pid}/children", encoding="ascii") as file:
+            orphans = file.read().split()
+        for pid in orphans:
+            with contextlib.suppress(OSError), open(f"/proc/{pid}/status", encoding="utf-8") as file:
+                if any(line.startswith("NSpid:") and line.split()[-1] == inner for line in file):
+                    return Process(int(pid))
+        raise LabError(f"{self.name}: {command[0]} exited after it forked")
 
     def wait_mounted(self, seconds=60):
         wait_for(lambda: self.mounted() or not self.daemon.alive(), seconds,

@@ -102,7 +102,7 @@ def main():
     if options.old:
         commands["other cfsgate"] = [options.old, *rings.cfsgated(options)[1:]]
     if options.peer:
-        commands[rings.PMXCFS] = [options.peer, "-f"]
+        commands[rings.PMXCFS] = rings.pmxcfs(options)
     text = report.Report(options, "Membership changes")
     rows = []
     for count in options.nodes[:1] if options.quick else options.nodes:

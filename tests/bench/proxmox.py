@@ -100,7 +100,7 @@ def commands_for(options, count):
         commands["delivery"] = rings.cfsgated(options, "--ack", "delivery")
     commands["relaxed"] = rings.cfsgated(options, "--ack", "delivery", "--durability", "relaxed")
     commands = {name: [*command, "--config-db", "keep"] for name, command in commands.items()}
-    return commands | ({rings.PMXCFS: [options.peer, "-f"]} if options.peer else {})
+    return commands | ({rings.PMXCFS: rings.pmxcfs(options)} if options.peer else {})
 
 
 def flush_ms(directory):

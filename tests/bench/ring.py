@@ -62,7 +62,7 @@ def arguments():
 
 class Ring(cluster_lab.Cluster):
     def __init__(self, name, options, count):
-        command = {ORIGINAL: [options.peer, "-f"],
+        command = {ORIGINAL: cluster_lab.forking(options.peer),
                    EMPTY_DURABLE: [*servers.command_of(EMPTY_DURABLE, options), "ordered"]}.get(
                        name, [f"{options.build}/gateway/cfsgated", "--foreground", "--nfs", "off"])
         super().__init__(count, command, tempfile.mkdtemp(prefix="ring-", dir=options.directory),

@@ -18,6 +18,10 @@ def cfsgated(options, *arguments):
     return [f"{options.build}/gateway/cfsgated", "--foreground", "--nfs", "off", *arguments]
 
 
+def pmxcfs(options):
+    return cluster_lab.forking(options.peer)
+
+
 def write_cluster_database(path, ring, guests):
     """Guests are spread over the nodes. One node alone has no corosync.conf, as in local mode."""
     rows = [(2, 0, 4, "nodes", None)]

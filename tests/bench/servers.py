@@ -118,7 +118,7 @@ class Box(cluster_lab.Cluster):
 def command_of(name, options):
     """What is run in a node."""
     if name == ORIGINAL:
-        return [options.peer, "-f", "-l"]
+        return cluster_lab.forking(options.peer, "-l")
     if name in (EMPTY, EMPTY_DURABLE):
         journal = [f"{cluster_lab.DISK['state']}/journal"] if name == EMPTY_DURABLE else []
         return [f"{options.build}/tests/bench/empty_fuse", cluster_lab.MOUNT, *journal]

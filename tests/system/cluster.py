@@ -25,7 +25,7 @@ sys.path.insert(0, os.path.join(REPOSITORY, "scripts", "lib"))
 
 # pylint: disable=wrong-import-position,unused-import
 import cluster_lab  # noqa: E402
-from cluster_lab import DISK, QNETD, LabError, Process, wait_for  # noqa: E402,F401
+from cluster_lab import DISK, QNETD, LabError, Process, forking, wait_for  # noqa: E402,F401
 
 
 ha_reports = []  # a line for each cluster that was up, for the end of the run

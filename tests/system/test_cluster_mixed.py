@@ -39,7 +39,7 @@ class Mixed(cluster.Cluster):
     def start(self, number, kind=None):
         self.kinds[number] = kind or self.kinds[number]
         if self.kinds[number] == "p":
-            self[number].start_daemon(command=[PEER, "-f"])
+            self[number].start_daemon(command=cluster.forking(PEER))
         else:
             self[number].start_daemon()
 
@@ -375,7 +375,7 @@ def test_the_original_follows_the_cluster_manager():
         # The original is installed on n3, and gets the tree from the others.
         third.exec("systemctl", "stop", "cfsgated", check=True)
         third.exec("sh", "-c", "rm -r /var/lib/pve-cluster/*", check=True)
-        third.start_daemon(command=[PEER, "-f"])
+        third.start_daemon(command=cluster.forking(PEER))
         cluster.wait_for(lambda: machines.nodes(first)["n3"][1], 60, "n3 is online")
         writer = machines.Writer(first)
 

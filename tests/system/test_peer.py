@@ -34,12 +34,13 @@ mount --bind "$1/etc" /etc
 mount --bind "$1/lib" /var/lib
 mount --bind "$1/run" /run
 hostname pve1
-exec "$2" -l -f
+"$2" -l
+exec /usr/bin/python3 -ISc 'import os, sys; sys.exit(os.waitstatus_to_exitcode(os.wait()[1]))'
 """
 
 
 class Original:
-    """pmxcfs in the foreground, in local mode, on a database."""
+    """pmxcfs in local mode, on a database. It forks, and the first process passes on its exit code."""
 
     def __init__(self, database):
         self.base = tempfile.mkdtemp(prefix="cfs.", dir="/tmp")
@@ -108,7 +109,9 @@ class Original:
     def stop(self):
         """SIGTERM, and the database is left as the program closes it."""
         assert self.process.poll() is None, f"the original had ended:\n{self.log()}"
-        os.kill(self.pid, signal.SIGTERM)
+        first = self.pid
+        cfs.wait_for(lambda: cfs.read(f"/proc/{first}/comm") == b"python3\n", "pmxcfs has forked", 20)
+        os.kill(int(cfs.read(f"/proc/{first}/task/{first}/children")), signal.SIGTERM)
         try:
             code = self.process.wait(20)
         finally:

@@ -32,7 +32,7 @@ DIRECTORIES = ("d", "e")
 
 @contextlib.contextmanager
 def pmxcfs_cluster():
-    with cluster.Cluster(3, daemon_command=[os.environ["CFSGATE_PEER"], "-f"],
+    with cluster.Cluster(3, daemon_command=cluster.forking(os.environ["CFSGATE_PEER"]),
                          agents=False) as ring:
         ring.start_daemons()
         await_writable(ring)
