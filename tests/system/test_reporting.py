@@ -8,6 +8,7 @@ import pytest
 
 import cfs
 from harness import checkout
+from harness.tiers import OPTIONAL
 
 FAILS_ONCE = """
     def test_stable(): pass
@@ -44,7 +45,7 @@ class Project:
                        env={**os.environ, "CFSGATE_TIERS": tiers})
         self.output = done.stderr + done.stdout
         print(self.output)
-        rows = [line.split() for line in done.stdout.splitlines()[-7:-2]]
+        rows = [line.split() for line in done.stdout.splitlines()[-3 - len(OPTIONAL):-2]]
         return done.returncode, {row[0]: tuple(map(int, row[1:6])) for row in rows}
 
 
