@@ -58,9 +58,8 @@ class PveNode(cluster_lab.Node):
                          120, f"{self.name} has booted", every=0.1)
         assert self.on(), self.log("system")
         self.cluster.plug_in(self)
-        units = "" if self.number == cluster_lab.QNETD else "rrdcached qmeventd pve-cluster"
-        shadow = "cfsgate-shadow" if self.cluster.daemon == "shadow" else ""
-        self.sh(f"systemctl start ssh {units} {shadow}")
+        self.sh("systemctl start ssh" if self.number == cluster_lab.QNETD else
+                "systemctl start ssh rrdcached qmeventd pve-cluster")
 
     def _enter(self):
         return [*super()._enter(), "env", "-i", "-C", "/root", "PATH=/usr/sbin:/usr/bin",
@@ -139,6 +138,8 @@ class PveCluster(cluster.Cluster):
             self.authorize(node, first)
             node.sh(f"pvecm add {first.address} --use_ssh --link0 {node.address}")
         self.wait_writable(self.nodes)
+        if self.daemon == "shadow":
+            in_parallel(lambda node: node.sh("cfsgate shadow enable"), self.nodes)
         first.sh("cat >/etc/pve/storage.cfg",
                  input="dir: shared\n\tpath /var/lib/shared\n\tcontent images\n\tshared 1\n")
 

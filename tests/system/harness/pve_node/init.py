@@ -12,6 +12,7 @@ import threading
 import time
 
 WATCHDOG_SECONDS = 60
+ENABLED = "/etc/systemd/system/multi-user.target.wants"
 ENVIRONMENT = {"PATH": "/usr/sbin:/usr/bin", "INVOCATION_ID": "0" * 32}
 CAPABILITIES = ("-all,+chown,+dac_override,+ipc_lock,+lease,+net_bind_service,+sys_admin,"
                 "+sys_ptrace,+sys_resource")
@@ -176,6 +177,11 @@ def create_units():
 def systemctl(units, words):
     """Returns the exit code and the output."""
     verb, *names = [word.removesuffix(".service") for word in words if not word.startswith("-")]
+    if verb == "enable" and "--now" in words:
+        # cfsgate reads this directory. The lab does not start enabled units at boot.
+        for name in names:
+            run(f"mkdir -p {ENABLED} && touch {ENABLED}/{name}.service")
+        verb = "start"
     if verb in ("enable", "disable", "list-jobs"):
         return 0, ""
     if verb in ("is-active", "is-enabled"):

@@ -1,0 +1,89 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Runs a scenario on pmxcfs and on cfsgate, and compares how the two clusters end."""
+import contextlib
+import json
+import pathlib
+import re
+
+import cluster
+from harness.pve_cluster import PveCluster, in_parallel
+
+SETTLE_SECONDS = 45
+
+
+class EndsWorse(AssertionError):
+    """The only exception that an expected failure of a scenario may raise."""
+
+
+def guest_problems(pve):
+    for vmid in pve.guests:
+        hosts = pve.hosts_of(vmid)
+        if len(hosts) != 1:
+            yield f"guest {vmid} runs on {len(hosts)} nodes"
+        for node in pve.online():
+            files = list(pathlib.Path(node.tree).glob(f"nodes/*/qemu-server/{vmid}.conf"))
+            if hosts and [file.parts[-3] for file in files] != hosts:
+                yield f"guest {vmid} does not run where its file is"
+            if any(re.search(r"^lock:", file.read_text(), re.MULTILINE) for file in files):
+                yield f"guest {vmid} is locked"
+
+
+def service_problems(node):
+    for service, status in node.ha_services().items():
+        if status["state"] == "error":
+            yield f"HA service {service} is in error"
+    for lock in pathlib.Path(node.tree).glob("priv/lock/*"):
+        if not lock.name.startswith("ha_"):  # the HA services hold theirs permanently
+            yield f"lock {lock.name} is stuck"
+
+
+def status_problems(pve, node):
+    """Every scenario ends with the network intact, so a node must show all that are on."""
+    actual = ((node.ring() or [None])[0], {one.name for one in pve.online()})
+    members = json.loads(node.read(".members"))
+    shown = {".members": (bool(members.get("cluster", {}).get("quorate")), {
+        name for name, member in members.get("nodelist", {}).items() if member["online"]})}
+    if pve.daemon == "cfsgate":
+        status = json.loads(node.exec("cfsgate", "status", "--json").stdout)["cluster"]
+        shown["cfsgate status"] = (
+            status["quorate"], {one["name"] for one in status["nodes"] if one["online"]})
+    if not actual[0]:
+        yield f"{node.name} has no quorum"
+    for source, claim in shown.items():
+        if claim != actual:
+            yield f"{source} on {node.name} shows the wrong quorum or members"
+
+
+def current_problems(pve):
+    problems = {f"{node.name} was fenced" for node in pve.nodes if node.fenced()}
+    try:
+        problems.update(guest_problems(pve))
+        for node in pve.online():
+            problems.update(service_problems(node), status_problems(pve, node))
+    except OSError as error:
+        problems.add(f"cannot read /etc/pve: {error.strerror}")
+    return problems
+
+
+def run(scenario, daemon, count, qdevice):
+    """Returns the problems that the scenario recorded, and those that outlast it."""
+    with PveCluster(daemon, count, qdevice) as pve:
+        pve.form()
+        scenario(pve)
+        with contextlib.suppress(cluster.LabError):  # the result below names what remains
+            pve.wait(lambda: not current_problems(pve), SETTLE_SECONDS, "the cluster has settled")
+        problems = pve.problems | current_problems(pve)
+        if problems:
+            print(f"=== {daemon}: {sorted(problems)}\n{pve.logs()}")
+        return problems
+
+
+def compare(scenario, count=3, qdevice=False, candidate="cfsgate"):
+    """Runs `scenario(pve)` on both daemons at once. Each of its steps must succeed on both."""
+    baseline, ours = in_parallel(lambda daemon: run(scenario, daemon, count, qdevice),
+                                 ["pmxcfs", candidate])
+    if ours - baseline:
+        raise EndsWorse(f"only on {candidate}: {sorted(ours - baseline)}; "
+                        f"on pmxcfs: {sorted(baseline)}")
+    # Otherwise a broken lab would make both sides fail alike, and the scenario pass.
+    assert not ours, f"the scenario fails on both daemons: {sorted(ours)}"

@@ -1,0 +1,131 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Guests migrate, fail over and boot no worse on cfsgate than on pmxcfs."""
+import json
+
+import pytest
+
+from harness import pve_cluster
+from harness.pve_cluster import HA_SERVICES, in_parallel
+from harness.pve_comparison import EndsWorse, compare
+
+pytestmark = [pytest.mark.proxmox, pytest.mark.needs(*pve_cluster.NEEDS), pytest.mark.seconds(1500)]
+
+
+def await_lrm_rounds(pve, count):
+    """Waits until each LRM has written its status `count` more times, or its node is fenced."""
+    seen = {node.name: set() for node in pve.online()}
+
+    def done():
+        for node in pve.online():
+            try:
+                status = json.loads(node.read(f"nodes/{node.name}/lrm_status"))
+            except OSError:
+                continue  # the final checks report a node that stays unreadable
+            seen[node.name].add(status["timestamp"])
+        return all(len(seen[node.name]) > count for node in pve.online())
+    pve.wait(done, 120 + 15 * count, f"each LRM has run {count} rounds")
+
+
+def test_live_migration():
+    def scenario(pve):
+        pve.add_guest(100, pve[1])
+        pve[1].sh("qm start 100; qm migrate 100 n2 --online")
+        assert pve.hosts_of(100) == ["n2"]
+        pve[2].sh("systemctl restart pve-cluster")
+        pve.wait_writable(pve.nodes)
+        pve[2].sh("qm migrate 100 n1 --online")
+        assert pve.hosts_of(100) == ["n1"]
+
+    compare(scenario, count=2)
+
+
+def test_isolated_node_is_fenced_and_its_guest_fails_over():
+    def scenario(pve):
+        pve.add_guest(100, pve[3])
+        pve.start_ha()
+        pve.partition([1, 2], [3])
+        pve.wait(pve[3].fenced, 120, "the watchdog has fenced n3")
+        pve[3].kill()
+        pve.wait(lambda: pve.hosts_of(100), 300, "the guest runs again")
+        pve.heal()
+        pve[3].boot()
+        pve[3].sh(f"systemctl start {HA_SERVICES}")
+        await_lrm_rounds(pve, 3)
+
+    compare(scenario)
+
+
+@pytest.mark.xfail(raises=EndsWorse, reason="returning nodes override the survivor's HA recovery")
+def test_two_nodes_return_after_the_survivor_recovered_their_guests():
+    def scenario(pve):
+        failed, survivor = [pve[1], pve[2]], pve[3]
+        for node in failed:
+            pve.add_guest(100 * node.number, node)
+        pve.start_ha()
+        await_lrm_rounds(pve, 2)
+        for node in failed:
+            node.kill()
+        pve.wait_ring([3], quorate=False)
+        survivor.sh("pvecm expected 1")
+        pve.wait(lambda: survivor.running_guests() == pve.guests, 400, "n3 runs all guests")
+        await_lrm_rounds(pve, 6)
+
+        pve.partition([1, 2], [3])
+        in_parallel(lambda node: node.boot(), failed)
+        pve.wait_ring([1, 2])
+        in_parallel(lambda node: node.sh(f"systemctl start {HA_SERVICES}"), failed)
+        await_lrm_rounds(pve, 1)
+        pve.heal()
+        await_lrm_rounds(pve, 17)  # longer than the lock timeout and the watchdog
+
+    compare(scenario)
+
+
+def test_cluster_shuts_down_and_the_outdated_node_boots_first():
+    def scenario(pve):
+        pve.add_guest(100, pve[1])
+        pve[1].sh("qm set 100 --onboot 1; pvesh create /nodes/localhost/startall")
+        pve[1].sh("pvesh create /nodes/localhost/stopall")
+        assert not pve.hosts_of(100)
+        pve[1].sh("systemctl stop corosync; systemctl stop pve-cluster")
+        pve[1].kill()
+        pve.wait_writable([pve[2]])
+        pve[2].sh("mv /etc/pve/nodes/n1/qemu-server/100.conf /etc/pve/qemu-server")
+        pve[2].sh("systemctl stop pve-cluster; systemctl stop corosync")
+        pve[3].sh("systemctl stop corosync; systemctl stop pve-cluster")
+        pve[2].kill()
+        pve[3].kill()
+
+        starts = []
+        for node in pve.nodes:
+            node.boot()
+            starts.append(node.spawn("pvesh", "create", "/nodes/localhost/startall"))
+        pve.wait(lambda: not any(start.alive() for start in starts), 180, "startall has finished")
+        if pve.hosts_of(100) != ["n2"]:
+            pve.problems.add("guest 100 did not start on its new node")
+
+    compare(scenario)
+
+
+def test_shadow_mode_follows_a_migration_without_disturbing_pmxcfs():
+    def scenario(pve):
+        first = pve[1]
+        pve.add_guest(100, first)
+        writer = first.spawn("bash", "-ec", "while :; do date >/etc/pve/load; sleep 0.01; done")
+        guest = first.spawn("bash", "-ec", "qm start 100; qm migrate 100 n2 --online")
+        while guest.alive():
+            if pve.daemon == "shadow":
+                first.sh("cfsgate sync; cfsgate shadow status")
+            else:
+                guest.wait(300)
+        assert guest.wait() == 0, first.log("spawn")
+        if not writer.alive():
+            pve.problems.add("a write failed")
+        writer.end()
+        path = "nodes/n2/qemu-server/100.conf"
+        if pve.daemon == "shadow":
+            for node in pve.nodes:
+                pve.wait(lambda: node.sh(f"cfsgate sync >/dev/null; cfsgate cat {path}")
+                         == node.read(path), 30, f"the shadow of {node.name} has the migration")
+
+    compare(scenario, count=2, candidate="shadow")
