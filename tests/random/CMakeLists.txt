@@ -31,5 +31,6 @@ function(cfsgate_random name)
 endfunction()
 cfsgate_random(store --sequences 30)
 cfsgate_random(admin --admin --sequences 100)
-file(GLOB regressions CONFIGURE_DEPENDS regressions/*)
+# No CONFIGURE_DEPENDS: it stops every dry run of the build at CMake. The scripts always configure.
+file(GLOB regressions regressions/*)
 cfsgate_random(regressions --as-it-is ${regressions})
