@@ -88,6 +88,7 @@ add_library(cfsgate_store STATIC
   files/new_store.cc
   files/notices.cc
   files/orphaned_lock.cc
+  files/own_files.cc
   files/segment.cc
   files/snapshot.cc
   files/snapshot_list.cc

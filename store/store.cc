@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "store/store.h"
 
-#include <fcntl.h>
-
 #include <chrono>
 #include <future>
 #include <mutex>
@@ -175,6 +173,7 @@ Result<std::unique_ptr<Store::Batch>> StoreImpl::begin() {
     std::unique_lock<Mutex> lock(batch_mutex_);
     // Service may have ended while this change waited.
     CFSGATE_TRY(health_.check_writable());
+    CFSGATE_TRY(state_.own_files().check_files());
     CFSGATE_TRY(need_whole_tree());
     const bool tight = map_is_tight(options_.map_bytes, tree_.environment());
     auto tree = tree_.write_small();
@@ -233,6 +232,7 @@ Status StoreImpl::write_and_commit(std::unique_ptr<TreeWriter> tree, Sequence la
 Result<TakeoverReport> StoreImpl::take_over(const Takeover& takeover) {
     CFSGATE_TRY(health_.check_writable());
     const MutexLock batch(batch_mutex_);
+    CFSGATE_TRY(state_.own_files().check_files());
     CFSGATE_TRY(need_whole_tree());
     auto report = contain("applying a state transfer", [&] { return perform(takeover); });
     if (!report) {
@@ -316,7 +316,7 @@ StoreImpl::StoreImpl(StoreOptions options, Logger log)
       log_(std::move(log)),
       state_(options_.directory, options_.boot_id),
       tree_(options_, log_),
-      checkpoints_(tree_, options_.checkpoint_after),
+      checkpoints_(tree_, state_.own_files(), options_.checkpoint_after),
       past_(options_, state_, tree_, log_, [this] { return need_whole_tree(); }) {}
 
 StoreImpl::~StoreImpl() {
@@ -329,8 +329,8 @@ Status StoreImpl::start() {
     CFSGATE_TRY(settle_for_start(options_.directory, log_));
     const bool fresh = !exists(options_.directory);
     if (fresh) CFSGATE_TRY(create_store(options_, {}));
-    directory_ = CFSGATE_TRY(open_file(options_.directory, O_RDONLY | O_DIRECTORY));
-    directory_id_ = CFSGATE_TRY(file_identity(directory_.get(), options_.directory));
+    CFSGATE_TRY(state_.own_files().begin(options_.directory,
+                                         [this](const std::string& why) { stop_writing(why); }));
     start_ = std::make_unique<Start>(options_, state_, tree_, log_);
     Start& start = *start_;
     const Status looked = start.look();
@@ -367,6 +367,7 @@ Status StoreImpl::start() {
 Status StoreImpl::leave_clean() {
     if (!is_started_) return {};  // the next start finds the files as this one did
     if (const auto why = failure()) return fail(Errno::InputOutput, *why);
+    CFSGATE_TRY(check_files());
     CFSGATE_TRY(journal_->sync());
     CFSGATE_TRY(checkpoints_.write());
     if (const auto synced = tree_.environment().sync(); !synced) {
@@ -418,7 +419,7 @@ void StoreImpl::maintain() {
     if (tree_.watch().is_suspected()) examine_tree();
     past_.keep_tree_before_burst();
     // A directory that has taken the place of this store's gets nothing.
-    if (journal_->spare_wanted() && file_identity(options_.directory) == directory_id_) {
+    if (journal_->spare_wanted() && check_files()) {
         if (const auto status = journal_->prepare_spare(); !status) {
             log_->warn(
                 "cannot preallocate the next journal segment: {}; it will be created on demand",
@@ -449,6 +450,7 @@ Result<PurgeReport> StoreImpl::purge_history(const std::string& path) {
     Sequence last;
     {
         const MutexLock batch(batch_mutex_);
+        CFSGATE_TRY(check_files());
         if (const auto synced = journal_->sync(); !synced) {
             consider(synced.error());
             return tl::unexpected(synced.error());

@@ -173,6 +173,10 @@ public:
 
     /// Why the store refuses changes; nothing while it is well.
     virtual std::optional<std::string> failure() const = 0;
+    /// Whether the state directory still holds this store's files (files/own_files.h). Call it before
+    /// writing any other file there. Errors: ReadOnly: another program replaced them, and the store
+    /// stays failed; others: the directory has moved.
+    virtual Status check_files() const = 0;
     /// Why the last change could not be stored; nothing as soon as one is stored again.
     virtual std::optional<std::string> trouble() const = 0;
 

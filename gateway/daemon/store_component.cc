@@ -33,11 +33,15 @@ std::optional<responses::OldestReader> reader_part(const store::Store& store) {
 
 responses::Store store_part(const store::Store& store, const Options& options) {
     const store::JournalStatus journal = store.journal_status();
+    // An idle daemon would not notice replaced files before its next write.
+    const Status files = store.check_files();
+    std::optional<std::string> failure = store.failure();
+    if (!failure && !files) failure = files.error().detail;
     const bool durable = options.durability == store::Durability::Durable;
     return {.directory = options.state_directory,
             .durability = durable ? responses::Durability::Durable : responses::Durability::Relaxed,
             .start = std::string(to_string(store.start_kind())),
-            .failure = store.failure(),
+            .failure = std::move(failure),
             .trouble = store.trouble(),
             .oldest_reader = reader_part(store),
             .journal = {.appended = journal.appended.value(),

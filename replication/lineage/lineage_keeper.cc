@@ -61,6 +61,7 @@ Status LineageKeeper::load() {
 
 /// The journal comes first, so that the file never describes changes that a power failure removes.
 Status LineageKeeper::save(bool is_closed, const std::optional<LineageRecord>& after_takeover) {
+    CFSGATE_TRY(store_.check_files());
     {
         const auto view = CFSGATE_TRY(store_.read());
         record_.sequence = view->journal();
@@ -80,6 +81,7 @@ Status LineageKeeper::save(bool is_closed, const std::optional<LineageRecord>& a
 }
 
 Status LineageKeeper::describe(StateRead& state) {
+    CFSGATE_TRY(store_.check_files());
     CFSGATE_TRY(load());
     Claim& claim = state.claim.emplace();
     claim.promised = record_.promised;

@@ -209,6 +209,7 @@ Status Journal::adopt_last(const SparseBytes& segment) {
     end_is_torn_ = !all_zero(bytes.substr(offset_));
     UniqueFd fd = CFSGATE_TRY(open_file(path_, O_RDWR));
     file_identity_ = CFSGATE_TRY(file_identity(fd.get(), path_));
+    CFSGATE_TRY(watch_end(path_, offset_));
     MutexLock lock(mutex_);
     add_segment(segments_, {.number = number_, .first = last.first});
     file_ = std::make_shared<File>(std::move(fd));
@@ -265,6 +266,8 @@ Result<UniqueFd> Journal::make_file(const std::string& path, std::uint64_t bytes
 Status Journal::begin_segment(std::uint64_t number, std::uint64_t bytes_min) {
     const std::string path = segment_path(options_.directory, number);
     const std::uint64_t bytes = std::max(next_segment_bytes(options_), bytes_min);
+    // An earlier attempt may have begun to watch a file of this name.
+    if (options_.own_files != nullptr) options_.own_files->forget(OwnFiles::Role::Segment);
     UniqueFd fd = CFSGATE_TRY(make_file(path, bytes));
     // Nothing counts any more that is written to the segment before, also if this one cannot be begun now.
     size_ = offset_;
@@ -275,6 +278,7 @@ Status Journal::begin_segment(std::uint64_t number, std::uint64_t bytes_min) {
     CFSGATE_TRY(initialize_segment(fd.get(), header, path));
     CFSGATE_TRY(sync_directory(options_.directory));
     const FileIdentity identity = CFSGATE_TRY(file_identity(fd.get(), path));
+    CFSGATE_TRY(watch_end(path, kSegmentHeaderBytes));
     if (options_.announce) {
         CFSGATE_TRY(options_.announce({number, Sequence(committed_next_ - 1)}));
     }
@@ -327,6 +331,7 @@ Status Journal::write() {
         if (auto erased = erase(offset_, end); !erased) return give_up(status.error());
         return status;
     }
+    note_write(offset_, pending_);
     const std::size_t written = pending_.size();
     bytes_written_ += written;
     offset_ += written;
@@ -338,6 +343,16 @@ Status Journal::write() {
     appended_.store(committed_next_ - 1, std::memory_order_release);
     unflushed_bytes_ += written;
     return {};
+}
+
+Status Journal::watch_end(const std::string& path, std::uint64_t end) const {
+    if (options_.own_files == nullptr) return {};
+    return options_.own_files->watch(OwnFiles::Role::Segment, path, end);
+}
+
+void Journal::note_write(std::uint64_t offset, std::string_view bytes) const {
+    if (options_.own_files == nullptr) return;
+    options_.own_files->note_write(OwnFiles::Role::Segment, offset, bytes);
 }
 
 /// No start would find records in a file that was removed, or below a directory that was.
@@ -357,6 +372,7 @@ tl::unexpected<Error> Journal::give_up(const Error& error) {
 tl::unexpected<Error> Journal::give_up_locked(const Error& error) {
     if (!failed_) failure_ = error;
     failed_ = true;
+    note_write(0, {});  // the kernel may have dropped the last pages
     return tl::unexpected(failure_);
 }
 
@@ -426,6 +442,7 @@ Status Journal::undo_write() {
         appended_ = committed_next_ - 1;
         synced_ = std::min(synced_.load(), appended_.load());
     }
+    note_write(0, {});
     return erase(before_write_.offset, end);
 }
 

@@ -20,6 +20,7 @@
 #include "store/base/unique_fd.h"
 #include "store/files/file_io.h"
 #include "store/files/journal_reader.h"
+#include "store/files/own_files.h"
 
 namespace cfsgate::store {
 
@@ -34,6 +35,7 @@ struct JournalOptions {
     /// Changes are flushed one by one. So the blocks of a segment are written ahead, and a flush has nothing to change in
     /// the file system.
     bool flushes_often = true;
+    OwnFiles* own_files = nullptr;  ///< borrowed; is told where the journal ends
 };
 
 /// Threads: add(), discard(), write() and go_on_after() belong to the one writer; sync() and the
@@ -118,6 +120,8 @@ private:
     bool was_never_begun(std::uint64_t number, const SparseBytes& segment) const;
     Status note_segments(const std::vector<std::uint64_t>& numbers);
     Status check_place() CFSGATE_EXCLUDES(mutex_);
+    Status watch_end(const std::string& path, std::uint64_t end) const;
+    void note_write(std::uint64_t offset, std::string_view bytes) const;
     tl::unexpected<Error> give_up(const Error& error) CFSGATE_EXCLUDES(mutex_);
     tl::unexpected<Error> give_up_locked(const Error& error) CFSGATE_REQUIRES(mutex_);
     Status not_failed() const CFSGATE_EXCLUDES(mutex_);

@@ -26,6 +26,7 @@ void Checkpoints::committed(Sequence record, bool is_in_memory) {
 }
 
 Status Checkpoints::write() {
+    CFSGATE_TRY(files_.check_files());
     const Sequence published = CFSGATE_TRY(tree_.read())->journal();
     CFSGATE_TRY(tree_.environment().checkpoint());
     std::uint64_t known = written_;

@@ -9,6 +9,7 @@
 #include "store/base/ids.h"
 #include "store/base/result.h"
 #include "store/base/worker.h"
+#include "store/files/own_files.h"
 #include "store/live/live_tree.h"
 
 namespace cfsgate::store {
@@ -16,8 +17,9 @@ namespace cfsgate::store {
 /// Owns the thread "checkpoint". Threads: any, but start() and stop() belong to the owner.
 class Checkpoints {
 public:
-    /// Borrows the tree. `after`: so long changes gather.
-    Checkpoints(LiveTree& tree, std::chrono::milliseconds after) : tree_(tree), after_(after) {}
+    /// Borrows the tree and the files. `after`: so long changes gather.
+    Checkpoints(LiveTree& tree, const OwnFiles& files, std::chrono::milliseconds after)
+        : tree_(tree), files_(files), after_(after) {}
 
     /// `last`: the journal record that tree.mdb has. `mend` is called after a checkpoint that failed, and writes another one.
     void start(Sequence last, std::function<Status()> mend);
@@ -35,6 +37,7 @@ private:
     void run();
 
     LiveTree& tree_;
+    const OwnFiles& files_;
     const std::chrono::milliseconds after_;
     std::function<Status()> mend_;
     std::atomic<std::uint64_t> written_{0};

@@ -24,6 +24,12 @@ public:
         refusal_ = cause == Errno::NoSpace ? Errno::NoSpace : Errno::ReadOnly;
         return true;
     }
+    /// Like fail(), but supersedes an earlier failure. False: this is the failure already.
+    bool replace_failure(const std::string& why) CFSGATE_EXCLUDES(mutex_) {
+        const MutexLock lock(mutex_);
+        refusal_ = Errno::ReadOnly;
+        return std::exchange(failure_, why) != why;
+    }
     void recover() CFSGATE_EXCLUDES(mutex_) {
         const MutexLock lock(mutex_);
         failure_.reset();

@@ -54,7 +54,13 @@ Status LiveState::save(StateFile state) {
     names.erase(std::unique(names.begin(), names.end()), names.end());
     manifest_ = names;
     state.manifest = std::move(names);
-    return write_state_file(directory_, state);
+    CFSGATE_TRY(own_files_.check());
+    own_files_.forget(OwnFiles::Role::State);
+    const Status written = write_state_file(directory_, state);
+    // After a failure, the file is the previous one or the new one.
+    const std::string path = directory_ + "/" + kStateFileName;
+    const Status watched = own_files_.watch(OwnFiles::Role::State, path, file_bytes(path));
+    return written ? watched : written;
 }
 
 Status LiveState::announce_files(std::vector<std::string> names) {

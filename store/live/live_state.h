@@ -9,6 +9,7 @@
 
 #include "store/base/mutex.h"
 #include "store/base/result.h"
+#include "store/files/own_files.h"
 #include "store/files/state_file.h"
 #include "store/recovery/survey.h"
 
@@ -26,6 +27,9 @@ public:
     /// As it was read: for the start.
     const StateFile& found() const { return state_; }
     bool is_of_this_boot() const;
+
+    OwnFiles& own_files() { return own_files_; }
+    const OwnFiles& own_files() const { return own_files_; }
 
     std::uint64_t store_id() const CFSGATE_EXCLUDES(mutex_);
     PastSource source() const CFSGATE_EXCLUDES(mutex_);
@@ -58,6 +62,7 @@ private:
 
     const std::string directory_;
     const std::function<std::string()> boot_id_;
+    OwnFiles own_files_;
     mutable Mutex writing_;  ///< held by a change until the file is written; before mutex_
     std::vector<std::string> announced_ CFSGATE_GUARDED_BY(writing_);
     std::vector<std::string> manifest_ CFSGATE_GUARDED_BY(writing_);  ///< as last written

@@ -149,6 +149,7 @@ Status PastImpl::resume_retention() {
 }
 
 Result<DeletionResult> PastImpl::propose(const DeletionProposal& proposal) {
+    CFSGATE_TRY(state_.own_files().check());
     const Sequence current = CFSGATE_TRY(tree_.read())->journal();
     return delete_history_files(state_.source(), current, proposal);
 }
@@ -202,6 +203,7 @@ Result<bool> PastImpl::is_good_beginning(Sequence at) {
 
 Status PastImpl::drop_old() {
     retention_deferred_ = false;
+    CFSGATE_TRY(state_.own_files().check());
     const std::int64_t now = options_.clock();
     auto automatic = CFSGATE_TRY(automatic_snapshots(options_.directory));
     const bool may_expire = automatic.empty() || saves_.condense(automatic.back().journal);

@@ -37,6 +37,13 @@ void StoreImpl::fail_store(const std::string& why, Errno cause) {
     recovery_.wake();
 }
 
+void StoreImpl::stop_writing(const std::string& why) {
+    if (!health_.replace_failure(why)) return;
+    log_->critical("store files replaced: {}", why);
+    // The next start must not trust a tree.mdb that was overwritten in place.
+    tree_.watch().end();
+}
+
 Status StoreImpl::mend_checkpoint() {
     const MutexLock batch(batch_mutex_);
     const Status written = checkpoints_.write();
@@ -84,19 +91,13 @@ void StoreImpl::condemn_tree(const std::string& why) {
 
 Status StoreImpl::try_recover() {
     const MutexLock batch(batch_mutex_);
+    CFSGATE_TRY(check_files());
     if (!failure()) {
         if (!short_of_space_) return {};
         CFSGATE_TRY(probe_space(options_.directory, options_.segment_bytes, tree_.environment()));
         CFSGATE_TRY(checkpoints_.write());
         short_of_space_ = false;
         return {};
-    }
-    // Another directory may have taken the place of the one that was opened. A store written there would have
-    // no past.
-    if (CFSGATE_TRY(file_identity(options_.directory)) != directory_id_) {
-        return fail(Errno::InputOutput, options_.directory +
-                                            ": the state directory was replaced after startup; "
-                                            "move the original back, or stop the daemon");
     }
     CFSGATE_TRY(probe_flush(options_.directory));
     if (start_) {

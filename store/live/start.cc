@@ -131,6 +131,7 @@ JournalOptions Start::journal_options() {
     journal.segment_bytes = options_.segment_bytes;
     journal.known = state_.found().journal;
     journal.flushes_often = options_.durability == Durability::Durable;
+    journal.own_files = &state_.own_files();
     journal.announce = [&state = state_](const JournalMark& mark) {
         return state.note_segment(mark);
     };

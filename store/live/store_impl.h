@@ -43,6 +43,7 @@ public:
     bool needs_flush(Sequence upto) const override;
     std::optional<std::string> failure() const override { return health_.failure(); }
     std::optional<std::string> trouble() const override { return health_.trouble(); }
+    Status check_files() const override { return state_.own_files().check(); }
     Status try_recover() override;
     void condemn_tree(const std::string& why) override;
     void recover_by_itself() override;
@@ -88,6 +89,8 @@ private:
     /// A change could not be stored; the store may have to refuse more of them.
     void consider(const Error& error);
     void fail_store(const std::string& why, Errno cause = Errno::InputOutput);
+    /// Another program has replaced the files. Only the next start ends this failure.
+    void stop_writing(const std::string& why);
     /// After an error the way back has begun.
     Status need_whole_tree();
     void examine_tree();
@@ -108,10 +111,6 @@ private:
     /// The start, as long as a full disk keeps it from finishing. Used under batch_mutex_.
     std::unique_ptr<Start> start_;
     std::atomic<bool> is_started_{false};
-
-    /// The directory that was opened at the start.
-    UniqueFd directory_;
-    FileIdentity directory_id_;
 
     /// Held by the open batch, by a takeover and by the way back to service.
     Mutex batch_mutex_;

@@ -127,6 +127,7 @@ Result<json> answer_merge(ControlContext& context, const requests::Merge& reques
         if (!request.dry_run) context.cluster->give_up_state();
         return json::object();
     }
+    CFSGATE_TRY(context.store.check_files());
     replication::Fork fork = CFSGATE_TRY(select_fork(context, request.fork));
     json answer{{"fork", fork.id}, {"snapshot", fork.snapshot()}, {"dry_run", request.dry_run}};
     replication::ChangedPaths conflicts;

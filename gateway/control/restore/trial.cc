@@ -182,6 +182,7 @@ Status Trial::roll_back(const TrialRecord& record) {
 }
 
 Status Trial::forget(const TrialRecord& record) {
+    CFSGATE_TRY(context_.store.check_files());
     CFSGATE_TRY(store::remove_file(context_.state_directory + "/" + store::kTrialFileName));
     CFSGATE_TRY(store::sync_directory(context_.state_directory));
     {

@@ -94,6 +94,7 @@ Status ConfigDbKeeper::run(Purpose purpose, const store::ReadView* closed_tree) 
 
 Status ConfigDbKeeper::catch_up(Purpose purpose, const store::ReadView* closed_tree) {
     using Found = store::ConfigDbCopy::Found;
+    CFSGATE_TRY(store_.check_files());
     const Found found = CFSGATE_TRY(copy_.refresh());
     if (found != Found::Same) compared_.reset();
     if (found == Found::Reloaded) ::malloc_trim(0);  // the whole database was in memory

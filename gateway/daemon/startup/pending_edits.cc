@@ -156,6 +156,7 @@ void EditMerger::set_obstacle(std::optional<std::string> text) {
 
 void EditMerger::try_merge(replication::Sequencer& sequencer, Reach reach) {
     const Status merged = [&]() -> Status {
+        CFSGATE_TRY(store_.check_files());
         for (const std::string& name : CFSGATE_TRY(store::list_files(directory_, kPendingPrefix))) {
             CFSGATE_TRY(merge_file(name, sequencer, reach));
         }
