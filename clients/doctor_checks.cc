@@ -272,6 +272,11 @@ Diagnosis check_quorum(const responses::Cluster& cluster) {
                     ", so missing nodes are not counted and must stay powered off; to end it: "
                     "cfsgate cluster force-quorum --end"};
     }
+    if (cluster.is_other_corosync) {
+        return {Level::Problem, "quorum",
+                quorum_text(cluster) + "; check /etc/corosync, then restart corosync"};
+    }
+    if (cluster.awaits_sync) return {Level::Problem, "quorum", quorum_text(cluster)};
     return {Level::Problem, "quorum",
             quorum_text(cluster) + "; /etc/pve is read-only until enough nodes are online"};
 }

@@ -56,6 +56,7 @@ add_library(cfsgate_replication STATIC
   node/group_link.cc
   node/majority_answers.cc
   node/majority_gate.cc
+  node/own_cluster.cc
   node/quorum.cc
   node/rotation_gate.cc
   node/values_group.cc)

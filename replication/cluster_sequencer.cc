@@ -17,9 +17,12 @@
 #include "replication/corosync/quorum_source.h"
 #include "replication/lineage/lineage_keeper.h"
 #include "replication/node/cluster_node.h"
+#include "replication/node/own_cluster.h"
+#include "replication/node/reload_gate.h"
 #include "store/base/check.h"
 #include "store/base/contain.h"
 #include "store/base/mailbox.h"
+#include "store/model/corosync_conf.h"
 
 namespace cfsgate::replication {
 namespace {
@@ -29,6 +32,8 @@ using std::chrono::seconds;
 
 constexpr seconds kTick{1};
 constexpr milliseconds kBlockedWait{2};
+/// The kernel locks the root directory during a rename, so a hung reload must not delay it for long.
+constexpr milliseconds kReloadWaitMax{10000};
 constexpr int kDeliveriesAtOnce = 256;
 /// Members, views and votes may be shown that late: to put them together costs as much as a message.
 constexpr milliseconds kPublishEvery{20};
@@ -63,7 +68,9 @@ class Cluster final : public ClusterSequencer, private NodePorts {
 public:
     Cluster(store::Store& store, const store::StoreOptions& store_options,
             const ClusterOptions& options, std::shared_ptr<Mailbox> mailbox, const Logger& log)
-        : values_(*options.values),
+        : store_(store),
+          values_(*options.values),
+          deadline_(options.deadline),
           log_(log),
           mailbox_(std::move(mailbox)),
           node_(store, options, *this, log, Conduct::Ranked),
@@ -85,6 +92,7 @@ public:
     // --- Sequencer ---
 
     bool quorate() const override { return !stopped_ && node_.quorate(); }
+    bool shows_quorum() const override { return !stopped_ && node_.shows_quorum(); }
     void submit(Submission submission, Completion done) override {
         submitted_.fetch_add(1, std::memory_order_relaxed);
         done = [this, done = std::move(done)](Result<Outcome> outcome) {
@@ -92,6 +100,11 @@ public:
             done(std::move(outcome));
         };
         if (stopped_) return done(fail(Errno::NoAccess, "the daemon is stopping"));
+        if (conf_observer_ && writes_corosync_conf(submission.operation)) {
+            // The reload can cost this node its quorum, so a later close() could not confirm it.
+            submission.need = Need::Durable;
+            done = after_reload(std::move(done));
+        }
         node_.submit(std::move(submission), std::move(done));
     }
     void sync(Sequence upto, SyncCompletion done) override {
@@ -134,6 +147,7 @@ private:
     SteadyTime now() const override { return std::chrono::steady_clock::now(); }
     void post(std::function<void()> letter) override { mailbox_->post(std::move(letter)); }
     Result<std::unique_ptr<GroupConnection>> connect(GroupKind kind, GroupEvents events) override {
+        if (!is_own_corosync_) return fail(Errno::TryAgain, "corosync is not identified yet");
         return CpgGroup::connect(group_name(kind), std::move(events));
     }
     void take_quorum_notices() override;
@@ -143,6 +157,7 @@ private:
         applier_.restart();
     }
 
+    Completion after_reload(Completion done);
     TreeApplier::Listener listener();
     Applier::Callbacks applier_callbacks();
     void tell_observer(const std::vector<store::Change>& changes)
@@ -167,10 +182,14 @@ private:
     void connect_quorum();
     void connect_nodes();
     void read_nodes();
+    bool accept_corosync(const Result<ClusterConfig>& config);
+    void forget_corosync();
     void tell_config_version(std::uint64_t version);
     void publish() CFSGATE_EXCLUDES(mutex_);
 
+    const store::Store& store_;
     Values& values_;
+    const milliseconds deadline_;
     Logger log_;
     std::shared_ptr<Mailbox> mailbox_;
     /// Others change the tree at any time, so also while the observer is set or taken away.
@@ -187,6 +206,10 @@ private:
     std::unique_ptr<QuorumSource> quorum_;
     std::unique_ptr<NodeList> node_list_;
     bool nodes_unread_ = false;  // the last attempt has failed
+    /// Decided once for each corosync process, so that no edit of corosync.conf takes quorum away.
+    bool is_own_corosync_ = false;
+    std::optional<Error> corosync_refusal_;
+    ReloadGate reloads_;
     ClusterNode node_;
     SteadyTime next_tick_{};
     bool more_configuration_ = false;  // not taken to its end
@@ -194,6 +217,7 @@ private:
     SteadyTime published_at_{};
     bool unpublished_ = false;
     bool could_send_ = false;
+    bool showed_quorum_ = false;
 
     LineageKeeper lineage_;
     ApplierThread applier_;  // its threads end before what they call
@@ -204,10 +228,24 @@ private:
     std::thread thread_;
 };
 
+Completion Cluster::after_reload(Completion done) {
+    const SteadyTime latest = now() + deadline_ / 2;
+    return [this, latest, done = std::move(done)](Result<Outcome> outcome) {
+        if (!outcome) return done(std::move(outcome));
+        post([this, latest, done, saved = *outcome] {
+            const std::uint64_t ticket = reloads_.hold([done, saved] { done(saved); },
+                                                       std::min(latest, now() + kReloadWaitMax));
+            conf_observer_(false, [this, ticket, mailbox = mailbox_] {
+                mailbox->post([this, ticket] { reloads_.release(ticket); });
+            });
+        });
+    };
+}
+
 TreeApplier::Listener Cluster::listener() {
     return {[this](const auto& changes) { tell_observer(changes); },
             [this](bool own) {
-                if (conf_observer_) conf_observer_(own);
+                if (conf_observer_) conf_observer_(own, {});
             },
             [this](Unlock unlock) { node_.send_raw(Operation(std::move(unlock))); },
             [this](std::string_view path, NodeId from) {
@@ -239,6 +277,7 @@ void Cluster::stop() {
     while (true) {
         const auto letters = mailbox_->take();
         for (const auto& letter : letters) letter();
+        reloads_.release_overdue(SteadyTime::max());
         if (node_.release_all("the daemon is stopping") && letters.empty()) break;
     }
     mailbox_->close();
@@ -302,8 +341,12 @@ void Cluster::turn() {
     const Ready ready = wait();
     if (ready.mailbox) take_letters();
     if (ready.quorum) take_quorum_notices();
-    if (ready.nodes && node_list_ && !node_list_->dispatch()) node_list_.reset();
-    more_configuration_ = ready.configuration && node_.configuration().dispatch(kDeliveriesAtOnce);
+    if (ready.nodes && node_list_ && !node_list_->dispatch()) forget_corosync();
+    // The view of a ring can have arrived since the poll, and before its quorum notice.
+    const bool awaits_sync = node_.quorate() && !node_.shows_quorum();
+    more_configuration_ =
+        (ready.configuration || awaits_sync) && node_.configuration().dispatch(kDeliveriesAtOnce);
+    if (awaits_sync && !more_configuration_) node_.on_group_drained();
     more_values_ = ready.values && node_.values().link().dispatch(kDeliveriesAtOnce);
     if (now() >= next_tick_) tick();
     node_.flush();
@@ -348,12 +391,13 @@ Cluster::Ready Cluster::wait() {
 
 void Cluster::tick() {
     next_tick_ = now() + kTick;
-    if (!quorum_) connect_quorum();
     if (!node_list_) {
         connect_nodes();
-    } else if (nodes_unread_) {
+    } else if (nodes_unread_ || !is_own_corosync_) {
         read_nodes();
     }
+    if (!quorum_ && is_own_corosync_) connect_quorum();
+    reloads_.release_overdue(now());
     node_.tick();
 }
 
@@ -368,7 +412,23 @@ void Cluster::connect_quorum() {
 void Cluster::take_quorum_notices() {
     if (!quorum_ || quorum_->dispatch()) return;
     quorum_.reset();
+    forget_corosync();
     node_.on_corosync_lost();
+}
+
+void Cluster::forget_corosync() {
+    node_list_.reset();
+    is_own_corosync_ = false;
+    corosync_refusal_.reset();
+}
+
+bool Cluster::accept_corosync(const Result<ClusterConfig>& config) {
+    const auto stored = stored_corosync_conf(store_);
+    const Status own = stored ? check_own_cluster(*stored, config) : tl::unexpected(stored.error());
+    if (!own && !corosync_refusal_) log_->error("ignoring corosync: {}", own.error().detail);
+    corosync_refusal_ = own ? std::nullopt : std::optional(own.error());
+    is_own_corosync_ = own.has_value();
+    return is_own_corosync_;
 }
 
 std::optional<Votes> Cluster::votes() {
@@ -387,6 +447,7 @@ void Cluster::connect_nodes() {
 void Cluster::read_nodes() {
     if (!node_list_) return;
     auto config = node_list_->read();
+    if (!is_own_corosync_ && !accept_corosync(config)) return;
     const bool failed_before = std::exchange(nodes_unread_, !config);
     if (!config) {
         if (!failed_before) {
@@ -415,11 +476,17 @@ void Cluster::publish() {
     const SteadyTime at = now();
     // Whoever has just written or synced must not see the status of before the state sync.
     const bool can_send = node_.configuration().can_send();
-    unpublished_ =
-        std::exchange(could_send_, can_send) == can_send && at - published_at_ < kPublishEvery;
+    const bool shows_quorum = node_.shows_quorum();
+    const bool is_same = std::exchange(could_send_, can_send) == can_send;
+    unpublished_ = std::exchange(showed_quorum_, shows_quorum) == shows_quorum && is_same &&
+                   at - published_at_ < kPublishEvery;
     if (unpublished_) return;
     published_at_ = at;
     ClusterStatus status = node_.describe();
+    if (corosync_refusal_ && !status.quorate) {
+        status.why_not_quorate = corosync_refusal_->detail;
+        status.is_other_corosync = corosync_refusal_->code == Errno::NoAccess;
+    }
     const MutexLock lock(mutex_);
     status.info_version = published_.info_version;
     if (shows_other_members(status, published_)) ++status.info_version;
@@ -427,6 +494,14 @@ void Cluster::publish() {
 }
 
 }  // namespace
+
+Result<std::string> stored_corosync_conf(const store::Store& store) {
+    const auto view = CFSGATE_TRY(store.read());
+    const auto found = view->resolve(kCorosyncConfFile);
+    if (!found && found.error().code == Errno::NotFound) return std::string();
+    const Inode inode = CFSGATE_TRY(view->inode(CFSGATE_TRY(Result<InodeNumber>(found))));
+    return std::string(inode.is_directory() ? "" : CFSGATE_TRY(view->content(inode)));
+}
 
 std::unique_ptr<ClusterSequencer> make_cluster_sequencer(store::Store& store,
                                                          const store::StoreOptions& store_options,

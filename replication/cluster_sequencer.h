@@ -4,6 +4,7 @@
 
 #include <functional>
 #include <memory>
+#include <string>
 #include <string_view>
 
 #include "replication/cluster_status.h"
@@ -14,8 +15,9 @@
 namespace cfsgate::replication {
 
 /// Told, on a thread of the sequencer, after `corosync.conf` in the tree may have changed. `reload`: if it
-/// has, this node tells corosync. Must not block.
-using CorosyncConfObserver = std::function<void(bool reload)>;
+/// has, this node tells corosync. `done`, which may be empty, is to be called on any thread when this and
+/// all earlier changes have taken effect. Must not block.
+using CorosyncConfObserver = std::function<void(bool reload, std::function<void()> done)>;
 
 /// Told, on a thread of the sequencer, that another node has asked all of them to purge a path, which
 /// is as it came: purge_message.h. Must not block.
@@ -43,6 +45,9 @@ public:
     /// Submissions are refused from then on.
     virtual void stop() = 0;
 };
+
+/// The replicated corosync.conf; empty if there is none.
+Result<std::string> stored_corosync_conf(const store::Store& store);
 
 /// Borrows the store, which was opened with `store_options`.
 std::unique_ptr<ClusterSequencer> make_cluster_sequencer(store::Store& store,

@@ -61,7 +61,9 @@ struct ClusterStatus {
     std::uint32_t expected_votes = 0;  ///< that corosync.conf sets; 0: those of all nodes
     std::vector<NodeStatus> nodes;
     NodeId self;
-    bool quorate = false;
+    bool quorate = false;             ///< as Sequencer::shows_quorum()
+    bool awaits_sync = false;         ///< corosync has quorum, but the replica is not current yet
+    bool is_other_corosync = false;   ///< corosync runs another cluster's configuration
     std::uint32_t quorate_since = 0;  ///< or not quorate since then; seconds since 1970
     std::string why_not_quorate;
     std::optional<Votes> votes;

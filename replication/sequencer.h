@@ -100,6 +100,9 @@ public:
 
     /// Whether this node may change the tree now. Local mode: always.
     virtual bool quorate() const = 0;
+    /// Whether interfaces may show quorum. Programs wait for that before they read, so it also
+    /// requires that the replica has been current since quorum was gained.
+    virtual bool shows_quorum() const { return quorate(); }
     virtual void submit(Submission submission, Completion done) = 0;
     /// Answers when every record up to `upto` is durable.
     virtual void sync(Sequence upto, SyncCompletion done) = 0;

@@ -35,7 +35,8 @@ std::uint64_t percent_full(const responses::Tree& tree) {
 void add_store_trouble(const responses::Status& status, std::vector<Trouble>& found) {
     if (status.store.failure) {
         found.push_back({"The store is rejecting writes: " + *status.store.failure,
-                         "Fix the cause; writes resume automatically (see "
+                         "Fix the cause; writes resume automatically unless a restart is "
+                         "requested (see "
                          "/usr/share/doc/cfsgate/reference/faults.md)"});
     } else if (status.store.trouble) {
         found.push_back(
@@ -124,6 +125,17 @@ std::vector<std::string> missing_votes(const responses::Cluster& cluster) {
 void add_missing_quorum(const responses::Cluster& cluster, std::vector<Trouble>& found) {
     if (cluster.quorate) return;
     const std::string what = "This node has no quorum: " + cluster.why_not_quorate.value_or("");
+    if (cluster.is_other_corosync) {
+        found.push_back({what,
+                         "Check that /etc/corosync has this cluster's corosync.conf and authkey, "
+                         "then run: systemctl restart corosync"});
+        return;
+    }
+    // corosync has quorum, so the problem is the state sync. That is reported separately.
+    if (cluster.awaits_sync) {
+        found.push_back({what, "Quorum appears when this node has the cluster's current state"});
+        return;
+    }
     // Removing a node stops its corosync before it can learn the new node list.
     if (cluster.configuration.state == responses::GroupState::Disconnected) {
         found.push_back(

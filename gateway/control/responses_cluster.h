@@ -211,7 +211,9 @@ struct Cluster {
     std::vector<Fork> forks;
     replication::AckLimit ack_limit = replication::AckLimit::Unknown;
     bool requires_majority = false;
-    bool is_foreign = false;  ///< stays out of the group, because its state has another cluster ID
+    bool is_foreign = false;   ///< stays out of the group, because its state has another cluster ID
+    bool awaits_sync = false;  ///< corosync has quorum, but the replica is not current yet
+    bool is_other_corosync = false;  ///< corosync runs another cluster's configuration
 
     bool is_in_sync() const { return configuration.state == GroupState::InSync; }
     /// Empty if no QDevice is registered.
@@ -266,6 +268,8 @@ struct Cluster {
         field("ack_limit", self.ack_limit);
         field("requires_majority", self.requires_majority);
         field("is_foreign", self.is_foreign);
+        field("awaits_sync", self.awaits_sync);
+        field("is_other_corosync", self.is_other_corosync);
     }
 };
 

@@ -157,7 +157,7 @@ void FileSystemComponent::stop() {
 Status FileSystemComponent::report(responses::Status& status) const {
     status.mode =
         cluster_ == nullptr ? responses::DaemonMode::Local : responses::DaemonMode::Cluster;
-    status.quorate = sequencer_->quorate();
+    status.quorate = sequencer_->shows_quorum();
     status.sequencer = sequencer_part(*sequencer_);
     const FileSystemCounters counters = files_->counters();
     status.files = files_part(counters);

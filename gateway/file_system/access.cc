@@ -17,7 +17,7 @@ constexpr gid_t kUnchangedGid = static_cast<gid_t>(-1);
 
 std::uint32_t AccessRules::mode(std::string_view path, bool is_directory) const {
     const std::uint32_t mode = mode_with_quorum(path, is_directory);
-    if (path.empty() || sequencer_.quorate()) return mode;
+    if (path.empty() || sequencer_.shows_quorum()) return mode;
     return mode & ~kWriteBits;
 }
 
@@ -33,14 +33,14 @@ std::uint32_t AccessRules::Below::mode(std::string_view name, bool is_directory)
     const bool is_private =
         all_private_ || (some_private_ && is_private_path(join_path(directory_, name)));
     const std::uint32_t mode = mode_with_quorum(name, is_directory, is_private);
-    return rules_.sequencer_.quorate() ? mode : mode & ~kWriteBits;
+    return rules_.sequencer_.shows_quorum() ? mode : mode & ~kWriteBits;
 }
 
 std::uint32_t AccessRules::mode(VirtualEntry entry) const {
     if (entry == VirtualEntry::Debug) return 0640;
     if (!kVirtualNames[static_cast<std::size_t>(entry)].is_link) return 0440;
     // Programs test for quorum by the owner's write bit of `local`.
-    return sequencer_.quorate() ? 0755U : 0755U & ~kWriteBits;
+    return sequencer_.shows_quorum() ? 0755U : 0755U & ~kWriteBits;
 }
 
 bool AccessRules::grants(const Caller& caller, std::uint32_t mode, int mask) const {

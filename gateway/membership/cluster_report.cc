@@ -111,6 +111,8 @@ Result<responses::Cluster> describe_cluster(const replication::ClusterStatus& cl
     part.ack_limit = cluster.ack_limit;
     part.requires_majority = cluster.requires_majority;
     part.is_foreign = cluster.is_foreign;
+    part.awaits_sync = cluster.awaits_sync;
+    part.is_other_corosync = cluster.is_other_corosync;
     part.forks = CFSGATE_TRY(forks.list(part));
     for (const responses::Fork& fork : part.forks) {
         if (fork.node == part.node_id)

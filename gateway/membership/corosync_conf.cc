@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "gateway/net/own_address.h"
+#include "replication/cluster_sequencer.h"
 #include "store/base/files.h"
 #include "store/base/process.h"
 #include "store/base/quoting.h"
@@ -20,7 +21,6 @@
 namespace cfsgate::gateway::daemon {
 namespace {
 
-constexpr std::string_view kName = "corosync.conf";
 constexpr std::chrono::seconds kBeforeReload{1};
 constexpr std::chrono::seconds kReloadTimeout{60};
 constexpr std::size_t kFileBytesMax = 1UL << 20;
@@ -118,25 +118,32 @@ Result<ConfUpdate> update_corosync_conf(std::string_view text, const std::string
 CorosyncConf::CorosyncConf(const store::Store& store, std::string path, std::string record,
                            Logger log)
     : store_(store), path_(std::move(path)), record_(std::move(record)), log_(std::move(log)) {
-    worker_.start("corosync.conf", "updating corosync.conf",
-                  [this] { update(notify_.exchange(false)); });
+    worker_.start("corosync.conf", "updating corosync.conf", [this] { take_turn(); });
 }
 
-void CorosyncConf::changed(bool notify) {
-    if (notify) notify_ = true;
+void CorosyncConf::changed(bool notify, std::function<void()> done) {
+    {
+        const MutexLock lock(mutex_);
+        notify_ = notify_ || notify;
+        if (done) waiting_.push_back(std::move(done));
+    }
     worker_.wake();
 }
 
-Result<std::string> CorosyncConf::read_tree() const {
-    const auto view = CFSGATE_TRY(store_.read());
-    const auto found = view->resolve(kName);
-    if (!found && found.error().code == Errno::NotFound) return std::string();
-    const Inode inode = CFSGATE_TRY(view->inode(CFSGATE_TRY(Result<InodeNumber>(found))));
-    return std::string(CFSGATE_TRY(view->content(inode)));
+void CorosyncConf::take_turn() {
+    bool notify = false;
+    std::vector<std::function<void()>> waiting;
+    {
+        const MutexLock lock(mutex_);
+        notify = std::exchange(notify_, false);
+        waiting.swap(waiting_);
+    }
+    update(notify);
+    for (const auto& done : waiting) done();
 }
 
 void CorosyncConf::update(bool notify) const {
-    const auto text = read_tree();
+    const auto text = replication::stored_corosync_conf(store_);
     if (!text)
         return log_->error("cannot read corosync.conf from the store: {}", text.error().detail);
     const auto updated = update_corosync_conf(*text, path_, record_, log_);

@@ -2,12 +2,14 @@
 // Brings the tree's `corosync.conf` to corosync: docs/internals/replication.md.
 #pragma once
 
-#include <atomic>
 #include <cstdint>
+#include <functional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "store/base/log.h"
+#include "store/base/mutex.h"
 #include "store/base/result.h"
 #include "store/base/worker.h"
 #include "store/store.h"
@@ -36,21 +38,24 @@ public:
     CorosyncConf(const store::Store& store, std::string path, std::string record, Logger log);
 
     /// The tree's text may have changed. `notify`: tell corosync if the file was replaced. Threads:
-    /// any; does not block.
-    void changed(bool notify);
+    /// any; does not block. `done`, unless it is empty, is called after the update and its reload.
+    void changed(bool notify, std::function<void()> done = {}) CFSGATE_EXCLUDES(mutex_);
     /// The same, done when it returns.
     void update(bool notify) const;
     /// Corosync reads its file again, on all nodes. Waits for it.
     void reload() const;
 
 private:
-    Result<std::string> read_tree() const;
+    void take_turn() CFSGATE_EXCLUDES(mutex_);
 
     const store::Store& store_;
     const std::string path_;
     const std::string record_;
     Logger log_;
-    std::atomic<bool> notify_{false};  ///< for the next turn
+    Mutex mutex_;
+    // For the next turn.
+    bool notify_ CFSGATE_GUARDED_BY(mutex_) = false;
+    std::vector<std::function<void()>> waiting_ CFSGATE_GUARDED_BY(mutex_);
     Worker worker_;
 };
 

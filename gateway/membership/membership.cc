@@ -14,6 +14,12 @@ namespace {
 constexpr std::chrono::seconds kSyncTimeout{10};
 constexpr std::chrono::milliseconds kSyncPollInterval{5};
 
+/// The votes of another cluster would end a period of forced quorum that is still in effect.
+Result<replication::VoteFacts> votes_of_own_cluster(const replication::ClusterStatus& status) {
+    if (status.is_other_corosync) return fail(Errno::NoAccess, status.why_not_quorate);
+    return ask_corosync_for_votes();
+}
+
 }  // namespace
 
 Membership::Membership(const store::Store& store, replication::ClusterSequencer& cluster,
@@ -23,13 +29,15 @@ Membership::Membership(const store::Store& store, replication::ClusterSequencer&
     const auto conf = std::make_shared<CorosyncConf>(
         store_, options_.corosync_conf, options_.state_directory + "/corosync.conf.written", log_);
     conf->update(true);
-    cluster_.observe_corosync_conf([conf](bool reload) { conf->changed(reload); });
+    cluster_.observe_corosync_conf([conf](bool reload, std::function<void()> done) {
+        conf->changed(reload, std::move(done));
+    });
     cluster_.start();
     links_ = std::make_unique<LinkWatch>();
     forced_quorum_ = std::make_unique<ForcedQuorum>(
         options_.state_directory + "/" + kForcedQuorumFile,
         ForcedQuorum::Ring{
-            .votes = ask_corosync_for_votes,
+            .votes = [this] { return votes_of_own_cluster(cluster_.cluster_status()); },
             .expect = tell_corosync_to_expect,
             .weigh = tell_corosync_own_votes,
             .reload = [conf] { conf->reload(); },
@@ -63,7 +71,7 @@ void Membership::await_sync(FileSystem& files,
          now = std::chrono::steady_clock::now()) {
         const auto status = cluster_.cluster_status();
         const auto& votes = status.votes;
-        if (status.is_foreign) return;
+        if (status.is_foreign || status.is_other_corosync) return;
         if (votes && !status.quorate && votes->total < votes->needed) return;
         if (status.quorate && status.configuration.state == replication::GroupState::InSync) {
             const auto caught_up = await<void>(

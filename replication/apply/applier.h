@@ -64,6 +64,7 @@ private:
     void perform(PrepareChange& work);
     void perform(BeginEpoch& work);
     void perform(Seal& work);
+    static void perform(Barrier& work) { work.reached(); }
     void note_in_lineage(std::vector<OrderedChange>& changes);
     void answer_all(Result<std::vector<EpochEvent>> events);
     /// For the machine; an error breaks off.

@@ -20,19 +20,6 @@ namespace {
 /// Packed, a piece is one message, which libcpg must not have to cut (cpg_group.h).
 constexpr std::size_t kPieceBytes = 512U << 10;
 
-bool writes_corosync_conf(const Operation& operation) {
-    struct Writes {
-        bool operator()(const CreateFile& op) const { return op.path == kCorosyncConfFile; }
-        bool operator()(const WriteFile& op) const { return op.path == kCorosyncConfFile; }
-        bool operator()(const Rename& op) const { return op.target == kCorosyncConfFile; }
-        bool operator()(const MakeDirectory&) const { return false; }
-        bool operator()(const Delete&) const { return false; }
-        bool operator()(const SetMtime&) const { return false; }
-        bool operator()(const Unlock&) const { return false; }
-    };
-    return std::visit(Writes(), operation);
-}
-
 /// The inodes that `own` lists and `leader` does not.
 std::vector<InodeNumber> only_in(const Index& own, const Index& leader) {
     std::vector<InodeNumber> result;
@@ -61,6 +48,19 @@ tl::unexpected<Error> damaged(const std::string& what) {
 std::string describe(const Member& member) { return "node " + std::to_string(member.node.value()); }
 
 }  // namespace
+
+bool writes_corosync_conf(const Operation& operation) {
+    struct Writes {
+        bool operator()(const CreateFile& op) const { return op.path == kCorosyncConfFile; }
+        bool operator()(const WriteFile& op) const { return op.path == kCorosyncConfFile; }
+        bool operator()(const Rename& op) const { return op.target == kCorosyncConfFile; }
+        bool operator()(const MakeDirectory&) const { return false; }
+        bool operator()(const Delete&) const { return false; }
+        bool operator()(const SetMtime&) const { return false; }
+        bool operator()(const Unlock&) const { return false; }
+    };
+    return std::visit(Writes(), operation);
+}
 
 TreeApplier::TreeApplier(store::Store& store, Listener listener, Logger log)
     : store_(store), listener_(std::move(listener)), log_(std::move(log)) {}

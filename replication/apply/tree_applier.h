@@ -35,6 +35,8 @@ struct OrderedChange {
     std::function<void()> flushed = {};
 };
 
+bool writes_corosync_conf(const Operation& operation);
+
 /// Virtual where the simulation lets it fail, and compares what came of it with the other nodes. Threads: one
 /// at a time.
 class TreeApplier {

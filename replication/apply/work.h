@@ -15,8 +15,13 @@ struct PrepareChange {
     std::function<void(Submission, Status)> prepared;
 };
 
+/// Tells when all work before it is done. It is dropped if this node leaves the group.
+struct Barrier {
+    std::function<void()> reached;
+};
+
 using Work =
     std::variant<OrderedChange, ReadState, ReadUpdates, ReadMoreUpdates, StopReadingUpdates, Commit,
-                 ComputeChecksum, PrepareChange, BeginEpoch, Seal>;
+                 ComputeChecksum, PrepareChange, BeginEpoch, Seal, Barrier>;
 
 }  // namespace cfsgate::replication

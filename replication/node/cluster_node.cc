@@ -128,6 +128,27 @@ void ClusterNode::on_quorum(bool quorate, std::vector<NodeId> ring) {
     consider_quorum();
 }
 
+void ClusterNode::on_group_drained() {
+    if (shows_quorum() || barrier_ || !configuration_.can_send()) return;
+    barrier_ = ++barriers_;
+    const auto become_current = [this, barrier = *barrier_] {
+        if (barrier_ != barrier) return;
+        barrier_.reset();
+        if (!configuration_.can_send()) return;
+        quorum_changed_at_ = options_.clock();
+        is_current_.store(true, std::memory_order_release);
+        log_->info("replica is current; showing quorum");
+    };
+    works_.emplace_back(Barrier{[this, become_current] { ports_.post(become_current); }});
+}
+
+std::string ClusterNode::why_no_quorum() const {
+    if (!quorate()) return quorum_.why_not(configuration_.members());
+    if (is_foreign_) return "its state belongs to another cluster";
+    if (const auto refused = refusal_.get()) return "it cannot sync: " + refused->detail;
+    return "waiting for the state sync";
+}
+
 void ClusterNode::on_corosync_lost() {
     quorum_.lose_corosync();
     configuration_.feed(RingChanged{});
@@ -151,8 +172,11 @@ void ClusterNode::on_config(ClusterConfig config) {
 void ClusterNode::consider_quorum() {
     const std::vector<NodeId> present = configuration_.members();
     const bool quorate = quorum_.may_write(present);
+    if (!quorate) {
+        barrier_.reset();
+        if (is_current_.exchange(false)) quorum_changed_at_ = options_.clock();
+    }
     if (quorate_.exchange(quorate) != quorate) {
-        quorum_changed_at_ = options_.clock();
         if (quorate && !refusal_.get()) configuration_.reset_backoff();
         log_->info(
             "this node {}{}", quorate ? "has quorum" : "has no quorum",
@@ -172,6 +196,7 @@ void ClusterNode::consider_quorum() {
 void ClusterNode::before_message() { ports_.take_quorum_notices(); }
 
 void ClusterNode::view_changed() {
+    barrier_.reset();
     majority_.gate().suspend();
     if (options_.ack == Ack::Rotation) consider_quorum();
 }
@@ -421,9 +446,10 @@ ClusterStatus ClusterNode::describe() const {
     status.config_version = corosync_config_.config_version;
     status.reload_rejected = corosync_config_.reload_rejected;
     status.expected_votes = corosync_config_.expected_votes;
-    status.quorate = quorate();
+    status.quorate = shows_quorum();
+    status.awaits_sync = quorate() && !status.quorate;
     status.quorate_since = quorum_changed_at_;
-    if (!status.quorate) status.why_not_quorate = quorum_.why_not(configuration_.members());
+    if (!status.quorate) status.why_not_quorate = why_no_quorum();
     status.votes = quorum_.votes();
     status.ack_limit = majority_.limit();
     status.requires_majority = options_.ack == Ack::Majority;

@@ -42,6 +42,8 @@ public:
     // --- Callers. Threads: any ---
 
     bool quorate() const { return quorate_.load(std::memory_order_acquire); }
+    /// As Sequencer. It stays true through later state syncs, until quorum is lost.
+    bool shows_quorum() const { return is_current_.load(std::memory_order_acquire); }
     void submit(Submission submission, Completion done);
     /// As Sequencer.
     void catch_up(SyncCompletion done);
@@ -59,6 +61,9 @@ public:
     // --- What happens ---
 
     void on_quorum(bool quorate, std::vector<NodeId> ring);
+    /// The configuration group's connection was read to its end after quorum was gained. corosync
+    /// queues a ring's view before it reports that ring's quorum, so the machine has seen the view.
+    void on_group_drained();
     void on_corosync_lost();
     void on_config(ClusterConfig config);
     /// The results of ReadState, ReadUpdates, Commit and ComputeChecksum.
@@ -124,6 +129,7 @@ private:
     void prepare_to_join() override { ports_.restart_applier(take_works()); }
 
     void consider_quorum();
+    std::string why_no_quorum() const;
     void post_change(HeldChange change);
     /// False: they are refused.
     bool may_wait(SteadyTime now);
@@ -135,6 +141,7 @@ private:
     Logger log_;
 
     std::atomic<bool> quorate_{false};
+    std::atomic<bool> is_current_{false};  ///< implies quorate_
     std::atomic<bool> can_send_{false};
     /// A new one begins when changes that were prepared may not fit the tree any more.
     std::atomic<std::uint64_t> era_{0};
@@ -150,6 +157,9 @@ private:
     RotationAnswers rotation_;
     MajorityAnswers majority_;
     bool is_foreign_ = false;
+    /// The barrier whose completion makes the replica current, and how many there have been.
+    std::optional<std::uint64_t> barrier_;
+    std::uint64_t barriers_ = 0;
     std::vector<Work> works_;
     SteadyTime out_since_{};   // of the configuration group
     bool takes_over_ = false;  // the commit under way brings another tree

@@ -486,11 +486,13 @@ std::vector<std::string> link_addresses_of(std::string_view text) {
     return addresses;
 }
 
+bool is_loopback_link(std::string_view address) {
+    return address.starts_with("127.") || address == "::1";
+}
+
 bool is_example(std::string_view text) {
     const auto addresses = link_addresses_of(text);
-    return !addresses.empty() && std::ranges::all_of(addresses, [](const std::string& one) {
-        return one.starts_with("127.") || one == "::1";
-    });
+    return !addresses.empty() && std::ranges::all_of(addresses, is_loopback_link);
 }
 
 }  // namespace cfsgate

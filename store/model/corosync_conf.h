@@ -100,6 +100,9 @@ std::optional<std::string> cluster_name_of(std::string_view text);
 /// The addresses of all links of all nodes, as they are written. None, where the text cannot be read.
 std::vector<std::string> link_addresses_of(std::string_view text);
 
+/// Whether no other host can reach this link address.
+bool is_loopback_link(std::string_view address);
+
 /// Whether the text is the example that Debian's package of corosync brings: its nodes have addresses, and no other host
 /// could reach one of them.
 bool is_example(std::string_view text);

@@ -201,6 +201,7 @@ cfsgate_test(replication_test
     replication/local_sequencer_test.cc
     replication/node/absences_test.cc
     replication/node/cluster_node_test.cc
+    replication/node/own_cluster_test.cc
     replication/node/rotation_gate_test.cc
   LIBRARIES cfsgate_replication cfsgate_test_support)
 

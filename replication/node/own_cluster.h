@@ -1,0 +1,22 @@
+// SPDX-License-Identifier: Apache-2.0
+// Decides whether a running corosync belongs to this node's cluster. No I/O.
+//
+// Debian starts a newly installed corosync with a sample configuration, in which one node has
+// quorum. That quorum says nothing about the cluster whose replica this node holds.
+#pragma once
+
+#include <string_view>
+
+#include "replication/core/cluster_config.h"
+#include "store/base/result.h"
+
+namespace cfsgate::replication {
+
+/// `stored` is the replicated corosync.conf, and `running` what corosync reports. The error tells
+/// the administrator what differs.
+///
+/// A cluster whose name has changed is recognized by its nodes. If `stored` is too broken to name a
+/// cluster, any corosync passes, because repairing the file requires quorum.
+Status check_own_cluster(std::string_view stored, const Result<ClusterConfig>& running);
+
+}  // namespace cfsgate::replication
