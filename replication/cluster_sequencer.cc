@@ -92,7 +92,7 @@ public:
     // --- Sequencer ---
 
     bool quorate() const override { return !stopped_ && node_.quorate(); }
-    bool shows_quorum() const override { return !stopped_ && node_.shows_quorum(); }
+    bool shows_quorum() const override { return !stopped_ && shown_quorum_.is_shown(); }
     void submit(Submission submission, Completion done) override {
         submitted_.fetch_add(1, std::memory_order_relaxed);
         done = [this, done = std::move(done)](Result<Outcome> outcome) {
@@ -147,7 +147,7 @@ private:
     SteadyTime now() const override { return std::chrono::steady_clock::now(); }
     void post(std::function<void()> letter) override { mailbox_->post(std::move(letter)); }
     Result<std::unique_ptr<GroupConnection>> connect(GroupKind kind, GroupEvents events) override {
-        if (!is_own_corosync_) return fail(Errno::TryAgain, "corosync is not identified yet");
+        if (!corosync_.is_own()) return fail(Errno::TryAgain, "corosync is not identified yet");
         return CpgGroup::connect(group_name(kind), std::move(events));
     }
     void take_quorum_notices() override;
@@ -182,7 +182,6 @@ private:
     void connect_quorum();
     void connect_nodes();
     void read_nodes();
-    bool accept_corosync(const Result<ClusterConfig>& config);
     void forget_corosync();
     void tell_config_version(std::uint64_t version);
     void publish() CFSGATE_EXCLUDES(mutex_);
@@ -206,11 +205,10 @@ private:
     std::unique_ptr<QuorumSource> quorum_;
     std::unique_ptr<NodeList> node_list_;
     bool nodes_unread_ = false;  // the last attempt has failed
-    /// Decided once for each corosync process, so that no edit of corosync.conf takes quorum away.
-    bool is_own_corosync_ = false;
-    std::optional<Error> corosync_refusal_;
+    CorosyncIdentity corosync_;
     ReloadGate reloads_;
     ClusterNode node_;
+    ShownQuorum& shown_quorum_ = node_.shown_quorum();
     SteadyTime next_tick_{};
     bool more_configuration_ = false;  // not taken to its end
     bool more_values_ = false;
@@ -224,7 +222,6 @@ private:
 
     mutable Mutex mutex_;
     ClusterStatus published_ CFSGATE_GUARDED_BY(mutex_);
-    std::optional<SteadyTime> oldest_ CFSGATE_GUARDED_BY(mutex_);
     std::thread thread_;
 };
 
@@ -291,9 +288,9 @@ SequencerStatus Cluster::status() const {
     status.batches = applier.batches;
     status.flushes = applier.flushes;
     const MutexLock lock(mutex_);
-    if (oldest_) {
+    if (const auto oldest = published_.oldest_waiting) {
         status.oldest_waiting_ms = static_cast<std::uint64_t>(
-            std::chrono::duration_cast<milliseconds>(now() - *oldest_).count());
+            std::chrono::duration_cast<milliseconds>(now() - *oldest).count());
     }
     return status;
 }
@@ -343,14 +340,17 @@ void Cluster::turn() {
     if (ready.quorum) take_quorum_notices();
     if (ready.nodes && node_list_ && !node_list_->dispatch()) forget_corosync();
     // The view of a ring can have arrived since the poll, and before its quorum notice.
-    const bool awaits_sync = node_.quorate() && !node_.shows_quorum();
+    const bool awaits_sync = node_.quorate() && !shown_quorum_.is_shown();
     more_configuration_ =
         (ready.configuration || awaits_sync) && node_.configuration().dispatch(kDeliveriesAtOnce);
-    if (awaits_sync && !more_configuration_) node_.on_group_drained();
+    auto barrier =
+        awaits_sync && !more_configuration_ ? shown_quorum_.on_group_drained() : std::nullopt;
     more_values_ = ready.values && node_.values().link().dispatch(kDeliveriesAtOnce);
     if (now() >= next_tick_) tick();
     node_.flush();
-    if (auto works = node_.take_works(); !works.empty()) applier_.push(std::move(works));
+    std::vector<Work> works = node_.take_works();
+    if (barrier) works.emplace_back(std::move(*barrier));
+    if (!works.empty()) applier_.push(std::move(works));
     publish();
 }
 
@@ -393,10 +393,10 @@ void Cluster::tick() {
     next_tick_ = now() + kTick;
     if (!node_list_) {
         connect_nodes();
-    } else if (nodes_unread_ || !is_own_corosync_) {
+    } else if (nodes_unread_ || !corosync_.is_own()) {
         read_nodes();
     }
-    if (!quorum_ && is_own_corosync_) connect_quorum();
+    if (!quorum_ && corosync_.is_own()) connect_quorum();
     reloads_.release_overdue(now());
     node_.tick();
 }
@@ -418,17 +418,7 @@ void Cluster::take_quorum_notices() {
 
 void Cluster::forget_corosync() {
     node_list_.reset();
-    is_own_corosync_ = false;
-    corosync_refusal_.reset();
-}
-
-bool Cluster::accept_corosync(const Result<ClusterConfig>& config) {
-    const auto stored = stored_corosync_conf(store_);
-    const Status own = stored ? check_own_cluster(*stored, config) : tl::unexpected(stored.error());
-    if (!own && !corosync_refusal_) log_->error("ignoring corosync: {}", own.error().detail);
-    corosync_refusal_ = own ? std::nullopt : std::optional(own.error());
-    is_own_corosync_ = own.has_value();
-    return is_own_corosync_;
+    corosync_ = {};
 }
 
 std::optional<Votes> Cluster::votes() {
@@ -447,7 +437,8 @@ void Cluster::connect_nodes() {
 void Cluster::read_nodes() {
     if (!node_list_) return;
     auto config = node_list_->read();
-    if (!is_own_corosync_ && !accept_corosync(config)) return;
+    if (!corosync_.is_own() && !corosync_.identify(stored_corosync_conf(store_), config, log_))
+        return;
     const bool failed_before = std::exchange(nodes_unread_, !config);
     if (!config) {
         if (!failed_before) {
@@ -470,22 +461,21 @@ void Cluster::tell_config_version(std::uint64_t version) {
 void Cluster::publish() {
     {
         const MutexLock lock(mutex_);
-        oldest_ = node_.oldest();
         node_.describe_counts(published_);
     }
     const SteadyTime at = now();
     // Whoever has just written or synced must not see the status of before the state sync.
     const bool can_send = node_.configuration().can_send();
-    const bool shows_quorum = node_.shows_quorum();
+    const bool shows_quorum = shown_quorum_.is_shown();
     const bool is_same = std::exchange(could_send_, can_send) == can_send;
     unpublished_ = std::exchange(showed_quorum_, shows_quorum) == shows_quorum && is_same &&
                    at - published_at_ < kPublishEvery;
     if (unpublished_) return;
     published_at_ = at;
     ClusterStatus status = node_.describe();
-    if (corosync_refusal_ && !status.quorate) {
-        status.why_not_quorate = corosync_refusal_->detail;
-        status.is_other_corosync = corosync_refusal_->code == Errno::NoAccess;
+    if (const auto& refusal = corosync_.refusal(); refusal && !status.quorate) {
+        status.why_not_quorate = refusal->detail;
+        status.is_other_corosync = refusal->code == Errno::NoAccess;
     }
     const MutexLock lock(mutex_);
     status.info_version = published_.info_version;

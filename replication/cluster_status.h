@@ -2,6 +2,7 @@
 // This node's knowledge of its cluster, for `.members` and for `status`.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -77,6 +78,8 @@ struct ClusterStatus {
     std::uint64_t held = 0;           ///< own changes that wait to be sent
     std::uint64_t apply_waiting = 0;  ///< ordered, and not applied here yet
     std::uint64_t apply_lag_ms = 0;   ///< age of the oldest of those
+    /// When the oldest own change without a response was submitted.
+    std::optional<std::chrono::steady_clock::time_point> oldest_waiting;
     AckLimit ack_limit = AckLimit::Unknown;
     bool requires_majority = false;  ///< configuration changes are refused without one
     bool is_foreign = false;  ///< stays out of the group, because its state has another cluster ID

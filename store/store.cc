@@ -329,8 +329,12 @@ Status StoreImpl::start() {
     CFSGATE_TRY(settle_for_start(options_.directory, log_));
     const bool fresh = !exists(options_.directory);
     if (fresh) CFSGATE_TRY(create_store(options_, {}));
-    CFSGATE_TRY(state_.own_files().begin(options_.directory,
-                                         [this](const std::string& why) { stop_writing(why); }));
+    CFSGATE_TRY(state_.own_files().begin(options_.directory, [this](const std::string& why) {
+        if (!health_.replace_failure(why)) return;
+        log_->critical("store files replaced: {}", why);
+        // The next start must not trust a tree.mdb that was overwritten in place.
+        tree_.watch().end();
+    }));
     start_ = std::make_unique<Start>(options_, state_, tree_, log_);
     Start& start = *start_;
     const Status looked = start.look();

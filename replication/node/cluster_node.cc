@@ -31,6 +31,11 @@ ElectorateChanged electorate_of(const ClusterConfig& config) {
     return {std::move(electorate)};
 }
 
+std::string why_not_current(bool is_foreign, const std::optional<Error>& refusal) {
+    if (is_foreign) return "its state belongs to another cluster";
+    return refusal ? "it cannot sync: " + refusal->detail : "waiting for the state sync";
+}
+
 }  // namespace
 
 ClusterNode::ClusterNode(store::Store& store, ClusterOptions options, NodePorts& ports, Logger log,
@@ -46,7 +51,7 @@ ClusterNode::ClusterNode(store::Store& store, ClusterOptions options, NodePorts&
       rotation_(ports, [this](SyncCompletion back) { catch_up(std::move(back)); }),
       majority_(options_, ports, configuration_, quorum_),
       next_verify_(ports.now() + options_.verify_every),
-      quorum_changed_at_(options_.clock()) {}
+      shown_(ports, configuration_, options_.clock) {}
 
 // --- Callers ---
 
@@ -128,27 +133,6 @@ void ClusterNode::on_quorum(bool quorate, std::vector<NodeId> ring) {
     consider_quorum();
 }
 
-void ClusterNode::on_group_drained() {
-    if (shows_quorum() || barrier_ || !configuration_.can_send()) return;
-    barrier_ = ++barriers_;
-    const auto become_current = [this, barrier = *barrier_] {
-        if (barrier_ != barrier) return;
-        barrier_.reset();
-        if (!configuration_.can_send()) return;
-        quorum_changed_at_ = options_.clock();
-        is_current_.store(true, std::memory_order_release);
-        log_->info("replica is current; showing quorum");
-    };
-    works_.emplace_back(Barrier{[this, become_current] { ports_.post(become_current); }});
-}
-
-std::string ClusterNode::why_no_quorum() const {
-    if (!quorate()) return quorum_.why_not(configuration_.members());
-    if (is_foreign_) return "its state belongs to another cluster";
-    if (const auto refused = refusal_.get()) return "it cannot sync: " + refused->detail;
-    return "waiting for the state sync";
-}
-
 void ClusterNode::on_corosync_lost() {
     quorum_.lose_corosync();
     configuration_.feed(RingChanged{});
@@ -172,10 +156,7 @@ void ClusterNode::on_config(ClusterConfig config) {
 void ClusterNode::consider_quorum() {
     const std::vector<NodeId> present = configuration_.members();
     const bool quorate = quorum_.may_write(present);
-    if (!quorate) {
-        barrier_.reset();
-        if (is_current_.exchange(false)) quorum_changed_at_ = options_.clock();
-    }
+    if (!quorate) shown_.on_quorum_lost();
     if (quorate_.exchange(quorate) != quorate) {
         if (quorate && !refusal_.get()) configuration_.reset_backoff();
         log_->info(
@@ -196,7 +177,7 @@ void ClusterNode::consider_quorum() {
 void ClusterNode::before_message() { ports_.take_quorum_notices(); }
 
 void ClusterNode::view_changed() {
-    barrier_.reset();
+    shown_.on_view();
     majority_.gate().suspend();
     if (options_.ack == Ack::Rotation) consider_quorum();
 }
@@ -436,6 +417,7 @@ bool ClusterNode::release_all(const std::string& reason) {
 void ClusterNode::describe_counts(ClusterStatus& status) const {
     status.in_flight = queue_.in_flight();
     status.held = queue_.held();
+    status.oldest_waiting = queue_.oldest();
     status.awaiting_rotation = rotation_.gate().size();
     status.rotations = rotation_.gate().markers_back();
 }
@@ -446,10 +428,11 @@ ClusterStatus ClusterNode::describe() const {
     status.config_version = corosync_config_.config_version;
     status.reload_rejected = corosync_config_.reload_rejected;
     status.expected_votes = corosync_config_.expected_votes;
-    status.quorate = shows_quorum();
+    status.quorate = shown_.is_shown();
     status.awaits_sync = quorate() && !status.quorate;
-    status.quorate_since = quorum_changed_at_;
-    if (!status.quorate) status.why_not_quorate = why_no_quorum();
+    status.quorate_since = shown_.since();
+    if (!quorate()) status.why_not_quorate = quorum_.why_not(configuration_.members());
+    if (status.awaits_sync) status.why_not_quorate = why_not_current(is_foreign_, refusal_.get());
     status.votes = quorum_.votes();
     status.ack_limit = majority_.limit();
     status.requires_majority = options_.ack == Ack::Majority;

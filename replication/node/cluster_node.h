@@ -28,6 +28,7 @@
 #include "replication/node/ports.h"
 #include "replication/node/quorum.h"
 #include "replication/node/rotation_gate.h"
+#include "replication/node/shown_quorum.h"
 #include "replication/node/values_group.h"
 
 namespace cfsgate::replication {
@@ -42,8 +43,6 @@ public:
     // --- Callers. Threads: any ---
 
     bool quorate() const { return quorate_.load(std::memory_order_acquire); }
-    /// As Sequencer. It stays true through later state syncs, until quorum is lost.
-    bool shows_quorum() const { return is_current_.load(std::memory_order_acquire); }
     void submit(Submission submission, Completion done);
     /// As Sequencer.
     void catch_up(SyncCompletion done);
@@ -61,9 +60,6 @@ public:
     // --- What happens ---
 
     void on_quorum(bool quorate, std::vector<NodeId> ring);
-    /// The configuration group's connection was read to its end after quorum was gained. corosync
-    /// queues a ring's view before it reports that ring's quorum, so the machine has seen the view.
-    void on_group_drained();
     void on_corosync_lost();
     void on_config(ClusterConfig config);
     /// The results of ReadState, ReadUpdates, Commit and ComputeChecksum.
@@ -94,6 +90,7 @@ public:
     MajorityAnswers& majority() { return majority_; }
     ValuesGroup& values() { return values_; }
     const ValuesGroup& values() const { return values_; }
+    ShownQuorum& shown_quorum() { return shown_; }
 
     /// Leaves the groups.
     void stop();
@@ -106,7 +103,6 @@ public:
     ClusterStatus describe() const;
     /// The few numbers of it that change all the time.
     void describe_counts(ClusterStatus& status) const;
-    std::optional<SteadyTime> oldest() const { return queue_.oldest(); }
     /// Callers who have no answer yet.
     std::size_t waiting() const {
         return queue_.held() + queue_.in_flight() + rotation_.gate().size() +
@@ -129,7 +125,6 @@ private:
     void prepare_to_join() override { ports_.restart_applier(take_works()); }
 
     void consider_quorum();
-    std::string why_no_quorum() const;
     void post_change(HeldChange change);
     /// False: they are refused.
     bool may_wait(SteadyTime now);
@@ -141,7 +136,6 @@ private:
     Logger log_;
 
     std::atomic<bool> quorate_{false};
-    std::atomic<bool> is_current_{false};  ///< implies quorate_
     std::atomic<bool> can_send_{false};
     /// A new one begins when changes that were prepared may not fit the tree any more.
     std::atomic<std::uint64_t> era_{0};
@@ -157,16 +151,13 @@ private:
     RotationAnswers rotation_;
     MajorityAnswers majority_;
     bool is_foreign_ = false;
-    /// The barrier whose completion makes the replica current, and how many there have been.
-    std::optional<std::uint64_t> barrier_;
-    std::uint64_t barriers_ = 0;
     std::vector<Work> works_;
     SteadyTime out_since_{};   // of the configuration group
     bool takes_over_ = false;  // the commit under way brings another tree
     std::optional<Verification> verification_;
     SteadyTime next_votes_{};
     SteadyTime next_verify_{};
-    std::uint32_t quorum_changed_at_ = 0;
+    ShownQuorum shown_;
 };
 
 }  // namespace cfsgate::replication

@@ -48,4 +48,14 @@ Status check_own_cluster(std::string_view stored, const Result<ClusterConfig>& r
                                      "', but this node is a member of '" + printable(*name) + "'");
 }
 
+bool CorosyncIdentity::identify(const Result<std::string>& stored,
+                                const Result<ClusterConfig>& running, const Logger& log) {
+    const Status own =
+        stored ? check_own_cluster(*stored, running) : tl::unexpected(stored.error());
+    if (!own && !refusal_) log->error("ignoring corosync: {}", own.error().detail);
+    refusal_ = own ? std::nullopt : std::optional(own.error());
+    is_own_ = own.has_value();
+    return is_own_;
+}
+
 }  // namespace cfsgate::replication

@@ -72,6 +72,16 @@ Status initialize_segment(int fd, SegmentHeader& header, const std::string& path
     return sync_data(fd, path);
 }
 
+Status watch_end(const JournalOptions& options, const std::string& path, std::uint64_t end) {
+    if (options.own_files == nullptr) return {};
+    return options.own_files->watch(OwnFiles::Role::Segment, path, end);
+}
+
+void note_write(const JournalOptions& options, std::uint64_t offset, std::string_view bytes) {
+    if (options.own_files == nullptr) return;
+    options.own_files->note_write(OwnFiles::Role::Segment, offset, bytes);
+}
+
 }  // namespace
 
 Status Journal::make_segment(const JournalOptions& options, std::uint64_t number, Sequence first) {
@@ -209,7 +219,7 @@ Status Journal::adopt_last(const SparseBytes& segment) {
     end_is_torn_ = !all_zero(bytes.substr(offset_));
     UniqueFd fd = CFSGATE_TRY(open_file(path_, O_RDWR));
     file_identity_ = CFSGATE_TRY(file_identity(fd.get(), path_));
-    CFSGATE_TRY(watch_end(path_, offset_));
+    CFSGATE_TRY(watch_end(options_, path_, offset_));
     MutexLock lock(mutex_);
     add_segment(segments_, {.number = number_, .first = last.first});
     file_ = std::make_shared<File>(std::move(fd));
@@ -278,7 +288,7 @@ Status Journal::begin_segment(std::uint64_t number, std::uint64_t bytes_min) {
     CFSGATE_TRY(initialize_segment(fd.get(), header, path));
     CFSGATE_TRY(sync_directory(options_.directory));
     const FileIdentity identity = CFSGATE_TRY(file_identity(fd.get(), path));
-    CFSGATE_TRY(watch_end(path, kSegmentHeaderBytes));
+    CFSGATE_TRY(watch_end(options_, path, kSegmentHeaderBytes));
     if (options_.announce) {
         CFSGATE_TRY(options_.announce({number, Sequence(committed_next_ - 1)}));
     }
@@ -331,7 +341,7 @@ Status Journal::write() {
         if (auto erased = erase(offset_, end); !erased) return give_up(status.error());
         return status;
     }
-    note_write(offset_, pending_);
+    note_write(options_, offset_, pending_);
     const std::size_t written = pending_.size();
     bytes_written_ += written;
     offset_ += written;
@@ -343,16 +353,6 @@ Status Journal::write() {
     appended_.store(committed_next_ - 1, std::memory_order_release);
     unflushed_bytes_ += written;
     return {};
-}
-
-Status Journal::watch_end(const std::string& path, std::uint64_t end) const {
-    if (options_.own_files == nullptr) return {};
-    return options_.own_files->watch(OwnFiles::Role::Segment, path, end);
-}
-
-void Journal::note_write(std::uint64_t offset, std::string_view bytes) const {
-    if (options_.own_files == nullptr) return;
-    options_.own_files->note_write(OwnFiles::Role::Segment, offset, bytes);
 }
 
 /// No start would find records in a file that was removed, or below a directory that was.
@@ -372,7 +372,7 @@ tl::unexpected<Error> Journal::give_up(const Error& error) {
 tl::unexpected<Error> Journal::give_up_locked(const Error& error) {
     if (!failed_) failure_ = error;
     failed_ = true;
-    note_write(0, {});  // the kernel may have dropped the last pages
+    note_write(options_, 0, {});  // the kernel may have dropped the last pages
     return tl::unexpected(failure_);
 }
 
@@ -442,7 +442,7 @@ Status Journal::undo_write() {
         appended_ = committed_next_ - 1;
         synced_ = std::min(synced_.load(), appended_.load());
     }
-    note_write(0, {});
+    note_write(options_, 0, {});
     return erase(before_write_.offset, end);
 }
 

@@ -120,8 +120,6 @@ private:
     bool was_never_begun(std::uint64_t number, const SparseBytes& segment) const;
     Status note_segments(const std::vector<std::uint64_t>& numbers);
     Status check_place() CFSGATE_EXCLUDES(mutex_);
-    Status watch_end(const std::string& path, std::uint64_t end) const;
-    void note_write(std::uint64_t offset, std::string_view bytes) const;
     tl::unexpected<Error> give_up(const Error& error) CFSGATE_EXCLUDES(mutex_);
     tl::unexpected<Error> give_up_locked(const Error& error) CFSGATE_REQUIRES(mutex_);
     Status not_failed() const CFSGATE_EXCLUDES(mutex_);

@@ -21,6 +21,19 @@ std::string text_of(const Error& error) {
     return "cannot apply the change: " + std::string(to_string(error.code));
 }
 
+/// Tries until the store is well, or has to end.
+void keep_recovering(Store& store, Worker& worker, const Logger& log) {
+    Clock::duration pause = kFirstPause;
+    std::string said;
+    while (store.failure() && worker.pause(pause)) {
+        const auto recovered = contain("recovering the store", [&] { return store.try_recover(); });
+        pause = std::min<Clock::duration>(2 * pause, kLongestPause);
+        if (recovered || recovered.error().detail == said) continue;
+        said = recovered.error().detail;
+        log->warn("store recovery failed, retrying: {}", said);
+    }
+}
+
 }  // namespace
 
 void StoreImpl::consider(const Error& error) {
@@ -35,13 +48,6 @@ void StoreImpl::fail_store(const std::string& why, Errno cause) {
     if (!health_.fail(why, cause)) return;
     log_->critical("store is read-only until the fault is cleared: {}", why);
     recovery_.wake();
-}
-
-void StoreImpl::stop_writing(const std::string& why) {
-    if (!health_.replace_failure(why)) return;
-    log_->critical("store files replaced: {}", why);
-    // The next start must not trust a tree.mdb that was overwritten in place.
-    tree_.watch().end();
 }
 
 Status StoreImpl::mend_checkpoint() {
@@ -132,20 +138,8 @@ Status StoreImpl::try_recover() {
 }
 
 void StoreImpl::recover_by_itself() {
-    recovery_.start("recovery", "recovering the store", [this] { keep_recovering(); });
-}
-
-/// Tries until the store is well, or has to end.
-void StoreImpl::keep_recovering() {
-    Clock::duration pause = kFirstPause;
-    std::string said;
-    while (failure() && recovery_.pause(pause)) {
-        const auto recovered = contain("recovering the store", [this] { return try_recover(); });
-        pause = std::min<Clock::duration>(2 * pause, kLongestPause);
-        if (recovered || recovered.error().detail == said) continue;
-        said = recovered.error().detail;
-        log_->warn("store recovery failed, retrying: {}", said);
-    }
+    recovery_.start("recovery", "recovering the store",
+                    [this] { keep_recovering(*this, recovery_, log_); });
 }
 
 }  // namespace cfsgate::store

@@ -89,12 +89,9 @@ private:
     /// A change could not be stored; the store may have to refuse more of them.
     void consider(const Error& error);
     void fail_store(const std::string& why, Errno cause = Errno::InputOutput);
-    /// Another program has replaced the files. Only the next start ends this failure.
-    void stop_writing(const std::string& why);
     /// After an error the way back has begun.
     Status need_whole_tree();
     void examine_tree();
-    void keep_recovering();
     Status leave_clean();
 
     const StoreOptions options_;
