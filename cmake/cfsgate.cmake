@@ -43,7 +43,6 @@ if(CFSGATE_FUZZ)
   # All of our code tells the fuzzer which ways it went, and quickly.
   target_compile_options(cfsgate_options INTERFACE -fsanitize=fuzzer-no-link -O1)
 endif()
-target_compile_definitions(cfsgate_options INTERFACE CFSGATE_VERSION="0.1.0")  # unused
 
 # A first build spends most of its time on reading the same headers for each source. In one piece, all
 # sources of a target read them once: that takes a quarter of the time, and one changed line compiles its whole
