@@ -80,7 +80,7 @@ add_library(cfsgate_http STATIC http/server.cc)
 target_link_libraries(cfsgate_http PUBLIC cfsgate_nfs_base PRIVATE PkgConfig::MICROHTTPD)
 
 # Metrics into round-robin files.
-add_library(cfsgate_rrd STATIC rrd/metric_files.cc)
+add_library(cfsgate_rrd STATIC rrd/installed_release.cc rrd/metric_files.cc)
 target_link_libraries(cfsgate_rrd PUBLIC cfsgate_values PRIVATE ${CMAKE_DL_LIBS})
 
 include(nfs/CMakeLists.txt)

@@ -18,17 +18,22 @@
 #include <utility>
 #include <vector>
 
+#include "store/base/files.h"
+
 namespace cfsgate::gateway::rrd {
 namespace {
 
 constexpr std::size_t kWaitingMax = 65536;
 constexpr unsigned long kStepSeconds = 60;
 constexpr std::array kLibraryNames{"librrd.so.8", "librrd.so"};
-constexpr std::chrono::seconds kPatience{5};
+/// A longer wait for rrdcached is logged.
+constexpr std::chrono::seconds kStall{5};
 /// pvestatd sends its updates within this time. Storing them meanwhile would slow it down.
 constexpr std::chrono::milliseconds kBurst{20};
 // The end of the daemon waits no longer for an rrdcached that hangs.
 constexpr std::chrono::milliseconds kBetweenLooks{100};
+
+constexpr const char* kNoResponse = "rrdcached did not respond before the shutdown";
 
 std::time_t last_midnight() {
     std::time_t now = std::time(nullptr);
@@ -97,9 +102,30 @@ private:
 };
 
 MetricFiles::MetricFiles(MetricFilesOptions options, Logger log)
-    : options_(std::move(options)), log_(std::move(log)), format_(find_format()) {
+    : options_(std::move(options)),
+      log_(std::move(log)),
+      release_(options_.package_database, log_) {
+    worker_.start("metric files", "storing a metric", [this] { store_next(); });
+}
+
+MetricFiles::~MetricFiles() = default;
+
+/// Each release of Proxmox VE reads only the current data in its own format, and pmxcfs is upgraded
+/// along with it. If no release is known, the files that are in use are continued.
+replication::MetricFormat MetricFiles::find_format() {
+    constexpr unsigned kFirstWithNewFiles = 9;
+    const auto has = [this](const char* name) { return exists(options_.directory + "/" + name); };
+    const auto release = release_.major_version();
+    const bool is_old = release ? *release < kFirstWithNewFiles
+                                : has(replication::kOldMetricDirectories[0]) &&
+                                      !has(replication::kMetricDirectories[0]);
+    return is_old ? replication::MetricFormat::Release8 : replication::MetricFormat::Release9;
+}
+
+/// pvestatd sends the load data that HA balancing needs only if these directories exist.
+void MetricFiles::create_directories() {
+    has_directories_ = true;
     for (const char* name : replication::kMetricDirectories) {
-        if (format_ == replication::MetricFormat::Release8) break;
         std::error_code error;
         std::filesystem::create_directories(options_.directory + "/" + name, error);
         if (error) {
@@ -109,50 +135,36 @@ MetricFiles::MetricFiles(MetricFilesOptions options, Logger log)
                 options_.directory, name, error.message());
         }
     }
-    worker_.start("metric files", "storing a metric", [this] { store_next(); });
-}
-
-MetricFiles::~MetricFiles() = default;
-
-/// Release 8 reads nothing but its own files. An upgrade to release 9 brings the program that migrates them, and that
-/// makes the new directories.
-replication::MetricFormat MetricFiles::find_format() const {
-    const auto is_there = [](const std::string& path) {
-        std::error_code error;
-        return std::filesystem::exists(path, error);
-    };
-    const bool is_old =
-        is_there(options_.directory + "/" + replication::kOldMetricDirectories[0]) &&
-        !is_there(options_.directory + "/" + replication::kMetricDirectories[0]) &&
-        !is_there(options_.migration);
-    return is_old ? replication::MetricFormat::Release8 : replication::MetricFormat::Release9;
 }
 
 void MetricFiles::add(std::string_view key, std::string_view value) {
-    auto update = replication::metric_update(key, value, format_);
     const MutexLock lock(mutex_);
-    if (!update || waiting_.size() >= kWaitingMax) {
+    if (waiting_.size() >= kWaitingMax) {
         ++failed_;
         return;
     }
-    waiting_.push_back(std::move(*update));
+    waiting_.push_back({std::string(key), std::string(value)});
     if (waiting_.size() == 1) worker_.wake();
 }
 
 /// One in each turn, so that an end need not wait for a slow disk many times.
 void MetricFiles::store_next() {
     if (is_caught_up_ && !worker_.pause(kBurst)) return;
-    replication::MetricUpdate update;
+    Sample sample;
     {
         const MutexLock lock(mutex_);
         is_caught_up_ = waiting_.size() <= 1;
         if (waiting_.empty()) return;
-        update = std::move(waiting_.front());
+        sample = std::move(waiting_.front());
         waiting_.pop_front();
         if (!waiting_.empty()) worker_.wake();
     }
-    format_ = find_format();
-    if (const Status done = write(update); done) {
+    const replication::MetricFormat format = find_format();
+    if (format == replication::MetricFormat::Release9 && !has_directories_) create_directories();
+    const auto update = replication::metric_update(sample.key, sample.value, format);
+    if (!update) {
+        ++failed_;
+    } else if (const Status done = write(*update); done) {
         ++written_;
         said_.clear();
     } else {
@@ -172,7 +184,12 @@ Status MetricFiles::write(const replication::MetricUpdate& update) {
     struct stat info {};
     if (::stat(path.c_str(), &info) != 0) CFSGATE_TRY(create(update, path));
     const Status cached = ask_cached("UPDATE " + path + " " + update.update);
-    if (cached) return {};
+    if (cached || cached.error().code == Errno::TimedOut) return cached;
+    // rrdcached discards the samples in its cache if the file has a newer one.
+    if (cached.error().code == Errno::Invalid) {
+        const Status flushed = ask_cached("FLUSH " + path);
+        if (!flushed && flushed.error().code == Errno::TimedOut) return flushed;
+    }
     if (library_ == nullptr) library_ = CFSGATE_TRY(Library::load());
     return library_->update(path, update.update);
 }
@@ -203,31 +220,36 @@ Status MetricFiles::connect_to_cached() {
     options_.socket.copy(address.sun_path, sizeof address.sun_path - 1);
     UniqueFd socket(::socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
     if (!socket.valid()) return fail_posix(errno, "socket");
-    const auto latest = std::chrono::steady_clock::now() + kPatience;
     while (::connect(socket.get(), reinterpret_cast<const sockaddr*>(&address), sizeof address) !=
            0) {
-        // EAGAIN: too many wait there already.
-        const int error = errno;
-        if (error != EAGAIN || std::chrono::steady_clock::now() >= latest ||
-            !worker_.pause(kBetweenLooks)) {
-            return fail_posix(error, options_.socket);
-        }
+        // EAGAIN: it runs, but its backlog is full.
+        if (errno != EAGAIN) return fail(Errno::NotFound, options_.socket + ": cannot connect");
+        if (!worker_.pause(kBetweenLooks)) return fail(Errno::TimedOut, kNoResponse);
     }
     cached_ = std::move(socket);
     return {};
 }
 
-/// Empty if there is none in time.
-std::string MetricFiles::await_answer() {
-    const auto latest = std::chrono::steady_clock::now() + kPatience;
-    pollfd entry{.fd = cached_.get(), .events = POLLIN, .revents = 0};
-    while (::poll(&entry, 1, static_cast<int>(kBetweenLooks.count())) == 0) {
-        const bool goes_on = worker_.pause(std::chrono::seconds(0));
-        if (!goes_on || std::chrono::steady_clock::now() >= latest) return "";
+/// One line; empty if the connection was closed.
+Result<std::string> MetricFiles::await_answer() {
+    const auto stalled = std::chrono::steady_clock::now() + kStall;
+    bool is_logged = false;
+    std::string answer;
+    while (!answer.ends_with('\n')) {
+        pollfd entry{.fd = cached_.get(), .events = POLLIN, .revents = 0};
+        if (::poll(&entry, 1, static_cast<int>(kBetweenLooks.count())) > 0) {
+            std::array<char, 1024> piece{};
+            const ssize_t got = ::recv(cached_.get(), piece.data(), piece.size(), 0);
+            if (got <= 0) return std::string();
+            answer.append(piece.data(), static_cast<std::size_t>(got));
+        } else if (!worker_.pause(std::chrono::seconds(0))) {
+            return fail(Errno::TimedOut, kNoResponse);
+        } else if (!is_logged && std::chrono::steady_clock::now() >= stalled) {
+            is_logged = true;
+            log_->warn("rrdcached does not respond; queueing RRD data until it does");
+        }
     }
-    std::array<char, 1024> answer{};
-    const ssize_t got = ::recv(cached_.get(), answer.data(), answer.size(), 0);
-    return {answer.data(), static_cast<std::size_t>(std::max<ssize_t>(got, 0))};
+    return answer;
 }
 
 Status MetricFiles::ask_cached(const std::string& command) {
@@ -235,21 +257,21 @@ Status MetricFiles::ask_cached(const std::string& command) {
     if (std::count(command.begin(), command.end(), '\n') != 0) {
         return fail(Errno::Invalid, "the metric name contains a newline");
     }
-    for (const bool again : {true, false}) {
+    const std::string line = command + "\n";
+    // The second attempt is for an rrdcached that was restarted.
+    for (int attempt = 0; attempt < 2; ++attempt) {
         if (!cached_.valid()) CFSGATE_TRY(connect_to_cached());
-        const std::string line = command + "\n";
         const ssize_t sent = ::send(cached_.get(), line.data(), line.size(), MSG_NOSIGNAL);
-        const std::string answer =
-            sent == static_cast<ssize_t>(line.size()) ? await_answer() : std::string();
+        std::string answer;
+        if (sent == static_cast<ssize_t>(line.size())) answer = CFSGATE_TRY(await_answer());
         if (!answer.empty()) {
             // "0 text" for success, "-1 text" for a failure.
             if (answer[0] != '-') return {};
-            return fail(Errno::InputOutput, answer);
+            return fail(Errno::Invalid, answer);
         }
         cached_.reset();
-        if (!again) break;  // it may have been started anew
     }
-    return fail(Errno::InputOutput, options_.socket + ": no response");
+    return fail(Errno::NotFound, options_.socket + ": connection closed");
 }
 
 }  // namespace cfsgate::gateway::rrd

@@ -10,6 +10,7 @@
 #include <string>
 #include <string_view>
 
+#include "gateway/rrd/installed_release.h"
 #include "replication/values/metric_file.h"
 #include "store/base/log.h"
 #include "store/base/mutex.h"
@@ -22,8 +23,7 @@ namespace cfsgate::gateway::rrd {
 struct MetricFilesOptions {
     std::string directory = "/var/lib/rrdcached/db";
     std::string socket = "/var/run/rrdcached.sock";
-    /// Comes with release 9 of the management stack.
-    std::string migration = "/usr/libexec/proxmox/proxmox-rrd-migration-tool";
+    std::string package_database = "/var/lib/dpkg";
 };
 
 class Library;
@@ -31,8 +31,7 @@ class Library;
 /// Threads: any. Owns "metric files", which waits for the disk and for rrdcached; nobody waits for it.
 class MetricFiles {
 public:
-    /// Makes the directories that programs look for before they send the metrics that balancing by
-    /// load needs, but not beside release 8. What goes wrong is logged: the daemon works without metrics.
+    /// Failures are logged and counted: the daemon works without metrics.
     MetricFiles(MetricFilesOptions options, Logger log);
     /// Drops what waits.
     ~MetricFiles();
@@ -46,14 +45,22 @@ public:
     std::uint64_t failed() const { return failed_.load(); }
 
 private:
-    replication::MetricFormat find_format() const;
+    struct Sample {
+        std::string key;
+        std::string value;
+    };
+
+    replication::MetricFormat find_format();
+    void create_directories();
     void store_next() CFSGATE_EXCLUDES(mutex_);
     Status write(const replication::MetricUpdate& update);
     Status create(const replication::MetricUpdate& update, const std::string& path);
-    /// One command to rrdcached. Errors: NotFound where it does not run.
+    /// Sends one command to rrdcached, and waits for the response however long that takes. Errors:
+    /// NotFound if it does not run; Invalid if it rejects the command; TimedOut if this object is being
+    /// destroyed.
     Status ask_cached(const std::string& command);
     Status connect_to_cached();
-    std::string await_answer();
+    Result<std::string> await_answer();
     void say_once(const std::string& what);
 
     const MetricFilesOptions options_;
@@ -61,12 +68,13 @@ private:
     std::unique_ptr<Library> library_;  // of the thread
     UniqueFd cached_;                   // of the thread
     std::string said_;                  // of the thread: the last failure that was logged
-    std::atomic<replication::MetricFormat> format_;
-    bool is_caught_up_ = true;  ///< only for the worker
+    InstalledRelease release_;          // of the thread
+    bool has_directories_ = false;      // of the thread
+    bool is_caught_up_ = true;          ///< only for the worker
     std::atomic<std::uint64_t> written_{0};
     std::atomic<std::uint64_t> failed_{0};
     Mutex mutex_;
-    std::deque<replication::MetricUpdate> waiting_ CFSGATE_GUARDED_BY(mutex_);
+    std::deque<Sample> waiting_ CFSGATE_GUARDED_BY(mutex_);
     Worker worker_;
 };
 

@@ -12,7 +12,7 @@ packages_to_package="dpkg-dev file git gzip python3"
 # The tests: their framework, the checks, and the tools whose behaviour on the mount they look at.
 packages_to_test="ansible-core btrfs-progs chromium chromium-driver clang-format corosync corosync-qdevice corosync-qnetd curl dropbear-bin e2fsprogs git
     groff-base iproute2 libgmock-dev libgtest-dev libqb-dev mmdebstrap mold nano nfs-common openssh-client openssl procps prometheus
-    python3 python3-pytest rrdtool rsync sqlite3 strace sudo systemd-container tzdata user-mode-linux util-linux vim"
+    python3 python3-pytest rrdcached rrdtool rsync sqlite3 strace sudo systemd-container tzdata user-mode-linux util-linux vim"
 # scripts/lint; ESLint comes from npm.
 packages_to_lint="clang-tidy-22 flake8 git mypy python3 shellcheck"
 # Only the tiers package and suites.

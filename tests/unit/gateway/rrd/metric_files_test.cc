@@ -24,8 +24,15 @@ protected:
         metrics = std::make_unique<MetricFiles>(
             MetricFilesOptions{.directory = directory.file("db"),
                                .socket = directory.file("rrdcached"),
-                               .migration = directory.file("migration")},
+                               .package_database = directory.file("dpkg")},
             null_logger());
+    }
+    void install(const std::string& version) const {
+        std::filesystem::create_directories(directory.file("dpkg"));
+        std::ofstream(directory.file("dpkg/new"))
+            << "Package: pve-manager\nStatus: install ok installed\nArchitecture: all\n"
+            << "Maintainer: x\nDescription: x\nVersion: " << version << "\n";
+        std::filesystem::rename(directory.file("dpkg/new"), directory.file("dpkg/status"));
     }
     bool exists(const std::string& name) const {
         return std::filesystem::exists(directory.file("db/" + name));
@@ -61,22 +68,25 @@ TEST_F(MetricFilesTest, TheEndDoesNotWaitForAnRrdcachedThatHangs) {
 }
 
 TEST_F(MetricFilesTest, BesideRelease8ItsFilesAreWrittenUntilTheHostIsUpgraded) {
-    std::filesystem::create_directories(directory.file("db/pve2-node"));
+    install("8.4.1");
     start();
     metrics->add("pve2-storage/n1/local", "1700000000:1000:500");
     test::wait_for([&] { return exists("pve2-storage/n1"); });
     EXPECT_FALSE(exists("pve-node-9.0"));
     EXPECT_FALSE(exists("pve-storage-9.0"));
 
-    const std::ofstream upgraded(directory.file("migration"));
+    std::filesystem::create_directories(directory.file("db/pve2-node"));
+    install("9.2.11");
     test::wait_for([&] {
         metrics->add("pve2-storage/n1/local", "1700000060:1000:500");
         return exists("pve-storage-9.0/n1");
     });
 }
 
-TEST_F(MetricFilesTest, DirectoriesOfRelease9AreThereFromTheStart) {
+TEST_F(MetricFilesTest, TheFirstSampleCreatesAllDirectoriesOfRelease9) {
     start();
+    metrics->add("pve2-storage/n1/local", "1700000000:1000:500");
+    test::wait_for([&] { return exists("pve-storage-9.0/n1"); });
     for (const char* name : replication::kMetricDirectories) EXPECT_TRUE(exists(name)) << name;
 }
 
