@@ -86,7 +86,7 @@ Result<Renaming> look_at_names(Environment& environment, const ClusterState& sta
     renamed.local.name = to;
     const auto keys = CFSGATE_TRY(TreeKeyFiles(tree).look(to));
     const auto lacking = plan_updatecerts(keys, names_of(environment, renamed), state.now, false);
-    found.has_certificate = lacking && lacking->steps.empty();
+    found.has_certificate = lacking && lacking->steps.empty() && lacking->shortfall.empty();
     return found;
 }
 

@@ -53,10 +53,19 @@ int print_problems(const Arguments& arguments, const std::vector<Problem>& probl
 
 int print_done(const Arguments& arguments, const Plan& plan) {
     const bool changes = has_work(plan);
+    if (!arguments.json) {
+        std::fflush(stdout);
+        for (const std::string& defect : plan.unresolved) {
+            std::fprintf(stderr, "Warning: %s\n", printable(defect).c_str());
+        }
+    }
+    if (!plan.shortfall.empty()) return refuse(arguments, plan.shortfall, kFailed);
     if (arguments.json) {
+        std::vector<std::string> warnings = changes ? plan.warnings : std::vector<std::string>();
+        append(warnings, plan.unresolved);
         print_json({{"ok", true},
                     {"changed", changes && !arguments.has(kDryRun)},
-                    {"warnings", changes ? plan.warnings : std::vector<std::string>()},
+                    {"warnings", warnings},
                     {"steps", steps_of(plan)},
                     {"done", plan.done},
                     {"notes", changes ? plan.notes : std::vector<std::string>()}});

@@ -63,7 +63,8 @@ const Command kClusterUpdateCertsCommand{
     .summary = "Create or renew this node's certificates",
     .description =
         "Creates missing keys and certificates, and renews certificates that expire soon or name "
-        "an outdated address. Certificates from another CA are kept. On Proxmox VE, also publishes "
+        "an outdated address. Certificates from another CA, including pve-root-ca.pem, are kept, "
+        "with a warning for each that does not verify. On Proxmox VE, also publishes "
         "this node's SSH keys, and reloads pvedaemon and pveproxy after a change.",
     .examples = {"cfsgate cluster updatecerts", "cfsgate cluster updatecerts --force"},
     .options = change_options({kNewCertificate}),

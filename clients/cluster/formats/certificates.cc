@@ -5,6 +5,7 @@
 #include <array>
 #include <memory>
 #include <string_view>
+#include <vector>
 
 #include <openssl/bio.h>
 #include <openssl/err.h>
@@ -131,6 +132,18 @@ Result<bool> has_names(const X509* certificate, const NodeNames& names) {
     return encoded_names(certificate) == encoded_names(wanted.get());
 }
 
+std::vector<Certificate> read_all_certificates(const std::string& pem) {
+    std::vector<Certificate> certificates;
+    const Bio in = reader(pem);
+    while (X509* const next = ::PEM_read_bio_X509(in.get(), nullptr, nullptr, nullptr)) {
+        certificates.emplace_back(next);
+    }
+    ::ERR_clear_error();
+    return certificates;
+}
+
+void free_borrowing_stack(STACK_OF(X509) * stack) { sk_X509_free(stack); }
+
 }  // namespace
 
 Result<std::string> make_rsa_key(int bits) {
@@ -158,6 +171,49 @@ Result<std::string> make_authority(const std::string& key, const std::string& un
     CFSGATE_TRY(add_name(subject, "OU", unit));
     CFSGATE_TRY(add_name(subject, "O", kAuthorityOrganisation));
     return finish_authority(made.get(), read.get());
+}
+
+bool is_foreign_authority(const std::string& certificate) {
+    const std::vector<Certificate> all = read_all_certificates(certificate);
+    if (all.size() != 1) return true;
+    const X509_NAME* const subject = ::X509_get_subject_name(all[0].get());
+    return organisation_of(subject) != kAuthorityOrganisation ||
+           ::X509_NAME_cmp(subject, ::X509_get_issuer_name(all[0].get())) != 0;
+}
+
+bool is_key_of(const std::string& key, const std::string& certificate) {
+    const auto secret = read_private_key(key);
+    const auto read = read_certificate(certificate);
+    const bool fits = secret && read && ::X509_check_private_key(read->get(), secret->get()) == 1;
+    ::ERR_clear_error();
+    return fits;
+}
+
+Status verify_certificate(const std::string& chain, const std::string& trusted, Moment now) {
+    const std::vector<Certificate> presented = read_all_certificates(chain);
+    if (presented.empty()) return fail(Errno::Invalid, "not a valid certificate");
+    const std::unique_ptr<X509_STORE, Free<X509_STORE_free>> anchors(::X509_STORE_new());
+    const std::unique_ptr<STACK_OF(X509), Free<free_borrowing_stack>> issuers(sk_X509_new_null());
+    const std::unique_ptr<X509_STORE_CTX, Free<X509_STORE_CTX_free>> context(
+        ::X509_STORE_CTX_new());
+    CFSGATE_TRY(check(anchors && issuers && context, "verification"));
+    for (const Certificate& one : read_all_certificates(trusted)) {
+        CFSGATE_TRY(check(::X509_STORE_add_cert(anchors.get(), one.get()) == 1, "CA certificate"));
+    }
+    for (const Certificate& one : presented) {
+        CFSGATE_TRY(check(sk_X509_push(issuers.get(), one.get()) > 0, "certificate chain"));
+    }
+    CFSGATE_TRY(check(
+        ::X509_STORE_CTX_init(context.get(), anchors.get(), presented[0].get(), issuers.get()) == 1,
+        "verification"));
+    // ACME recipes install an intermediate certificate as pve-root-ca.pem.
+    ::X509_STORE_CTX_set_flags(context.get(), X509_V_FLAG_PARTIAL_CHAIN);
+    ::X509_STORE_CTX_set_time(context.get(), 0, now);
+    const bool verifies = ::X509_verify_cert(context.get()) == 1;
+    ::ERR_clear_error();
+    if (verifies) return {};
+    return fail(Errno::Invalid,
+                ::X509_verify_cert_error_string(::X509_STORE_CTX_get_error(context.get())));
 }
 
 Result<bool> is_authority_old(const Authority& authority, Moment now) {

@@ -34,6 +34,14 @@ Result<std::string> public_key_of(const std::string& key);
 
 /// A self-signed certificate for ten years. `unit` tells it from those of other clusters.
 Result<std::string> make_authority(const std::string& key, const std::string& unit, Moment now);
+/// Whether `certificate` is anything but one self-signed CA certificate as cfsgate and Proxmox VE
+/// create it. Such a file is the administrator's, and only an explicit rotation replaces it.
+bool is_foreign_authority(const std::string& certificate);
+/// Whether `key` is the private key of the first certificate. False if either is invalid.
+bool is_key_of(const std::string& key, const std::string& certificate);
+/// Verifies the first certificate of `chain` as a TLS client does that trusts all certificates in
+/// `trusted`. The error's detail is the reason.
+Status verify_certificate(const std::string& chain, const std::string& trusted, Moment now);
 /// Whether a node's certificate of two years could outlive it, it lacks what newer clients ask for, or it is of
 /// another key: a change of authority was cut short then.
 Result<bool> is_authority_old(const Authority& authority, Moment now);

@@ -43,6 +43,10 @@ struct Plan {
     std::vector<std::string> notes;  ///< printed after the last step
     std::string without_ssh = {};  ///< advice on how to proceed if a member is unreachable over SSH
     Exceptions exceptions = {};
+    /// Defects that the plan leaves in place. Printed last, also if there is nothing to do.
+    std::vector<std::string> unresolved = {};
+    /// If not empty, the steps cannot reach the goal, and the command fails with this after them.
+    std::string shortfall = {};
 };
 
 /// The problems that `allowed` does not name.

@@ -24,6 +24,46 @@ void add_keys(const TreeKeys& there, const std::string& node, Plan& plan) {
     make_if_missing(there.authority.key, tree_keys::kAuthorityKey, kAuthorityKeyBits);
 }
 
+/// What can sign a node certificate after the plan's steps for the CA.
+enum class Signer : std::uint8_t {
+    Existing,  ///< the CA's key and subject stay
+    New,       ///< the CA is new, so it vouches for no existing certificate
+    None,      ///< the key of the CA certificate is not available
+};
+
+Result<Signer> add_authority(const Authority& authority, Moment now, Plan& plan) {
+    const bool has_key = is_key_of(authority.key, authority.certificate);
+    if (!authority.certificate.empty() && is_foreign_authority(authority.certificate)) {
+        return has_key ? Signer::Existing : Signer::None;
+    }
+    const bool is_new = authority.key.empty() || authority.certificate.empty();
+    if (is_new || CFSGATE_TRY(is_authority_old(authority, now))) {
+        plan.steps.push_back({SignAuthority{}, {}, true});
+    }
+    return is_new ? Signer::New : Signer::Existing;
+}
+
+void report_kept_certificate(const TreeKeys& there, const std::string& node, Moment now,
+                             Plan& plan) {
+    const std::string file = tree_keys::node_certificate(node);
+    const Status verified =
+        verify_certificate(there.node_certificate, there.authority.certificate, now);
+    if (!verified) {
+        plan.unresolved.push_back(file + " does not verify against " + tree_keys::kAuthority +
+                                  ": " + verified.error().detail);
+    }
+    if (!is_key_of(there.node_key, there.node_certificate)) {
+        plan.unresolved.push_back(tree_keys::node_key(node) + " is not the key of " + file);
+    }
+}
+
+/// A file that cannot be parsed is kept, as in Proxmox VE.
+bool is_node_certificate_due(const TreeKeys& there, const NodeNames& names, Moment now) {
+    return judge_node_certificate(there.node_certificate, there.authority, there.node_key, names,
+                                  now)
+               .value_or(Fitness::Foreign) == Fitness::Old;
+}
+
 }  // namespace
 
 std::string domain_in(std::string_view resolv_conf) {
@@ -47,17 +87,25 @@ Result<Plan> plan_updatecerts(const TreeKeys& there, const NodeNames& names, Mom
         plan.steps.push_back({MakeTreeDirectory{directory}, {}, true});
     }
     add_keys(there, names.name, plan);
-    const Authority& authority = there.authority;
-    const bool new_authority = authority.key.empty() || authority.certificate.empty();
-    if (new_authority || CFSGATE_TRY(is_authority_old(authority, now))) {
-        plan.steps.push_back({SignAuthority{}, {}, true});
+    const Signer signer = CFSGATE_TRY(add_authority(there.authority, now, plan));
+    const bool is_needed = force || there.node_key.empty() || there.node_certificate.empty();
+    if (signer == Signer::None) {
+        const std::string cause = std::string(tree_keys::kAuthority) + " is from another CA, and " +
+                                  tree_keys::kAuthorityKey +
+                                  " is not its key; install certificates from that CA, or replace "
+                                  "it with 'cfsgate cluster rotate-ca'";
+        if (is_needed) {
+            plan.shortfall = "cannot issue a certificate for " + names.name + ": " + cause;
+            return plan;
+        }
+        plan.unresolved.push_back("the cluster cannot issue or renew certificates: " + cause);
+        report_kept_certificate(there, names.name, now, plan);
+    } else if (is_needed || signer == Signer::New || is_node_certificate_due(there, names, now)) {
+        plan.steps.push_back({SignNode{names}, {}, true});
+    } else {
+        report_kept_certificate(there, names.name, now, plan);
     }
-    Fitness fitness = Fitness::Old;
-    if (!new_authority && !there.node_key.empty() && !there.node_certificate.empty()) {
-        fitness = CFSGATE_TRY(
-            judge_node_certificate(there.node_certificate, authority, there.node_key, names, now));
-    }
-    if (fitness == Fitness::Old || force) plan.steps.push_back({SignNode{names}, {}, true});
+    if (!plan.unresolved.empty()) plan.done = "the certificates were kept, but see the warnings";
     return plan;
 }
 
