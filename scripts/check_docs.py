@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Checks what the documents say of the code: links, names of files, numbers, requests of the control socket, and
-keys of the status.
+"""Checks what the documents say of the code: links, names of files, numbers, requests of the control socket,
+keys of the status, and files of the state directory.
 
 A number is compared where its place in the code is named, in one of two ways:
   in text     30 s<!-- gateway/daemon/options.h deadline -->
@@ -37,6 +37,9 @@ INSTALLED = "/usr/share/doc/cfsgate/"
 NAMED = re.compile(rf"({INSTALLED}|\bdocs/)([\w/-]+\.md)")
 REQUESTS = "gateway/control/requests.h"
 STATUS = "gateway/control/responses.h"
+CATALOG = "store/files/catalog.cc"
+ON_LEAVE = {"Store": "Replaced", "Companion": "Replaced", "SetAside": "Deleted", "OwnBackup": "Reported",
+            "Host": "Kept"}
 
 
 # --- Numbers ---
@@ -184,6 +187,18 @@ def check_status(source, text):
     return [(1, f"`{name}` of {STATUS} has no row") for name in names if f"`{name}`" not in rows]
 
 
+def check_catalog(source, text):
+    """The differences between the catalog of the state directory and its table in docs/reference/files.md."""
+    entries = re.findall(r'\{"([^"]+)", FileRole::(\w+), (true|false)\}', source)
+    wanted = {name: ("Yes" if secrets == "true" else "No", ON_LEAVE[role]) for name, role, secrets in entries}
+    rows = re.findall(r"^\| (`[^|]*) \| (Yes|No) \| (\w+) \|", text.partition("## State directory\n")[2], re.MULTILINE)
+    listed = {name: (secrets, fate) for names, secrets, fate in rows for name in re.findall("`([^`]+)`", names)}
+    if not wanted:
+        return [(1, f"{CATALOG} has no entries that this check can read")]
+    return [(1, f"`{name}` is {listed.get(name, 'missing')} here, but {wanted.get(name, 'missing')} in {CATALOG}")
+            for name in sorted(wanted.keys() | listed.keys()) if wanted.get(name) != listed.get(name)]
+
+
 def read_file(path):
     with open(path, encoding="utf-8") as file:
         return file.read()
@@ -199,6 +214,8 @@ def check_all():
     page = "docs/reference/api.md"
     found += [(page, *wrong) for wrong in check_requests(read_file(REQUESTS), read_file(page))]
     found += [(page, *wrong) for wrong in check_status(read_file(STATUS), read_file(page))]
+    page = "docs/reference/files.md"
+    found += [(page, *wrong) for wrong in check_catalog(read_file(CATALOG), read_file(page))]
     for name, line, wrong in found:
         print(f"{name}:{line}: {wrong}")
     print(f"{len(documents)} documents, {len(found)} mistakes")
@@ -247,6 +264,10 @@ constexpr int kOther = kBytes;
     wrong = check_status(status, "| `d` | |\n## Status fields\n| `a`, `b` | and `d` |\n| `c` | |\n")
     if [message.split()[0] for _, message in wrong] != ["`d`"]:
         sys.exit(f"self-test: status {wrong}")
+    catalog = '{"a", FileRole::Host, false}, {"b", FileRole::Host, true}, {"c", FileRole::Store, true}'
+    wrong = check_catalog(catalog, "## State directory\n| `a`, `b`, `d` | No | Kept | |\n")
+    if [message.split()[0] for _, message in wrong] != ["`b`", "`c`", "`d`"]:
+        sys.exit(f"self-test: catalog {wrong}")
     return 0
 
 

@@ -76,6 +76,7 @@ add_library(cfsgate_store STATIC
   change/replay.cc
   change/take_over.cc
   change/whole_tree.cc
+  files/catalog.cc
   files/directory_lock.cc
   files/disk_space.cc
   files/exchange.cc

@@ -35,6 +35,10 @@ void print_purged(const Arguments& arguments, const json& answer, const std::str
     if (is_true(answer, {"config_db"})) {
         std::puts("not purged: the imported or exported config.db in the state directory");
     }
+    for (const json& file : list_field(answer, {"not_purged"})) {
+        print_line("not purged, and may contain the data: " + file.get<std::string>() +
+                   " in the state directory");
+    }
     if (!arguments.has(kAllNodes)) {
         return void(
             std::puts("Backups and other nodes were not purged. Repeat this on every node, or use "

@@ -7,6 +7,7 @@
 #include "gateway/control/responses.h"
 #include "store/base/files.h"
 #include "store/base/quoting.h"
+#include "store/files/catalog.h"
 #include "store/model/limits.h"
 
 namespace cfsgate::gateway::shadow {
@@ -25,7 +26,7 @@ void keep_finding(std::vector<responses::ShadowFinding>& findings,
 }  // namespace
 
 Tally::Tally(const std::string& directory, std::string source, std::int64_t now)
-    : file_(directory + "/shadow.json") {
+    : file_(directory + "/" + store::kShadowTallyName) {
     counts_.source = std::move(source);
     counts_.since = now;
 }

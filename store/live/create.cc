@@ -96,6 +96,7 @@ Result<std::string> create_store(const StoreOptions& options, const StoreContent
     Exchange exchange;
     exchange.aside = aside;
     if (replaces) exchange.out = CFSGATE_TRY(store_files(directory));
+    exchange.out.insert(exchange.out.end(), content.also_aside.begin(), content.also_aside.end());
     const std::string folder = CFSGATE_TRY(begin_new_store(directory));
     const Status made = make_files(folder, options, content);
     auto done = made ? exchange_files(directory, exchange)

@@ -22,6 +22,8 @@ struct StoreContent {
     std::vector<std::uint64_t> former_file_systems;
     /// Name and bytes of other files of the state directory that come and go with this store.
     std::vector<std::pair<std::string, std::string>> files;
+    /// Other files that move aside in the same step as the store that is replaced.
+    std::vector<std::string> also_aside = {};
 };
 
 /// Makes a store in `options.directory`, whole or not at all (exchange.h). One that is there moves to the

@@ -136,6 +136,7 @@ Result<RecoverReport> recover(const RecoverOptions& options, Backup backup) {
     content.entries = tree.entries;
     content.former_file_systems = file_systems_of(backup.header);
     content.files = options.files;
+    content.also_aside = options.also_aside;
     report.aside = CFSGATE_TRY(create_store(store, content, options.aside));
     return report;
 }

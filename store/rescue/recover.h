@@ -18,6 +18,7 @@ struct RecoverOptions {
     std::uint32_t time = 0;  ///< seconds since 1970
     /// Name and bytes of other files that come with the new store.
     std::vector<std::pair<std::string, std::string>> files;
+    std::vector<std::string> also_aside = {};  ///< other files that move to `aside`
 };
 
 struct RecoverReport {

@@ -119,6 +119,7 @@ cfsgate_test(store_rescue_test
 cfsgate_test(store_test
   SOURCES
     store/change/take_over_test.cc
+    store/files/catalog_test.cc
     store/files/directory_lock_test.cc
     store/files/journal_reader_test.cc
     store/files/journal_test.cc

@@ -52,6 +52,13 @@ struct NodeState {
     ConfigurationTest test;          ///< of the plan's final corosync.conf, if the node was asked
 };
 
+/// The paths outside the current store that can hold secrets of the cluster.
+struct StateCopies {
+    std::vector<std::string> set_aside;  ///< ForgetStore deletes these
+    std::vector<std::string> own;        ///< the node's data from before it joined
+    std::vector<std::string> unknown;    ///< not in the catalog of the state directory
+};
+
 /// The installation on this host.
 struct LocalHost {
     std::string name;
@@ -66,6 +73,7 @@ struct LocalHost {
     bool is_leaving = false;                  ///< a backup of SeparateStore exists
     bool is_proxmox = false;                  ///< Proxmox VE is installed
     bool is_api_reload_pending = false;       ///< kApiReloadMarker exists
+    StateCopies copies = {};
 };
 
 struct ClusterState {

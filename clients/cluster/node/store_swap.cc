@@ -3,18 +3,25 @@
 
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <ctime>
 #include <filesystem>
+#include <functional>
 #include <system_error>
 #include <vector>
 
 #include "clients/cluster/model/operations.h"
 #include "clients/cluster/plans/separate_tree.h"
 #include "clients/offline_store.h"
+#include "store/base/files.h"
 #include "store/config_db/known_config_db.h"
+#include "store/config_db/record.h"
+#include "store/files/catalog.h"
 #include "store/files/exchange.h"
+#include "store/files/file_io.h"
 #include "store/files/layout.h"
+#include "store/files/notices.h"
 #include "store/live/create.h"
 #include "store/rescue/recover.h"
 #include "store/store.h"
@@ -22,14 +29,24 @@
 namespace cfsgate::clients {
 namespace {
 
-std::vector<std::string> left_stores(const Arguments& arguments) {
-    std::vector<std::string> found;
+Result<std::vector<std::string>> state_files_with(const Arguments& arguments,
+                                                  store::FileRole role) {
+    return store::names_with_role(CFSGATE_TRY(store::list_state_directory(arguments.state)), role);
+}
+
+bool is_cluster_store(const std::string& name) { return name.starts_with(kClusterStorePrefix); }
+
+/// Also clears the notices that point to it.
+Status delete_set_aside(const std::string& directory, const std::string& name) {
     std::error_code error;
-    for (const auto& entry : std::filesystem::directory_iterator(arguments.state, error)) {
-        if (entry.path().filename().string().starts_with(kClusterStorePrefix))
-            found.push_back(entry.path());
+    std::filesystem::remove_all(directory + "/" + name, error);
+    if (error) return fail_posix(error.value(), "cannot delete " + directory + "/" + name);
+    for (const store::Notice& notice : CFSGATE_TRY(store::list_notices(directory))) {
+        if (notice.location.ends_with("/" + name)) {
+            CFSGATE_TRY(store::acknowledge_notice(directory, notice.id));
+        }
     }
-    return found;
+    return store::sync_directory(directory);
 }
 
 /// A store without any change need not be kept.
@@ -99,20 +116,43 @@ Result<std::string> separate_store(const Arguments& arguments, const std::string
     options.directory = arguments.state;
     options.aside = aside;
     options.time = static_cast<std::uint32_t>(now);
-    options.files.push_back(CFSGATE_TRY(store::mark_of_config_db(arguments.state)));
+    // config.db has the cluster's keys too, so the standalone store starts without one.
+    options.also_aside = CFSGATE_TRY(state_files_with(arguments, store::FileRole::Companion));
+    store::ConfigDbRecord record;
+    record.expects_none = true;
+    options.files.emplace_back(store::kConfigDbRecordName, record.encode());
     return CFSGATE_TRY(store::recover(options, std::move(backup))).aside;
 }
 
 Status forget_stores(const Arguments& arguments) {
-    std::error_code error;
-    for (const std::string& old : left_stores(arguments)) {
-        std::filesystem::remove_all(old, error);
-        if (error) return fail_posix(error.value(), old);
-    }
+    auto names = CFSGATE_TRY(state_files_with(arguments, store::FileRole::SetAside));
+    // The cluster's store is deleted last, because it tells the next call that this one was interrupted.
+    std::ranges::stable_partition(names, std::not_fn(is_cluster_store));
+    for (const std::string& name : names) CFSGATE_TRY(delete_set_aside(arguments.state, name));
     return {};
 }
 
-bool has_left_store(const Arguments& arguments) { return !left_stores(arguments).empty(); }
+StateCopies find_state_copies(const Arguments& arguments) {
+    StateCopies copies;
+    // If the directory is unreadable, forget_stores() reports that.
+    const auto items = store::list_state_directory(arguments.state);
+    if (!items) return copies;
+    for (const store::DirectoryItem& item : *items) {
+        const std::string path = arguments.state + "/" + item.name;
+        if (item.role == store::FileRole::OwnBackup) copies.own.push_back(path);
+        if (item.role == store::FileRole::Unknown) copies.unknown.push_back(path);
+        if (item.role == store::FileRole::SetAside && !is_cluster_store(item.name)) {
+            copies.set_aside.push_back(path);
+        }
+    }
+    if (exists(default_paths::kShadow)) copies.unknown.emplace_back(default_paths::kShadow);
+    return copies;
+}
+
+bool has_left_store(const Arguments& arguments) {
+    const auto names = state_files_with(arguments, store::FileRole::SetAside);
+    return names && std::ranges::any_of(*names, is_cluster_store);
+}
 
 Status restore_store(const Arguments& arguments, const std::string& folder) {
     const std::string aside = "store-after-join-" + store::folder_time(std::time(nullptr));
@@ -126,6 +166,12 @@ Status restore_store(const Arguments& arguments, const std::string& folder) {
     CFSGATE_TRY(link_files(old, CFSGATE_TRY(store::begin_new_store(directory))));
     store::Exchange exchange;
     exchange.out = CFSGATE_TRY(store::store_files(directory));
+    // separate_store() has moved config.db and its record along with the store.
+    if (is_cluster_store(folder) && exists(old + "/" + store::kConfigDbRecordName)) {
+        for (auto& name : CFSGATE_TRY(state_files_with(arguments, store::FileRole::Companion))) {
+            exchange.out.push_back(std::move(name));
+        }
+    }
     exchange.aside = aside;
     CFSGATE_TRY(store::exchange_files(directory, exchange));
     std::error_code error;

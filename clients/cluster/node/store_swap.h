@@ -6,6 +6,7 @@
 #include <string>
 
 #include "clients/arguments.h"
+#include "clients/cluster/model/cluster_state.h"
 #include "store/base/result.h"
 #include "store/rescue/saved_tree.h"
 
@@ -23,9 +24,10 @@ Result<store::SavedTree> read_own_tree(const Arguments& arguments);
 /// one; its folder's name is returned. Errors: Busy, and what the system says.
 Result<std::string> separate_store(const Arguments& arguments, const std::string& node,
                                    const std::string& aside);
-/// Deletes the stores that separate_store() has kept.
+/// Deletes the store that separate_store() has kept, and every other state that was set aside.
 Status forget_stores(const Arguments& arguments);
-/// Whether there is one, so that leaving is not done yet.
+StateCopies find_state_copies(const Arguments& arguments);
+/// Whether separate_store() has kept a store, so that leaving is not done yet.
 bool has_left_store(const Arguments& arguments);
 
 /// The daemon must not run. Puts the store in that folder back, an empty one where the name is empty;

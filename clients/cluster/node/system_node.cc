@@ -151,6 +151,7 @@ public:
                 .key_file;
         if (auto key = read(host.key_path)) host.key = std::move(*key);
         host.is_leaving = has_left_store(arguments_);
+        host.copies = find_state_copies(arguments_);
         host.is_proxmox = shares_authorized_keys() || has_program("pveproxy");
         host.is_api_reload_pending = exists(kApiReloadMarker);
         struct statvfs disk {};

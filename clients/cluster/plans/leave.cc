@@ -11,6 +11,7 @@
 #include "clients/cluster/plans/rekey.h"
 #include "clients/cluster/plans/steps.h"
 #include "clients/corosync_settings.h"
+#include "clients/text/output.h"
 #include "store/base/default_paths.h"
 #include "store/pve/storage_config.h"
 
@@ -73,6 +74,25 @@ std::vector<Step> steps_to_alone(const ClusterState& state) {
     return steps;
 }
 
+void forget_cluster_state(const StateCopies& copies, Plan& plan) {
+    plan.steps.push_back(committed(ForgetStore{}));
+    if (!copies.set_aside.empty()) {
+        plan.warnings.push_back(
+            "these earlier states can contain the cluster's keys and will be deleted: " +
+            joined(copies.set_aside));
+    }
+    if (!copies.own.empty()) {
+        plan.notes.push_back(
+            "this node's data from before it joined was kept, and contains the secrets of that "
+            "time: " +
+            joined(copies.own));
+    }
+    if (!copies.unknown.empty()) {
+        plan.notes.push_back("other files were kept; check them for the cluster's keys: " +
+                             joined(copies.unknown));
+    }
+}
+
 /// The store with the cluster's tree goes last: it says to the next call that this one was not done.
 void finish_leaving(const ClusterState& state, const JoinContact& peer, Plan& plan) {
     plan.steps.push_back({RemoveFile{kRingKey}, {}, true});
@@ -86,7 +106,7 @@ void finish_leaving(const ClusterState& state, const JoinContact& peer, Plan& pl
             "to rotate the cluster keys, run on a member: cfsgate cluster remove " +
             state.local.name);
     }
-    plan.steps.push_back({ForgetStore{}, {}, true});
+    forget_cluster_state(state.local.copies, plan);
 }
 
 /// Back on the list; with its vote when it is there again, or the others would miss it. If corosync
@@ -192,7 +212,7 @@ Plan plan_clean(const ClusterState& state, const std::string& storages) {
     append(plan.steps, steps_to_forget_qdevice(state));
     if (state.configuration || state.local.is_leaving) {
         plan.steps.push_back(make_certificates());
-        plan.steps.push_back({ForgetStore{}, {}, true});
+        forget_cluster_state(state.local.copies, plan);
         plan.notes.emplace_back(kSecretsNote);
     }
     return plan;

@@ -1,6 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-#include <sys/stat.h>
-
 #include <algorithm>
 #include <vector>
 
@@ -10,6 +8,8 @@
 #include "gateway/file_system/by_path.h"
 #include "replication/cluster_sequencer.h"
 #include "replication/core/purge_message.h"
+#include "store/files/catalog.h"
+#include "store/files/layout.h"
 #include "store/history/saves/save.h"
 
 namespace cfsgate::gateway::daemon {
@@ -32,12 +32,27 @@ Status can_order(const replication::ClusterSequencer* cluster) {
 
 Result<json> purge_here(const ControlContext& context, const std::string& path) {
     const store::PurgeReport report = CFSGATE_TRY(context.purges.purge(path));
-    struct stat info {};
-    const bool database = !context.purges.keeps_copy() &&
-                          ::stat((context.state_directory + "/config.db").c_str(), &info) == 0;
-    return json{{"records", report.records},       {"snapshots", report.snapshots},
-                {"saves", report.saves},           {"still_there", report.still_there},
-                {"unreadable", report.unreadable}, {"config_db", database}};
+    const auto items = CFSGATE_TRY(store::list_state_directory(context.state_directory));
+    bool database = false;
+    std::vector<std::string> copies;
+    for (const store::DirectoryItem& item : items) {
+        if (!item.may_hold_secrets || item.role == store::FileRole::Store) continue;
+        // The report already lists corrupt files.
+        if (item.name.starts_with(store::kDamagedPrefix)) continue;
+        if (item.name == "config.db" || item.name == "config.db-wal" ||
+            item.name == "config.db-shm") {
+            database = !context.purges.keeps_copy();
+        } else {
+            copies.push_back(item.name);
+        }
+    }
+    return json{{"records", report.records},
+                {"snapshots", report.snapshots},
+                {"saves", report.saves},
+                {"still_there", report.still_there},
+                {"unreadable", report.unreadable},
+                {"config_db", database},
+                {"not_purged", copies}};
 }
 
 /// By name: the members that got it besides this node, and the nodes of the list that did not.
