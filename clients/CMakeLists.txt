@@ -189,6 +189,10 @@ add_library(cfsgate_clients STATIC
   history/restore_flow.cc
   host_names.cc
   https.cc
+  instance/reach.cc
+  instance/selection.cc
+  instance/settings.cc
+  instance/shadow.cc
   known_path.cc
   mirror/declaration.cc
   mirror/follower.cc
@@ -208,7 +212,6 @@ add_library(cfsgate_clients STATIC
   pasted_token.cc
   question.cc
   read_input.cc
-  shadow_host.cc
   ssh_record.cc
   status_client.cc
   text/change.cc

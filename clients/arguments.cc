@@ -4,7 +4,6 @@
 #include <array>
 #include <charconv>
 #include <cstdlib>
-#include <filesystem>
 #include <optional>
 #include <sstream>
 #include <stdexcept>
@@ -15,8 +14,7 @@
 
 #include "clients/exit_code.h"
 #include "clients/help.h"
-#include "store/base/config_file.h"
-#include "store/base/instance_file.h"
+#include "clients/instance/settings.h"
 
 namespace cfsgate::clients {
 namespace {
@@ -35,22 +33,7 @@ constexpr Option kInstance{.name = "instance",
                            .help =
                                "select a daemon by its state directory or by "
                                "/etc/cfsgate/NAME.conf (default: $CFSGATE_INSTANCE)"};
-constexpr Option kControl{.name = "control",
-                          .value = "PATH",
-                          .help = "control socket of the daemon",
-                          .initial = default_paths::kControl,
-                          .file_key = "control"};
-constexpr Option kState{.name = "state",
-                        .value = "DIR",
-                        .help = "state directory",
-                        .initial = default_paths::kState,
-                        .file_key = "state"};
-constexpr Option kMount{.name = "mount",
-                        .value = "DIR",
-                        .help = "mount point",
-                        .initial = default_paths::kMountPoint,
-                        .file_key = "mount"};
-constexpr std::array kPlaces{kControl, kState, kMount};
+constexpr std::array kPlaces{kControlOption, kStateOption, kMountOption};
 /// For the configuration file alone.
 constexpr Option kPidFile{.name = "pid-file",
                           .value = "PATH",
@@ -99,65 +82,21 @@ po::parsed_options resolve_aliases(po::parsed_options parsed, const std::vector<
 
 // --- What files say ---
 
-struct Setting {
-    Texts values;
-    std::string origin = {};  ///< for errors: "FILE:LINE: KEY" or "--OPTION"
-};
-using Settings = std::map<std::string, Setting, std::less<>>;
-
-/// The daemon complains of keys that it does not know; here only some matter.
-Settings read_settings(const std::string& file, bool required) {
-    const auto entries = read_config_with_defaults(file, required);
-    if (!entries) throw std::runtime_error(entries.error().detail);
-    Settings settings;
-    for (const ConfigEntry& entry : *entries) {
-        Setting& setting = settings[entry.key];
-        setting.values.push_back(entry.value);
-        setting.origin = entry.location + ": " + entry.key;
-    }
-    return settings;
-}
-
-/// The address in the file that the daemon has left in its state directory. Without the file no daemon has
-/// run there, and a socket is named that nobody serves.
-Settings settings_of_directory(const std::string& directory) {
-    const std::string file = directory + "/" + kInstanceFile;
-    std::error_code hidden;
-    const bool is_there = std::filesystem::exists(file, hidden);
-    if (hidden) throw std::runtime_error(file + ": " + hidden.message());
-    Settings settings;
-    if (is_there) settings = read_settings(file, true);
-    settings["state"] = Setting{{directory}};
-    settings.try_emplace("control", Setting{{directory + "/control"}});
-    return settings;
-}
-
-Settings settings_of_instance(const std::string& instance) {
-    if (instance.starts_with('.') || instance.find('/') != std::string::npos) {
-        return settings_of_directory(instance);
-    }
-    const auto folder = std::filesystem::path(default_paths::kConfig).parent_path();
-    const std::string file = folder / (instance + ".conf");
-    std::error_code error;
-    if (std::filesystem::exists(file, error)) return read_settings(file, true);
-    throw std::runtime_error(
-        "unknown instance " + instance + ": " + file +
-        " does not exist; to select a state directory, include a slash, as in ./" + instance);
-}
-
-Settings find_settings(const po::variables_map& values) {
+Result<Settings> find_settings(const po::variables_map& values) {
     const auto given = [&](const Option& option) -> std::optional<std::string> {
         if (values.count(option.name) == 0) return {};
         return values[option.name].as<Texts>().back();
     };
     const auto config = given(kConfig);
     const auto instance = given(kInstance);
-    if (config && instance) throw std::runtime_error("--config and --instance cannot be combined");
-    if (config) return read_settings(*config, true);
+    if (config && instance)
+        return fail(Errno::Invalid, "--config and --instance cannot be combined");
+    if (config && config->empty()) return fail(Errno::Invalid, "--config needs a file name");
+    if (config) return configured_settings(*config);
+    if (instance) return instance_settings(*instance);
     const char* const variable = std::getenv(kInstanceVariable);
-    const bool is_set = variable != nullptr && *variable != '\0';
-    if (instance || is_set) return settings_of_instance(instance.value_or(is_set ? variable : ""));
-    return read_settings(default_paths::kConfig, false);
+    if (variable != nullptr && *variable != '\0') return instance_settings(variable);
+    return configured_settings("");
 }
 
 // --- Both together ---
@@ -186,8 +125,10 @@ std::optional<Setting> value_of(const Option& option, const po::variables_map& v
                                 const Settings& settings) {
     const std::string name = long_name(option);
     const bool said = values.count(name) > 0;
-    if (option.value == nullptr && said) return Setting{};
-    if (said && !values[name].defaulted()) return Setting{values[name].as<Texts>(), "--" + name};
+    if (option.value == nullptr && said) return Setting{{}, "--" + name, Source::CommandLine};
+    if (said && !values[name].defaulted()) {
+        return Setting{values[name].as<Texts>(), "--" + name, Source::CommandLine};
+    }
     if (option.file_key != nullptr) {
         if (const auto found = settings.find(option.file_key); found != settings.end()) {
             return found->second;
@@ -212,7 +153,8 @@ std::variant<Arguments, EarlyExit> parse(const Command& command, const Texts& wo
                             .run();
     po::store(resolve_aliases(parsed, options), values);
     if (values.count("help") > 0) return EarlyExit{kOk, command_help(command), {}};
-    const Settings settings = find_settings(values);
+    const auto settings = find_settings(values);
+    if (!settings) throw std::runtime_error(settings.error().detail);
     // Commands need places that they have no option for.
     if (command.common == Common::NfsServer) {
         options.insert(options.end(), kPlaces.begin(), kPlaces.end());
@@ -220,19 +162,24 @@ std::variant<Arguments, EarlyExit> parse(const Command& command, const Texts& wo
     options.push_back(kPidFile);
     Arguments arguments;
     for (const Option& option : options) {
-        auto value = value_of(option, values, settings);
+        auto value = value_of(option, values, *settings);
         if (!value) continue;
         if (!option.repeats && value->values.size() > 1) {
             throw std::runtime_error(value->origin + " is given more than once");
         }
         if (option.max > 0) check_number(option, *value);
-        arguments.set(option, std::move(value->values));
+        arguments.set(option, std::move(value->values), value->source);
     }
-    arguments.control = arguments.text(kControl);
-    arguments.state = arguments.text(kState);
-    arguments.state_given =
-        settings.contains("state") || (values.count("state") > 0 && !values["state"].defaulted());
-    arguments.mount = arguments.text(kMount);
+    for (const Option& place : kPlaces) {
+        // An unset shell variable must not select anything.
+        if (arguments.source(place) == Source::CommandLine && !arguments.has(place)) {
+            throw std::runtime_error("--" + long_name(place) + " needs a path");
+        }
+    }
+    arguments.control = arguments.text(kControlOption);
+    arguments.state = arguments.text(kStateOption);
+    arguments.mount = arguments.text(kMountOption);
+    arguments.config = arguments.text(kConfig);
     arguments.pid_file = arguments.text(kPidFile);
     arguments.json = arguments.has(kJson);
     if (values.count("operand") > 0) arguments.operands = values["operand"].as<Texts>();
@@ -276,8 +223,14 @@ std::vector<std::string> Arguments::texts(const Option& option) const {
     return found == values_.end() ? Texts{} : found->second;
 }
 
-void Arguments::set(const Option& option, std::vector<std::string> values) {
+Source Arguments::source(const Option& option) const {
+    const auto found = sources_.find(option.name);
+    return found == sources_.end() ? Source::Default : found->second;
+}
+
+void Arguments::set(const Option& option, std::vector<std::string> values, Source source) {
     values_[option.name] = std::move(values);
+    sources_[option.name] = source;
 }
 
 std::vector<Option> global_options(const Command& command) {

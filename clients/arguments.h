@@ -28,14 +28,18 @@ struct Option {
     const char* alias = nullptr;     ///< a former name, accepted but not shown in help
 };
 
-/// The words of a call, and the address of its daemon.
+/// Where the value of an option comes from, least specific first.
+enum class Source : std::uint8_t { Default, ConfigFile, InstanceFile, CommandLine };
+
+/// The words of a call, and the paths of its instance. The paths can belong to different instances
+/// until select_instance() has run.
 class Arguments {
 public:
     std::string control = default_paths::kControl;
     std::string state = default_paths::kState;
     std::string mount = default_paths::kMountPoint;
     std::string pid_file = default_paths::kPidFile;
-    bool state_given = false;  ///< by the call, its environment or the configuration file
+    std::string config;  ///< the value of --config; empty for the host's configuration file
     bool json = false;
     std::vector<std::string> operands;
 
@@ -46,10 +50,13 @@ public:
     /// 0 if it has none.
     std::uint32_t number(const Option& option) const;
     std::vector<std::string> texts(const Option& option) const;
-    void set(const Option& option, std::vector<std::string> values);
+    Source source(const Option& option) const;
+    void set(const Option& option, std::vector<std::string> values,
+             Source source = Source::CommandLine);
 
 private:
     std::map<std::string, std::vector<std::string>, std::less<>> values_;
+    std::map<std::string, Source, std::less<>> sources_;
 };
 
 /// The options that many commands have, after their own ones.

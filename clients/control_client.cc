@@ -86,6 +86,7 @@ Answer failed(ExitCode code, std::string text) { return {{}, {code, std::move(te
 }  // namespace
 
 Answer ask_encoded(const std::string& control, const json& request) {
+    if (control.empty()) return failed(kNotReachable, "no daemon serves the selected store");
     const auto socket = connect_to(control);
     if (!socket) {
         return failed(kNotReachable, "cannot connect to the daemon: " + socket.error().detail +

@@ -13,7 +13,7 @@
 #include "clients/control_client.h"
 #include "clients/exit_code.h"
 #include "clients/help.h"
-#include "clients/shadow_host.h"
+#include "clients/instance/selection.h"
 #include "clients/text/output.h"
 #include "store/base/build_version.h"
 
@@ -30,9 +30,13 @@ int run(const Command& command, const std::vector<std::string>& words) {
         return exit->code;
     }
     auto& arguments = std::get<Arguments>(parsed);
-    select_shadow_store(arguments);
-    if (const auto refusal = shadow_refusal(command, arguments)) return report({kFailed, *refusal});
-    return command.run(arguments);
+    const Selection selection = select_instance(command, arguments);
+    if (selection.refusal) return report(*selection.refusal);
+    const int code = command.run(arguments);
+    if (!selection.outdated) return code;
+    std::fflush(stdout);
+    return report({code == kOk ? kLost : static_cast<ExitCode>(code),
+                   "the result may be outdated: " + *selection.outdated});
 }
 
 bool is_help(const std::string& word) { return word == "--help" || word == "-h" || word == "help"; }

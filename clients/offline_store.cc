@@ -20,11 +20,6 @@ std::string holder(const Arguments& arguments) {
     return "by the daemon with pid " + *pid + " (from " + arguments.pid_file + ")";
 }
 
-bool same_directory(const std::string& one, const std::string& other) {
-    std::error_code error;
-    return std::filesystem::equivalent(one, other, error);
-}
-
 Result<store::Salvage> read_store_files(const Arguments& arguments, store::Loss loss) {
     if (store::exchange_is_under_way(arguments.state)) {
         return fail(Errno::Busy, arguments.state +
@@ -72,7 +67,9 @@ OfflineTree read_state(const Arguments& arguments, store::Loss loss) {
     auto lock = store::DirectoryLock::share(arguments.state);
     if (!lock && lock.error().code == Errno::Busy) {
         tree.error = {kInUse, arguments.state + ": the store is in use " + holder(arguments) +
-                                  ", which is not responding on " + arguments.control};
+                                  (arguments.control.empty()
+                                       ? ""
+                                       : ", which is not responding on " + arguments.control)};
         return tree;
     }
     if (!lock) {
@@ -90,15 +87,7 @@ OfflineTree read_state(const Arguments& arguments, store::Loss loss) {
 }
 
 bool is_for_files(const Arguments& arguments, const nlohmann::json& request, Answer& answer) {
-    if (arguments.state_given) {
-        const Answer status = ask(arguments.control, requests::Status{});
-        if (!status.response) {
-            answer = status;
-            return status.error.code == kNotReachable && store::Store::exists(arguments.state);
-        }
-        const auto& store = status.response->value("store", nlohmann::json::object());
-        if (!same_directory(store.value("state", ""), arguments.state)) return true;
-    }
+    if (arguments.control.empty()) return true;
     answer = ask_encoded(arguments.control, request);
     return !answer.response && answer.error.code == kNotReachable &&
            store::Store::exists(arguments.state);
@@ -106,11 +95,9 @@ bool is_for_files(const Arguments& arguments, const nlohmann::json& request, Ans
 
 Answer ask_holder(const Arguments& arguments, const nlohmann::json& request,
                   const AskError& in_use) {
-    const Answer status = ask(arguments.control, requests::Status{});
-    if (!status.response) return {{}, in_use};
-    const auto& store = status.response->value("store", nlohmann::json::object());
-    if (!same_directory(store.value("state", ""), arguments.state)) return {{}, in_use};
-    return ask_encoded(arguments.control, request);
+    Answer answer = ask_encoded(arguments.control, request);
+    if (!answer.response && answer.error.code == kNotReachable) return {{}, in_use};
+    return answer;
 }
 
 }  // namespace cfsgate::clients

@@ -21,8 +21,8 @@ struct OfflineAccess {
 };
 OfflineAccess lock_state(const Arguments& arguments);
 
-/// Runs a request, encoded, on the daemon that holds the state directory. kInUse where the daemon behind the
-/// control socket is another one.
+/// Runs a request, encoded, on the daemon that holds the state directory. Returns `in_use` if that
+/// daemon does not respond.
 Answer ask_holder(const Arguments& arguments, const nlohmann::json& request,
                   const AskError& in_use);
 
@@ -38,8 +38,8 @@ OfflineTree read_state(const Arguments& arguments, store::Loss loss = store::Los
 Result<store::Salvage> read_locked_state(const Arguments& arguments,
                                          const store::DirectoryLock& held);
 
-/// Whether a request about the tree is for the state directory itself: no daemon answers, or it
-/// serves another directory than the one that was asked for. `answer`: what the daemon said, else.
+/// Whether a request about the tree is for the state directory itself: select_instance() found no
+/// daemon for it, or none responds. Otherwise `answer` has the daemon's response.
 bool is_for_files(const Arguments& arguments, const nlohmann::json& request, Answer& answer);
 
 }  // namespace cfsgate::clients

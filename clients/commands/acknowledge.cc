@@ -11,16 +11,8 @@
 namespace cfsgate::clients {
 namespace {
 
-/// The directory whose notices `cfsgate status` shows with the same options.
-std::string notice_directory(const Arguments& arguments) {
-    if (arguments.state_given) return arguments.state;
-    const Answer answer = ask(arguments.control, requests::Status{});
-    if (!answer.response) return arguments.state;
-    return responses::decode_status(*answer.response).store.directory;
-}
-
 Result<std::vector<std::string>> acknowledge_notices(const Arguments& arguments) {
-    const std::string directory = notice_directory(arguments);
+    const std::string& directory = arguments.state;
     std::vector<std::string> ids = arguments.operands;
     const auto notices = CFSGATE_TRY(store::list_notices(directory));
     if (ids.empty()) {

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Starting and ending shadow mode.
+#include "clients/instance/shadow.h"
+
 #include <chrono>
 #include <filesystem>
 #include <string>
@@ -8,7 +10,6 @@
 
 #include "clients/command_process.h"
 #include "clients/commands.h"
-#include "clients/shadow_host.h"
 #include "clients/status_client.h"
 #include "clients/text/output.h"
 #include "store/base/files.h"

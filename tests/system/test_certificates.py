@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""`cluster updatecerts` never replaces the administrator's certificates, and reports their defects."""
+"""`cluster updatecerts` keeps the administrator's certificates, and reports their defects."""
 import json
 import pathlib
 

@@ -43,7 +43,8 @@ def test_no_sample_is_lost_while_rrdcached_stalls():
         def report(*minutes):
             cfs.wait_for(lambda: node.exec(
                 "env", f"PYTHONPATH={cfs.HERE}", sys.executable, "-B", "-c", REPORT,
-                *[first + 60 * minute for minute in minutes]).returncode == 0, "the report", 30, every=0.1)
+                *[first + 60 * minute for minute in minutes]).returncode == 0,
+                "the report", 30, every=0.1)
 
         def await_written(count):
             def written():

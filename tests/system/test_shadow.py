@@ -351,6 +351,8 @@ def test_random_faults_on_both_sides(pair, seed):
 
 def test_recording_stops_before_the_disk_is_full():
     with disks.tmpfs(200) as disk, followed_writer(f"{disk}/store") as (shadow, writer):
+        writer.save("recorded", b"")
+        shadow.counts()
         with open(f"{disk}/filler", "wb") as filler:
             os.posix_fallocate(filler.fileno(), 0, shutil.disk_usage(disk).free - 15 * cfs.MIB)
         cfs.wait_for(lambda: "low on space" in shadow.client("status", check=False).stdout,
@@ -359,7 +361,10 @@ def test_recording_stops_before_the_disk_is_full():
         writer.save("unrecorded", os.urandom(cfs.MIB))
         assert "not recording" in shadow.client("sync", check=False).stderr
         assert shutil.disk_usage(disk).free >= free
-        assert shadow.client("cat", "first").stdout == "1"
+        for reader in (["cat", "first"], ["show", "first@now"], ["ls"], ["history"]):
+            outdated = shadow.client(*reader, check=False)
+            assert outdated.returncode == 5 and "may lack changes after" in outdated.stderr, reader
+        assert shadow.client("cat", "first", check=False).stdout == "1"
         os.unlink(f"{disk}/filler")
         check_history(shadow, writer)
         assert shadow.client("status").returncode == 0
@@ -385,6 +390,26 @@ def test_a_backup_has_the_latest_change(pair):
         assert daemon.start().get("first") == b"2"
     finally:
         daemon.remove()
+
+
+def test_a_stopped_shadow_does_not_pass_its_state_off_as_current(pair, tmp_path):
+    shadow, writer = pair
+    shadow.counts()
+    shadow.stop()
+    writer.save("first", b"2")
+    for reader in (["cat", "first"], ["ls"], ["export", tmp_path / "config.db"]):
+        outdated = shadow.client(*reader, check=False)
+        assert outdated.returncode == 5 and outdated.stdout, reader
+        assert "the shadow is not running; its store may lack changes after" in outdated.stderr
+    backups = tmp_path / "backups"
+    backups.mkdir()
+    cfs.run("openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-subj", "/CN=t",
+            "-keyout", tmp_path / "key", "-out", tmp_path / "pem", check=True)
+    for backup in (["backup", backups / "file"],
+                   ["backup-job", "--directory", backups, "--certificate", tmp_path / "pem"]):
+        refused = shadow.client(*backup, check=False)
+        assert refused.returncode == 1 and "the shadow is not running" in refused.stderr
+    assert not list(backups.iterdir())
 
 
 def test_the_history_survives_the_switch(pair, make_daemon):

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Commands that remove a secret find every copy in the state directory, and keep the user's files."""
+"""Commands that remove a secret find every copy in the state directory, and keep other files."""
 import json
 import pathlib
 import signal
@@ -37,15 +37,15 @@ def holders(directory):
 def test_clean_deletes_every_copy_of_the_cluster_state_and_reports_other_files():
     with machines.Machines(1) as hosts:
         node = hosts[1]
-        node.exec("sh", "-c", "mkdir -p /etc/cfsgate; echo config-db = keep >/etc/cfsgate/cfsgate.conf",
-                  check=True)
+        node.exec("sh", "-c", "mkdir -p /etc/cfsgate; "
+                  "echo config-db = keep >/etc/cfsgate/cfsgate.conf", check=True)
         node.cfsgate("cluster", "create", "lab")
         pathlib.Path(node.tree, "priv/authkey.key").write_bytes(SECRET)
         cfs.wait_for(lambda: any(name.startswith("config.db") for name in holders(node.disk())),
                      "config.db has the key", 30, every=0.1)
         clean = ("cluster", "clean", "--allow", "unreachable-cluster")
 
-        # A rollback must bring back the cluster's config.db, or the next start would reset the node.
+        # A rollback must restore the cluster's config.db, or the next start resets the node.
         printed = machines.run_until(node, signal.SIGINT, "start cfsgated", *clean)
         assert "All changes were rolled back" in printed
         assert pathlib.Path(node.tree, "priv/authkey.key").read_bytes() == SECRET

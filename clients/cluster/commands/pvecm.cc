@@ -13,6 +13,7 @@
 #include "clients/cluster/node/member_ssh.h"
 #include "clients/cluster/node/ssh_access.h"
 #include "clients/command_table.h"
+#include "clients/instance/selection.h"
 #include "clients/status_client.h"
 #include "store/base/numbers.h"
 #include "store/base/quoting.h"
@@ -119,12 +120,15 @@ int run_pvecm(const std::vector<std::string>& words) {
     }
     const Command& target = *find_command(command.target);
     const std::vector<std::string> translated = to_cfsgate_words(*call);
-    const auto parsed = parse_arguments(target, {translated.begin() + 2, translated.end()});
+    auto parsed = parse_arguments(target, {translated.begin() + 2, translated.end()});
     if (const auto* exit = std::get_if<EarlyExit>(&parsed)) {
         return pvecm_error("400 Parameter verification failed.\n" + printable(exit->error) + "\n" +
                            pvecm_synopsis(command) + "\n");
     }
-    const auto& arguments = std::get<Arguments>(parsed);
+    auto& arguments = std::get<Arguments>(parsed);
+    if (const auto refusal = select_instance(target, arguments).refusal) {
+        return arguments.json ? report(*refusal) : pvecm_error(printable(refusal->text) + "\n");
+    }
     // Proxmox VE has no --json, so a caller that passes it expects cfsgate's exit codes.
     return arguments.json ? target.run(arguments) : run_pvecm_target(*call, target, arguments);
 }

@@ -10,6 +10,7 @@
 
 #include "clients/command_table.h"
 #include "clients/exit_code.h"
+#include "clients/instance/settings.h"
 #include "clients/nfs/commands.h"
 #include "store/base/instance_file.h"
 #include "tests/support/temp_directory.h"
@@ -116,10 +117,11 @@ TEST_F(ArgumentsTest, AnOptionCanBeAKeyOfTheFile) {
     EXPECT_FALSE(parsed({"--name", ""}).has(kName));
 }
 
-TEST_F(ArgumentsTest, WhetherAStateDirectoryWasNamed) {
-    EXPECT_FALSE(parsed({}).state_given);
-    EXPECT_TRUE(parsed({"--state", "/s"}).state_given);
-    EXPECT_TRUE(parsed({}, "state = /s\n").state_given);
+TEST_F(ArgumentsTest, AValueKnowsItsSource) {
+    EXPECT_EQ(parsed({}).source(kStateOption), Source::Default);
+    EXPECT_EQ(parsed({"--state", "/s"}, "state = /t\n").source(kStateOption), Source::CommandLine);
+    EXPECT_EQ(parsed({}, "state = /s\n").source(kStateOption), Source::ConfigFile);
+    EXPECT_EQ(refused(daemon, {"--state", ""}), kUsage);
 }
 
 TEST_F(ArgumentsTest, AnInstanceSaysWhereItsDaemonIs) {
@@ -128,7 +130,7 @@ TEST_F(ArgumentsTest, AnInstanceSaysWhereItsDaemonIs) {
         << "# a remark\ncontrol = /c\nmount = /m\npid-file = /p\nnfs-port = 3049\n";
     const Arguments there = good(parse_arguments(daemon, {"--instance", state}));
     EXPECT_EQ(there.state, state);
-    EXPECT_TRUE(there.state_given);
+    EXPECT_EQ(there.source(kStateOption), Source::InstanceFile);
     EXPECT_EQ(there.control, "/c");
     EXPECT_EQ(there.mount, "/m");
     EXPECT_EQ(there.pid_file, "/p");
