@@ -63,8 +63,9 @@ Status OwnFiles::watch(Role role, const std::string& path, std::uint64_t end) {
     watched.file = CFSGATE_TRY(std::move(file));
     watched.identity = CFSGATE_TRY(file_identity(watched.file.get(), path));
     const std::uint64_t from = end - std::min(end, kSearchedBytes);
+    // A disk that cannot read a file may still write it. The next write supplies bytes to compare.
     watched.expect_end_of(from,
-                          CFSGATE_TRY(read_range(watched.file.get(), from, end - from, path)));
+                          read_range(watched.file.get(), from, end - from, path).value_or(""));
     const MutexLock lock(mutex_);
     watched_.at(static_cast<std::size_t>(role)) = std::move(watched);
     return {};
