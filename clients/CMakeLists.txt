@@ -79,6 +79,7 @@ add_library(cfsgate_clients STATIC
   cluster/node/guest_files.cc
   cluster/node/host_operations.cc
   cluster/node/invitation_files.cc
+  cluster/node/interruption.cc
   cluster/node/join_endpoint.cc
   cluster/node/join_protocol.cc
   cluster/node/link_probe.cc

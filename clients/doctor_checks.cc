@@ -32,11 +32,6 @@ std::string octal(mode_t mode) {
     return text;
 }
 
-std::uint64_t version_of(std::string_view conf) {
-    const auto parsed = parse_corosync_conf(conf);
-    return parsed ? corosync_settings(*parsed).config_version : 0;
-}
-
 }  // namespace
 
 const char* to_string(Level level) {
@@ -124,31 +119,9 @@ Diagnosis check_conf_copies(const std::string& path, std::string_view in_file,
         return {Level::NotChecked, "corosync.conf",
                 "cannot compare with /etc/pve/corosync.conf: the daemon is not responding"};
     }
-    const std::string versions = "version " + std::to_string(version_of(in_file)) + " in " + path +
-                                 ", " + std::to_string(version_of(*in_tree)) + " in /etc/pve";
-    if (in_file == *in_tree) return {Level::Ok, "corosync.conf", "both copies are identical"};
-    if (version_of(in_file) > version_of(*in_tree)) {
-        return {Level::Problem, "corosync.conf",
-                versions +
-                    ": the daemon does not overwrite a newer local file; save the correct "
-                    "configuration as /etc/pve/corosync.conf with a higher config_version"};
-    }
-    if (version_of(in_file) < version_of(*in_tree)) {
-        return {Level::Problem, "corosync.conf",
-                versions +
-                    ": the daemon could not update the local file; check its log for the cause, "
-                    "then restart it"};
-    }
-    if (!fault.empty()) {
-        return {Level::Problem, "corosync.conf",
-                versions + ": corosync cannot start on this node with the copy in /etc/pve (" +
-                    fault + "); to distribute the local file: cfsgate doctor --fix"};
-    }
-    return {Level::Problem, "corosync.conf",
-            versions +
-                ": the local file was edited. To distribute it: cfsgate cluster edit "
-                "--file " +
-                path + "; to discard the edit: systemctl restart cfsgated"};
+    const auto mismatch = find_conf_mismatch(path, std::string(in_file), *in_tree);
+    if (!mismatch) return {Level::Ok, "corosync.conf", "both copies are identical"};
+    return to_diagnoses("corosync.conf", {conf_mismatch_trouble(*mismatch, fault)}).front();
 }
 
 Diagnosis check_key(const CorosyncSettings& settings, const Result<KeyFile>& key) {

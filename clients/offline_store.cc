@@ -5,8 +5,11 @@
 #include <filesystem>
 #include <system_error>
 
+#include "clients/host_names.h"
+#include "clients/instance/settings.h"
 #include "store/base/files.h"
 #include "store/files/exchange.h"
+#include "store/model/path.h"
 #include "store/rescue/repair.h"
 #include "store/store.h"
 
@@ -84,6 +87,27 @@ OfflineTree read_state(const Arguments& arguments, store::Loss loss) {
     }
     tree.store = std::move(*found);
     return tree;
+}
+
+Result<std::string> follow_links_offline(const Arguments& arguments, const std::string& path) {
+    auto components = path_components(path);
+    std::erase(components, ".");
+    if (components.empty()) return path;
+    const auto is_named = [&](GuestType type) { return components[0] == guest_directory(type); };
+    const bool is_local = components[0] == "local";
+    if (!is_local && !is_named(GuestType::Qemu) && !is_named(GuestType::Lxc) &&
+        !is_named(GuestType::OpenVz)) {
+        return path;
+    }
+    constexpr Option kNodeName{.name = "node-name", .initial = "", .file_key = "node-name"};
+    std::string node = setting_text(CFSGATE_TRY(recorded_settings(arguments.state)), kNodeName);
+    if (node.empty())
+        node = setting_text(CFSGATE_TRY(configured_settings(arguments.config)), kNodeName);
+    std::string stored = "nodes/" + (node.empty() ? host_name() : node);
+    for (std::size_t i = is_local ? 1 : 0; i < components.size(); ++i) {
+        stored = join_path(stored, components[i]);
+    }
+    return stored;
 }
 
 bool is_for_files(const Arguments& arguments, const nlohmann::json& request, Answer& answer) {

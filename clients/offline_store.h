@@ -38,6 +38,10 @@ OfflineTree read_state(const Arguments& arguments, store::Loss loss = store::Los
 Result<store::Salvage> read_locked_state(const Arguments& arguments,
                                          const store::DirectoryLock& held);
 
+/// Replaces a leading link (local, qemu-server, lxc, openvz) with its target, for the node that last
+/// served the state directory, or else for this host. Errors: those of reading the settings.
+Result<std::string> follow_links_offline(const Arguments& arguments, const std::string& path);
+
 /// Whether a request about the tree is for the state directory itself: select_instance() found no
 /// daemon for it, or none responds. Otherwise `answer` has the daemon's response.
 bool is_for_files(const Arguments& arguments, const nlohmann::json& request, Answer& answer);

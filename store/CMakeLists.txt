@@ -36,6 +36,7 @@ target_link_libraries(cfsgate_version PRIVATE cfsgate_options)
 # Plain values: paths, entries, operations, digests. No I/O.
 add_library(cfsgate_model STATIC
   model/cluster_id.cc
+  model/conf_mismatch.cc
   model/corosync_conf.cc
   model/digest.cc
   model/entry_codec.cc

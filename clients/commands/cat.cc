@@ -17,7 +17,9 @@ Answer read_offline(const Arguments& arguments, const std::string& path) {
     const OfflineTree offline = read_state(arguments, store::Loss::Accept);
     if (!offline.store) return {{}, offline.error};
     const store::SavedTree& tree = offline.store->tree;
-    const auto found = store::resolve(tree, path);
+    const auto stored = follow_links_offline(arguments, path);
+    if (!stored) return {{}, {kFailed, stored.error().detail}};
+    const auto found = store::resolve(tree, *stored);
     if (!found) return {{}, {kFailed, found.error().detail}};
     const Entry* entry = store::find_entry(tree, *found);
     if (entry == nullptr || entry->inode.is_directory()) {

@@ -116,6 +116,7 @@ private:
         found_.push_back(check_store(status_->store));
         if (auto conflict = check_nfs_port(inspect_nfs_port(*status_))) found_.push_back(*conflict);
         const Answer conf = ask(arguments_.control, requests::Get{"corosync.conf"});
+        if (conf.error.name == "NotFound" && cluster() != nullptr) conf_in_tree_ = "";
         if (!conf.response) return;
         if (auto text = decode_base64(text_field(*conf.response, {"data"}))) {
             conf_in_tree_ = std::move(*text);

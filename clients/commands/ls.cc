@@ -29,15 +29,17 @@ Answer list_offline(const Arguments& arguments, const std::string& path) {
     const OfflineTree offline = read_state(arguments, store::Loss::Accept);
     if (!offline.store) return {{}, offline.error};
     const store::SavedTree& tree = offline.store->tree;
-    const auto found = store::resolve(tree, path);
+    const auto stored = follow_links_offline(arguments, path);
+    if (!stored) return {{}, {kFailed, stored.error().detail}};
+    const auto found = store::resolve(tree, *stored);
     if (!found) return {{}, {kFailed, found.error().detail}};
     json entries = json::array();
     const Entry* entry = store::find_entry(tree, *found);
     if (entry != nullptr && !entry->inode.is_directory()) {
-        entries.push_back(to_json(*entry, path));
+        entries.push_back(to_json(*entry, *stored));
     } else {
         for (const Entry* child : store::children_of(tree, *found)) {
-            entries.push_back(to_json(*child, join_path(path, child->inode.name)));
+            entries.push_back(to_json(*child, join_path(*stored, child->inode.name)));
         }
     }
     return {json{{"ok", true}, {"entries", std::move(entries)}}, {}};

@@ -79,6 +79,10 @@ int run_shadow_status(const Arguments& arguments) {
         return kOk;
     }
     print_line(shadow_fact(shadow));
+    if (shadow.is_wal_deleted) {
+        const Trouble trouble = deleted_wal_trouble();
+        print_line("Warning: " + trouble.what + ". " + trouble.advice);
+    }
     if (shadow.transfers > 0) {
         print_line("State transfers and edits of config.db, copied without comparing: " +
                    std::to_string(shadow.transfers));

@@ -12,6 +12,7 @@
 #include "clients/nfs/commands.h"
 #include "clients/status_client.h"
 #include "store/files/directory_lock.h"
+#include "store/store.h"
 
 namespace cfsgate::clients {
 namespace {
@@ -68,10 +69,16 @@ private:
         return std::max(state_source_, control_source_) > Source::ConfigFile;
     }
 
+    /// The shadow was started by hand or has been disabled, and the command would find no store.
+    bool is_shadow_only_store() const {
+        return reach_ == Reach::Store && state_source_ <= Source::ConfigFile &&
+               store::Store::exists(default_paths::kShadow) &&
+               !store::Store::exists(arguments_.state);
+    }
+
     InstanceRefusal redirect_to_shadow() {
-        if (!is_shadow_enabled() || !is_same_place(arguments_.state, default_paths::kState)) {
-            return {};
-        }
+        if (!is_shadow_enabled() && !is_shadow_only_store()) return {};
+        if (!is_same_place(arguments_.state, default_paths::kState)) return {};
         if (state_source_ > Source::ConfigFile) {
             return AskError{kUsage, "cannot use " + arguments_.state +
                                         " in shadow mode: it belongs to pmxcfs; the shadow's "

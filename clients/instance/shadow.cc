@@ -1,25 +1,25 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "clients/instance/shadow.h"
 
-#include <ctime>
 #include <map>
 #include <string_view>
 
 #include "clients/command_table.h"
-#include "clients/offline_store.h"
-#include "clients/text/json_fields.h"
+#include "clients/status_client.h"
 #include "clients/text/listing.h"
 #include "store/base/files.h"
 #include "store/files/catalog.h"
+#include "store/files/directory_lock.h"
+#include "store/model/limits.h"
 
 namespace cfsgate::clients {
 namespace {
 
-/// `last_change` is 0 if it is unknown.
-std::string describe_shadow_lag(const std::string& cause, std::uint64_t last_change) {
-    const std::string since =
-        last_change == 0 ? "recent changes"
-                         : "changes after " + time_text(static_cast<std::time_t>(last_change));
+std::string describe_shadow_lag(const std::string& cause,
+                                const std::optional<responses::Shadow>& shadow) {
+    const std::string since = !shadow || shadow->current_at == 0
+                                  ? "recent changes"
+                                  : "changes after " + time_text(shadow->current_at);
     return cause + "; its store may lack " + since + "; see 'cfsgate shadow status'";
 }
 
@@ -45,24 +45,20 @@ std::string unavailable_in_shadow(const Command& command) {
 std::optional<std::string> lag_of_running_shadow(const Arguments& arguments) {
     const Answer synced = ask(arguments.control, requests::Sync{});
     if (synced.response) return {};
-    std::uint64_t last_change = 0;
-    if (const Answer log = ask(arguments.control, requests::Log{.count = 1}); log.response) {
-        for (const nlohmann::json& record : list_field(*log.response, {"records"})) {
-            last_change = number_field(record, {"time"}).value_or(0);
-        }
-    }
-    return describe_shadow_lag(synced.error.text, last_change);
+    const auto status = ask_status(arguments.control).status;
+    return describe_shadow_lag(synced.error.text, status ? status->shadow : std::nullopt);
 }
 
 std::optional<std::string> lag_of_stopped_shadow(const Arguments& arguments) {
-    if (arguments.state != default_paths::kShadow &&
-        !exists(arguments.state + "/" + store::kShadowTallyName)) {
-        return {};
-    }
-    const OfflineTree offline = read_state(arguments, store::Loss::Accept);
+    const std::string tally = arguments.state + "/" + store::kShadowTallyName;
+    if (arguments.state != default_paths::kShadow && !exists(tally)) return {};
+    const auto lock = store::DirectoryLock::share(arguments.state);
+    const bool is_running = !lock && lock.error().code == Errno::Busy;
+    // Without readable counts, the message names no time.
+    const std::string text = read_small_file(tally, limits::kFileBytesMax).value_or("");
     return describe_shadow_lag(
-        offline.error.code == kInUse ? "the shadow does not respond" : "the shadow is not running",
-        offline.store ? offline.store->tree.head.mtime : 0);
+        is_running ? "the shadow does not respond" : "the shadow is not running",
+        responses::decode_status(nlohmann::json::parse(text, nullptr, false)).shadow);
 }
 
 }  // namespace cfsgate::clients

@@ -82,6 +82,62 @@ std::vector<Trouble> reload_troubles(const responses::Status& status) {
              "Reload it with corosync-cfgtool -R; if that does not help, run cfsgate doctor"}};
 }
 
+Trouble conf_mismatch_trouble(const ConfMismatch& mismatch, const std::string& fault) {
+    const std::string& path = mismatch.path;
+    if (mismatch.is_stored_empty || (mismatch.stored_version == 0 && mismatch.local_version > 0)) {
+        return {std::string("/etc/pve/corosync.conf ") +
+                    (mismatch.is_stored_empty ? "is empty or missing" : "has no config_version"),
+                "To restore it from " + path + ": cfsgate doctor --fix"};
+    }
+    const std::string restart = "systemctl restart cfsgated";
+    if (mismatch.error) {
+        return {"Cannot read corosync's configuration: " + *mismatch.error,
+                "To recreate it: " + restart};
+    }
+    const bool is_newer = mismatch.local_version > mismatch.stored_version;
+    if (!mismatch.stored_cluster.empty() && !mismatch.local_cluster.empty() &&
+        mismatch.local_cluster != mismatch.stored_cluster) {
+        return {path + " names the cluster '" + printable(mismatch.local_cluster) +
+                    "', but /etc/pve/corosync.conf names '" + printable(mismatch.stored_cluster) +
+                    "'",
+                "Do not restart corosync until both match. To discard the local file: cp "
+                "/etc/pve/corosync.conf " +
+                    path};
+    }
+    const std::string what = "The copies of corosync.conf differ: version " +
+                             std::to_string(mismatch.local_version) + " in " + path + ", " +
+                             std::to_string(mismatch.stored_version) + " in /etc/pve";
+    if (is_newer) {
+        return {what,
+                "The daemon does not overwrite a newer local file; save the correct "
+                "configuration as /etc/pve/corosync.conf with a higher config_version"};
+    }
+    if (mismatch.local_version < mismatch.stored_version) {
+        return {what,
+                "The local file was replaced, or the daemon could not update it; check the "
+                "daemon's log, then restart it"};
+    }
+    if (!fault.empty()) {
+        return {what, "corosync cannot start on this node with the copy in /etc/pve (" + fault +
+                          "); to distribute the local file: cfsgate doctor --fix"};
+    }
+    return {what, "The local file was edited. To distribute it: cfsgate cluster edit --file " +
+                      path + "; to discard the edit: " + restart};
+}
+
+std::vector<Trouble> conf_troubles(const responses::Status& status) {
+    // Until the state sync ends, the copy in /etc/pve may be outdated.
+    if (!status.cluster || !status.cluster->conf_mismatch || !status.cluster->is_in_sync() ||
+        !membership_troubles(status).empty()) {
+        return {};
+    }
+    const ConfMismatch& mismatch = *status.cluster->conf_mismatch;
+    const bool is_behind =
+        mismatch.local_version > 0 && mismatch.local_version < mismatch.stored_version;
+    if (is_behind && settled_conf(status) == nullptr) return {};
+    return {conf_mismatch_trouble(mismatch)};
+}
+
 std::vector<Trouble> membership_troubles(const responses::Status& status) {
     if (!status.cluster || !status.cluster->corosync_conf) return {};
     if (status.cluster->corosync_conf->lists_this_node) return {};

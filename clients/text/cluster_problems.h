@@ -22,6 +22,10 @@ std::vector<Trouble> link_troubles(const responses::Status& status);
 std::vector<Trouble> qdevice_troubles(const responses::Status& status);
 /// A corosync that does not run the cluster's corosync.conf.
 std::vector<Trouble> reload_troubles(const responses::Status& status);
+/// `fault`: why corosync would not start with the copy in /etc/pve; empty if that is not known.
+Trouble conf_mismatch_trouble(const ConfMismatch& mismatch, const std::string& fault = "");
+/// Copies of corosync.conf that differ, unless the daemon is about to update the local one.
+std::vector<Trouble> conf_troubles(const responses::Status& status);
 /// This node is not in the node list.
 std::vector<Trouble> membership_troubles(const responses::Status& status);
 /// Guests stored under a name that is neither this host's nor a member's.

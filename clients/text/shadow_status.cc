@@ -20,6 +20,11 @@ std::string shadow_fact(const responses::Shadow& shadow) {
            shadow_count(shadow.gaps, "gap");
 }
 
+Trouble deleted_wal_trouble() {
+    return {"pmxcfs writes to a deleted WAL, and loses its latest changes if it crashes",
+            "To fix this, run: systemctl restart pve-cluster", true};
+}
+
 std::vector<Trouble> shadow_troubles(const responses::Status& status) {
     std::vector<Trouble> found;
     if (!status.shadow) return found;
@@ -27,6 +32,7 @@ std::vector<Trouble> shadow_troubles(const responses::Status& status) {
         found.push_back({"The shadow is not recording: " + *status.shadow->failure,
                          "Fix the cause; recording resumes automatically"});
     }
+    if (status.shadow->is_wal_deleted) found.push_back(deleted_wal_trouble());
     if (status.shadow->differences > 0) {
         found.push_back(
             {"cfsgate's result differed from pmxcfs's for " +

@@ -157,7 +157,7 @@ void add_missing_quorum(const responses::Cluster& cluster, std::vector<Trouble>&
          "force-quorum"});
 }
 
-/// Only the node that has forced it knows until when, and it may be gone.
+/// Only a node that ran `force-quorum` knows until when. corosync does not say who lowered the votes.
 void add_forced_quorum(const responses::Cluster& cluster, std::vector<Trouble>& found) {
     const char* const advice =
         "Keep them powered off. To end it now: cfsgate cluster force-quorum --end";
@@ -166,8 +166,8 @@ void add_forced_quorum(const responses::Cluster& cluster, std::vector<Trouble>& 
                              ": missing nodes are not counted",
                          advice});
     } else if (cluster.quorate && cluster.has_lowered_expected_votes()) {
-        found.push_back({"Quorum is forced by another node: corosync expects " +
-                             forced_votes_text(cluster) + ", so missing nodes are not counted",
+        found.push_back({"Quorum is forced: corosync expects " + forced_votes_text(cluster) +
+                             ", so missing nodes are not counted",
                          advice});
     }
 }
@@ -281,8 +281,9 @@ std::vector<Trouble> find_trouble(const responses::Status& status) {
     // A removed node has no quorum and misses the others, but must not be told to force quorum.
     const std::vector<Trouble> removed = membership_troubles(status);
     if (status.cluster && removed.empty()) add_cluster_trouble(*status.cluster, found);
-    for (const auto& more : {removed, divergence_troubles(status), reload_troubles(status),
-                             qdevice_troubles(status), link_troubles(status)}) {
+    for (const auto& more :
+         {removed, divergence_troubles(status), conf_troubles(status), reload_troubles(status),
+          qdevice_troubles(status), link_troubles(status)}) {
         found.insert(found.end(), more.begin(), more.end());
     }
     add_door_trouble(status, found);

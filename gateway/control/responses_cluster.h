@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "replication/cluster_states.h"
+#include "store/model/conf_mismatch.h"
 
 namespace cfsgate::responses {
 
@@ -188,6 +189,7 @@ struct Cluster {
     std::uint64_t config_version = 0;
     bool reload_rejected = false;
     std::optional<CorosyncConf> corosync_conf;
+    std::optional<ConfMismatch> conf_mismatch;
     std::uint32_t node_id = 0;
     std::vector<Node> nodes;
     bool quorate = false;
@@ -242,6 +244,7 @@ struct Cluster {
         field("config_version", self.config_version);
         field("reload_rejected", self.reload_rejected);
         field("corosync_conf", self.corosync_conf);
+        field("conf_mismatch", self.conf_mismatch);
         field("node_id", self.node_id);
         field(kNodes, self.nodes);
         field("quorate", self.quorate);

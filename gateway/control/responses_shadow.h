@@ -30,6 +30,8 @@ struct Shadow {
     std::vector<ShadowFinding> last_differences;
     std::vector<ShadowFinding> last_gaps;
     std::optional<std::string> failure;  ///< why nothing is being recorded
+    std::int64_t current_at = 0;         ///< when it last had all of pmxcfs's changes; 0: unknown
+    bool is_wal_deleted = false;         ///< pmxcfs writes to a deleted WAL
 
     static void fields(auto& self, auto&& field) {
         field("source", self.source);
@@ -41,6 +43,8 @@ struct Shadow {
         field("last_differences", self.last_differences);
         field("last_gaps", self.last_gaps);
         field("failure", self.failure);
+        field("current_at", self.current_at);
+        field("is_wal_deleted", self.is_wal_deleted);
     }
 };
 

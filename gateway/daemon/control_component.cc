@@ -74,7 +74,7 @@ void ControlComponent::start_metrics_listener(const Logger& log) {
 Result<nlohmann::json> ControlComponent::collect_status(bool with_checksum) const {
     responses::Status status;
     CFSGATE_TRY(components_.report(status));
-    CFSGATE_TRY(report_tree_facts(core_.store(), status));
+    CFSGATE_TRY(report_tree_facts(core_.store(), options_.corosync_conf, status));
     if (status.shadow) {
         status.mode = responses::DaemonMode::Shadow;
         status.mount.point = options_.mount_point;

@@ -239,7 +239,8 @@ Status Daemon::start_interfaces() {
     phase_ = "starting 9P";
     components_.add<P9Component>(core_->files(), options_.p9, logging_.part("9p"));
     // Only `cfsgate --instance` and srv-pve.mount need it, so a failure does not prevent the start.
-    if (const Status written = write_instance_file(options_, nfs.addresses()); !written) {
+    if (const Status written = write_instance_file(options_, node_.name, nfs.addresses());
+        !written) {
         log_->warn("{}", written.error().detail);
     }
 

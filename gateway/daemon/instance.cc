@@ -21,11 +21,13 @@ std::string export_port(const NfsOptions& options, const std::string& addresses)
 
 }  // namespace
 
-Status write_instance_file(const Options& options, const std::string& nfs_addresses) {
+Status write_instance_file(const Options& options, const std::string& node,
+                           const std::string& nfs_addresses) {
     std::string text = "# Written by cfsgated at each start, for cfsgate --instance.\n";
     const auto add = [&](const char* key, const std::string& value) {
         text += std::string(key) + " = " + quote_config_value(value) + "\n";
     };
+    add("node-name", node);
     add("control", options.control);
     add("mount", options.mount_point);
     add("pid-file", options.pid_file);

@@ -8,9 +8,10 @@
 
 namespace cfsgate::gateway::daemon {
 
-/// Records the daemon's addresses in the state directory (store/base/instance_file.h), and the NFS
+/// Records the daemon's node name and addresses in the state directory (store/base/instance_file.h), and the NFS
 /// port for srv-pve.mount in nfs.env next to the control socket. `nfs_addresses`: as returned by
 /// NfsService::addresses().
-Status write_instance_file(const Options& options, const std::string& nfs_addresses);
+Status write_instance_file(const Options& options, const std::string& node,
+                           const std::string& nfs_addresses);
 
 }  // namespace cfsgate::gateway::daemon

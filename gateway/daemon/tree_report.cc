@@ -6,7 +6,9 @@
 #include <set>
 #include <string>
 
+#include "store/base/files.h"
 #include "store/model/corosync_conf.h"
+#include "store/model/limits.h"
 
 namespace cfsgate::gateway::daemon {
 namespace {
@@ -35,19 +37,25 @@ responses::CorosyncConf describe_corosync_conf(std::string_view text,
 
 }  // namespace
 
-Status report_tree_facts(const store::Store& store, responses::Status& status) {
+Status report_tree_facts(const store::Store& store, const std::string& local_conf,
+                         responses::Status& status) {
     std::set<std::string> owners{status.node};
     for (const responses::Node& node : status.nodes()) owners.insert(node.name);
     const auto view = CFSGATE_TRY(store.read());
     const auto number = view->resolve(kCorosyncConfFile);
     if (!number && number.error().code != Errno::NotFound) return tl::unexpected(number.error());
     status.has_corosync_conf = number.has_value();
+    std::string text;
     if (number) {
         const Inode inode = CFSGATE_TRY(view->inode(*number));
-        const auto text = inode.is_directory() ? "" : CFSGATE_TRY(view->content(inode));
+        if (!inode.is_directory()) text = CFSGATE_TRY(view->content(inode));
         responses::CorosyncConf conf = describe_corosync_conf(text, status, owners);
         conf.modified = inode.mtime;
         if (status.cluster) status.cluster->corosync_conf = conf;
+    }
+    if (status.cluster) {
+        status.cluster->conf_mismatch = find_conf_mismatch(
+            local_conf, read_small_file(local_conf, limits::kFileBytesMax), text);
     }
     std::map<std::string, std::uint64_t> counts;
     for (const auto& [vmid, guest] : store.guests().list().guests) ++counts[guest.node];

@@ -2,13 +2,17 @@
 // Status fields that compare the cluster file system with this host and its corosync.
 #pragma once
 
+#include <string>
+
 #include "gateway/control/responses.h"
 #include "store/store.h"
 
 namespace cfsgate::gateway::daemon {
 
-/// Sets the guest counts and `cluster.corosync_conf`. Requires `node` and the rest of `cluster`.
+/// Sets the guest counts, `cluster.corosync_conf` and `cluster.conf_mismatch`. Requires `node` and
+/// the rest of `cluster`. `local_conf` is the path of corosync's own file.
 /// Errors: those of reading the store.
-Status report_tree_facts(const store::Store& store, responses::Status& status);
+Status report_tree_facts(const store::Store& store, const std::string& local_conf,
+                         responses::Status& status);
 
 }  // namespace cfsgate::gateway::daemon

@@ -139,6 +139,7 @@ void Follower::report_gap(const std::string& evidence) {
 }
 
 Status Follower::follow() {
+    const std::int64_t started = system_wall_clock()();
     for (int attachments = 0;;) {
         CFSGATE_TRY(check_space_if_due());
         if (!database_) {
@@ -156,6 +157,8 @@ Status Follower::follow() {
         detached_because_ = recorded.error().detail;
         database_.reset();
     }
+    tally_.set_current(started);
+    tally_.set_wal_deleted(database_->wal_place() == store::WalPlace::Deleted);
     if (Clock::now() < next_save_) return {};
     next_save_ = Clock::now() + kTallyInterval;
     return tally_.save();

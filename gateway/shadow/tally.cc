@@ -52,6 +52,7 @@ Status Tally::load() {
 Status Tally::save() {
     responses::Shadow counts = read();
     counts.failure.reset();
+    counts.is_wal_deleted = false;
     const nlohmann::json document{{"format", kTallyFormat}, {"shadow", responses::encode(counts)}};
     std::string text =
         document.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace) + "\n";
@@ -82,6 +83,16 @@ void Tally::add_gap(responses::ShadowFinding finding) {
     const MutexLock lock(mutex_);
     ++counts_.gaps;
     keep_finding(counts_.last_gaps, std::move(finding));
+}
+
+void Tally::set_current(std::int64_t time) {
+    const MutexLock lock(mutex_);
+    counts_.current_at = time;
+}
+
+void Tally::set_wal_deleted(bool is_deleted) {
+    const MutexLock lock(mutex_);
+    counts_.is_wal_deleted = is_deleted;
 }
 
 bool Tally::set_failure(std::optional<std::string> failure) {

@@ -26,6 +26,10 @@ public:
     void add_transfer() CFSGATE_EXCLUDES(mutex_);
     void add_difference(responses::ShadowFinding finding) CFSGATE_EXCLUDES(mutex_);
     void add_gap(responses::ShadowFinding finding) CFSGATE_EXCLUDES(mutex_);
+    /// The store has every change that pmxcfs made before `time`.
+    void set_current(std::int64_t time) CFSGATE_EXCLUDES(mutex_);
+    /// It is not saved.
+    void set_wal_deleted(bool is_deleted) CFSGATE_EXCLUDES(mutex_);
     /// True if it is another one than before. It is not saved.
     bool set_failure(std::optional<std::string> failure) CFSGATE_EXCLUDES(mutex_);
 

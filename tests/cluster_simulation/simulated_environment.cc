@@ -139,13 +139,15 @@ public:
     }
 
     void defer_signals() override { process_.defers_signals = true; }
-    bool is_interrupted() override { return process_.is_interrupted; }
+    void allow_interruption(bool is_allowed) override { is_interruptible_ = is_allowed; }
+    bool is_interrupted() override { return is_interruptible_ && process_.is_interrupted; }
     void report(const std::string& line) override { std::puts(line.c_str()); }
 
 private:
     Process& process_;
     std::unique_ptr<LocalNode> local_;
     SimulatedClock clock_;
+    bool is_interruptible_ = true;
 };
 
 }  // namespace

@@ -14,6 +14,8 @@ import machines
 pytestmark = [pytest.mark.needs(machines.why_not), pytest.mark.lane("cluster"),
               pytest.mark.seconds(400)]
 
+CONF = "/etc/corosync/corosync.conf"
+
 
 def create_cluster(first, second):
     first.cfsgate("cluster", "create", "lab")
@@ -69,6 +71,54 @@ def test_a_rejected_reload_and_a_removed_node():
         cluster.wait_for(lambda: "cluster clean" in status(second)[1], 60, "n2 advises cleaning")
         assert "force-quorum" not in status(second)[1]
         assert status(first)[0] == 0
+
+
+def test_copies_of_corosync_conf_that_differ():
+    with machines.Machines(1) as hosts:
+        node = hosts[1]
+        node.cfsgate("cluster", "create", "lab")
+        local = pathlib.Path(node.root + CONF)
+        stored = pathlib.Path(node.tree + "/corosync.conf")
+        good = local.read_text()
+        local.write_text(good.replace("cluster_name: lab", "cluster_name: other"))
+        assert status(node)[0] == 1
+        await_problem(node, "names the cluster 'other', but /etc/pve/corosync.conf names 'lab'")
+        local.unlink()
+        assert "Cannot read corosync's configuration" in status(node)[1]
+        local.write_text(good)
+        assert status(node)[0] == 0
+
+        for destroy in (lambda: stored.write_text(""), stored.unlink):
+            destroy()
+            assert status(node)[0] == 1
+            await_problem(node, "/etc/pve/corosync.conf is empty or missing")
+            node.cfsgate("doctor", "--fix")
+            assert "cluster_name: lab" in stored.read_text() and status(node)[0] == 0
+
+
+def test_doctor_fix_does_not_wait_in_vain():
+    with machines.Machines(2) as hosts:
+        first, second = hosts.nodes
+        create_cluster(first, second)
+        local = pathlib.Path(second.root + CONF)
+        good = local.read_text()
+        version = machines.status(second)["config_version"]
+        second.exec("systemctl", "stop", "corosync", check=True)
+        local.write_text(good.replace(f"config_version: {version}", "config_version: 1"))
+        failed = second.cfsgate("doctor", "--fix", check=False)
+        assert failed.returncode == 1
+        assert f"config version 1 is older than version {version} on n1" in failed.stdout
+
+        local.write_text(good)
+        first.kill()
+        for number in (signal.SIGINT, signal.SIGTERM):
+            printed = machines.run_until(second, number, "wait until this node has quorum",
+                                         "doctor", "--fix")
+            assert "interrupted while waiting" in printed
+
+        second.exec("corosync-quorumtool", "-e", "1", check=True)
+        cluster.wait_for(lambda: "Quorum is forced" in status(second)[1], 30, "n2 has quorum")
+        assert "another node" not in status(second)[1]
 
 
 @pytest.mark.long

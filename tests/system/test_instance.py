@@ -39,6 +39,22 @@ def test_one_option_selects_the_whole_instance(make_daemon, tmp_path):
     assert cfs.cfsgate("repair", "--control", daemon.control).returncode == 4
 
 
+def test_links_are_followed_without_a_daemon(make_daemon):
+    daemon = make_daemon().start()
+    files = ["qemu-server/100.conf", "lxc/101.conf", "./openvz/102.conf", "local/lxc/103.conf"]
+    for directory in ("qemu-server", "lxc", "openvz"):
+        os.makedirs(daemon.path(f"nodes/{daemon.node_name}/{directory}"))
+    for file in files:
+        cfs.write(daemon.path(file), file.encode())
+
+    def read():
+        return [daemon.client(*words).stdout
+                for words in (*(("cat", file) for file in files), ("ls", "local"), ("ls", "lxc"))]
+    online = read()
+    daemon.stop()
+    assert online[:4] == files and read() == online
+
+
 def test_options_of_two_instances_are_refused(make_daemon):
     one, other = make_daemon().start(), make_daemon().start()
     one.put("file", b"content")

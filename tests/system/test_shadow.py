@@ -6,6 +6,7 @@ import json
 import os
 import pathlib
 import random
+import re
 import shutil
 import signal
 import stat
@@ -15,7 +16,7 @@ import pytest
 
 import cfs
 import disks
-from harness.shadows import Shadow
+from harness.shadows import STORE, Shadow
 from harness.sqlite_writer import DIRECTORY, FILE, NODE_ID, Row, SqliteWriter, read_rows
 
 FRAME_BYTES = 24 + 4096
@@ -144,10 +145,14 @@ def test_a_deleted_wal_is_followed_until_the_writer_restarts(pair):
         writer.write("large", os.urandom(500_000))
         shadow.request("sync")
     assert "pmxcfs writes to a deleted WAL" in shadow.log()
+    for command in (["status"], ["shadow", "status"]):
+        printed = cfs.cfsgate(*command, "--control", shadow.control).stdout
+        assert "Warning: pmxcfs writes to a deleted WAL" in printed
     writer.stop()
     shadow.counts()
     writer.start()
     writer.save("after-restart", b"2")
+    assert not shadow.counts()["is_wal_deleted"]
     assert summary(shadow) == {"changes": writer.version - version}
     assert shadow.current_state() == writer.state()
 
@@ -410,6 +415,41 @@ def test_a_stopped_shadow_does_not_pass_its_state_off_as_current(pair, tmp_path)
         refused = shadow.client(*backup, check=False)
         assert refused.returncode == 1 and "the shadow is not running" in refused.stderr
     assert not list(backups.iterdir())
+
+
+def test_a_stopped_shadow_states_when_it_stopped(pair):
+    shadow, writer = pair
+    writer.rows[0] = dataclasses.replace(writer.rows[0], mtime=writer.rows[0].mtime + 3600)
+    writer.write("first", b"from a node whose clock is wrong")
+    shadow.counts()
+    before = int(time.time())
+    shadow.stop()
+    stated = re.search("changes after (.*?);", shadow.client("ls", check=False).stderr)[1]
+    assert before <= time.mktime(time.strptime(stated, "%Y-%m-%d %H:%M:%S")) <= time.time()
+
+
+def test_a_stopped_shadow_is_found_without_its_unit(pair, tmp_path):
+    shadow, _ = pair
+    shadow.stop()
+    host = f"""mount -t tmpfs none /var/lib && mount -t tmpfs none /run &&
+        mkdir /var/lib/pve-cluster {STORE} && mount --bind {shadow.state} {STORE} && exec "$@" """
+    for words, code in ((["cat", "first"], 5), (["backup", tmp_path / "backup"], 1)):
+        done = cfs.run("unshare", "-m", "sh", "-c", host, "sh", cfs.program("cfsgate"), *words)
+        assert done.returncode == code and "the shadow is not running" in done.stderr
+
+
+def test_only_the_first_start_requires_a_database(pair, tmp_path):
+    shadow, writer = pair
+    shadow.stop()
+    writer.stop()
+    os.rename(writer.path, tmp_path / "config.db")
+    first = cfs.run(*(word if word != shadow.state else tmp_path / "new"
+                      for word in shadow.command()))
+    assert first.returncode == 255 and writer.path in first.stderr
+    shadow.answers = lambda: "not recording" in shadow.client("status", check=False).stdout
+    shadow.start()
+    shutil.move(tmp_path / "config.db", writer.path)
+    assert shadow.current_state() == writer.state()
 
 
 def test_the_history_survives_the_switch(pair, make_daemon):

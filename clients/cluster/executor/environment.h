@@ -66,6 +66,8 @@ public:
 
     /// From now on, termination signals only set is_interrupted().
     virtual void defer_signals() = 0;
+    /// While this is false, is_interrupted() is false. A signal is not forgotten.
+    virtual void allow_interruption(bool is_allowed) = 0;
     virtual bool is_interrupted() = 0;
     /// Prints a line of progress.
     virtual void report(const std::string& line) = 0;

@@ -64,7 +64,7 @@ private:
             environment_.report("[" + number + "/" + std::to_string(count) + "] " + text);
             if (done) done = runner_.perform(plan_.steps[i].action);
             const std::string step = "step " + number + " (" + text + ")";
-            if (!done && plan_.steps[i].is_optional) {
+            if (!done && plan_.steps[i].is_optional && done.error().code != Errno::Interrupted) {
                 environment_.report("Warning: optional " + step +
                                     " failed: " + done.error().detail + ". " + roll_back(i));
                 while (i + 1 < count && plan_.steps[i + 1].is_optional) ++i;
@@ -84,7 +84,10 @@ private:
     bool perform_reported(const std::string& prefix, const Action& action,
                           std::vector<std::string>& failures) {
         environment_.report(prefix + describe(action));
+        // The signal that caused a rollback must not end the rollback's waits.
+        environment_.allow_interruption(false);
         const Status done = runner_.perform(action);
+        environment_.allow_interruption(true);
         if (!done) failures.push_back(describe(action) + " (" + done.error().detail + ")");
         return done.has_value();
     }

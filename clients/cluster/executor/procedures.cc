@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "clients/cluster/executor/procedures.h"
 
+#include <algorithm>
 #include <utility>
+#include <vector>
 
 #include "clients/cluster/executor/reconfiguration.h"
 #include "clients/cluster/formats/lists.h"
@@ -15,6 +17,7 @@ namespace {
 
 constexpr std::chrono::milliseconds kPollInterval{100};
 constexpr std::chrono::seconds kMembershipTimeout{120};
+constexpr std::chrono::seconds kExitCheckInterval{2};
 constexpr std::chrono::seconds kQDeviceVoteTimeout{60};
 
 Result<std::string> perform_on(Environment& environment, const Target& target,
@@ -49,6 +52,65 @@ Status start_restored_qdevice(Environment& environment) {
     return {};
 }
 
+/// The newest config version that is known to be in use, and where; 0 if there is none.
+std::pair<std::uint64_t, std::string> newest_known_version(Environment& environment,
+                                                           const std::string& self,
+                                                           const std::string& own) {
+    std::vector<ListedNode> others = members_in(own);
+    std::erase_if(others, [&](const ListedNode& member) { return member.name == self; });
+    std::vector<std::pair<std::uint64_t, std::string>> versions(others.size());
+    environment.run_parallel(others.size(), [&](std::size_t i) {
+        const auto ring = environment.remote(Target::member(others[i]))->ring_status();
+        if (ring) versions[i] = {ring->config_version, "on " + others[i].name};
+    });
+    const std::string stored = environment.local().tree().read("corosync.conf").value_or("");
+    versions.emplace_back(config_version_of(stored).value_or(0), "in /etc/pve");
+    return std::ranges::max(versions, {}, [](const auto& one) { return one.first; });
+}
+
+/// corosync exits when it meets a member with a higher config version.
+std::string explain_corosync_exit(Environment& environment, const std::string& self) {
+    const std::string own = environment.local().own_configuration().value_or("");
+    const std::uint64_t version = config_version_of(own).value_or(0);
+    const auto [newest, place] = newest_known_version(environment, self, own);
+    const std::string remedy = "run 'cfsgate cluster join HOST' with an online member";
+    if (newest > version) {
+        return "corosync has exited, and its config version " + std::to_string(version) +
+               " is older than version " + std::to_string(newest) + " " + place + "; " + remedy;
+    }
+    return "corosync has exited; see 'journalctl -u corosync'. If the cluster has a newer config "
+           "version than " +
+           std::to_string(version) + ", " + remedy;
+}
+
+Status await_membership(Environment& environment) {
+    LocalNode& local = environment.local();
+    CommandClock& clock = environment.clock();
+    auto next_check = clock.elapsed() + kExitCheckInterval;
+    std::optional<std::string> exited_on;
+    const auto obstacle = [&]() -> std::string {
+        const auto status = local.daemon_status();
+        if (!status) return status.error().detail;
+        if (!status->member) return "the daemon is in local mode";
+        if (status->in_sync) return "";
+        if (status->is_disconnected && clock.elapsed() >= next_check) {
+            next_check = clock.elapsed() + kExitCheckInterval;
+            if (local.inspect().value_or(NodeFacts()).corosync == Health::Down) {
+                exited_on = status->node;
+                return "";
+            }
+        }
+        return status->quorate ? "the state sync is incomplete"
+                               : "no quorum: " + status->why_not_quorate;
+    };
+    const std::string missing =
+        CFSGATE_TRY(wait_or_interrupt(environment, kMembershipTimeout, obstacle));
+    if (exited_on) return fail(Errno::InputOutput, explain_corosync_exit(environment, *exited_on));
+    if (missing.empty()) return {};
+    return fail(Errno::TimedOut, missing + "; check that UDP ports 5405 to 5412 are open " +
+                                     "between all nodes in both directions");
+}
+
 MemberIdentity identity_of(const NewMember& member) {
     return {member.name, member.links.empty() ? "" : member.links.begin()->second.address};
 }
@@ -64,31 +126,19 @@ struct ActionRunner::Procedures {
     Status operator()(const auto& procedure) const { return run_procedure(environment, procedure); }
 
     Status operator()(const AwaitDevice&) const {
+        const auto missing_vote = [&]() -> std::string {
+            const auto status = local.daemon_status();
+            if (!status) return status.error().detail;
+            return status->qdevice_votes ? "" : "QDevice state: " + status->qdevice_state;
+        };
         const std::string missing =
-            wait_until(environment.clock(), kQDeviceVoteTimeout, [&]() -> std::string {
-                const auto status = local.daemon_status();
-                if (!status) return status.error().detail;
-                return status->qdevice_votes ? "" : "QDevice state: " + status->qdevice_state;
-            });
+            CFSGATE_TRY(wait_or_interrupt(environment, kQDeviceVoteTimeout, missing_vote));
         if (missing.empty()) return {};
         return fail(Errno::TimedOut, missing + "; check that corosync-qnetd is running on the " +
                                          "server, and that its TCP port 5403 is open");
     }
 
-    Status operator()(const AwaitMember&) const {
-        const std::string missing =
-            wait_until(environment.clock(), kMembershipTimeout, [&]() -> std::string {
-                const auto status = local.daemon_status();
-                if (!status) return status.error().detail;
-                if (!status->member) return "the daemon is in local mode";
-                if (status->in_sync) return "";
-                return status->quorate ? "the state sync is incomplete"
-                                       : "no quorum: " + status->why_not_quorate;
-            });
-        if (missing.empty()) return {};
-        return fail(Errno::TimedOut, missing + "; check that UDP ports 5405 to 5412 are open " +
-                                         "between all nodes in both directions");
-    }
+    Status operator()(const AwaitMember&) const { return await_membership(environment); }
 
     Status operator()(const IssueQDeviceCertificate& issue) const {
         const std::string authority = CFSGATE_TRY(perform_on(environment, target, PrepareQnetd{}));
@@ -179,6 +229,17 @@ std::string wait_until(CommandClock& clock, std::chrono::seconds limit,
         text = missing();
     }
     return text;
+}
+
+Result<std::string> wait_or_interrupt(Environment& environment, std::chrono::seconds limit,
+                                      const std::function<std::string()>& missing) {
+    std::string text;
+    wait_until(environment.clock(), limit, [&] {
+        text = missing();
+        return environment.is_interrupted() ? std::string() : text;
+    });
+    if (text.empty() || !environment.is_interrupted()) return text;
+    return fail(Errno::Interrupted, "interrupted while waiting");
 }
 
 std::string outdated_member(Environment& environment, const DaemonStatus& status,

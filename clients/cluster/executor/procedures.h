@@ -32,8 +32,12 @@ private:
 };
 
 /// Calls `missing` until it returns an empty text or the time is up. Returns its last text.
+/// Deferred signals do not end it, so a step should use wait_or_interrupt().
 std::string wait_until(CommandClock& clock, std::chrono::seconds limit,
                        const std::function<std::string()>& missing);
+/// Like wait_until(). Errors: Interrupted.
+Result<std::string> wait_or_interrupt(Environment& environment, std::chrono::seconds limit,
+                                      const std::function<std::string()>& missing);
 
 /// Describes an online member whose corosync has loaded neither `version` or later, nor
 /// `tolerated`; empty if there is none.

@@ -166,18 +166,22 @@ Status run_procedure(Environment& environment, const ChangeConfiguration& change
         return status ? outdated_member(environment, *status, version, version)
                       : status.error().detail;
     };
-    // A member that was slow to write its own file has reloaded the old one.
+    // A member that was slow to write its own file has reloaded the old one. A signal does not end
+    // the first wait, because a rollback would race with the pending reload.
     if (!wait_until(clock, kAutomaticReloadTimeout, outdated).empty()) {
         CFSGATE_TRY(local.perform(ReloadCorosync{}));
-        const std::string left = wait_until(clock, kReloadTimeout, outdated);
+        const std::string left =
+            CFSGATE_TRY(wait_or_interrupt(environment, kReloadTimeout, outdated));
         if (!left.empty()) {
             return fail(Errno::TimedOut, left + "; see 'journalctl -u corosync' on that node");
         }
     }
-    const std::string lost = wait_until(clock, kQuorumTimeout, [&]() -> std::string {
+    const auto lacks_quorum = [&]() -> std::string {
         const auto status = local.daemon_status();
         return status && status->in_sync ? "" : "the cluster has no quorum with this corosync.conf";
-    });
+    };
+    const std::string lost =
+        CFSGATE_TRY(wait_or_interrupt(environment, kQuorumTimeout, lacks_quorum));
     if (!lost.empty()) return fail(Errno::TimedOut, lost);
     return {};
 }
@@ -209,13 +213,15 @@ Status run_procedure(Environment& environment, const RestoreConfiguration& resto
 Status run_procedure(Environment& environment, const AwaitLinks& await) {
     LinkCheck check(environment, await.nodes, await.links);
     std::vector<std::string> offline;
-    const std::string node = wait_until(environment.clock(), kLinkTimeout, [&]() -> std::string {
+    const auto disconnected = [&]() -> std::string {
         // Roll back at once after a partition: HA fences a node after a minute without quorum.
         if (const auto status = environment.local().daemon_status()) {
             offline = offline_among(*status, await.nodes);
         }
         return offline.empty() ? check.disconnected_node() : "";
-    });
+    };
+    const std::string node =
+        CFSGATE_TRY(wait_or_interrupt(environment, kLinkTimeout, disconnected));
     if (!offline.empty()) {
         return fail(Errno::TimedOut, "the cluster is partitioned: lost " + joined(offline));
     }
@@ -225,6 +231,7 @@ Status run_procedure(Environment& environment, const AwaitLinks& await) {
 }
 
 Status run_procedure(Environment& environment, const AwaitRing& await) {
+    // A signal does not end this pause, because a node that the new key isolates needs the reload.
     environment.clock().sleep(kTokenLossTime);
     const auto offline = [&] {
         return offline_among(environment.local().daemon_status().value_or(DaemonStatus()),
@@ -236,8 +243,8 @@ Status run_procedure(Environment& environment, const AwaitRing& await) {
         // The membership shows whether the reload worked.
         [[maybe_unused]] const auto reloaded = environment.remote(node)->perform(ReloadCorosync{});
     }
-    const std::string left =
-        wait_until(environment.clock(), kReloadTimeout, [&] { return joined(offline()); });
+    const auto names = [&] { return joined(offline()); };
+    const std::string left = CFSGATE_TRY(wait_or_interrupt(environment, kReloadTimeout, names));
     if (left.empty()) return {};
     return fail(Errno::TimedOut,
                 left + " did not rejoin with the new authkey; restart corosync there");

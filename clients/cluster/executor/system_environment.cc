@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "clients/cluster/executor/system_environment.h"
 
-#include <csignal>
 #include <cstdio>
 #include <ctime>
 #include <mutex>
@@ -11,6 +10,7 @@
 #include <vector>
 
 #include "clients/cluster/node/api_join_endpoint.h"
+#include "clients/cluster/node/interruption.h"
 #include "clients/cluster/node/link_probe.h"
 #include "clients/cluster/node/member_ssh.h"
 #include "clients/cluster/node/ssh_join_endpoint.h"
@@ -21,8 +21,6 @@
 
 namespace cfsgate::clients {
 namespace {
-
-volatile std::sig_atomic_t got_sigterm = 0;
 
 class SystemClock final : public CommandClock {
 public:
@@ -75,26 +73,9 @@ public:
         return ClusterLock::hold(arguments_.control, arguments_.mount, name);
     }
 
-    void defer_signals() override {
-        struct sigaction action {};
-        action.sa_handler = [](int) { got_sigterm = 1; };
-        ::sigaction(SIGTERM, &action, nullptr);
-        // A terminal also sends these to the programs of a step, which inherit the signal mask.
-        sigset_t held;
-        sigemptyset(&held);
-        sigaddset(&held, SIGINT);
-        sigaddset(&held, SIGHUP);
-        ::pthread_sigmask(SIG_BLOCK, &held, nullptr);
-        // The change must finish even if the reader of the output exits.
-        std::signal(SIGPIPE, SIG_IGN);
-    }
-    bool is_interrupted() override {
-        sigset_t pending;
-        sigemptyset(&pending);
-        ::sigpending(&pending);
-        return got_sigterm != 0 || sigismember(&pending, SIGINT) == 1 ||
-               sigismember(&pending, SIGHUP) == 1;
-    }
+    void defer_signals() override { interruption::defer(); }
+    void allow_interruption(bool is_allowed) override { interruption::allow(is_allowed); }
+    bool is_interrupted() override { return interruption::is_requested(); }
     void report(const std::string& line) override {
         if (arguments_.json) {
             // These report a part of the change that failed although the command succeeds.

@@ -20,6 +20,7 @@
 #include <thread>
 #include <utility>
 
+#include "clients/cluster/node/interruption.h"
 #include "clients/control_client.h"
 #include "clients/text/json_fields.h"
 #include "clients/text/listing.h"
@@ -67,6 +68,9 @@ Status wait_for(const std::function<int()>& attempt, int busy, const std::string
         const int error = attempt();
         if (error == 0) return {};
         if (error != busy) return fail_posix(error, what);
+        if (interruption::is_requested()) {
+            return fail(Errno::Interrupted, "interrupted while waiting for the lock " + what);
+        }
         const auto waited = Clock::now() - begin;
         if (waited > patience) {
             return fail(Errno::TimedOut,

@@ -62,7 +62,8 @@ struct DaemonStatus {
     std::string node;
     bool member = false;
     bool quorate = false;
-    bool in_sync = false;  ///< implies `quorate`
+    bool in_sync = false;          ///< implies `quorate`
+    bool is_disconnected = false;  ///< from corosync
     std::string why_not_quorate;
     RingStatus ring;
     std::vector<std::string> online;     ///< the members whose daemons are online

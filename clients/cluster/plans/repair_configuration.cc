@@ -88,19 +88,19 @@ bool is_better_than_tree(const std::vector<SavedConfiguration>& saved) {
 /// corosync runs, with a text that the tree lacks: a call was cut short, or the file was mended by hand.
 std::vector<Step> steps_to_finish_mending(const ClusterState& state,
                                           const std::vector<SavedConfiguration>& saved) {
-    if (!state.local.file || !state.configuration || *state.local.file == *state.configuration)
-        return {};
+    const std::string stored = state.configuration.value_or("");
+    if (!state.local.file || *state.local.file == stored) return {};
     if (has_misspelled_name(saved)) {
         // corosync also finds its node by address, so it may be running with that file.
-        const auto text = with_config_version(*state.configuration, newest_version(state, saved));
+        const auto text = with_config_version(stored, newest_version(state, saved));
         if (!text) return {};
-        return {{RepairConfiguration{*state.configuration, *text}, {}, true}};
+        return {{RepairConfiguration{stored, *text}, {}, true}};
     }
     const std::uint64_t own = config_version_of(*state.local.file).value_or(0);
-    const bool is_ahead = own > config_version_of(*state.configuration).value_or(0);
+    const bool is_ahead = own > config_version_of(stored).value_or(0);
     if (own != state.own_facts().config_version || (!is_ahead && !is_better_than_tree(saved)))
         return {};
-    return {{RepairConfiguration{*state.configuration, *state.local.file}, {}, true}};
+    return {{RepairConfiguration{stored, *state.local.file}, {}, true}};
 }
 
 /// systemd stops corosync-qdevice together with corosync, but does not start it again.
