@@ -17,7 +17,7 @@ import time
 
 import report
 import servers
-from servers import ORIGINAL, say
+from servers import ORIGINAL, cfs, say
 
 OLD, NEW = "old", "new"
 PARTS = ("save", "start", "bytes")
@@ -134,13 +134,6 @@ def measure_starts(options, text):
     text.add(comparison_table([comparison_row("ms", results[OLD], results[NEW])]))
 
 
-def save(path, content):
-    temporary = f"{path}.tmp.{os.getpid()}"
-    with open(temporary, "wb") as file:
-        file.write(content)
-    os.rename(temporary, path)
-
-
 def prepare_ha(tree):
     for path in ("ha", "nodes/n1/qemu-server", "priv/lock/ha_agent_n1_lock",
                  "priv/lock/ha_manager_lock"):
@@ -150,14 +143,14 @@ def prepare_ha(tree):
 def run_tick(tree, tick):
     status = {"timestamp": int(time.time()), "state": "active", "mode": "active", "results": {}}
     os.utime(f"{tree}/priv/lock/ha_agent_n1_lock", (0, time.time()))
-    save(f"{tree}/nodes/n1/lrm_status", json.dumps(status).encode())
+    cfs.replace(f"{tree}/nodes/n1/lrm_status", json.dumps(status).encode())
     if tick % 2 == 0:
         status["service_status"] = {f"vm:{vmid}": {"node": "n1", "state": "started"}
                                     for vmid in range(100, 120)}
         os.utime(f"{tree}/priv/lock/ha_manager_lock", (0, time.time()))
-        save(f"{tree}/ha/manager_status", json.dumps(status).encode())
+        cfs.replace(f"{tree}/ha/manager_status", json.dumps(status).encode())
     if tick == 0:
-        save(f"{tree}/nodes/n1/qemu-server/100.conf", servers.content_of(1, 700))
+        cfs.replace(f"{tree}/nodes/n1/qemu-server/100.conf", servers.content_of(1, 700))
 
 
 class WriteMeter:

@@ -14,6 +14,7 @@ import sys
 import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "system"))
+import cfs  # noqa: E402
 import ipc_client  # noqa: E402
 
 GUESTS_PER_NODE = 100
@@ -25,15 +26,6 @@ def timed(action, *arguments):
     begin = time.perf_counter()
     action(*arguments)
     return 1000 * (time.perf_counter() - begin)
-
-
-def save(path, content):
-    """As PVE::Tools::file_set_contents does."""
-    temporary = f"{path}.tmp.{os.getpid()}"
-    descriptor = os.open(temporary, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o640)
-    os.write(descriptor, content)
-    os.close(descriptor)
-    os.rename(temporary, path)
 
 
 class Services:
@@ -70,11 +62,13 @@ class Services:
 
     def heartbeat(self):
         status = {"mode": "active", "state": "active", "results": {}, "timestamp": next(self.clock)}
-        return [timed(save, f"/etc/pve/nodes/{self.node}/lrm_status", json.dumps(status).encode())]
+        return [timed(cfs.replace, f"/etc/pve/nodes/{self.node}/lrm_status",
+                      json.dumps(status).encode())]
 
     def save(self):
         content = b"memory: 8192\ndescription: " + os.urandom(500).hex().encode() + b"\n"
-        return [timed(save, f"/etc/pve/nodes/{self.node}/qemu-server/{self.first_guest}.conf",
+        return [timed(cfs.replace,
+                      f"/etc/pve/nodes/{self.node}/qemu-server/{self.first_guest}.conf",
                       content)]
 
     def tasks(self, log_entries):

@@ -514,9 +514,9 @@ def read(path):
         return file.read()
 
 
-def write(path, data):
+def write(path, data, flags=os.O_WRONLY | os.O_CREAT | os.O_TRUNC, mode=0o644):
     """As a shell's redirection does it: O_TRUNC, one write, close."""
-    fd = os.open(path, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o644)
+    fd = os.open(path, flags, mode)
     try:
         done = os.write(fd, data) if data else 0
         assert done == len(data), f"{done} of {len(data)} bytes written"
@@ -525,9 +525,14 @@ def write(path, data):
 
 
 def replace(path, data):
-    """As careful programs do it: a temporary file, renamed over the target."""
+    """Saves with the calls of Proxmox VE; test_recordings.py compares them."""
     temporary = f"{path}.tmp.{os.getpid()}"
-    write(temporary, data)
+    flags = os.O_WRONLY | os.O_CREAT | os.O_EXCL | os.O_CLOEXEC
+    try:
+        write(temporary, data, flags, 0o666)
+    except FileExistsError:  # an earlier save failed
+        os.unlink(temporary)
+        write(temporary, data, flags, 0o666)
     os.rename(temporary, path)
 
 

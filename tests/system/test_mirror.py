@@ -12,6 +12,7 @@ import pytest
 
 import cfs
 import cluster
+from harness import recordings, replay
 from harness.clusters import await_writable, start_cluster
 from harness.mirrors import IN_DELETE, IN_MOVED_TO, Inotify, Mirror, files_in
 
@@ -106,13 +107,21 @@ def test_a_watcher_sees_only_whole_files_arrive(daemon, mirror):
         assert watcher.read() == [(IN_MOVED_TO, "a"), (IN_MOVED_TO, "slow"), (IN_DELETE, "slow")]
 
 
+def test_a_recorded_save_arrives_once_and_without_its_temporary_files(daemon, mirror):
+    mirror.start()
+    with contextlib.closing(Inotify(mirror.target)) as watcher:
+        for name in ("vim", "nano", "sed-in-place", "cp", "redirect"):
+            replay.save_like(recordings.load(name), daemon.path("app/a"), name.encode())
+            mirror.await_files({"a": name.encode()})
+            assert watcher.read() == [(IN_MOVED_TO, "a")], name
+
+
 def test_a_stream_of_saves_does_not_hold_the_copy_back(daemon, mirror):
     mirror.start()
     seen = set()
 
     def has_progressed():
-        daemon.request("put", path="app/a.tmp.1", data=os.urandom(8))
-        daemon.request("mv", path="app/a.tmp.1", target="app/a")
+        save(daemon, "app/a", os.urandom(8))
         seen.add(cfs.read(mirror.target / "a"))
         return len(seen) > 10
 

@@ -1,11 +1,15 @@
 # SPDX-License-Identifier: Apache-2.0
 """What Proxmox VE and editors wrote on pmxcfs has the same results on cfsgate."""
 import dataclasses
+import os
+from unittest import mock
 
 import pytest
 
+import cfs
 from harness import recordings, replay
 from harness.recorded_operations import OPERATIONS
+from harness.sqlite_writer import SqliteWriter
 
 
 @pytest.mark.seconds(300)
@@ -33,3 +37,40 @@ def test_a_replay_detects_another_result_and_other_bytes():
                    for call in recording.calls]
         with pytest.raises(AssertionError, match="success for .*EPERM"):
             replay.play(dataclasses.replace(recording, calls=refused), daemon.mount)
+
+
+def recorded_save():
+    """The calls with which Proxmox VE saved storage.cfg, and the content."""
+    recording = recordings.load("storage-add")
+    calls = [call for call in recording.calls if "fd" in call or "target" in call]
+    return calls, recording.after["storage.cfg"]
+
+
+def test_the_harness_saves_with_the_recorded_calls():
+    calls, data = recorded_save()
+    opened, _, _, renamed = calls
+    flags = sum(getattr(os, flag) for flag in opened["flags"].split("|"))
+    system = mock.Mock(**{name: getattr(os, name) for name in dir(os) if name.startswith("O_")})
+    system.getpid.return_value = int(opened["process"].split(":")[1])
+    system.open.return_value, system.write.return_value = opened["fd"], len(data)
+    with mock.patch.object(cfs, "os", system):
+        cfs.replace("storage.cfg", data)
+    assert [call[0] for call in system.mock_calls] == ["getpid", *(call["call"] for call in calls)]
+    system.open.assert_called_with(opened["path"], flags, int(opened["mode"], 8))
+    system.write.assert_called_with(opened["fd"], data)
+    system.rename.assert_called_with(renamed["path"], renamed["target"])
+
+
+def test_the_sqlite_writer_saves_with_the_recorded_changes(tmp_path):
+    calls, data = recorded_save()
+    results = []
+    for act in (lambda one: one.play(calls), lambda one: one.save("storage.cfg", data)):
+        directory = tmp_path / str(len(results))
+        directory.mkdir()
+        writer = SqliteWriter(directory)
+        try:
+            act(writer)
+        finally:
+            writer.kill()
+        results.append(writer.rows)
+    assert results[0] == results[1]

@@ -16,6 +16,7 @@ import pytest
 
 import cfs
 import disks
+from harness import recordings
 from harness.shadows import STORE, Shadow
 from harness.sqlite_writer import DIRECTORY, FILE, NODE_ID, Row, SqliteWriter, read_rows
 
@@ -196,15 +197,32 @@ def test_the_private_copy_has_no_name(pair):
     assert not [name for name in os.listdir(shadow.state) if name.endswith(".db")]
 
 
-@pytest.mark.parametrize("steps", [
-    pytest.param([b"", b"a\n", b"a\nb\n", b"a\nb\nc\n"], id="truncate and append"),
-    pytest.param([b"new 1\nold 2\nold 3\n", b"new 1\nnew 2\nold 3\n", b"new 1\nnew 2\n"],
-                 id="overwrite and truncate")])
-def test_a_save_of_several_writes_is_one_edit(pair, steps):
+@pytest.mark.parametrize("name", ["redirect-several-writes", "nano", "sed-in-place",
+                                  "qm-set-one-option", "storage-add"])
+def test_a_recorded_save_is_one_edit(pair, name):
+    shadow, writer = pair
+    recording = recordings.load(name)
+    (path, saved), = recordings.differences(recording.before, recording.after).items()
+    writer.prepare({other: value for other, value in recording.before.items()
+                    if value == recordings.DIRECTORY or other == path})
+
+    def edits():
+        shadow.counts()
+        listed = shadow.client("history", "--json", path, check=False).stdout
+        return len(json.loads(listed)["edits"]) if path in dict(writer.state()) else 0
+    before = edits()
+    writer.rows[0] = dataclasses.replace(writer.rows[0], mtime=writer.rows[0].mtime + 60)
+    writer.play(recording.calls)
+    assert edits() == before + 1
+    assert summary(shadow).keys() == {"changes"}
+    assert (path, saved) in shadow.current_state()
+
+
+def test_an_overwrite_and_a_truncation_are_one_edit(pair):
     shadow, writer = pair
     writer.save("first", b"old 1\nold 2\nold 3\n")
     writer.rows[0] = dataclasses.replace(writer.rows[0], mtime=writer.rows[0].mtime + 60)
-    for content in steps:
+    for content in (b"new 1\nold 2\nold 3\n", b"new 1\nnew 2\nold 3\n", b"new 1\nnew 2\n"):
         writer.write("first", content)
     assert "differences" not in summary(shadow)
     last = shadow.client("history", "-n", "1", "-p", "first").stdout.splitlines()

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Who changed it: the history names the program, the user behind sudo or a management task, and the
 client, on the node that has taken the change in; other nodes ask that one."""
+import dataclasses
 import json
 import os
 import subprocess
@@ -9,11 +10,9 @@ import pytest
 
 import cfs
 import machines
-from harness import prerequisites
+from harness import prerequisites, recordings, replay
 
-TITLE = "task UPID:n1:00001F2A:00B4C5D6:5F3E2D1C:vzdump:100:kim@pve:"
-# What the management stack does: a worker forks, takes a title and works on.
-TASK = f"$0 = '{TITLE}'; open(F, '>', $ARGV[0]) or die; print F 'x'; close(F); system('cp', @ARGV)"
+GUEST = "nodes/n1/qemu-server/100.conf"
 WITHOUT_LOGIN = pytest.mark.usefixtures("without_login")
 # As another user, who may do everything by sudo. The file is only there for this command.
 BY_SUDO = ("echo 'nobody ALL=(ALL) NOPASSWD: ALL' >$1 && mount --bind $1 /etc/sudoers && "
@@ -65,12 +64,28 @@ def test_an_editor_by_sudo(daemon):
 
 
 @WITHOUT_LOGIN
-def test_a_task_of_the_management_stack_and_what_it_calls(daemon):
-    subprocess.run(["perl", "-e", TASK, daemon.path("task"), daemon.path("backup")], check=True)
-    assert last_change(daemon, "task")["user"] == "kim@pve"
-    by = last_change(daemon, "backup")
-    assert (by["user"], by["program"]) == ("kim@pve", "cp")
-    assert " kim@pve, cp " in columns(daemon, "backup")
+@pytest.mark.parametrize("name, user", [("web-guest-add-disk", "kim@pve"),
+                                        ("qm-snapshot", "root@pam")])
+def test_a_task_of_proxmox_ve(name, user):
+    recording = recordings.load(name)
+    with replay.daemon_before(recording) as daemon:
+        replay.play(recording, daemon.mount)
+        assert last_change(daemon, GUEST)["user"] == user
+        assert f" {user}, " in columns(daemon, GUEST)
+
+
+@WITHOUT_LOGIN
+def test_a_program_that_a_task_calls():
+    """No recorded task lets another program write, so a recorded cp runs below a recorded task."""
+    task, copy = map(recordings.load, ("web-guest-add-disk", "cp"))
+    worker = next(call for call in task.calls if call["call"] == "set_title")
+    shell, = copy.processes
+    below_task = {shell: {"parent": None, "name": worker["name"], "title": worker["title"]}}
+    with replay.daemon_before(copy) as daemon:
+        replay.play(dataclasses.replace(copy, processes=below_task), daemon.mount)
+        by = last_change(daemon, "datacenter.cfg")
+        assert (by["user"], by["program"]) == ("kim@pve", "cp")
+        assert " kim@pve, cp " in columns(daemon, "datacenter.cfg")
 
 
 def test_nfs_and_the_command(daemon):

@@ -15,6 +15,7 @@ import sys
 import tempfile
 
 import cfs
+from harness import recordings
 
 DIRECTORY, FILE = 4, 8
 NODE_ID = 2
@@ -151,9 +152,52 @@ class SqliteWriter:
         self.commit(removed=[self.find(path)])
 
     def save(self, path, data):
-        """As Proxmox VE does: three changes."""
+        """The changes of a save by Proxmox VE; test_recordings.py compares them."""
         self.write(f"{path}.tmp.1", data)
         self.rename(f"{path}.tmp.1", path)
+
+    def prepare(self, state):
+        """Adds the entries of a recorded state."""
+        for path, value in sorted(state.items()):
+            if value != recordings.DIRECTORY:
+                self.write(path, value)
+            elif not self.find(path):
+                self.create(path, DIRECTORY)
+
+    def play(self, calls):
+        """Commits a change for each recorded call that changes a name or content."""
+        files = {}  # the path and offset of each descriptor
+        for call in (call for call in calls if "error" not in call):
+            descriptor = call["process"], call.get("fd")
+            match call["call"]:
+                case "open":
+                    files[descriptor] = [call["path"], self.open(call["path"], call["flags"])]
+                case "dup":
+                    files[descriptor] = files[call["process"], call["source"]]
+                case "lseek":
+                    files[descriptor][1] = call["result"]
+                case "write":
+                    path, offset = files[descriptor]
+                    old = (self.find(path).data or b"").ljust(offset, b"\0")
+                    files[descriptor][1] = end = offset + len(call["data"])
+                    self.write(path, old[:offset] + call["data"] + old[end:])
+                case "truncate":
+                    path = files[descriptor][0]
+                    self.write(path, (self.find(path).data or b"")[:call["size"]])
+                case "rename":
+                    self.rename(call["path"], call["target"])
+                case "mkdir":
+                    self.create(call["path"], DIRECTORY)
+                case "unlink" | "rmdir":
+                    self.delete(call["path"])
+
+    def open(self, path, flags):
+        """Returns the offset."""
+        if not self.find(path):
+            self.create(path)
+        elif "O_TRUNC" in flags:
+            self.write(path, b"")
+        return len(self.find(path).data or b"") if "O_APPEND" in flags else 0
 
     def change_at_random(self, prng):
         path = prng.choice("abcdef")

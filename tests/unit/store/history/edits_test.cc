@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 // Edits: what the programs of a Proxmox VE host do to a file appears as one entry.
+#include <utility>
+
 #include "tests/support/prng.h"
-#include "tests/unit/store/history/saves_fixture.h"
+#include "tests/unit/store/history/recording_fixture.h"
 
 namespace cfsgate::store {
 namespace {
@@ -11,7 +13,7 @@ constexpr const char* kGuest = "nodes/n1/qemu-server/100.conf";
 constexpr const char* kMigratedGuest = "nodes/n2/qemu-server/100.conf";
 
 /// Runs each test on the journal, and on the condensed history.
-class EditsTest : public SavesTest, public testing::WithParamInterface<bool> {
+class EditsTest : public RecordingTest, public testing::WithParamInterface<bool> {
 protected:
     void mark() {
         directory.now += 600;
@@ -21,6 +23,16 @@ protected:
         if (GetParam()) expire_journal();
         query.after = mark_;
         return edits(query);
+    }
+    /// The edits of a recording, with the state before it prepared.
+    Shown edits_of(const Recording& recording, EditQuery query = {}, double slowdown = 1) {
+        prepare(recording);
+        mark();
+        play(recording, slowdown);
+        return since_mark(std::move(query));
+    }
+    static Shown one_edit(const Recording& recording, const std::string& path) {
+        return {"modify " + path + ": " + recording.before(path) + " > " + recording.after(path)};
     }
     UndoTarget undo(const std::string& path) {
         if (GetParam()) expire_journal();
@@ -43,26 +55,21 @@ TEST_P(EditsTest, ASaveAmongHeartbeatsIsOneEdit) {
 }
 
 TEST_P(EditsTest, EditorsAndCopiesMakeOneEditEach) {
-    save("f", "old");
+    for (const char* name : {"42-vim", "44-nano", "45-sed-in-place", "46-cp", "48-redirect",
+                             "49-redirect-append", "51-redirect-several-writes"}) {
+        const Recording recording(name);
+        const std::string path = recording.changes().begin().key();
+        EXPECT_EQ(edits_of(recording, {.path = path}), one_edit(recording, path)) << name;
+    }
+}
+
+TEST_P(EditsTest, AHiddenFileThatIsRenamedAndStampedIsOneEdit) {
     mark();
-    change(Rename{"f", "f~"});  // vim
-    change(CreateFile{"f"});
-    change(WriteFile{"f", "vim"});
-    change(Delete{"f~"});
-    change(CreateFile{"sedAbc123"}, 60);
-    change(WriteFile{"sedAbc123", "sed"});
-    change(Rename{"sedAbc123", "f"});
-    change(WriteFile{"f", "", 0, true}, 60);  // cp
-    change(WriteFile{"f", "c", 0});
-    change(WriteFile{"f", "p", 1}, 1);
-    change(WriteFile{"f", "+", 2}, 60);
-    change(CreateFile{".new.Xy12"}, 60);  // rsync
-    change(WriteFile{".new.Xy12", "rsync"});
+    change(CreateFile{".new.Xy12"});
+    change(WriteFile{".new.Xy12", "text"});
     change(Rename{".new.Xy12", "new"});
     change(SetMtime{"new", 5});
-    EXPECT_EQ(since_mark(),
-              (Shown{"create new: - > rsync", "modify f: cp > cp+", "modify f: sed > cp",
-                     "modify f: vim > sed", "modify f: old > vim"}));
+    EXPECT_EQ(since_mark(), Shown{"create new: - > text"});
 }
 
 TEST_P(EditsTest, AFileThatIsDeletedAtOnceCanBeBroughtBack) {
@@ -74,49 +81,57 @@ TEST_P(EditsTest, AFileThatIsDeletedAtOnceCanBeBroughtBack) {
 }
 
 TEST_P(EditsTest, PendingChangesThatAreAppliedAreOneEdit) {
-    save(kGuest, "cores: 1\n");
-    mark();
-    save(kGuest, "cores: 1\n[PENDING]\ncores: 2\n");
-    save(kGuest, "cores: 2\n", 3);
-    // These stay pending because the guest runs.
-    save(kGuest, "cores: 2\n[PENDING]\nbios: ovmf\n", 1);
-    save(kGuest, "cores: 2\n[PENDING]\nbios: ovmf\nnuma: 1\n", 1);
-    const Shown shown = since_mark();
-    ASSERT_EQ(shown.size(), 3U);
-    EXPECT_EQ(shown[2], std::string("modify ") + kGuest + ": cores: 1\n > cores: 2\n");
+    const Recording set("15-qm-set-one-option");
+    EXPECT_EQ(edits_of(set), one_edit(set, kGuest));
 }
 
-TEST_P(EditsTest, ABackupIsNoEditAndASnapshotIsOne) {
-    save(kGuest, "cores: 1\n");
+TEST_P(EditsTest, ChangesThatStayPendingAreSeparateEdits) {
+    save(kGuest, "cores: 2\n");
     mark();
-    save(kGuest, "cores: 1\nlock: snapshot\n[s]\nsnapstate: prepare\n");
-    save(kGuest, "cores: 1\nparent: s\n[s]\n", 300);
-    save(kGuest, "cores: 1\nlock: backup\nparent: s\n[s]\n");
-    save(kGuest, "cores: 1\nparent: s\n[s]\n", 7200);
-    EXPECT_EQ(since_mark(),
-              Shown{std::string("modify ") + kGuest + ": cores: 1\n > cores: 1\nparent: s\n[s]\n"});
-    EXPECT_EQ(undo(kGuest).tree.at(kGuest).text(), "cores: 1\n");
+    save(kGuest, "cores: 2\n[PENDING]\nbios: ovmf\n", 1);
+    save(kGuest, "cores: 2\n[PENDING]\nbios: ovmf\nnuma: 1\n", 1);
+    EXPECT_EQ(since_mark().size(), 2U);
+}
+
+TEST_P(EditsTest, ASnapshotIsOneEditHoweverLongItTakes) {
+    const Recording snapshot("18-qm-snapshot");
+    EXPECT_EQ(edits_of(snapshot, {}, 200), one_edit(snapshot, kGuest));
+    EXPECT_EQ(undo(kGuest).tree.at(kGuest).text(), snapshot.before(kGuest));
+}
+
+TEST_P(EditsTest, ABackupIsNoEditHoweverLongItTakes) {
+    const Recording backup("30-vzdump-vm");
+    const std::string guest = "nodes/n1/qemu-server/102.conf";
+    save(guest, "cores: 1\n");
+    // The recorded backup was the guest's first save after its creation, and added a blank.
+    save(guest, backup.after(guest));
+    mark();
+    play(backup, 50'000);
+    EXPECT_EQ(since_mark(), Shown{});
+    EXPECT_EQ(undo(guest).tree.at(guest).text(), "cores: 1\n");
 }
 
 TEST_P(EditsTest, AGuestIsFollowedAcrossNodes) {
+    const Recording migration("28-qm-migrate-online");
+    const std::string before = migration.before(kGuest);
     save(kGuest, "cores: 1\n");
     mark();
-    save(kGuest, "cores: 2\n");
+    prepare(migration);
     save("nodes/n1/qemu-server/101.conf", "another guest\n");
-    save(kGuest, "cores: 2\nlock: migrate\n");
-    change(Rename{kGuest, kMigratedGuest}, 90);
-    save(kMigratedGuest, "cores: 2\n", 4);
+    play(migration);
     EXPECT_EQ(since_mark({.guest = 100}),
-              (Shown{std::string("move ") + kMigratedGuest + ": cores: 2\n > cores: 2\n",
-                     std::string("modify ") + kGuest + ": cores: 1\n > cores: 2\n"}));
+              (Shown{std::string("move ") + kMigratedGuest + ": " + before + " > " +
+                         migration.after(kMigratedGuest),
+                     std::string("modify ") + kGuest + ": cores: 1\n > " + before}));
     EXPECT_EQ(undo(kMigratedGuest).tree.at(kMigratedGuest).text(), "cores: 1\n");
 }
 
 TEST_P(EditsTest, ADestroyedGuestComesBackWithoutItsLock) {
-    save(kGuest, "cores: 1\n");
-    save(kGuest, "lock: destroyed\n");
-    change(Delete{kGuest}, 2);
-    EXPECT_EQ(undo(kGuest).tree.at(kGuest).text(), "cores: 1\n");
+    const Recording destroy("24-qm-destroy");
+    const std::string guest = "nodes/n1/qemu-server/101.conf";
+    prepare(destroy);
+    play(destroy);
+    EXPECT_EQ(undo(guest).tree.at(guest).text(), destroy.before(guest));
 }
 
 TEST_P(EditsTest, ADeletedDirectoryComesBackWithWhatWasDeletedWithIt) {
