@@ -445,7 +445,8 @@ void StoreImpl::maintain() {
 }
 
 /// A purge takes content out of the past, and its traces out of tree.mdb.
-Result<PurgeReport> StoreImpl::purge_history(const std::string& path) {
+Result<PurgeReport> StoreImpl::purge_history(const std::string& path,
+                                             const UnmergedSource& unmerged) {
     if (path_components(path).empty()) {
         return fail(Errno::Invalid, "cannot purge the entire history; specify a path");
     }
@@ -463,7 +464,9 @@ Result<PurgeReport> StoreImpl::purge_history(const std::string& path) {
         CFSGATE_TRY(journal_->go_on_after(last));  // nobody writes to the segments before
         tree = CFSGATE_TRY(tree_.read());
     }
-    PurgeReport report = CFSGATE_TRY(past_.purge(path, last, *tree));
+    std::vector<UnmergedFiles> spared;
+    if (unmerged) spared = CFSGATE_TRY(unmerged());
+    PurgeReport report = CFSGATE_TRY(past_.purge(path, last, *tree, spared));
     tree.reset();
     const Status renewed = renew_file(checkpoints_, tree_.environment(), batch_mutex_);
     if (!renewed) {

@@ -216,8 +216,10 @@ public:
     virtual Past& past() = 0;
     /// Takes the content of what ever was at `path` or below out of this node's past; the present
     /// stays. Repeatable, also after an end in the middle. Errors: Invalid for the root; ReadOnly
-    /// in the error state; NoSpace, InputOutput.
-    virtual Result<PurgeReport> purge_history(const std::string& path) = 0;
+    /// in the error state; NoSpace, InputOutput. `unmerged` names the content to spare. It is called
+    /// once the end of the purged range is fixed, so it cannot miss a concurrent takeover.
+    virtual Result<PurgeReport> purge_history(const std::string& path,
+                                              const UnmergedSource& unmerged = {}) = 0;
 
     /// Everything on stable storage, state "clean", tree.mdb closed. The last call; no view is left.
     virtual Status close() = 0;

@@ -58,6 +58,21 @@ int report_missed(const json& answer) {
                                 "; repeat the command when they are online"});
 }
 
+int report_unmerged(const json& answer) {
+    int code = kOk;
+    for (const json& file : list_field(answer, {"unmerged"})) {
+        code = report({kFailed, "cannot purge " + text_field(file, {"path"}) + "@" +
+                                    text_field(file, {"snapshot"}) +
+                                    ": it awaits a merge; run cfsgate merge or cfsgate merge "
+                                    "--discard, then repeat the purge"});
+    }
+    const std::string nodes = names(field(answer, {"nodes"}), "unmerged");
+    if (nodes.empty()) return code;
+    return report({kFailed, "the purge may be incomplete on " + nodes +
+                                ": content that awaits a merge is kept; run cfsgate merge or "
+                                "cfsgate merge --discard there, then repeat the purge"});
+}
+
 int run_history_purge(const Arguments& arguments) {
     int code = kOk;
     const std::string path = tree_path(arguments, arguments.operands[0]);
@@ -75,6 +90,7 @@ int run_history_purge(const Arguments& arguments) {
     if (!arguments.json && (code == kOk || arguments.has(kAllNodes)))
         print_purged(arguments, *response, path);
     if (const int missed = report_missed(*response); missed != kOk) code = missed;
+    if (const int unmerged = report_unmerged(*response); unmerged != kOk) code = unmerged;
     for (const json& file : list_field(*response, {"unreadable"})) {
         code = report({kFailed, file.get<std::string>() +
                                     ": cannot purge this file because it is corrupt; it may still "
@@ -92,7 +108,8 @@ const Command kHistoryPurgeCommand{
     .description =
         "Permanently erases the earlier contents of PATH, or of everything below it, from this "
         "node's history and snapshots. Current content is kept, so delete or replace the file "
-        "first. Backups are not affected.",
+        "first. Content that awaits cfsgate merge is kept too, and makes the command exit with 1. "
+        "Backups are not affected.",
     .examples = {"cfsgate history purge priv/leaked.key",
                  "cfsgate history purge --all-nodes priv/leaked.key"},
     .options = {kAllNodes},

@@ -4,12 +4,30 @@
 #include <utility>
 
 #include "replication/core/purge_message.h"
+#include "replication/lineage/fork_file.h"
 #include "store/base/contain.h"
+#include "store/base/quoting.h"
 
 namespace cfsgate::gateway::daemon {
+namespace {
 
-PurgeWorker::PurgeWorker(store::Store& store, Logger log, RenewCopy renew_copy)
-    : store_(store), log_(std::move(log)), renew_copy_(std::move(renew_copy)) {
+Result<std::vector<store::UnmergedFiles>> list_unmerged_files(const std::string& directory) {
+    std::vector<store::UnmergedFiles> unmerged;
+    for (const replication::Fork& fork : CFSGATE_TRY(replication::list_forks(directory))) {
+        unmerged.push_back({fork.snapshot(), {}});
+        for (const auto& change : fork.paths) unmerged.back().paths.insert(change.first);
+    }
+    return unmerged;
+}
+
+}  // namespace
+
+PurgeWorker::PurgeWorker(store::Store& store, std::string directory, Logger log,
+                         RenewCopy renew_copy)
+    : store_(store),
+      directory_(std::move(directory)),
+      log_(std::move(log)),
+      renew_copy_(std::move(renew_copy)) {
     worker_.start("history purge", "purging the history", [this] { run(); });
 }
 
@@ -24,7 +42,8 @@ PurgeWorker::~PurgeWorker() {
 
 Result<store::PurgeReport> PurgeWorker::purge(const std::string& path) {
     const MutexLock lock(past_mutex_);
-    auto report = CFSGATE_TRY(store_.purge_history(path));
+    auto report =
+        CFSGATE_TRY(store_.purge_history(path, [this] { return list_unmerged_files(directory_); }));
     if (const Status renewed = renew_copy_ ? renew_copy_() : Status(); !renewed) {
         return fail(renewed.error().code,
                     "history was purged, but config.db may still contain the data: " +
@@ -70,10 +89,18 @@ void PurgeWorker::perform(const Order& order) {
                            order.node.value(), report.error().detail);
     }
     log_->info(
-        "purge completed for '{}' (requested by node {}): content removed from {} journal records "
+        "purge {} for '{}' (requested by node {}): content removed from {} journal records "
         "and {} snapshots; {} files keep their current content",
-        order.path, order.node.value(), report->records, report->snapshots.size(),
-        report->still_there.size());
+        report->unmerged.empty() ? "completed" : "incomplete", order.path, order.node.value(),
+        report->records, report->snapshots.size(), report->still_there.size());
+    for (const store::UnmergedFiles& files : report->unmerged) {
+        for (const std::string& path : files.paths) {
+            log_->warn(
+                "purge skipped unmerged content: '{}' in {}; merge or discard it with cfsgate "
+                "merge, then repeat the purge",
+                printable(path), files.snapshot);
+        }
+    }
     for (const std::string& file : report->unreadable) {
         log_->error(
             "purge skipped corrupt file {}: it may still contain the data; delete it unless you "

@@ -23,8 +23,8 @@ public:
     /// Writes the copy of the tree in config.db anew, since the old one may hold what was purged.
     using RenewCopy = std::function<Status()>;
 
-    /// Borrows the store. `renew_copy`: none where no such copy is kept.
-    PurgeWorker(store::Store& store, Logger log, RenewCopy renew_copy = {});
+    /// Borrows the store, which is in `directory`. `renew_copy`: none where no such copy is kept.
+    PurgeWorker(store::Store& store, std::string directory, Logger log, RenewCopy renew_copy = {});
     /// After the purge that is under way; what waits is given up, and the log says so.
     ~PurgeWorker();
     PurgeWorker(const PurgeWorker&) = delete;
@@ -32,7 +32,8 @@ public:
 
     bool keeps_copy() const { return renew_copy_ != nullptr; }
 
-    /// On the calling thread. Errors: those of Store::purge_history() and of the copy.
+    /// On the calling thread. Spares the content of this node's forks. Errors: those of
+    /// Store::purge_history() and of the copy.
     Result<store::PurgeReport> purge(const std::string& path) CFSGATE_EXCLUDES(past_mutex_);
     /// `node` has asked for it. The path is as it came. One after the other; the log tells of the
     /// result. Does not block.
@@ -52,6 +53,7 @@ private:
     void perform(const Order& order);
 
     store::Store& store_;
+    const std::string directory_;
     Logger log_;
     const RenewCopy renew_copy_;
     Mutex past_mutex_;

@@ -87,8 +87,8 @@ FileSystemComponent::FileSystemComponent(Database& database, const Options& opti
 
 Status FileSystemComponent::start(std::unique_ptr<replication::Sequencer> sequencer) {
     sequencer_ = std::move(sequencer);
-    purges_ =
-        std::make_unique<PurgeWorker>(store(), logging_.part("history"), database_.renew_copy());
+    purges_ = std::make_unique<PurgeWorker>(store(), options_.state_directory,
+                                            logging_.part("history"), database_.renew_copy());
     values_ = std::make_unique<replication::Values>(node_.name, node_.address.value_or(""),
                                                     system_wall_clock());
     if (!sequencer_) CFSGATE_TRY(create_sequencer());

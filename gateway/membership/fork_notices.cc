@@ -77,11 +77,19 @@ Result<std::vector<responses::Fork>> ForkNotices::list(const responses::Cluster&
     }
     for (const responses::Node& node : cluster.nodes) {
         if (node.id == cluster.node_id) continue;
-        std::istringstream lines(values_.get(node.name, kOpenForksKey).value_or(""));
-        responses::Fork fork;
-        fork.node = node.id;
-        while (lines >> fork.id >> fork.at >> fork.winner >> fork.paths) forks.push_back(fork);
+        const auto announced = announced_by(node.id, node.name);
+        forks.insert(forks.end(), announced.begin(), announced.end());
     }
+    return forks;
+}
+
+std::vector<responses::Fork> ForkNotices::announced_by(std::uint32_t node,
+                                                       const std::string& name) const {
+    std::vector<responses::Fork> forks;
+    std::istringstream lines(values_.get(name, kOpenForksKey).value_or(""));
+    responses::Fork fork;
+    fork.node = node;
+    while (lines >> fork.id >> fork.at >> fork.winner >> fork.paths) forks.push_back(fork);
     return forks;
 }
 

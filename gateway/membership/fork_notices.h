@@ -2,6 +2,7 @@
 // Tells all nodes which of them keep unmerged changes, through the values group.
 #pragma once
 
+#include <cstdint>
 #include <deque>
 #include <string>
 #include <vector>
@@ -22,6 +23,8 @@ public:
 
     /// This node's forks, then those of the other nodes in the cluster.
     Result<std::vector<responses::Fork>> list(const responses::Cluster& cluster) const;
+    /// The forks of another node.
+    std::vector<responses::Fork> announced_by(std::uint32_t node, const std::string& name) const;
     /// Ends the report of a fork here, and on other nodes that lost the same state.
     Status close(const std::string& id) CFSGATE_EXCLUDES(mutex_);
 

@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <cerrno>
 #include <iterator>
+#include <map>
 #include <optional>
 #include <unordered_map>
 #include <utility>
@@ -32,19 +33,26 @@ struct Stretch {
     std::unordered_map<InodeNumber, std::string_view> entries = {};
 };
 
+/// A file's content in a snapshot that awaits a merge.
+struct SparedContent {
+    Sequence since;  ///< the inode number has meant this file from here on
+    std::string bytes;
+};
+
 class Purge {
 public:
     Purge(const PastSource& source, const std::string& path, Sequence upto, const TreeReader& now,
           const NamedInodes& also)
         : source_(source), path_(path_components(path)), upto_(upto), now_(now), also_(also) {}
 
-    Result<PurgeReport> run() {
+    Result<PurgeReport> run(const std::vector<UnmergedFiles>& unmerged) {
         snapshots_ = CFSGATE_TRY(list_snapshots(source_.directory));
         // A newer one can have newer content than `now_`.
         std::erase_if(snapshots_,
                       [this](const auto& snapshot) { return snapshot.journal > upto_; });
         CFSGATE_TRY(find_entries());
         CFSGATE_TRY(follow_entries());
+        for (const UnmergedFiles& files : unmerged) CFSGATE_TRY(spare(files));
         // First, so that nobody takes what is missing from now on for the content.
         CFSGATE_TRY(note_purged());
         for (const SnapshotFile& snapshot : snapshots_) CFSGATE_TRY(purge_snapshot(snapshot));
@@ -210,6 +218,41 @@ private:
         return {};
     }
 
+    /// A missing or corrupt snapshot has nothing that could be merged.
+    Status spare(const UnmergedFiles& files) {
+        const auto snapshot = std::ranges::find(snapshots_, files.snapshot, &SnapshotFile::name);
+        if (snapshot == snapshots_.end()) return {};
+        const auto past = PastTree::load(source_, &*snapshot);
+        if (!past) return is_damage(past.error()) ? Status() : tl::unexpected(past.error());
+        const auto tree = CFSGATE_TRY((*past)->read());
+        const Stretch& stretch = stretch_at(snapshot->journal);
+        UnmergedFiles spared{files.snapshot, {}};
+        CFSGATE_TRY(tree->for_each([&](const Inode& inode, std::string_view content) -> Status {
+            if (inode.is_directory() || !stretch.entries.contains(inode.number)) return {};
+            std::string path = CFSGATE_TRY(tree->path_of(inode.number));
+            if (!files.paths.empty() && !files.paths.contains(path)) return {};
+            const Stretch* oldest = &stretch;
+            while (oldest != stretches_.data() && inode.number <= oldest->common) --oldest;
+            spared_[inode.number][snapshot->journal] = {oldest->first, std::string(content)};
+            if (!content.empty()) spared.paths.insert(std::move(path));
+            return {};
+        }));
+        if (!spared.paths.empty()) report_.unmerged.push_back(std::move(spared));
+        return {};
+    }
+
+    /// Adds `span`, except for the snapshots in which the file is spared.
+    void add_span(Purged& purged, InodeNumber number, Purged::Span span) const {
+        if (const auto spared = spared_.find(number); spared != spared_.end()) {
+            for (const auto& [at, content] : spared->second) {
+                if (at < span.from || at >= span.upto) continue;
+                purged.add(number, {span.from, at});
+                span.from = Sequence(at.value() + 1);
+            }
+        }
+        purged.add(number, span);
+    }
+
     Status note_purged() const {
         Purged purged = CFSGATE_TRY(read_purged(source_.directory));
         bool is_new = false;
@@ -217,7 +260,7 @@ private:
             const auto next = std::next(stretch);
             const Sequence end = next == stretches_.end() ? upto_ : next->first;
             for (const auto& [number, content] : stretch->entries) {
-                purged.add(number, {stretch->first, end});
+                add_span(purged, number, {stretch->first, end});
                 is_new = true;
             }
         }
@@ -240,23 +283,33 @@ private:
         return bytes;
     }
 
+    /// The content that a replay from `at` must lead to next, if that is not the current one.
+    std::optional<std::string_view> next_spared(Sequence at, InodeNumber inode) const {
+        const auto spared = spared_.find(inode);
+        if (spared == spared_.end()) return {};
+        const auto next = spared->second.lower_bound(at);
+        if (next == spared->second.end() || at < next->second.since) return {};
+        return next->second.bytes;
+    }
+
     /// The bytes that take the place of these. None: they can stay.
-    static std::optional<std::string> change(const Stretch& stretch, InodeNumber inode,
-                                             std::string_view content, std::size_t offset = 0) {
+    std::optional<std::string> change(Sequence at, InodeNumber inode, std::string_view content,
+                                      std::size_t offset = 0) const {
+        const Stretch& stretch = stretch_at(at);
         const auto found = stretch.entries.find(inode);
         if (found == stretch.entries.end()) return {};
-        std::string bytes = instead(found->second, offset, content.size());
+        std::string bytes =
+            instead(next_spared(at, inode).value_or(found->second), offset, content.size());
         if (bytes == content) return {};
         return bytes;
     }
 
     Status purge_snapshot(const SnapshotFile& snapshot) {
         const std::string path = source_.directory + "/" + snapshot.file;
-        const Stretch& stretch = stretch_at(snapshot.journal);
         bool changes = false;
         const auto header =
             read_snapshot_file(path, [&](const Inode& inode, std::string_view content) -> Status {
-                changes = changes || change(stretch, inode.number, content);
+                changes = changes || change(snapshot.journal, inode.number, content);
                 return {};
             });
         if (!header) {
@@ -270,7 +323,7 @@ private:
             source_.directory, snapshot.file, *header, [&](const EntryReader& sink) -> Status {
                 CFSGATE_TRY(read_snapshot_file(
                     path, [&](const Inode& inode, std::string_view content) -> Status {
-                        const auto bytes = change(stretch, inode.number, content);
+                        const auto bytes = change(snapshot.journal, inode.number, content);
                         return sink(inode, bytes ? std::string_view(*bytes) : content);
                     }));
                 return {};
@@ -299,13 +352,13 @@ private:
     }
 
     Result<std::string> change_record(Sequence sequence, std::string_view payload) {
-        if (is_takeover_record(payload)) return change_takeover(stretch_at(sequence), payload);
+        if (is_takeover_record(payload)) return change_takeover(sequence, payload);
         JournalRecord record = CFSGATE_TRY(decode_journal_record(payload));
         auto* const write = std::get_if<WriteFile>(&record.operation);
         if (write == nullptr) return std::string(payload);
         std::optional<std::string> bytes;
         if (const auto inode = written_inode(sequence)) {
-            bytes = change(stretch_at(sequence), *inode, write->data, write->offset);
+            bytes = change(sequence, *inode, write->data, write->offset);
         } else if (is_inside(write->path)) {
             // No tree of the past is left for the record, so only its path is known.
             bytes = instead({}, write->offset, write->data.size());
@@ -316,12 +369,12 @@ private:
         return encode_journal_record(record);
     }
 
-    Result<std::string> change_takeover(const Stretch& stretch, std::string_view payload) {
-        if (stretch.entries.empty()) return std::string(payload);
+    Result<std::string> change_takeover(Sequence sequence, std::string_view payload) {
+        if (stretch_at(sequence).entries.empty()) return std::string(payload);
         TakeoverRecord record = CFSGATE_TRY(decode_takeover_record(payload));
         bool changed = false;
         for (Entry& entry : record.entries) {
-            auto bytes = change(stretch, entry.inode.number, entry.content);
+            auto bytes = change(sequence, entry.inode.number, entry.content);
             if (!bytes) continue;
             changed = true;
             entry.content = std::move(*bytes);
@@ -348,15 +401,17 @@ private:
     std::vector<Stretch> stretches_;               ///< oldest first
     std::unordered_map<InodeNumber, Inode> seen_;  ///< in the last stretch, as they were last
     Version newest_;                               ///< of the last tree
-    std::vector<std::pair<Sequence, InodeNumber>> written_;  ///< ascending
+    std::vector<std::pair<Sequence, InodeNumber>> written_;            ///< ascending
+    std::map<InodeNumber, std::map<Sequence, SparedContent>> spared_;  ///< by snapshot
     PurgeReport report_;
 };
 
 }  // namespace
 
 Result<PurgeReport> purge_past(const PastSource& source, const std::string& path, Sequence upto,
-                               const TreeReader& now, const NamedInodes& also) {
-    return Purge(source, path, upto, now, also).run();
+                               const TreeReader& now, const NamedInodes& also,
+                               const std::vector<UnmergedFiles>& unmerged) {
+    return Purge(source, path, upto, now, also).run(unmerged);
 }
 
 }  // namespace cfsgate::store

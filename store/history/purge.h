@@ -3,6 +3,7 @@
 #pragma once
 
 #include <string>
+#include <vector>
 
 #include "store/base/result.h"
 #include "store/history/past_tree.h"
@@ -17,8 +18,10 @@ namespace cfsgate::store {
 /// same tree as before, from wherever it starts. Each file is written beside and renamed, and the
 /// old one's bytes are overwritten: an interrupted purge leaves a good store, and can be repeated.
 /// `also`: files that were at `path` before the journal begins.
+/// `unmerged`: up to their snapshot, these files keep the bytes that they have there.
 /// Nobody may write snapshots, or to segments that have records up to `upto`, meanwhile.
 Result<PurgeReport> purge_past(const PastSource& source, const std::string& path, Sequence upto,
-                               const TreeReader& now, const NamedInodes& also = {});
+                               const TreeReader& now, const NamedInodes& also = {},
+                               const std::vector<UnmergedFiles>& unmerged = {});
 
 }  // namespace cfsgate::store

@@ -3,13 +3,23 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
 #include "store/base/ids.h"
+#include "store/base/result.h"
 
 namespace cfsgate::store {
+
+/// Files of a named snapshot whose content awaits a merge.
+struct UnmergedFiles {
+    std::string snapshot;
+    std::set<std::string> paths;  ///< empty: unknown, so all files
+};
+using UnmergedSource = std::function<Result<std::vector<UnmergedFiles>>()>;
 
 /// The result of a purge.
 struct PurgeReport {
@@ -19,6 +29,7 @@ struct PurgeReport {
     std::vector<std::string> still_there;  ///< files that the tree has now, with their content
     /// Files that could not be read, and so may still hold what should go.
     std::vector<std::string> unreadable;
+    std::vector<UnmergedFiles> unmerged;  ///< those that were spared
 };
 
 /// How far back the history reaches.

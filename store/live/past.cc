@@ -281,11 +281,12 @@ Result<std::vector<Note>> PastImpl::notes(std::uint32_t since, std::size_t most)
     return read_notes(options_.directory, state_.store_id(), since, most);
 }
 
-Result<PurgeReport> PastImpl::purge(const std::string& path, Sequence upto, const TreeReader& now) {
+Result<PurgeReport> PastImpl::purge(const std::string& path, Sequence upto, const TreeReader& now,
+                                    const std::vector<UnmergedFiles>& unmerged) {
     const MutexLock lock(mutex_);
     CFSGATE_TRY(state_.announce_files({kPurgedFileName}));
     const NamedInodes files = CFSGATE_TRY(files_ever_at(state_.source(), path, upto));
-    PurgeReport report = CFSGATE_TRY(purge_past(state_.source(), path, upto, now, files));
+    PurgeReport report = CFSGATE_TRY(purge_past(state_.source(), path, upto, now, files, unmerged));
     CFSGATE_TRY(purge_saves(state_.source(), files, report));
     return report;
 }

@@ -53,8 +53,8 @@ public:
     HistoryReach reach() const override { return saves_.reach(); }
     const IgnoredPaths& ignored() const override { return options_.ignored; }
     /// As purge_past(), and in the condensed history.
-    Result<PurgeReport> purge(const std::string& path, Sequence upto, const TreeReader& now)
-        CFSGATE_EXCLUDES(mutex_);
+    Result<PurgeReport> purge(const std::string& path, Sequence upto, const TreeReader& now,
+                              const std::vector<UnmergedFiles>& unmerged) CFSGATE_EXCLUDES(mutex_);
     /// tree.mdb is damaged: makes it anew as it was after this record.
     Status remake_tree(Sequence last) CFSGATE_EXCLUDES(mutex_);
 

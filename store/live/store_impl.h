@@ -68,7 +68,8 @@ public:
         return CFSGATE_TRY(tree_.trusted_digests())->tree_checksum();
     }
     Past& past() override { return past_; }
-    Result<PurgeReport> purge_history(const std::string& path) override;
+    Result<PurgeReport> purge_history(const std::string& path,
+                                      const UnmergedSource& unmerged) override;
     Status close() override;
 
 private:

@@ -50,7 +50,7 @@ public:
         off.on = false;
         const daemon_part::NfsService nfs(tree_.files(), off, std::chrono::seconds(5),
                                           null_logger());
-        daemon_part::PurgeWorker purges(tree_.store(), null_logger());
+        daemon_part::PurgeWorker purges(tree_.store(), tree_.directory(), null_logger());
         const auto status = [](bool) -> Result<json> {
             return json{{"node", "node1"}, {"mount", {{"point", "/nowhere"}}}};
         };

@@ -78,7 +78,7 @@ public:
         startup.store = options;
         database_ = CFSGATE_TRY(part::Database::open(startup, log_, log_));
         store_ = &database_->store();
-        purges_ = std::make_unique<part::PurgeWorker>(*store_, log_);
+        purges_ = std::make_unique<part::PurgeWorker>(*store_, options.directory, log_);
         sequencer_ = replication::make_local_sequencer(*store_, options.clock);
         gateway::FileSystemOptions files;
         files.node_name = "n1";

@@ -158,6 +158,23 @@ def test_a_fork_is_reported_until_it_is_discarded_or_its_node_is_rebuilt(ring):
     await_forks(ring.nodes[:2], 0)
 
 
+def test_a_purge_spares_and_names_content_that_awaits_a_merge(ring):
+    save(ring[1], "priv/storage/old.pw", "leaked")
+    make_fork(ring, "priv/storage/backup.enc")
+    os.unlink(f"{ring[1].tree}/priv/storage/old.pw")
+    snapshot = cluster_status(ring[3])["lost_tree"]["snapshot"]
+    purge = ("history", "purge", "priv/storage")
+    assert "may be incomplete on n3" in cfsgate(ring[1], *purge, "--all-nodes", code=1)
+    cfs.wait_for(lambda: "unmerged content: 'priv/storage/backup.enc'" in ring[3].log("daemon"),
+                 "n3 names the spared file", 30, every=0.1)
+    assert f"priv/storage/backup.enc@{snapshot}: it awaits" in cfsgate(ring[3], *purge, code=1)
+    assert "purged" in cfsgate(ring[3], "show", f"priv/storage/old.pw@{snapshot}", code=1)
+    cfsgate(ring[3], "merge")
+    assert content(ring[1], "priv/storage/backup.enc") == "local"
+    await_forks(ring.nodes, 0)
+    cfsgate(ring[1], *purge, "--all-nodes")
+
+
 def test_forced_changes_are_not_merged_into_a_side_that_stayed_quorate(ring):
     ring.partition([1, 2], [3])
     ring.wait_ring([3], quorate=False)

@@ -6,6 +6,7 @@
 #include "gateway/control/purge_worker.h"
 #include "gateway/file_system/await.h"
 #include "gateway/file_system/by_path.h"
+#include "gateway/membership/fork_notices.h"
 #include "replication/cluster_sequencer.h"
 #include "replication/core/purge_message.h"
 #include "store/files/catalog.h"
@@ -46,27 +47,37 @@ Result<json> purge_here(const ControlContext& context, const std::string& path) 
             copies.push_back(item.name);
         }
     }
-    return json{{"records", report.records},
-                {"snapshots", report.snapshots},
-                {"saves", report.saves},
-                {"still_there", report.still_there},
-                {"unreadable", report.unreadable},
-                {"config_db", database},
-                {"not_purged", copies}};
+    json unmerged = json::array();
+    for (const store::UnmergedFiles& files : report.unmerged) {
+        for (const std::string& file : files.paths)
+            unmerged.push_back({{"path", file}, {"snapshot", files.snapshot}});
+    }
+    return json{{"records", report.records},       {"snapshots", report.snapshots},
+                {"saves", report.saves},           {"still_there", report.still_there},
+                {"unreadable", report.unreadable}, {"unmerged", std::move(unmerged)},
+                {"config_db", database},           {"not_purged", copies}};
 }
 
 /// By name: the members that got it besides this node, and the nodes of the list that did not.
-json describe_members(const replication::ClusterStatus& status, Members members) {
+/// Nodes announce only that they have forks, so any of them may spare content of this path.
+json describe_members(const ControlContext& context, Members members) {
+    const replication::ClusterStatus status = context.cluster->cluster_status();
+    json unmerged = json::array();
     json asked = json::array();
     json missed = json::array();
     for (const auto& node : status.nodes) {
         const bool member = std::erase(members, node.id) > 0;
-        if (node.id != status.self) (member ? asked : missed).push_back(node.name);
+        if (node.id == status.self) continue;
+        (member ? asked : missed).push_back(node.name);
+        if (member && !context.forks->announced_by(node.id.value(), node.name).empty())
+            unmerged.push_back(node.name);
     }
     for (const NodeId id : members) {  // what the list does not know
         if (id != status.self) asked.push_back("node " + std::to_string(id.value()));
     }
-    return {{"asked", std::move(asked)}, {"missed", std::move(missed)}};
+    json nodes{{"asked", std::move(asked)}, {"missed", std::move(missed)}};
+    if (!unmerged.empty()) nodes["unmerged"] = std::move(unmerged);
+    return nodes;
 }
 
 /// Takes the path out of this node's past, and with `all_nodes` asks the other members of the group to do
@@ -91,7 +102,7 @@ Result<json> answer_history_purge(ControlContext& context, const requests::Histo
                     "history was purged on this node, but the request to the other nodes failed: " +
                         members.error().detail);
     }
-    answer["nodes"] = describe_members(context.cluster->cluster_status(), *members);
+    answer["nodes"] = describe_members(context, *members);
     return answer;
 }
 

@@ -24,7 +24,7 @@ protected:
     PurgeWorkerTest() {
         lines_out->set_formatter(std::make_unique<spdlog::pattern_formatter>(
             "%l %v", spdlog::pattern_time_type::local, ""));
-        worker.emplace(*store, log);
+        worker.emplace(*store, directory.path(), log);
     }
 
     void put(const std::string& path, const std::string& content) {
@@ -114,7 +114,7 @@ TEST_F(PurgeWorkerTest, TheCopyInConfigDbIsRenewedBehindThePurge) {
     test::apply_alone(*store, Delete{"file"});
     Status renewed;
     int copies = 0;
-    worker.emplace(*store, log, [&] {
+    worker.emplace(*store, directory.path(), log, [&] {
         ++copies;
         return renewed;
     });

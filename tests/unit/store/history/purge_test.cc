@@ -254,6 +254,54 @@ TEST_F(PurgeTest, RecordsFromBeforeTheOldestSnapshot) {
     EXPECT_EQ(holders(kSecret), Names{});
 }
 
+TEST_F(PurgeTest, UnmergedContentIsSparedAndItsOtherVersionsAreNot) {
+    const auto leader = other.open();
+    const auto write = [&](Store& to, const std::string& path, const std::string& content) {
+        if (!test::exists_in(to, path)) test::apply_alone(to, CreateFile{path});
+        test::apply_alone(to, WriteFile{path, content, 0, true});
+    };
+    test::apply_alone(*leader, MakeDirectory{"d"});
+    for (const char* path : {"d/edited", "d/leaked"}) write(*leader, path, kSecret);
+    take_over(*leader);
+    put("d/edited", "edited in the fork");
+    put("d/new", kSecret);
+    put("d/new", "the only copy");
+    take(store->past().create_snapshot("fork-1"));
+    const Sequence fork = last();
+    write(*leader, "d/edited", "edited in the cluster");
+    test::apply_alone(*leader, Delete{"d/leaked"});
+    take_over(*leader);
+    const Listing before = now();
+
+    const std::vector<UnmergedFiles> unmerged{{"fork-1", {"d/edited", "d/new", "elsewhere"}}};
+    const PurgeReport report = take(store->purge_history("d", [&] { return unmerged; }));
+    ASSERT_EQ(report.unmerged.size(), 1U);
+    EXPECT_EQ(report.unmerged[0].paths, (std::set<std::string>{"d/edited", "d/new"}));
+    EXPECT_EQ(holders(kSecret), Names{});
+    const auto expect_spared = [&] {
+        const auto tree = take(history().tree_at(fork));
+        const auto view = take(tree->read());
+        const Purged purged = take(read_purged(directory.path()));
+        EXPECT_TRUE(listing_of(*view).at("d/edited").starts_with("file edited in the fork "));
+        EXPECT_TRUE(listing_of(*view).at("d/new").starts_with("file the only copy "));
+        EXPECT_FALSE(purged.has(take(view->resolve("d/new")), fork));
+        EXPECT_TRUE(purged.has(take(view->resolve("d/new")), Sequence(fork.value() - 1)));
+        EXPECT_TRUE(purged.has(take(view->resolve("d/leaked")), fork));
+    };
+    expect_spared();
+    // The journal alone leads to the same content.
+    for (const auto& snapshot : take(history().snapshots())) {
+        if (snapshot.kind != SnapshotKind::Automatic)
+            take(store->past().delete_snapshot(snapshot.name));
+    }
+    expect_spared();
+    restart(true);
+    EXPECT_EQ(now(), before);
+
+    EXPECT_TRUE(take(store->purge_history("d")).unmerged.empty());
+    EXPECT_EQ(holders("the only copy"), Names{});
+}
+
 TEST_F(PurgeTest, WhatCannotBeReadIsNamed) {
     put("f", kSecret);
     take(store->past().create_snapshot("damaged"));
