@@ -72,7 +72,8 @@ Status remember_text(std::string_view text, const std::string& record) {
 }  // namespace
 
 Result<ConfUpdate> update_corosync_conf(std::string_view text, const std::string& path,
-                                        const std::string& record, const Logger& log) {
+                                        const std::string& record, const Logger& log,
+                                        OlderConf older) {
     if (text.empty()) return ConfUpdate::Nothing;
     const auto version = config_version_of(text);
     if (!version) {
@@ -88,7 +89,7 @@ Result<ConfUpdate> update_corosync_conf(std::string_view text, const std::string
             return ConfUpdate::Same;
         }
         old_version = config_version_of(*old).value_or(0);
-        if (*version < old_version) {
+        if (*version < old_version && older == OlderConf::Refuse) {
             log->error(
                 "corosync.conf not installed: {} has config version {}, newer than version {} in "
                 "/etc/pve. To apply the local file to all nodes, run: cfsgate cluster edit --file "
@@ -97,7 +98,7 @@ Result<ConfUpdate> update_corosync_conf(std::string_view text, const std::string
             return ConfUpdate::FileNewer;
         }
         if (is_edited(*old, text, record)) {
-            if (*version == old_version && has_own_address(*old) && !has_own_address(text)) {
+            if (*version <= old_version && has_own_address(*old) && !has_own_address(text)) {
                 log->error(
                     "corosync.conf not installed: the copy in /etc/pve has no address of this "
                     "host; keeping {}. To apply the local file to all nodes, run: cfsgate doctor "
@@ -142,13 +143,27 @@ void CorosyncConf::take_turn() {
     for (const auto& done : waiting) done();
 }
 
-void CorosyncConf::update(bool notify) const {
+Result<ConfUpdate> CorosyncConf::install(OlderConf older) const {
+    const MutexLock lock(file_mutex_);
     const auto text = replication::stored_corosync_conf(store_);
-    if (!text)
-        return log_->error("cannot read corosync.conf from the store: {}", text.error().detail);
-    const auto updated = update_corosync_conf(*text, path_, record_, log_);
-    if (!updated) return log_->error("cannot update {}: {}", path_, updated.error().detail);
+    if (!text) {
+        return fail(text.error().code,
+                    "cannot read corosync.conf from the store: " + text.error().detail);
+    }
+    auto updated = update_corosync_conf(*text, path_, record_, log_, older);
+    if (updated) return updated;
+    return fail(updated.error().code, "cannot update " + path_ + ": " + updated.error().detail);
+}
+
+void CorosyncConf::update(bool notify) const {
+    const auto updated = install(OlderConf::Refuse);
+    if (!updated) return log_->error("{}", updated.error().detail);
     if (*updated == ConfUpdate::Replaced && notify) reload();
+}
+
+Status CorosyncConf::revert() const {
+    if (CFSGATE_TRY(install(OlderConf::Install)) == ConfUpdate::Replaced) reload();
+    return {};
 }
 
 /// corosync then reads it again on all nodes.

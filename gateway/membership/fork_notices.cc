@@ -5,7 +5,7 @@
 #include <sstream>
 #include <utility>
 
-#include "replication/lineage/fork_file.h"
+#include "store/model/corosync_conf.h"
 
 namespace cfsgate::gateway::daemon {
 namespace {
@@ -20,8 +20,12 @@ constexpr std::chrono::seconds kForkPollInterval{1};
 
 }  // namespace
 
-ForkNotices::ForkNotices(std::string directory, replication::Values& values, Logger log)
-    : directory_(std::move(directory)), values_(values), log_(std::move(log)) {
+ForkNotices::ForkNotices(std::string directory, replication::Values& values,
+                         std::function<Status()> revert_conf, Logger log)
+    : directory_(std::move(directory)),
+      values_(values),
+      revert_conf_(std::move(revert_conf)),
+      log_(std::move(log)) {
     values_.withdraw(kOpenForksKey);
     worker_.repeat("forks", "announcing forks", [this] {
         const Status announced = announce();
@@ -43,6 +47,7 @@ Status ForkNotices::announce() {
                                  std::string::npos;
         }
         if (is_closed) {
+            CFSGATE_TRY(abandon(fork.paths));
             CFSGATE_TRY(replication::remove_fork(directory_, fork.id));
         } else if (text.size() < kAnnouncedBytesMax) {
             text += fork.id + " " + std::to_string(fork.time) + " " +
@@ -54,6 +59,10 @@ Status ForkNotices::announce() {
     CFSGATE_TRY(values_.set(kOpenForksKey, text));
     announced_ = std::move(text);
     return {};
+}
+
+Status ForkNotices::abandon(const replication::ChangedPaths& changes) const {
+    return changes.contains(std::string(kCorosyncConfFile)) ? revert_conf_() : Status();
 }
 
 Status ForkNotices::close(const std::string& id) {

@@ -4,10 +4,12 @@
 
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <string>
 #include <vector>
 
 #include "gateway/control/responses.h"
+#include "replication/lineage/fork_file.h"
 #include "replication/values/values.h"
 #include "store/base/log.h"
 #include "store/base/mutex.h"
@@ -18,13 +20,17 @@ namespace cfsgate::gateway::daemon {
 /// Owns the thread "forks". Threads: any.
 class ForkNotices {
 public:
-    /// Borrows the values.
-    ForkNotices(std::string directory, replication::Values& values, Logger log);
+    /// Borrows the values. `revert_conf` makes corosync run the cluster's corosync.conf.
+    ForkNotices(std::string directory, replication::Values& values,
+                std::function<Status()> revert_conf, Logger log);
 
     /// This node's forks, then those of the other nodes in the cluster.
     Result<std::vector<responses::Fork>> list(const responses::Cluster& cluster) const;
     /// The forks of another node.
     std::vector<responses::Fork> announced_by(std::uint32_t node, const std::string& name) const;
+    /// Undoes what these changes have done outside the tree. Call it before they are removed from
+    /// their fork, so that a failure leaves them reported.
+    Status abandon(const replication::ChangedPaths& changes) const;
     /// Ends the report of a fork here, and on other nodes that lost the same state.
     Status close(const std::string& id) CFSGATE_EXCLUDES(mutex_);
 
@@ -33,6 +39,7 @@ private:
 
     const std::string directory_;
     replication::Values& values_;
+    const std::function<Status()> revert_conf_;
     const Logger log_;
     Mutex mutex_;
     std::deque<std::string> closed_ CFSGATE_GUARDED_BY(mutex_);

@@ -43,7 +43,8 @@ Membership::Membership(const store::Store& store, replication::ClusterSequencer&
             .reload = [conf] { conf->reload(); },
             .configured = [this] { return configured_votes(cluster_.cluster_status()); }},
         system_wall_clock(), log_);
-    forks_ = std::make_unique<ForkNotices>(options_.state_directory, values, log_);
+    forks_ = std::make_unique<ForkNotices>(
+        options_.state_directory, values, [conf] { return conf->revert(); }, log_);
     cluster_id_ = std::make_unique<ClusterIdMaker>(
         store_, cluster_,
         ClusterIdMaker::Sources{.status = [this] { return cluster_.cluster_status(); },

@@ -175,6 +175,25 @@ def test_a_purge_spares_and_names_content_that_awaits_a_merge(ring):
     cfsgate(ring[1], *purge, "--all-nodes")
 
 
+@pytest.mark.parametrize("words", ["merge --discard", "merge --keep corosync.conf",
+                                   "snapshot delete {}"])
+def test_a_node_runs_the_clusters_corosync_conf_after_its_own_is_discarded(ring, words):
+    def await_version(version):
+        cfs.wait_for(lambda: cluster_status(ring[3])["config_version"] == version,
+                     f"n3 runs config version {version}", 30, every=0.1)
+    original = content(ring[1], "corosync.conf")
+    enter_local_mode(ring)
+    save(ring[3], "corosync.conf", ring.corosync_conf(version=2) + "# edited on n3\n")
+    rejoin(ring)
+    await_forks(ring.nodes, 1)
+    await_version(2)
+    cfsgate(ring[3], *words.format(cluster_status(ring[3])["lost_tree"]["snapshot"]).split())
+    assert cfs.read(f"{ring[3].disk('conf')}/corosync.conf").decode() == original
+    await_version(1)
+    if "--discard" in words:
+        ring[2].restart()  # its corosync would exit if a member ran a higher version
+
+
 def test_forced_changes_are_not_merged_into_a_side_that_stayed_quorate(ring):
     ring.partition([1, 2], [3])
     ring.wait_ring([3], quorate=False)

@@ -145,10 +145,12 @@ Result<json> answer_merge(ControlContext& context, const requests::Merge& reques
         for (const MergedPath& path : plan.paths) {
             if (path.action == MergedPath::Action::Conflict)
                 conflicts.insert(fork.paths.extract(path.path));
+            if (path.action == MergedPath::Action::Apply) fork.paths.erase(path.path);
         }
     }
     answer["conflicts"] = conflicts.size();
     if (request.dry_run) return answer;
+    CFSGATE_TRY(context.forks->abandon(fork.paths));
     fork.paths = std::move(conflicts);
     CFSGATE_TRY(fork.paths.empty() ? context.forks->close(fork.id)
                                    : replication::write_fork(context.state_directory, fork));

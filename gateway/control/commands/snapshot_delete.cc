@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "gateway/control/command.h"
+#include "gateway/membership/fork_notices.h"
 #include "replication/lineage/fork_file.h"
 #include "store/store.h"
 
@@ -14,8 +15,9 @@ Result<json> answer_snapshot_delete(ControlContext& context,
     CFSGATE_TRY(context.store.past().delete_snapshot(request.name));
     for (const replication::Fork& fork :
          CFSGATE_TRY(replication::list_forks(context.state_directory))) {
-        if (fork.snapshot() == request.name)
-            CFSGATE_TRY(replication::remove_fork(context.state_directory, fork.id));
+        if (fork.snapshot() != request.name) continue;
+        if (context.forks != nullptr) CFSGATE_TRY(context.forks->abandon(fork.paths));
+        CFSGATE_TRY(replication::remove_fork(context.state_directory, fork.id));
     }
     return json::object();
 }
