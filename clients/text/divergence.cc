@@ -34,6 +34,19 @@ Trouble fork_trouble(const responses::Cluster& cluster, const responses::Fork& f
             "On " + name + ", review them with: cfsgate merge --dry-run " + fork.id};
 }
 
+Trouble stray_guest_trouble(const responses::Cluster& cluster, const responses::StrayGuest& guest) {
+    const responses::Node* const node = cluster.find_node(guest.node);
+    const std::string name = node != nullptr ? node->name : "this node";
+    const std::string vmid = std::to_string(guest.vmid);
+    // qm and pct refuse a guest that is not configured on their node.
+    const std::string stop =
+        guest.pid ? "kill " + std::to_string(*guest.pid) : "lxc-stop --kill -n " + vmid;
+    return {"Guest " + vmid + " may be running twice: it runs on " + name +
+                ", but its configuration " + (guest.owner ? "is on " + *guest.owner : "is gone"),
+            "Two instances corrupt shared disks. To stop this one, run on " + name + ": " + stop +
+                ". If it is the only one, you can instead put its configuration back on " + name};
+}
+
 }  // namespace
 
 std::vector<Trouble> divergence_troubles(const responses::Status& status) {
@@ -47,6 +60,8 @@ std::vector<Trouble> divergence_troubles(const responses::Status& status) {
     }
     if (!status.cluster) return found;
     const responses::Cluster& cluster = *status.cluster;
+    for (const responses::StrayGuest& guest : cluster.stray_guests)
+        found.push_back(stray_guest_trouble(cluster, guest));
     for (const responses::Fork& fork : cluster.forks) found.push_back(fork_trouble(cluster, fork));
     if (cluster.is_foreign) {
         found.push_back(

@@ -150,6 +150,23 @@ struct Fork {
     }
 };
 
+/// A guest that runs on a node which does not have its configuration.
+struct StrayGuest {
+    std::uint32_t vmid = 0;
+    std::string type;                  ///< "qemu" or "lxc"
+    std::uint32_t node = 0;            ///< on which it runs
+    std::optional<std::uint32_t> pid;  ///< of a VM
+    std::optional<std::string> owner;  ///< the node that has its configuration, if any
+
+    static void fields(auto& self, auto&& field) {
+        field("vmid", self.vmid);
+        field("type", self.type);
+        field("node", self.node);
+        field("pid", self.pid);
+        field("owner", self.owner);
+    }
+};
+
 /// The last period in which this node forced quorum.
 struct ForcedQuorum {
     std::int64_t since = 0;
@@ -211,6 +228,7 @@ struct Cluster {
     std::optional<LostTree> lost_tree;
     std::optional<ForcedQuorum> forced_quorum;
     std::vector<Fork> forks;
+    std::vector<StrayGuest> stray_guests;
     replication::AckLimit ack_limit = replication::AckLimit::Unknown;
     bool requires_majority = false;
     bool is_foreign = false;   ///< stays out of the group, because its state has another cluster ID
@@ -268,6 +286,7 @@ struct Cluster {
         field("lost_tree", self.lost_tree);
         field("forced_quorum", self.forced_quorum);
         field("forks", self.forks);
+        field("stray_guests", self.stray_guests);
         field("ack_limit", self.ack_limit);
         field("requires_majority", self.requires_majority);
         field("is_foreign", self.is_foreign);

@@ -101,6 +101,7 @@ add_library(cfsgate_daemon STATIC
   membership/invite_listener.cc
   membership/link_watch.cc
   membership/membership.cc
+  membership/stray_guests.cc
   nfs/service.cc
   p9/service.cc)
 target_link_libraries(cfsgate_daemon

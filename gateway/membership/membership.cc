@@ -45,6 +45,7 @@ Membership::Membership(const store::Store& store, replication::ClusterSequencer&
         system_wall_clock(), log_);
     forks_ = std::make_unique<ForkNotices>(
         options_.state_directory, values, [conf] { return conf->revert(); }, log_);
+    stray_guests_ = std::make_unique<StrayGuests>(store_, options_.node_name, values, log_);
     cluster_id_ = std::make_unique<ClusterIdMaker>(
         store_, cluster_,
         ClusterIdMaker::Sources{.status = [this] { return cluster_.cluster_status(); },
@@ -89,6 +90,7 @@ void Membership::await_sync(FileSystem& files,
 void Membership::stop() {
     stop_join_listener();
     cluster_id_.reset();
+    stray_guests_.reset();
     forks_.reset();
     forced_quorum_.reset();
     links_.reset();
@@ -97,6 +99,7 @@ void Membership::stop() {
 Status Membership::report(responses::Status& status) const {
     status.cluster =
         CFSGATE_TRY(describe_cluster(cluster_.cluster_status(), *links_, *forced_quorum_, *forks_));
+    status.cluster->stray_guests = stray_guests_->list(*status.cluster);
     return {};
 }
 

@@ -15,6 +15,7 @@
 #include "gateway/membership/fork_notices.h"
 #include "gateway/membership/invite_listener.h"
 #include "gateway/membership/link_watch.h"
+#include "gateway/membership/stray_guests.h"
 #include "replication/cluster_sequencer.h"
 #include "store/base/log.h"
 #include "store/store.h"
@@ -62,6 +63,7 @@ private:
     std::unique_ptr<LinkWatch> links_;
     std::unique_ptr<ForcedQuorum> forced_quorum_;
     std::unique_ptr<ForkNotices> forks_;
+    std::unique_ptr<StrayGuests> stray_guests_;
     std::unique_ptr<ClusterIdMaker> cluster_id_;
     std::unique_ptr<InviteListener> join_listener_;
 };

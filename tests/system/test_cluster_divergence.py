@@ -2,7 +2,9 @@
 """Replicas that diverge, on real corosync: who wins, what is reported, and cfsgate merge."""
 import json
 import os
+import re
 import shutil
+import sys
 
 import pytest
 
@@ -192,6 +194,46 @@ def test_a_node_runs_the_clusters_corosync_conf_after_its_own_is_discarded(ring,
     await_version(1)
     if "--discard" in words:
         ring[2].restart()  # its corosync would exit if a member ran a higher version
+
+
+FAKE_GUEST = """
+import os, signal, socket, sys
+if sys.argv[1] == "-pidfile":
+    with open(sys.argv[2], "w") as file:
+        print(os.getpid(), file=file)
+else:
+    monitor = socket.socket(socket.AF_UNIX)
+    monitor.bind(f"\\0/var/lib/lxc/{sys.argv[1]}/command")
+signal.pause()
+"""
+
+
+def test_guests_that_run_without_their_configuration_are_reported_until_they_stop(ring):
+    def await_strays(expected):
+        def strays(node):
+            return {guest["vmid"]: guest["owner"] for guest in cluster_status(node)["stray_guests"]}
+        cfs.wait_for(lambda: all(strays(node) == expected for node in ring.nodes),
+                     f"every node reports {expected}", 30, every=0.1)
+    for path in (GUEST("n3", 400), GUEST("n3", 401), GUEST("n3", 402), "nodes/n3/lxc/403.conf"):
+        save(ring[1], path, "cores: 1\n")
+    save(ring[1], GUEST("n1", 404), "lock: migrate\n")
+    enter_local_mode(ring)
+    ring[3].exec("sh", "-c", "mkdir /run/qemu-server; echo 1 >/run/qemu-server/402.pid", check=True)
+    guests = [ring[3].spawn(sys.executable, "-c", FAKE_GUEST, *words) for words in (
+        ["403"], *(["-pidfile", f"/var/run/qemu-server/{vmid}.pid"] for vmid in (400, 401, 404)))]
+    for vmid in (400, 402):
+        os.rename(f"{ring[1].tree}/{GUEST('n3', vmid)}", f"{ring[1].tree}/{GUEST('n1', vmid)}")
+    os.unlink(f"{ring[1].tree}/nodes/n3/lxc/403.conf")
+    rejoin(ring)
+    await_strays({400: "n1", 403: None})
+    printed = cfsgate(ring[3], "status", code=1)
+    assert "400 may be running twice: it runs on n3, but its configuration is on n1" in printed
+    assert "lxc-stop --kill -n 403" in printed
+    ring[3].exec("sh", "-c", re.search(r"on n3: (kill \d+)", printed)[1], check=True)
+    await_strays({403: None})
+    for guest in guests:
+        guest.end()
+    await_strays({})
 
 
 def test_forced_changes_are_not_merged_into_a_side_that_stayed_quorate(ring):

@@ -65,6 +65,7 @@ cfsgate_test(gateway_daemon_test
     gateway/membership/corosync_conf_test.cc
     gateway/membership/forced_quorum_test.cc
     gateway/membership/invite_listener_test.cc
+    gateway/membership/stray_guests_test.cc
     gateway/rrd/metric_files_test.cc
   LIBRARIES cfsgate_daemon cfsgate_test_support PkgConfig::SQLITE3)
 

@@ -1,0 +1,201 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "gateway/membership/stray_guests.h"
+
+#include <algorithm>
+#include <charconv>
+#include <optional>
+#include <sstream>
+#include <string_view>
+#include <utility>
+
+#include "store/base/files.h"
+#include "store/files/file_io.h"
+#include "store/pve/guest_config.h"
+#include "store/tree/file_text.h"
+
+namespace cfsgate::gateway::daemon {
+namespace {
+
+/// One line for each guest: its VMID, type, PID and owner.
+constexpr const char* kStrayGuestsKey = "cfsgate.stray-guests";
+constexpr const char* kNoGuestOwner = "/";
+constexpr std::size_t kStrayBytesMax = replication::kValueBytesMax - 1024;
+constexpr const char* kQemuRunDirectory = "/var/run/qemu-server";
+constexpr std::size_t kProcFileBytesMax = 64UL << 20;
+constexpr std::chrono::seconds kStrayPollInterval{1};
+/// While no guest's configuration changes.
+constexpr std::chrono::seconds kStrayIdleInterval{10};
+
+/// The number at the start of `text`, if `suffix` follows it.
+std::optional<std::uint32_t> number_before(std::string_view text, std::string_view suffix) {
+    std::uint32_t number = 0;
+    const auto [rest, error] = std::from_chars(text.data(), text.data() + text.size(), number);
+    if (error != std::errc() ||
+        !text.substr(static_cast<std::size_t>(rest - text.data())).starts_with(suffix))
+        return {};
+    return number;
+}
+
+bool has_qemu_argument(const std::string& command_line, const std::string& argument) {
+    return command_line.find('\0' + argument + '\0') != std::string::npos;
+}
+
+/// A PID file can outlive its process, and the PID can be reused.
+Status add_running_vms(std::vector<RunningGuest>& running) {
+    if (!exists(kQemuRunDirectory)) return {};
+    for (const std::string& name : CFSGATE_TRY(store::list_files(kQemuRunDirectory, ""))) {
+        const auto vmid = number_before(name, ".pid");
+        if (!vmid) continue;
+        const std::string file = std::string(kQemuRunDirectory) + "/" + name;
+        const auto pid = number_before(read_small_file(file).value_or(""), "");
+        if (!pid) continue;
+        const std::string command_line =
+            read_small_file("/proc/" + std::to_string(*pid) + "/cmdline").value_or("");
+        if (!has_qemu_argument(command_line, file)) continue;
+        running.push_back(
+            {*vmid, GuestType::Qemu, *pid, has_qemu_argument(command_line, "-incoming")});
+    }
+    return {};
+}
+
+/// A running container's monitor has an abstract socket, which is listed once per connection too.
+Status add_running_containers(std::vector<RunningGuest>& running) {
+    constexpr std::string_view kPrefix = " @/var/lib/lxc/";
+    const std::string sockets = CFSGATE_TRY(read_small_file("/proc/net/unix", kProcFileBytesMax));
+    std::set<std::uint32_t> vmids;
+    for (auto at = sockets.find(kPrefix); at != std::string::npos;
+         at = sockets.find(kPrefix, at + 1)) {
+        const std::string_view rest = std::string_view(sockets).substr(at + kPrefix.size());
+        if (const auto vmid = number_before(rest, "/command\n")) vmids.insert(*vmid);
+    }
+    for (const std::uint32_t vmid : vmids) running.push_back({vmid, GuestType::Lxc});
+    return {};
+}
+
+/// The lock is set before the target starts, and removed after the source has stopped.
+Result<bool> is_migrating(const store::Store& store, const RunningGuest& running,
+                          const std::string& owner) {
+    pve::Guest guest{std::to_string(running.vmid), std::string(guest_directory(running.type)), ""};
+    const auto view = CFSGATE_TRY(store.read());
+    guest.configuration = CFSGATE_TRY(store::file_text(*view, guest.path_on(owner))).value_or("");
+    const pve::GuestConfig config = pve::parse_guest_config(guest);
+    return std::ranges::any_of(config.sections.front().settings, [](const auto& setting) {
+        return setting.key == "lock" && setting.value == "migrate";
+    });
+}
+
+std::string encode_stray_guests(const std::vector<responses::StrayGuest>& guests) {
+    std::string text;
+    for (const responses::StrayGuest& guest : guests) {
+        if (text.size() > kStrayBytesMax) break;
+        text += std::to_string(guest.vmid) + " " + guest.type + " " +
+                std::to_string(guest.pid.value_or(0)) + " " + guest.owner.value_or(kNoGuestOwner) +
+                "\n";
+    }
+    return text;
+}
+
+std::vector<responses::StrayGuest> decode_stray_guests(const std::string& text) {
+    std::vector<responses::StrayGuest> guests;
+    std::istringstream lines(text);
+    responses::StrayGuest guest;
+    std::uint32_t pid = 0;
+    std::string owner;
+    while (lines >> guest.vmid >> guest.type >> pid >> owner) {
+        guests.push_back(guest);
+        if (pid != 0) guests.back().pid = pid;
+        if (owner != kNoGuestOwner) guests.back().owner = owner;
+    }
+    return guests;
+}
+
+}  // namespace
+
+Result<std::vector<RunningGuest>> list_running_guests() {
+    std::vector<RunningGuest> running;
+    CFSGATE_TRY(add_running_vms(running));
+    CFSGATE_TRY(add_running_containers(running));
+    return running;
+}
+
+StrayGuestFinder::StrayGuestFinder(const store::Store& store, std::string node)
+    : store_(store), node_(std::move(node)) {}
+
+Result<std::vector<responses::StrayGuest>> StrayGuestFinder::find(
+    const std::vector<RunningGuest>& running, Time now) {
+    std::vector<responses::StrayGuest> found;
+    std::set<std::uint32_t> settled;
+    std::map<std::uint32_t, Time> suspected_since;
+    for (const RunningGuest& guest : running) {
+        std::optional<std::string> owner;
+        const auto configured = store_.guests().find(guest.vmid);
+        if (configured && configured->type == guest.type) owner = configured->node;
+        if (owner == node_ || settled_.contains(guest.vmid)) settled.insert(guest.vmid);
+        if (owner == node_) continue;
+        if (owner && CFSGATE_TRY(is_migrating(store_, guest, *owner))) continue;
+        const auto known = suspected_since_.find(guest.vmid);
+        const Time since = known == suspected_since_.end() ? now : known->second;
+        suspected_since[guest.vmid] = since;
+        const bool is_target = guest.is_incoming && !settled.contains(guest.vmid);
+        if (now - since < (is_target ? kMigrationCleanup : kConfirmation)) continue;
+        found.push_back({.vmid = guest.vmid,
+                         .type = std::string(to_string(guest.type)),
+                         .pid = guest.pid == 0 ? std::nullopt : std::optional(guest.pid),
+                         .owner = owner});
+    }
+    settled_ = std::move(settled);
+    suspected_since_ = std::move(suspected_since);
+    return found;
+}
+
+StrayGuests::StrayGuests(const store::Store& store, std::string node, replication::Values& values,
+                         Logger log)
+    : store_(store), values_(values), log_(std::move(log)), finder_(store, std::move(node)) {
+    values_.withdraw(kStrayGuestsKey);
+    worker_.repeat("stray guests", "looking for stray guests", [this] {
+        const Status scanned = scan();
+        if (!std::exchange(has_failed_, !scanned) && !scanned)
+            log_->warn("cannot check the running guests: {}", scanned.error().detail);
+        return kStrayPollInterval;
+    });
+}
+
+Status StrayGuests::scan() {
+    const auto now = std::chrono::steady_clock::now();
+    const std::uint32_t version = store_.guests().version();
+    if (version == scanned_version_ && now < next_scan_ && !finder_.has_suspects()) return {};
+    const auto found = CFSGATE_TRY(finder_.find(CFSGATE_TRY(list_running_guests()), now));
+    {
+        const MutexLock lock(mutex_);
+        found_ = found;
+    }
+    if (std::string text = encode_stray_guests(found); text != announced_) {
+        for (const responses::StrayGuest& guest : found) {
+            log_->error("guest may be running twice: {} runs here, but is configured on {}",
+                        guest.vmid, guest.owner.value_or("no node"));
+        }
+        CFSGATE_TRY(values_.set(kStrayGuestsKey, text));
+        announced_ = std::move(text);
+    }
+    scanned_version_ = version;
+    next_scan_ = now + kStrayIdleInterval;
+    return {};
+}
+
+std::vector<responses::StrayGuest> StrayGuests::list(const responses::Cluster& cluster) const {
+    std::vector<responses::StrayGuest> guests;
+    const auto add = [&](std::uint32_t node, const std::vector<responses::StrayGuest>& more) {
+        for (const responses::StrayGuest& guest : more) guests.emplace_back(guest).node = node;
+    };
+    {
+        const MutexLock lock(mutex_);
+        add(cluster.node_id, found_);
+    }
+    for (const responses::Node& node : cluster.nodes) {
+        if (node.id == cluster.node_id || !node.online) continue;
+        add(node.id, decode_stray_guests(values_.get(node.name, kStrayGuestsKey).value_or("")));
+    }
+    return guests;
+}
+
+}  // namespace cfsgate::gateway::daemon

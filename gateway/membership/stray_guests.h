@@ -1,0 +1,85 @@
+// SPDX-License-Identifier: Apache-2.0
+// Finds guests that run on this node although their configuration is on another node or is gone,
+// as after a state sync. Their owner can start them a second time.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <map>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "gateway/control/responses.h"
+#include "replication/values/values.h"
+#include "store/base/log.h"
+#include "store/base/mutex.h"
+#include "store/base/worker.h"
+#include "store/store.h"
+
+namespace cfsgate::gateway::daemon {
+
+struct RunningGuest {
+    std::uint32_t vmid = 0;
+    GuestType type = GuestType::Qemu;
+    std::uint32_t pid = 0;     ///< 0 for a container
+    bool is_incoming = false;  ///< was started as the target of a migration
+};
+
+/// Uses the same evidence as Proxmox VE. pvestatd's reports would not do: they omit the guests that
+/// are configured elsewhere.
+Result<std::vector<RunningGuest>> list_running_guests();
+
+/// Tells stray guests from migrating ones. Not thread-safe.
+class StrayGuestFinder {
+public:
+    using Time = std::chrono::steady_clock::time_point;
+    /// Processes and configurations cannot be read at the same instant.
+    static constexpr std::chrono::seconds kConfirmation{1};
+    /// A failed migration removes the guest's lock first, and then stops the target over SSH.
+    static constexpr std::chrono::seconds kMigrationCleanup{60};
+
+    /// Borrows the store.
+    StrayGuestFinder(const store::Store& store, std::string node);
+
+    /// Returns the guests that have been stray in every call for long enough. `node` is left at 0.
+    Result<std::vector<responses::StrayGuest>> find(const std::vector<RunningGuest>& running,
+                                                    Time now);
+    bool has_suspects() const { return !suspected_since_.empty(); }
+
+private:
+    const store::Store& store_;
+    const std::string node_;
+    std::set<std::uint32_t> settled_;  ///< running guests that have been configured on this node
+    std::map<std::uint32_t, Time> suspected_since_;
+};
+
+/// Watches this node, and tells the others. Owns the thread "stray guests". Threads: any.
+class StrayGuests {
+public:
+    /// Borrows the store and the values.
+    StrayGuests(const store::Store& store, std::string node, replication::Values& values,
+                Logger log);
+
+    /// Those of all online nodes.
+    std::vector<responses::StrayGuest> list(const responses::Cluster& cluster) const
+        CFSGATE_EXCLUDES(mutex_);
+
+private:
+    Status scan() CFSGATE_EXCLUDES(mutex_);
+
+    const store::Store& store_;
+    replication::Values& values_;
+    const Logger log_;
+    mutable Mutex mutex_;
+    std::vector<responses::StrayGuest> found_ CFSGATE_GUARDED_BY(mutex_);
+    // Of the worker.
+    StrayGuestFinder finder_;
+    StrayGuestFinder::Time next_scan_;
+    std::uint32_t scanned_version_ = 0;
+    std::string announced_;
+    bool has_failed_ = false;
+    Worker worker_;  ///< last: its thread uses the other members
+};
+
+}  // namespace cfsgate::gateway::daemon
