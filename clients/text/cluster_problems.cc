@@ -73,10 +73,11 @@ std::vector<Trouble> reload_troubles(const responses::Status& status) {
              "corosync-cfgtool -R"}};
     }
     const responses::CorosyncConf* const conf = settled_conf(status);
-    if (conf == nullptr || cluster.config_version == 0 ||
-        conf->config_version <= cluster.config_version) {
-        return {};
-    }
+    if (conf == nullptr || cluster.config_version == 0) return {};
+    // Both copies go back to a lower version when this node's edit is discarded.
+    const bool runs_discarded = conf->config_version < cluster.config_version &&
+                                !cluster.conf_mismatch && cluster.is_in_sync();
+    if (conf->config_version <= cluster.config_version && !runs_discarded) return {};
     return {{"corosync runs " + running + ", but corosync.conf has version " +
                  std::to_string(conf->config_version),
              "Reload it with corosync-cfgtool -R; if that does not help, run cfsgate doctor"}};

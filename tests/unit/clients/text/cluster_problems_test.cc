@@ -68,6 +68,16 @@ TEST_F(ClusterProblemsTest, WaitsForAChangeToSettleUnlessItWasRejected) {
     EXPECT_TRUE(reports("corosync rejected the last reload"));
 }
 
+TEST_F(ClusterProblemsTest, ReportsADiscardedVersionUntilCorosyncHasReloaded) {
+    conf.config_version = 3;
+    EXPECT_TRUE(reports("corosync runs config version 4, but corosync.conf has version 3"));
+    // A reload would not help while the local file has the higher version.
+    cluster.conf_mismatch.emplace().local_version = 4;
+    cluster.conf_mismatch->stored_version = 3;
+    EXPECT_TRUE(reports("The copies of corosync.conf differ"));
+    EXPECT_FALSE(reports("corosync runs"));
+}
+
 TEST_F(ClusterProblemsTest, ARemovedNodeDoesNotAdviseForcingQuorum) {
     cluster.quorate = false;
     cluster.nodes[1].online = false;
