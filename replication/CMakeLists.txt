@@ -3,7 +3,9 @@ add_library(cfsgate_replication_core STATIC
   core/claim.cc
   core/epoch_protocol.cc
   core/epoch_steps.cc
+  core/foreign_states.cc
   core/group_machine.cc
+  core/legacy_claim.cc
   core/lineage.cc
   core/message.cc
   core/operation_codec.cc
@@ -13,7 +15,8 @@ add_library(cfsgate_replication_core STATIC
   core/reconciliation.cc
   core/state_steps.cc
   core/state_sync.cc
-  core/value_batches.cc)
+  core/value_batches.cc
+  core/winner.cc)
 target_link_libraries(cfsgate_replication_core PUBLIC cfsgate_model PRIVATE PkgConfig::ZSTD)
 
 # The values of nodes and the cluster log: what programs tell each other. No thread, no socket.
@@ -43,7 +46,9 @@ add_library(cfsgate_replication STATIC
   apply/tree_applier.cc
   cluster_sequencer.cc
   cluster_status.cc
+  lineage/ancestor.cc
   lineage/checked_file.cc
+  lineage/configuration_change.cc
   lineage/fork_file.cc
   lineage/fork_finder.cc
   lineage/lineage_file.cc
@@ -59,6 +64,8 @@ add_library(cfsgate_replication STATIC
   node/own_cluster.cc
   node/quorum.cc
   node/rotation_gate.cc
+  node/serving_file.cc
+  node/serving_record.cc
   node/values_group.cc)
 target_link_libraries(cfsgate_replication 
   PUBLIC cfsgate_store cfsgate_replication_core cfsgate_values

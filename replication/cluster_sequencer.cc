@@ -19,6 +19,7 @@
 #include "replication/node/cluster_node.h"
 #include "replication/node/own_cluster.h"
 #include "replication/node/reload_gate.h"
+#include "replication/node/serving_file.h"
 #include "store/base/check.h"
 #include "store/base/contain.h"
 #include "store/base/mailbox.h"
@@ -43,15 +44,16 @@ constexpr milliseconds kPublishEvery{20};
 constexpr const char* kRunningConfigKey = "totem.config_version";
 
 Votes to_votes(const VoteFacts& facts) {
-    return {facts.expected, facts.total,        facts.needed,
-            facts.device,   facts.device_flags, facts.shrinks};
+    return {facts.expected,     facts.total,   facts.needed,      facts.device,
+            facts.device_flags, facts.shrinks, facts.device_votes};
 }
 
 LineageOptions lineage_options(const store::StoreOptions& store, const ClusterOptions& options) {
     return {.directory = store.directory,
             .is_durable = store.durability == store::Durability::Durable,
             .wants_reports = options.ack == Ack::Auto || options.ack == Ack::Majority,
-            .clock = options.clock};
+            .clock = options.clock,
+            .name_of = [values = options.values](NodeId node) { return values->describe(node); }};
 }
 
 /// Whether `.members` would read otherwise.
@@ -73,7 +75,8 @@ public:
           deadline_(options.deadline),
           log_(log),
           mailbox_(std::move(mailbox)),
-          node_(store, options, *this, log, Conduct::Ranked),
+          node_(store, options, *this, log),
+          serving_file_(options.run_directory, node_.serving(), log),
           lineage_(store, lineage_options(store_options, options), log),
           applier_(store, listener(), applier_callbacks(), options.apply_bytes_max, lineage_, log),
           published_(node_.describe()) {}
@@ -208,6 +211,7 @@ private:
     CorosyncIdentity corosync_;
     ReloadGate reloads_;
     ClusterNode node_;
+    ServingFile serving_file_;
     ShownQuorum& shown_quorum_ = node_.shown_quorum();
     SteadyTime next_tick_{};
     bool more_configuration_ = false;  // not taken to its end
@@ -266,6 +270,7 @@ void Cluster::stop() {
         post([this] { stopping_ = true; });
         thread_.join();
     }
+    serving_file_.update();
     applier_.stop();
     if (const Status closed = lineage_.close(); !closed) {
         log_->warn("cannot close the lineage: {}", closed.error().detail);
@@ -399,6 +404,7 @@ void Cluster::tick() {
     if (!quorum_ && corosync_.is_own()) connect_quorum();
     reloads_.release_overdue(now());
     node_.tick();
+    serving_file_.update();
 }
 
 void Cluster::connect_quorum() {

@@ -37,7 +37,7 @@ public:
     virtual void order_purge(std::string_view path, OrderCompletion done) = 0;
     /// Set once, before start().
     virtual void observe_purges(PurgeObserver observer) = 0;
-    /// Lets the group's state replace this node's, although it has another cluster ID.
+    /// Lets the group's state replace this node's, whatever its rank and cluster ID.
     virtual void give_up_state() = 0;
     /// Begins to look for corosync, and goes on until stop().
     virtual void start() = 0;

@@ -32,6 +32,7 @@ struct Votes {
     std::string device;                        ///< of the quorum device; empty: none
     std::optional<QDeviceFlags> device_flags;  ///< empty if no QDevice is registered
     bool shrinks = false;  ///< corosync expects fewer by itself when nodes fail (last_man_standing)
+    std::uint32_t device_votes = 0;
 };
 
 struct Verification {
@@ -81,8 +82,11 @@ struct ClusterStatus {
     /// When the oldest own change without a response was submitted.
     std::optional<std::chrono::steady_clock::time_point> oldest_waiting;
     AckLimit ack_limit = AckLimit::Unknown;
+    bool has_new_stores = false;     ///< as AckLimit::NewStores, whatever the ack option
     bool requires_majority = false;  ///< configuration changes are refused without one
     bool is_foreign = false;  ///< stays out of the group, because its state has another cluster ID
+    /// The nodes that run without this one, because their state may not replace its own.
+    std::vector<NodeId> excluded_by;
 };
 
 /// By corosync.conf; 0: the list of nodes is not known yet.

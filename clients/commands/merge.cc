@@ -31,11 +31,10 @@ constexpr Option kDiscardFork{.name = "discard",
 constexpr Option kMergeCredentials{
     .name = "credentials",
     .help = "also overwrite and delete keys, certificates and private files"};
-constexpr Option kRejoin{
-    .name = "rejoin",
-    .help =
-        "on a node with another cluster ID: adopt the cluster's state, and keep "
-        "this node's for a merge"};
+constexpr Option kRejoin{.name = "rejoin",
+                         .help =
+                             "on a node that stays out: adopt the cluster's state, and keep "
+                             "this node's for a merge"};
 
 void print_merge_table(const nlohmann::json& answer) {
     const auto& paths = list_field(answer, {"paths"});

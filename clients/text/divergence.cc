@@ -47,6 +47,20 @@ Trouble stray_guest_trouble(const responses::Cluster& cluster, const responses::
                 ". If it is the only one, you can instead put its configuration back on " + name};
 }
 
+Trouble exclusion_trouble(const responses::Cluster& cluster) {
+    std::string running;
+    for (const std::uint32_t node : cluster.excluded_by)
+        running += (running.empty() ? "" : ", ") + member_text(cluster, node);
+    return {cluster.is_foreign
+                ? "This node stays out of the cluster, because its state has another cluster ID"
+                : "This node stays out of the cluster and is read-only, because it has changes "
+                  "that the running state of " +
+                      running + " lacks",
+            "To adopt the cluster's state and merge this node's changes later: cfsgate merge "
+            "--rejoin. To impose this node's state on all nodes: cfsgate backup FILE, stop the "
+            "daemon, and run cfsgate recover --replace --authoritative FILE"};
+}
+
 }  // namespace
 
 std::vector<Trouble> divergence_troubles(const responses::Status& status) {
@@ -63,12 +77,7 @@ std::vector<Trouble> divergence_troubles(const responses::Status& status) {
     for (const responses::StrayGuest& guest : cluster.stray_guests)
         found.push_back(stray_guest_trouble(cluster, guest));
     for (const responses::Fork& fork : cluster.forks) found.push_back(fork_trouble(cluster, fork));
-    if (cluster.is_foreign) {
-        found.push_back(
-            {"This node stays out of the cluster, because its state has another cluster ID",
-             "To adopt the cluster's state: cfsgate merge --rejoin. To impose this node's "
-             "state, back it up and run cfsgate recover --replace --authoritative"});
-    }
+    if (cluster.stays_out()) found.push_back(exclusion_trouble(cluster));
     const bool is_limited =
         cluster.ack_limit != AckLimit::None && cluster.ack_limit != AckLimit::MinorityOfNodes;
     if (cluster.requires_majority && is_limited && cluster.quorate && cluster.is_in_sync()) {

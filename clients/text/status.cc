@@ -63,7 +63,7 @@ void add_startup_trouble(const responses::Status& status, std::vector<Trouble>& 
                         : ". That data is in " + notice.location;
             what += ", which contains secrets";
         }
-        const bool is_requested = notice.kind == "reset-for-join";
+        const bool is_requested = notice.kind == "reset-for-join" || notice.kind == "edits-adopted";
         found.push_back(
             {what, "When you have reviewed this: cfsgate acknowledge " + notice.id, is_requested});
     }
@@ -188,11 +188,11 @@ void add_lost_tree(const responses::Cluster& cluster, std::vector<Trouble>& foun
 }
 
 void add_cluster_trouble(const responses::Cluster& cluster, std::vector<Trouble>& found) {
-    add_missing_quorum(cluster, found);
+    if (!cluster.stays_out()) add_missing_quorum(cluster, found);
     add_forced_quorum(cluster, found);
     add_lost_tree(cluster, found);
     add_offline_nodes(cluster, found);
-    if (!cluster.is_in_sync() && !cluster.is_foreign) {
+    if (!cluster.is_in_sync() && !cluster.stays_out()) {
         const responses::Group& group = cluster.configuration;
         found.push_back(
             {"This node is not in sync with the cluster: " + group_state_text(group.state) +

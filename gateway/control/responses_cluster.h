@@ -231,11 +231,14 @@ struct Cluster {
     std::vector<StrayGuest> stray_guests;
     replication::AckLimit ack_limit = replication::AckLimit::Unknown;
     bool requires_majority = false;
-    bool is_foreign = false;   ///< stays out of the group, because its state has another cluster ID
-    bool awaits_sync = false;  ///< corosync has quorum, but the replica is not current yet
+    bool is_foreign = false;  ///< stays out of the group, because its state has another cluster ID
+    /// The nodes that run without this one, because they lack changes that a majority has stored.
+    std::vector<std::uint32_t> excluded_by;
+    bool awaits_sync = false;        ///< corosync has quorum, but the replica is not current yet
     bool is_other_corosync = false;  ///< corosync runs another cluster's configuration
 
     bool is_in_sync() const { return configuration.state == GroupState::InSync; }
+    bool stays_out() const { return is_foreign || !excluded_by.empty(); }
     /// Empty if no QDevice is registered.
     std::optional<QDeviceFlags> qdevice() const {
         if (!votes || !votes->device_flags) return {};
@@ -290,6 +293,7 @@ struct Cluster {
         field("ack_limit", self.ack_limit);
         field("requires_majority", self.requires_majority);
         field("is_foreign", self.is_foreign);
+        field("excluded_by", self.excluded_by);
         field("awaits_sync", self.awaits_sync);
         field("is_other_corosync", self.is_other_corosync);
     }

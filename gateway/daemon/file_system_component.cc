@@ -14,6 +14,7 @@
 #include "replication/lineage/lineage_keeper.h"
 #include "store/base/bytes.h"
 #include "store/base/clock.h"
+#include "store/base/files.h"
 #include "store/model/corosync_conf.h"
 #include "store/model/digest.h"
 
@@ -116,11 +117,11 @@ Status FileSystemComponent::start(std::unique_ptr<replication::Sequencer> sequen
 Status FileSystemComponent::create_sequencer() {
     const bool is_configured = CFSGATE_TRY(has_corosync_conf(store()));
     if (!is_configured || options_.local) {
+        if (is_configured || exists(options_.state_directory + "/" + replication::kLineageFileName))
+            replication::note_local_changes(store(), options_.state_directory, log_);
         if (!is_configured) {
             const Status provided = provide_cluster_id(store(), node_.start_time);
             if (!provided) log_->warn("cluster-id: {}", provided.error().detail);
-        } else {
-            replication::note_local_changes(store(), options_.state_directory, log_);
         }
         store().recover_by_itself();
         sequencer_ = replication::make_local_sequencer(store(), system_wall_clock());
@@ -135,6 +136,7 @@ Status FileSystemComponent::create_sequencer() {
     options.values = values_.get();
     options.deadline = options_.deadline;
     options.ack = options_.ack;
+    options.run_directory = options_.run_directory;
     auto cluster = replication::make_cluster_sequencer(
         store(), startup_options(options_).store, std::move(options), logging_.part("cluster"));
     cluster->observe_purges(

@@ -111,6 +111,8 @@ std::chrono::seconds ClusterIdMaker::look() {
 bool ClusterIdMaker::is_turn() const {
     const replication::ClusterStatus status = sources_.status();
     if (status.configuration.state != replication::GroupState::InSync) return false;
+    // A missing node may have the cluster's only intact store, and would be foreign to a new ID.
+    if (status.has_new_stores) return false;
     ClusterView view;
     for (const auto& node : status.nodes) view.configured.push_back(node.id);
     view.group = status.configuration.members;

@@ -111,6 +111,7 @@ Result<responses::Cluster> describe_cluster(const replication::ClusterStatus& cl
     part.ack_limit = cluster.ack_limit;
     part.requires_majority = cluster.requires_majority;
     part.is_foreign = cluster.is_foreign;
+    for (const NodeId node : cluster.excluded_by) part.excluded_by.push_back(node.value());
     part.awaits_sync = cluster.awaits_sync;
     part.is_other_corosync = cluster.is_other_corosync;
     part.forks = CFSGATE_TRY(forks.list(part));

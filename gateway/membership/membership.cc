@@ -73,7 +73,7 @@ void Membership::await_sync(FileSystem& files,
          now = std::chrono::steady_clock::now()) {
         const auto status = cluster_.cluster_status();
         const auto& votes = status.votes;
-        if (status.is_foreign || status.is_other_corosync) return;
+        if (status.is_foreign || !status.excluded_by.empty() || status.is_other_corosync) return;
         if (votes && !status.quorate && votes->total < votes->needed) return;
         if (status.quorate && status.configuration.state == replication::GroupState::InSync) {
             const auto caught_up = await<void>(

@@ -99,15 +99,23 @@ void Applier::note_in_lineage(std::vector<OrderedChange>& changes) {
     OrderedChange* last = nullptr;
     for (OrderedChange& change : changes) {
         if (!change.result || change.result->version == Version()) continue;
-        lineage_->note_change(change.result->version, change.what.from.node);
+        lineage_->note_change(change.result->version, change.what.from.node, change.change_class);
+        note_use(change);
         if (!change.own && changes_configuration(std::get<Operation>(change.what.operation)))
             last = &change;
     }
-    answer_all(lineage_->retry_record());
+    answer_all(lineage_->record_if_due());
     if (last == nullptr) return;
     last->flushed = [this, report = lineage_->report_of(last->result->version)] {
         if (report) callbacks_.answer(EpochEvent(*report));
     };
+}
+
+void Applier::note_use(const OrderedChange& change) {
+    const bool is_lock = change.change_class == ChangeClass::HaLock;
+    if (!is_lock && change.change_class != ChangeClass::Configuration) return;
+    if (!is_lock && !change.may_start_serving) return;
+    callbacks_.answer(EpochEvent(QuorumUsed{{change.serving, is_lock}}));
 }
 
 void Applier::break_off(const Error& error) {
@@ -164,12 +172,12 @@ void Applier::perform(StopReadingUpdates& /*work*/) { tree_.stop_reading_updates
 
 void Applier::perform(Commit& work) {
     if (!work.begin) return answer(tree_.commit(std::move(work)));
-    auto refusal = lineage_->before_takeover(work);
-    if (!refusal) return break_off(refusal.error());
-    if (*refusal) {
+    const auto may_take_over = lineage_->before_takeover(work);
+    if (!may_take_over) return break_off(may_take_over.error());
+    if (!*may_take_over) {
         // The changes that follow are for the other state. This node leaves the group.
         broken_ = true;
-        return callbacks_.answer(std::move(**refusal));
+        return callbacks_.answer(EpochEvent(CommitRefused()));
     }
     auto committed = tree_.commit(std::move(work));
     if (committed) answer_all(lineage_->after_takeover());

@@ -66,6 +66,7 @@ private:
     void perform(Seal& work);
     static void perform(Barrier& work) { work.reached(); }
     void note_in_lineage(std::vector<OrderedChange>& changes);
+    void note_use(const OrderedChange& change);
     void answer_all(Result<std::vector<EpochEvent>> events);
     /// For the machine; an error breaks off.
     template <class T>

@@ -85,6 +85,7 @@ Status TreeApplier::apply_at_once(std::span<OrderedChange> changes) {
             continue;
         }
         const auto& operation = std::get<Operation>(change.what.operation);
+        change.change_class = classify_change(batch->view(), operation);
         const store::Applied applied =
             batch->apply(operation, Stamp{change.what.from.node, change.what.time},
                          change.own ? change.own->annotate : store::Store::Annotate());
@@ -147,9 +148,9 @@ StateRead TreeApplier::read_state(const ReadState& effect) const {
     if (!decoded) {
         log_->error("cannot build the state index: {}", decoded.error().detail);
         condemn_tree(decoded.error());
-        return {effect.epoch, {}};
+        return {effect.round, {}};
     }
-    return {effect.epoch, std::move(*index)};
+    return {effect.round, std::move(*index)};
 }
 
 Result<UpdatesRead> TreeApplier::read_updates(const ReadUpdates& effect) {
@@ -160,7 +161,7 @@ Result<UpdatesRead> TreeApplier::read_updates(const ReadUpdates& effect) {
         return tl::unexpected(begun.error());
     }
     sending_ = std::move(*begun);
-    return read_more_updates({effect.epoch});
+    return read_more_updates({effect.round});
 }
 
 /// Nobody could take over a damaged tree, and all would try again and again.
@@ -177,8 +178,8 @@ Result<TreeApplier::Sending> TreeApplier::begin_sending(const ReadUpdates& effec
 }
 
 Result<UpdatesRead> TreeApplier::read_more_updates(const ReadMoreUpdates& effect) {
-    UpdatesRead result{effect.epoch, {}, true};
-    if (!sending_ || sending_->what.epoch != effect.epoch) return result;
+    UpdatesRead result{effect.round, {}, true};
+    if (!sending_ || sending_->what.round != effect.round) return result;
     auto updates = next_updates(*sending_);
     if (!updates) {
         condemn_tree(updates.error());
@@ -228,13 +229,13 @@ Result<Committed> TreeApplier::commit(Commit effect) {
     }
     if (listener_.changed && !report.changes.empty()) listener_.changed(report.changes);
     if (listener_.corosync_conf_changed) listener_.corosync_conf_changed(true);
-    return Committed{effect.epoch};
+    return Committed{effect.round};
 }
 
 Result<ChecksumComputed> TreeApplier::compute_checksum(const ComputeChecksum& effect) const {
     auto checksum = store_.tree_checksum();
     if (!checksum) condemn_tree(checksum.error());
-    return ChecksumComputed{effect.epoch, effect.number, CFSGATE_TRY(std::move(checksum))};
+    return ChecksumComputed{effect.round, effect.number, CFSGATE_TRY(std::move(checksum))};
 }
 
 }  // namespace cfsgate::replication

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "replication/core/group_machine.h"
+#include "replication/lineage/configuration_change.h"
 #include "replication/sequencer.h"
 #include "store/base/log.h"
 #include "store/store.h"
@@ -30,7 +31,10 @@ struct OrderedChange {
     Apply what;
     std::optional<OwnChange> own;
     Result<Outcome> result = fail(Errno::InputOutput);
-    Basis basis = Basis::None;
+    Basis basis = Basis::None;       ///< of this node's quorum when it was delivered
+    Basis serving = Basis::None;     ///< the same, if a use of that quorum counted as serving
+    bool may_start_serving = false;  ///< the node did not serve with that basis yet
+    ChangeClass change_class = ChangeClass::Routine;  ///< set with the result
     /// Set for another node's configuration change, which is flushed at once. Called after that.
     std::function<void()> flushed = {};
 };

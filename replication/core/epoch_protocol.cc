@@ -4,25 +4,37 @@
 #include <algorithm>
 #include <utility>
 
+#include "replication/core/winner.h"
 #include "store/model/digest.h"
 #include "store/model/path_class.h"
 
 namespace cfsgate::replication {
 namespace {
 
-constexpr std::uint32_t kMergeProtocol = 1;
 /// The version, the last inode, the writer and the time.
 constexpr std::size_t kIndexHeadBytes = 24;
 
-/// A store that was emptied or restored has forgotten what it flushed for an earlier majority.
-bool can_be_established(const EpochStart& start) {
+/// e0897f6 knows no foundings, and counts every promise.
+std::optional<Rank> rank_after(const EpochStart& start) {
     const Voters& voters = start.electorate.voters;
-    const std::set<NodeId> nodes = start.nodes();
-    if (start.is_mixed || !is_majority_of(voters, nodes)) return false;
-    return is_majority_of(voters, start.counted) ||
-           std::ranges::all_of(voters, [&](const auto& voter) {
-               return voter.second == 0 || nodes.contains(voter.first);
-           });
+    if (!start.is_mixed) return next_rank(start.rank, voters, start.promises, start.id);
+    if (!start.is_legacy) return {};
+    return next_rank(Rank{.founding = kLegacyFounding, .voters = voters}, voters, start.promises,
+                     kLegacyFounding);
+}
+
+template <class ClaimMap>
+void add_claims(EpochStart& start, const ClaimMap& claims) {
+    for (const auto& [member, claim] : claims) {
+        if (!start.members.contains(member)) continue;
+        start.promises[member.node] = claim.promise;
+        if (start.electorate.voters.empty() ||
+            claim.electorate.config_version > start.electorate.config_version) {
+            start.electorate = claim.electorate;
+        }
+        start.is_durable = start.is_durable && claim.is_durable;
+        start.wants_reports = start.wants_reports || claim.wants_reports;
+    }
 }
 
 }  // namespace
@@ -50,8 +62,8 @@ std::uint64_t hash_to_id(std::string_view bytes) {
     return ByteReader(text).take<std::uint64_t>();
 }
 
-std::uint64_t round_id(const Epoch& round) {
-    return hash_to_id(encode_message(SyncMessage{.epoch = round, .body = {}}, 0));
+std::uint64_t round_id(const SyncRound& round) {
+    return hash_to_id(encode_message(SyncMessage{.round = round, .body = {}}, 0));
 }
 
 bool changes_configuration(const Operation& operation) {
@@ -63,54 +75,65 @@ bool changes_configuration(const Operation& operation) {
            std::visit([&](const auto& one) { return counts(one.path); }, operation);
 }
 
-EpochStart plan_epoch(const Epoch& round, const std::map<Member, std::string>& states,
-                      const Claims& claims, const SyncDecision& decision) {
+EpochStart plan_epoch(const SyncRound& round, const std::map<Member, std::string>& states,
+                      const Claims& claims, const LegacyClaims& legacy,
+                      const SyncDecision& decision) {
     EpochStart start;
-    start.follows_outage = true;
     // The two sides of a partition can conclude one round with different members.
     ByteWriter identity;
     identity.put(round_id(round));
     identity.put_bytes(std::string_view(states.at(decision.leader)).substr(0, kIndexHeadBytes));
     for (const auto& state : states) {
-        const Member& member = state.first;
-        const auto found = claims.find(member);
-        start.is_mixed = start.is_mixed || found == claims.end();
-        if (decision.left_out.contains(member) || decision.foreign.contains(member)) continue;
-        start.members.insert(member);
-        identity.put(member.node.value());
-        if (found == claims.end()) continue;
-        const Claim& claim = found->second;
-        start.number = std::max(start.number, claim.promised + 1);
-        if (claim.promised != 0) start.counted.insert(member.node);
-        if (start.electorate.voters.empty() ||
-            claim.electorate.config_version > start.electorate.config_version) {
-            start.electorate = claim.electorate;
-        }
-        start.is_durable = start.is_durable && claim.is_durable;
-        start.wants_reports = start.wants_reports || claim.wants_reports;
-        if (claim.has_kept_quorum && decision.synced.contains(member)) start.follows_outage = false;
+        if (decision.excludes(state.first)) continue;
+        start.members.insert(state.first);
+        identity.put(state.first.node.value());
     }
     start.id = hash_to_id(identity.bytes());
+    start.is_mixed = decision.rule != SyncDecision::Rule::Ranked;
+    start.is_legacy = decision.rule == SyncDecision::Rule::Legacy;
+    start.is_legacy ? add_claims(start, legacy) : add_claims(start, claims);
+    // The voters are part of the winning state.
+    if (!start.is_mixed) start.electorate = claims.at(decision.leader).electorate;
+    for (const Member& member : decision.synced) {
+        const auto claim = claims.find(member);
+        if (claim == claims.end()) continue;
+        start.serving.basis = std::max(start.serving.basis, claim->second.serving.basis);
+        start.serving.holds_locks = start.serving.holds_locks || claim->second.serving.holds_locks;
+    }
     if (decision.heir) start.inherited = claims.at(*decision.heir).lineage;
-    start.is_majority = can_be_established(start);
+    start.rank = decision.rank;
+    start.next = rank_after(start);
     return start;
 }
 
 Claim EpochProtocol::complete(Claim claim) const {
     claim.electorate = electorate_;
-    claim.has_kept_quorum = has_kept_quorum_;
+    // A node in local mode does not know its ID.
+    for (Epoch& epoch : claim.lineage.epochs) {
+        if (epoch.basis == Basis::Local && epoch.author == NodeId()) epoch.author = self_.node;
+    }
     return claim;
 }
 
-void EpochProtocol::note_quorum(bool is_quorate, bool is_synced) {
+EpochProtocol::Output EpochProtocol::note_quorum(bool is_quorate) {
+    Output output;
     is_quorate_ = is_quorate;
-    has_kept_quorum_ = is_quorate && (has_kept_quorum_ || is_synced);
+    seal_if_due(output);
+    return output;
+}
+
+EpochProtocol::Output EpochProtocol::stay_out(StaysOut why) {
+    Output output;
+    output.leave = why.is_foreign ? "this node's state has another cluster ID"
+                                  : "the running nodes lack changes that a majority has stored";
+    output.effects.emplace_back(std::move(why));
+    return output;
 }
 
 void EpochProtocol::conclude(EpochStart start) {
     start.inherited.reset();
     current_ = std::move(start);
-    is_active_ = is_renewing_ = has_configuration_changed_ = false;
+    is_active_ = is_renewing_ = false;
     progress_.clear();
     to_seal_ = {};
     sealed_.reset();
@@ -119,19 +142,13 @@ void EpochProtocol::conclude(EpochStart start) {
 EpochProtocol::Output EpochProtocol::activate() {
     Output output;
     is_active_ = current_.has_value();
-    has_kept_quorum_ = is_quorate_;
     seal_if_due(output);
     return output;
 }
 
-bool EpochProtocol::end() {
+void EpochProtocol::end() {
     current_.reset();
     is_active_ = false;
-    return std::exchange(is_merging_, false);
-}
-
-void EpochProtocol::note_change(const Operation& operation) {
-    has_configuration_changed_ = has_configuration_changed_ || changes_configuration(operation);
 }
 
 std::string EpochProtocol::aside(AsideKind kind, ByteWriter& payload) const {
@@ -153,41 +170,25 @@ EpochProtocol::Output EpochProtocol::on_event(const EpochEvent& event) {
     } else if (const auto* const seal = std::get_if<SealWanted>(&event); is_current(seal)) {
         payload.put(seal->version.value());
         output.asides.push_back(aside(AsideKind::Seal, payload));
-    } else if (const auto* const wanted = std::get_if<MergeWanted>(&event)) {
-        merge(*wanted, output);
     } else if (std::holds_alternative<CommitRefused>(event)) {
-        output.effects.emplace_back(Foreign());
-        output.leave = "this node's state has another cluster ID";
+        std::set<NodeId> others = current_ ? current_->nodes() : std::set<NodeId>();
+        others.erase(self_.node);
+        return stay_out({true, std::move(others)});
     }
     return output;
 }
 
-void EpochProtocol::merge(const MergeWanted& wanted, Output& output) {
-    if (!current_ || current_->id != wanted.id || !is_quorate_) {
-        output.leave = "this node has changes to merge, and waits for a quorate group";
-        return;
-    }
-    ByteWriter payload;
-    for (const NormalMessage& change : wanted.changes) {
-        payload.put_sized(encode_message(change, kMergeProtocol));
-    }
-    output.asides.push_back(aside(AsideKind::Merge, payload));
-    is_merging_ = true;
-}
-
 EpochProtocol::Output EpochProtocol::on_aside(const Member& from, const Aside& aside) {
     Output output;
-    if (aside.kind == AsideKind::Merge && from == self_ && is_merging_) {
-        output.leave = "this node has sent its changes for a merge, and resyncs";
-        return output;
-    }
     if (!current_ || current_->id != aside.id || !current_->members.contains(from)) return output;
     switch (aside.kind) {
         case AsideKind::Report: on_report(from, aside.payload, output); break;
         case AsideKind::Seal: on_seal(from, aside.payload, output); break;
         case AsideKind::Renew: on_renew(aside.payload, output); break;
-        case AsideKind::Merge: on_merge(from, aside.payload, output); break;
+        // Members that run e0897f6 apply it. This node gets the result by a state sync.
+        case AsideKind::LegacyMerge: output.leave = "an older member has merged its changes"; break;
         case AsideKind::None:
+        case AsideKind::LegacyClaim:
         case AsideKind::Reconcile:
         case AsideKind::Claim: break;
     }
@@ -213,7 +214,7 @@ void EpochProtocol::on_report(const Member& from, std::string_view payload, Outp
     ByteReader in(payload);
     const Version flushed(in.take<std::uint64_t>());
     const Version confirmed(in.take<std::uint64_t>());
-    if (in.failed() || !current_->is_majority) return;
+    if (in.failed() || !current_->is_majority()) return;
     Progress& progress = progress_[from];
     progress = {std::max(progress.flushed, flushed), std::max(progress.confirmed, confirmed)};
     seal_if_due(output);
@@ -230,17 +231,26 @@ void EpochProtocol::on_seal(const Member& from, std::string_view payload, Output
     if (from == self_) output.effects.emplace_back(SealEchoed());
 }
 
-/// The epoch's number may give a rank only when every later majority will hear of it.
+/// The epoch's number may give a rank only when every later majority will hear of it, whether by the
+/// previous or the new votes. Without quorum it gives none, because a QDevice or a tie breaker may
+/// have chosen the other side.
 void EpochProtocol::seal_if_due(Output& output) {
-    if (!is_active_ || (sealed_ && *sealed_ >= to_seal_)) return;
+    if (!is_active_ || !is_quorate_ || (sealed_ && *sealed_ >= to_seal_)) return;
     if (majority_version(&Progress::flushed) == Version()) return;
+    const std::optional<Rank>& previous = current_->rank;
+    if (!current_->is_mixed && previous && previous->founding == current_->next->founding) {
+        std::set<NodeId> reported;
+        for (const auto& one : progress_) reported.insert(one.first.node);
+        if (!is_majority_of(previous->voters, reported)) return;
+    }
     sealed_ = to_seal_;
     output.effects.emplace_back(Seal{current_->id, to_seal_});
 }
 
 EpochProtocol::Output EpochProtocol::renew_if_outdated() {
     Output output;
-    if (!is_active_ || is_renewing_ || current_->is_mixed ||
+    if (!is_active_ || is_renewing_ || (current_->is_mixed && !current_->is_legacy) ||
+        (current_->is_majority() && !sealed_) ||
         electorate_.config_version < current_->electorate.config_version ||
         electorate_.voters == current_->electorate.voters) {
         return output;
@@ -258,25 +268,16 @@ void EpochProtocol::on_renew(std::string_view payload, Output& output) {
     start.electorate = take_electorate(in);
     if (in.failed() || !is_active_) return;
     start.id = hash_to_id(encode_aside({AsideKind::Renew, start.id, payload}));
-    start.number += 1;
-    if (start.is_majority) start.counted = start.nodes();
-    start.is_majority = can_be_established(start);
-    start.follows_outage = false;
+    if (start.next) {
+        start.rank = start.next;
+        for (auto& entry : start.promises)
+            entry.second = {start.next->founding, start.next->number};
+    }
+    start.next = rank_after(start);
     start.is_renewal = true;
     output.effects.emplace_back(BeginEpoch{start});
     conclude(std::move(start));
     is_active_ = true;
-}
-
-/// The changes were planned for the state at the epoch's start.
-void EpochProtocol::on_merge(const Member& from, std::string_view payload, Output& output) const {
-    if (!is_active_ || has_configuration_changed_ || from == self_) return;
-    for (ByteReader in(payload); in.remaining() > 0;) {
-        auto message = decode_message(in.take_bytes(in.take<std::uint32_t>()), kMergeProtocol);
-        auto* const change = message ? std::get_if<NormalMessage>(&*message) : nullptr;
-        if (change == nullptr) return output.changes.clear();
-        output.changes.push_back(std::move(*change));
-    }
 }
 
 }  // namespace cfsgate::replication

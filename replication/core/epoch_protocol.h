@@ -15,14 +15,23 @@
 
 namespace cfsgate::replication {
 
-/// No round has this epoch, so pmxcfs and older versions of cfsgate ignore a message with it.
-inline constexpr Epoch kAsideEpoch{UINT32_MAX, 0, {}};
+/// No state sync has this round, so pmxcfs and older versions of cfsgate ignore a message with it.
+inline constexpr SyncRound kAsideRound{UINT32_MAX, 0, {}};
 
-enum class AsideKind : std::uint8_t { None, Claim, Report, Seal, Renew, Merge, Reconcile };
+enum class AsideKind : std::uint8_t {
+    None,
+    LegacyClaim,
+    Report,
+    Seal,
+    Renew,
+    LegacyMerge,
+    Reconcile,
+    Claim,
+};
 
 struct Aside {
     AsideKind kind = AsideKind::None;
-    std::uint64_t id = 0;  ///< of the epoch; for Claim and Reconcile, round_id()
+    std::uint64_t id = 0;  ///< of the epoch; for claims and Reconcile, round_id()
     std::string_view payload;
 };
 std::string encode_aside(const Aside& aside);
@@ -30,14 +39,15 @@ std::string encode_aside(const Aside& aside);
 Aside decode_aside(std::string_view body);
 
 std::uint64_t hash_to_id(std::string_view bytes);
-std::uint64_t round_id(const Epoch& round);
+std::uint64_t round_id(const SyncRound& round);
 
 /// False for runtime state, and for the markers that change nothing.
 bool changes_configuration(const Operation& operation);
 
 /// `states`: of all members of the round, including those that `decision` leaves out.
-EpochStart plan_epoch(const Epoch& round, const std::map<Member, std::string>& states,
-                      const Claims& claims, const SyncDecision& decision);
+EpochStart plan_epoch(const SyncRound& round, const std::map<Member, std::string>& states,
+                      const Claims& claims, const LegacyClaims& legacy,
+                      const SyncDecision& decision);
 
 /// Threads: one at a time.
 class EpochProtocol {
@@ -46,27 +56,27 @@ public:
     struct Output {
         std::vector<std::string> asides;
         std::vector<EpochEffect> effects;
-        std::vector<NormalMessage> changes;  ///< to apply
-        std::string leave;                   ///< the reason, if it has to
+        std::string leave;  ///< the reason, if it has to
     };
 
     explicit EpochProtocol(Member self) : self_(self) {}
 
     /// Adds what the applier does not know.
     Claim complete(Claim claim) const;
-    void note_quorum(bool is_quorate, bool is_synced);
+    Output note_quorum(bool is_quorate);
+    /// This node's state must stay as it is.
+    static Output stay_out(StaysOut why);
 
     /// The round has concluded. Reports count from here on.
     void conclude(EpochStart start);
     /// The applier has been given the epoch's start, and all changes delivered since.
     Output activate();
-    /// The view has changed. True if this node has to leave, because its applier is suspended.
-    bool end();
+    /// The view has changed.
+    void end();
     const std::optional<EpochStart>& current() const { return current_; }
 
-    void note_change(const Operation& operation);
     Output on_event(const EpochEvent& event);
-    /// Any kind but Claim and Reconcile. Malformed messages are ignored.
+    /// Any kind but the claims and Reconcile. Malformed messages are ignored.
     Output on_aside(const Member& from, const Aside& aside);
     /// For the first member, when all are synced.
     Output renew_if_outdated();
@@ -80,8 +90,6 @@ private:
     void on_report(const Member& from, std::string_view payload, Output& output);
     void on_seal(const Member& from, std::string_view payload, Output& output);
     void on_renew(std::string_view payload, Output& output);
-    void on_merge(const Member& from, std::string_view payload, Output& output) const;
-    void merge(const MergeWanted& wanted, Output& output);
     void seal_if_due(Output& output);
     Version majority_version(Version Progress::*field) const;
     std::string aside(AsideKind kind, ByteWriter& payload) const;
@@ -89,13 +97,10 @@ private:
     const Member self_;
     Electorate electorate_;
     bool is_quorate_ = false;
-    bool has_kept_quorum_ = false;
 
     std::optional<EpochStart> current_;
     bool is_active_ = false;
-    bool is_merging_ = false;
     bool is_renewing_ = false;
-    bool has_configuration_changed_ = false;
     std::map<Member, Progress> progress_;
     Version to_seal_;
     std::optional<Version> sealed_;

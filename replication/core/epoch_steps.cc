@@ -27,7 +27,7 @@ TreeHead head_of_index(std::string_view index) {
 }  // namespace
 
 void GroupMachine::EpochSteps::send_aside(std::string body) const {
-    const SyncMessage message{static_cast<std::uint16_t>(MessageType::Aside), now, kAsideEpoch,
+    const SyncMessage message{static_cast<std::uint16_t>(MessageType::Aside), now, kAsideRound,
                               std::move(body)};
     machine.effects_.emplace_back(Multicast{encode_message(message, machine.protocol()), {}});
 }
@@ -45,37 +45,38 @@ void GroupMachine::EpochSteps::carry_out(EpochProtocol::Output output) const {
 
 void GroupMachine::EpochSteps::on_aside(const Member& from, const SyncMessage& message) const {
     const Aside aside = decode_aside(message.body);
-    if (aside.kind != AsideKind::Claim && aside.kind != AsideKind::Reconcile) {
-        EpochProtocol::Output output = machine.epochs_.on_aside(from, aside);
-        for (NormalMessage& change : output.changes) {
-            if (!machine.is_left()) machine.apply(from, std::move(change));
-        }
-        return carry_out(std::move(output));
+    if (aside.kind != AsideKind::Claim && aside.kind != AsideKind::LegacyClaim &&
+        aside.kind != AsideKind::Reconcile) {
+        return carry_out(machine.epochs_.on_aside(from, aside));
     }
     auto* const collecting = std::get_if<CollectingIndexes>(&machine.mode_);
-    if (collecting == nullptr || aside.id != round_id(machine.epoch_)) return;
+    if (collecting == nullptr || aside.id != round_id(machine.round_)) return;
     const StateSteps steps{machine, *collecting, now};
     if (aside.kind == AsideKind::Reconcile) return steps.on_message(from, aside.payload);
     // Every member treats the sender of an invalid claim as an older member.
-    if (auto claim = decode_claim(aside.payload)) collecting->claims[from] = std::move(*claim);
+    if (aside.kind == AsideKind::Claim) {
+        if (auto claim = decode_claim(aside.payload)) collecting->claims[from] = std::move(*claim);
+    } else if (auto claim = decode_legacy_claim(aside.payload)) {
+        collecting->legacy_claims[from] = std::move(*claim);
+    }
     steps.send_state_if_due();
 }
 
 void GroupMachine::EpochSteps::send_claim(const Claim& claim) const {
-    send_aside({AsideKind::Claim, round_id(machine.epoch_),
-                encode_claim(machine.epochs_.complete(claim))});
+    const Claim complete = machine.epochs_.complete(claim);
+    send_aside({AsideKind::LegacyClaim, round_id(machine.round_), encode_legacy_claim(complete)});
+    send_aside({AsideKind::Claim, round_id(machine.round_), encode_claim(complete)});
 }
 
 /// Older members choose the highest version. This node steps back if they have gone on while it was
 /// changed in local mode or under forced quorum.
 std::optional<bool> GroupMachine::EpochSteps::steps_back(const CollectingIndexes& round) const {
     const StateRead& own = *round.own;
-    const auto* const solitary =
-        first_solitary_epoch({own.claim->lineage, head_of_index(own.state).version});
+    const Epoch* const solitary = first_solitary_epoch(own.claim->lineage);
     if (own.steps_back || solitary == nullptr) return own.steps_back;
     bool is_complete = true;
     for (const Member& member : machine.view_.members()) {
-        if (member == machine.self_ || round.claims.contains(member)) continue;
+        if (member == machine.self_ || round.legacy_claims.contains(member)) continue;
         const auto state = round.received.find(member);
         is_complete = is_complete && state != round.received.end();
         if (state == round.received.end() || state->second == own.state) continue;
@@ -87,6 +88,25 @@ std::optional<bool> GroupMachine::EpochSteps::steps_back(const CollectingIndexes
         return {};
     }
     return false;
+}
+
+/// Every change that a majority has acknowledged is then on one of them.
+bool GroupMachine::EpochSteps::has_majority(const CollectingIndexes& round,
+                                            const SyncDecision& decision) const {
+    return machine.conduct_ == Conduct::Ranked &&
+           plan_epoch(machine.round_, round.received, round.claims, round.legacy_claims, decision)
+               .is_majority();
+}
+
+bool GroupMachine::EpochSteps::stays_out(const CollectingIndexes& round,
+                                         const SyncDecision& decision) const {
+    StaysOut why{decision.foreign.contains(machine.self_), {}};
+    if (!why.is_foreign && !decision.staying_out.contains(machine.self_)) return false;
+    for (const auto& state : round.received) {
+        if (!decision.excludes(state.first)) why.winners.insert(state.first.node);
+    }
+    carry_out(EpochProtocol::stay_out(std::move(why)));
+    return true;
 }
 
 void GroupMachine::EpochSteps::renew_if_outdated() const {

@@ -20,6 +20,10 @@ struct GroupMachine::EpochSteps {
     void send_claim(const Claim& claim) const;
     /// Whether this node's full state is to lose. Empty while that depends on missing states.
     std::optional<bool> steps_back(const CollectingIndexes& round) const;
+    /// Whether the members whose states have arrived can establish an epoch.
+    bool has_majority(const CollectingIndexes& round, const SyncDecision& decision) const;
+    /// Leaves the group if the decision says so.
+    bool stays_out(const CollectingIndexes& round, const SyncDecision& decision) const;
     void renew_if_outdated() const;
 
 private:

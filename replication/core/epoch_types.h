@@ -3,10 +3,10 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <set>
 #include <variant>
-#include <vector>
 
 #include "replication/core/claim.h"
 #include "replication/core/message.h"
@@ -16,19 +16,21 @@ namespace cfsgate::replication {
 /// The same on all members.
 struct EpochStart {
     std::uint64_t id = 0;
-    std::uint64_t number = 0;  ///< above every member's promise
     Electorate electorate;
     std::set<Member> members;
-    std::set<NodeId> counted;  ///< members whose stores remember earlier epochs
-    bool is_mixed = false;
-    bool is_majority = false;  ///< so it can be established
-    bool is_durable = true;    ///< every member flushes
-    bool wants_reports = false;
-    bool follows_outage = false;
-    bool is_renewal = false;           ///< the votes have changed; each member keeps its lineage
+    std::map<NodeId, Promise> promises;  ///< of the members, before this epoch
     std::optional<Lineage> inherited;  ///< of the winning state, unless only older members have it
+    std::optional<Rank> rank;          ///< of the winning state, until this epoch is established
+    std::optional<Rank> next;          ///< after that; none if it cannot be established
+    Serving serving;                   ///< of the winning state
+    bool is_mixed = false;             ///< pmxcfs or an older cfsgate takes part
+    bool is_legacy = false;            ///< mixed, but all members have sent a legacy claim
+    bool is_durable = true;            ///< every member flushes
+    bool wants_reports = false;
+    bool is_renewal = false;  ///< the votes have changed; each member keeps its lineage and rank
 
-    bool guarantees_majority() const { return is_majority && is_durable; }
+    bool is_majority() const { return next.has_value(); }
+    bool guarantees_majority() const { return is_majority() && is_durable; }
     std::set<NodeId> nodes() const {
         std::set<NodeId> ids;
         for (const Member& member : members) ids.insert(member.node);
@@ -47,6 +49,7 @@ struct EpochBegun {
     Sequence sequence;            ///< the last record before the epoch
     std::optional<Version> kept;  ///< after a takeover: the last own version that the new state has
     bool is_recorded = false;     ///< the lineage is on disk, so this node may report flushes
+    std::optional<Serving> serving = {};  ///< of the state that this node has now; none: as before
 };
 /// This node's progress, on stable storage. `confirmed` is 0 unless this answers Seal.
 struct Flushed {
@@ -59,16 +62,15 @@ struct SealWanted {
     std::uint64_t id = 0;
     Version version;
 };
-/// Answers Commit instead of Committed: these changes must reach the winning state first.
-struct MergeWanted {
-    std::uint64_t id = 0;
-    std::vector<NormalMessage> changes;
-};
 /// Answers Commit instead of Committed: the winning state has another cluster ID.
 struct CommitRefused {};
+/// The applier has applied a configuration change, or has written an HA lock. For the driver.
+struct QuorumUsed {
+    Serving serving;
+};
 
 using EpochEvent =
-    std::variant<ElectorateChanged, EpochBegun, Flushed, SealWanted, MergeWanted, CommitRefused>;
+    std::variant<ElectorateChanged, EpochBegun, Flushed, SealWanted, CommitRefused, QuorumUsed>;
 
 // --- Effects ---
 
@@ -90,9 +92,12 @@ struct Confirmed {
 };
 /// This node's own request to seal has come back, so the ring was intact when it was sent.
 struct SealEchoed {};
-/// This node's state belongs to another cluster. It leaves the group.
-struct Foreign {};
+/// This node's state must not be replaced by that of the group, so it leaves.
+struct StaysOut {
+    bool is_foreign = false;   ///< it belongs to another cluster; otherwise it is protected
+    std::set<NodeId> winners;  ///< the nodes that form the group
+};
 
-using EpochEffect = std::variant<BeginEpoch, Seal, Confirmed, SealEchoed, Foreign>;
+using EpochEffect = std::variant<BeginEpoch, Seal, Confirmed, SealEchoed, StaysOut>;
 
 }  // namespace cfsgate::replication

@@ -24,13 +24,7 @@ bool is_any_left(const std::set<Member>& members, const View& next) {
 }
 
 MessageType last_known_type(Conduct conduct) {
-    switch (conduct) {
-        case Conduct::Ranked:
-        case Conduct::Careful: break;
-        case Conduct::Unpacked: return MessageType::GoOn;
-        case Conduct::AsTheOriginal: return MessageType::Verify;
-    }
-    return MessageType::PackedUpdates;
+    return conduct == Conduct::AsTheOriginal ? MessageType::Verify : MessageType::PackedUpdates;
 }
 
 /// One index lists at most this many entries.
@@ -99,7 +93,7 @@ void GroupMachine::become_synced() {
 }
 
 void GroupMachine::send(MessageType type, std::string body, std::uint32_t now) {
-    const SyncMessage message{static_cast<std::uint16_t>(type), now, epoch_, std::move(body)};
+    const SyncMessage message{static_cast<std::uint16_t>(type), now, round_, std::move(body)};
     effects_.push_back(Multicast{encode_message(message, protocol()), {}});
 }
 
@@ -113,7 +107,7 @@ void GroupMachine::multicast_normal(std::uint16_t subtype, std::string body, std
 void GroupMachine::on(const ViewChanged& event, std::uint32_t now) {
     member_ = false;
     // Only a candidate: everybody takes the one that the lowest node sends.
-    epoch_ = Epoch{++epochs_made_, now, self_};
+    round_ = SyncRound{++rounds_made_, now, self_};
     verification_.reset();
     verification_id_ = verifications_;
     // Every synced member has applied what came while updates were awaited. If none of these is left, nobody has.
@@ -123,7 +117,7 @@ void GroupMachine::on(const ViewChanged& event, std::uint32_t now) {
         if (!somebody_has_it && !synced_.contains(queued.from)) queue_by_count(std::move(queued));
     }
     if (updates_.end()) effects_.push_back(StopReadingUpdates());
-    if (epochs_.end()) leave("the group changed during a merge");
+    epochs_.end();
     if (is_left()) return;
     had_view_ = true;
     view_ = View(event.members);
@@ -172,9 +166,9 @@ void GroupMachine::send_again_what_is_ours() {
     }
 }
 
-void GroupMachine::on(const QuorumChanged& event, std::uint32_t) {
+void GroupMachine::on(const QuorumChanged& event, std::uint32_t now) {
     quorate_ = event.quorate;
-    epochs_.note_quorum(quorate_, is_synced());
+    EpochSteps{*this, now}.carry_out(epochs_.note_quorum(quorate_));
     // The others may go on in another ring.
     if (!quorate_) patience_.unsettle();
 }
@@ -257,7 +251,6 @@ void GroupMachine::apply(const Member& from, NormalMessage message) {
         if (own) effects_.push_back(Refuse{message.count});
         return leave(operation ? "received a change without quorum" : operation.error().detail);
     }
-    if (const auto* change = std::get_if<Operation>(&*operation)) epochs_.note_change(*change);
     Apply effect{std::move(*operation), from, message.time, {}, is_first()};
     if (own) effect.own_count = message.count;
     effects_.push_back(std::move(effect));
@@ -308,7 +301,7 @@ void GroupMachine::on_sync(Member from, SyncMessage message, std::uint32_t now) 
         return EpochSteps{*this, now}.on_aside(from, message);
     }
     const bool start = message.type == static_cast<std::uint16_t>(MessageType::SyncStart);
-    if (!start && message.epoch != epoch_) return;  // of another round
+    if (!start && message.round != round_) return;  // of another round
     if (std::holds_alternative<Joining>(mode_))
         return leave("received a sync message while joining");
     if (message.type > static_cast<std::uint16_t>(last_known_type(conduct_))) {
@@ -333,22 +326,28 @@ void GroupMachine::on_sync(Member from, SyncMessage message, std::uint32_t now) 
 /// Also from another node than the lowest: peers obey that, so must we.
 void GroupMachine::on_sync_start(const Member& from, const SyncMessage& message,
                                  std::uint32_t now) {
-    if (is_synced()) return tell_to_join_again(from, message.epoch, now);
+    if (is_synced()) return tell_to_join_again(from, message.round, now);
     auto* const collecting = std::get_if<CollectingIndexes>(&mode_);
     if (collecting == nullptr) return leave("a new state sync started while waiting for updates");
-    epoch_ = message.epoch;
-    patience_.moved();
+    round_ = message.round;
+    const bool was_started = collecting->started;
     *collecting = CollectingIndexes();
+    // The members below the sender have let it wait, and are not awaited for as long again.
+    for (const Member& member : view_.members()) {
+        if (member < from && !was_started) collecting->silent_ms[member] = patience_.waited();
+    }
+    patience_.moved();
     collecting->started = true;
     if (conduct_ == Conduct::Ranked) collecting->reconciliation.emplace(self_, view_);
-    effects_.push_back(ReadState{epoch_});
+    effects_.push_back(ReadState{round_});
 }
 
 /// The sender of a round has seen a view that this member has not: a member sends its state after its
 /// sync start, so no round that it belongs to can have ended before that arrives. Corosync does so where
 /// a process that it had taken for a member comes to life: it tells nobody but that process. That one would
 /// wait for our states for ever. If it leaves and joins again there is a view for all.
-void GroupMachine::tell_to_join_again(const Member& from, const Epoch& round, std::uint32_t now) {
+void GroupMachine::tell_to_join_again(const Member& from, const SyncRound& round,
+                                      std::uint32_t now) {
     const bool stranger = from != self_ && view_.contains(from);
     if (conduct_ == Conduct::AsTheOriginal || !stranger) return;
     const SyncMessage go_on{static_cast<std::uint16_t>(MessageType::GoOn), now, round, {}};
@@ -357,10 +356,10 @@ void GroupMachine::tell_to_join_again(const Member& from, const Epoch& round, st
 
 void GroupMachine::on(const StateRead& event, std::uint32_t now) {
     auto* const collecting = std::get_if<CollectingIndexes>(&mode_);
-    if (event.epoch != epoch_ || collecting == nullptr) return;
+    if (event.round != round_ || collecting == nullptr) return;
     if (event.state.empty()) return leave("cannot read this node's state");
     if (conduct_ == Conduct::Ranked) return StateSteps{*this, *collecting, now}.announce(event);
-    SyncMessage state{static_cast<std::uint16_t>(MessageType::State), now, epoch_, event.state};
+    SyncMessage state{static_cast<std::uint16_t>(MessageType::State), now, round_, event.state};
     if (kind_ == GroupKind::Configuration && conduct_ == Conduct::Careful) {
         state.abilities = kUnpacks;
     }
@@ -388,7 +387,7 @@ void GroupMachine::on_state(Member from, SyncMessage message, std::uint32_t now)
 
 void GroupMachine::conclude(CollectingIndexes round, std::uint32_t now) {
     if (kind_ == GroupKind::Values) return merge({std::move(round.received)});
-    auto decision = decide_sync(round.received, round.claims);
+    auto decision = decide_sync(round.received, round.claims, round.legacy_claims);
     if (!decision) return leave(decision.error().detail);
     conclude(std::move(round), std::move(*decision), now);
 }
@@ -404,7 +403,7 @@ void GroupMachine::merge(MergeStates states) {
 void GroupMachine::conclude(CollectingIndexes round, SyncDecision decision, std::uint32_t now) {
     auto& states = round.received;
     const EpochSteps steps{*this, now};
-    if (decision.foreign.contains(self_)) return steps.carry_out(epochs_.on_event(CommitRefused()));
+    if (steps.stays_out(round, decision)) return;
     const auto own = decision.left_out.find(self_);
     if (own != decision.left_out.end()) {
         return leave("this node's state index is invalid: " + own->second);
@@ -415,9 +414,13 @@ void GroupMachine::conclude(CollectingIndexes round, SyncDecision decision, std:
     for (const Member& member : decision.foreign) {
         effects_.push_back(LeftOut{member, "its state has another cluster ID"});
     }
+    for (const Member& member : decision.staying_out) {
+        effects_.push_back(
+            LeftOut{member, "it has acknowledged changes that the running nodes lack"});
+    }
     std::optional<BeginEpoch> begin;
     if (conduct_ == Conduct::Ranked) {
-        begin = BeginEpoch{plan_epoch(epoch_, states, round.claims, decision)};
+        begin = BeginEpoch{plan_epoch(round_, states, round.claims, round.legacy_claims, decision)};
         epochs_.conclude(begin->start);
     }
     synced_ = std::move(decision.synced);
@@ -427,7 +430,7 @@ void GroupMachine::conclude(CollectingIndexes round, SyncDecision decision, std:
             send(MessageType::UpdateComplete, {}, now);
         } else {
             updates_.begin();
-            effects_.push_back(ReadUpdates{epoch_, std::move(decision.send), plain_.empty()});
+            effects_.push_back(ReadUpdates{round_, std::move(decision.send), plain_.empty()});
         }
     }
     if (synced_.contains(self_)) {
@@ -447,7 +450,7 @@ void GroupMachine::conclude(CollectingIndexes round, SyncDecision decision, std:
 }
 
 void GroupMachine::on(const UpdatesRead& event, std::uint32_t now) {
-    if (event.epoch != epoch_ || !is_synced() || !updates_.is_running()) return;
+    if (event.round != round_ || !is_synced() || !updates_.is_running()) return;
     const auto type = plain_.empty() ? MessageType::PackedUpdates : MessageType::Update;
     for (const std::string& update : event.updates) {
         updates_.sent(update.size());
@@ -458,7 +461,7 @@ void GroupMachine::on(const UpdatesRead& event, std::uint32_t now) {
         updates_.end();
         return send(MessageType::UpdateComplete, {}, now);
     }
-    if (updates_.takes_more()) effects_.push_back(ReadMoreUpdates{epoch_});
+    if (updates_.takes_more()) effects_.push_back(ReadMoreUpdates{round_});
 }
 
 /// The sender does not matter: peers do not compare it with the leader.
@@ -467,7 +470,7 @@ void GroupMachine::on_updates(const Member& from, const SyncMessage& message) {
         if (packs_values_) return ValueBatches{*this}.receive(from, message);
         if (from != self_) return;
         updates_.came_back(message.body.size());
-        if (updates_.takes_more()) effects_.push_back(ReadMoreUpdates{epoch_});
+        if (updates_.takes_more()) effects_.push_back(ReadMoreUpdates{round_});
         return;
     }
     auto* const awaiting = std::get_if<AwaitingUpdates>(&mode_);
@@ -485,8 +488,8 @@ void GroupMachine::on_update_complete(std::uint32_t now) {
     }
     synced_.insert(view_.members().begin(), view_.members().end());
     if (auto* awaiting = std::get_if<AwaitingUpdates>(&mode_)) {
-        commit_ = epoch_;
-        effects_.push_back(Commit{epoch_, awaiting->leader, std::move(awaiting->own_index),
+        commit_ = round_;
+        effects_.push_back(Commit{round_, awaiting->leader, std::move(awaiting->own_index),
                                   std::move(awaiting->leader_index), std::move(awaiting->updates),
                                   std::move(awaiting->begin)});
         become_synced();
@@ -497,7 +500,7 @@ void GroupMachine::on_update_complete(std::uint32_t now) {
 }
 
 void GroupMachine::on(const Committed& event, std::uint32_t) {
-    if (commit_ == event.epoch) commit_.reset();
+    if (commit_ == event.round) commit_.reset();
 }
 
 // --- Members that say nothing ---
@@ -559,9 +562,12 @@ void GroupMachine::ask_to_go_on(CollectingIndexes& collecting, std::uint32_t now
     if (patience_.waited() < wait) return;
     std::set<Member> may_ask;
     if (kind_ == GroupKind::Configuration) {
-        if (!all_absent && !patience_.settled()) return;
-        auto decision = decide_sync(collecting.received, collecting.claims);
-        if (decision) may_ask = std::move(decision->synced);
+        auto decision =
+            decide_sync(collecting.received, collecting.claims, collecting.legacy_claims);
+        if (!decision) return;
+        const bool is_safe = all_absent || patience_.settled() ||
+                             EpochSteps{*this, now}.has_majority(collecting, *decision);
+        if (is_safe) may_ask = std::move(decision->synced);
     } else {
         for (const auto& [member, state] : collecting.received) may_ask.insert(member);
     }
@@ -583,7 +589,8 @@ void GroupMachine::on_go_on(const Member& from, std::uint32_t now) {
         return leave("the group excluded this node from the state sync");
     SyncDecision decision;
     if (kind_ == GroupKind::Configuration) {
-        auto found = decide_sync(collecting->received, collecting->claims);
+        auto found =
+            decide_sync(collecting->received, collecting->claims, collecting->legacy_claims);
         if (!found || !found->synced.contains(from)) return;
         decision = std::move(*found);
         decision.leader = from;
@@ -619,14 +626,14 @@ void GroupMachine::on_verify_request(Member from, const SyncMessage& message) {
     ByteReader in(message.body);
     const auto number = in.take<std::uint64_t>();
     if (!in.finish("verify request")) return leave("received a malformed verify request");
-    verification_ = Verification{number, message.epoch, {}, from == self_, {}};
+    verification_ = Verification{number, message.round, {}, from == self_, {}};
     verification_id_ = number;
-    effects_.push_back(ComputeChecksum{message.epoch, number});
+    effects_.push_back(ComputeChecksum{message.round, number});
 }
 
 void GroupMachine::on(const ChecksumComputed& event, std::uint32_t now) {
     if (!verification_ || verification_->number != event.number ||
-        verification_->epoch != event.epoch || !is_synced()) {
+        verification_->round != event.round || !is_synced()) {
         return;
     }
     verification_->own = event.digest;
@@ -647,7 +654,7 @@ void GroupMachine::on_verify(const SyncMessage& message) {
     const auto bytes = in.take_bytes(digest.size());
     if (!in.finish("verify")) return leave("received a malformed verify message");
     if (!verification_ || verification_->number != number ||
-        verification_->epoch != message.epoch) {
+        verification_->round != message.round) {
         return;
     }
     std::copy(bytes.begin(), bytes.end(), digest.begin());

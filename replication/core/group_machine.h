@@ -96,7 +96,7 @@ struct SubmitValues {
 };
 /// Answers ReadState.
 struct StateRead {
-    Epoch epoch;
+    SyncRound round;
     std::string state;
     std::optional<Claim> claim = {};  ///< required with Conduct::Ranked
     bool steps_back = false;          ///< any other state is to replace it
@@ -104,17 +104,17 @@ struct StateRead {
 };
 /// Answers ReadUpdates and ReadMoreUpdates with a piece; the last one says so.
 struct UpdatesRead {
-    Epoch epoch;
+    SyncRound round;
     std::vector<std::string> updates;  ///< bodies of Update messages, or of PackedUpdates
     bool last = true;
 };
 /// Answers Commit.
 struct Committed {
-    Epoch epoch;
+    SyncRound round;
 };
 /// Answers ComputeChecksum.
 struct ChecksumComputed {
-    Epoch epoch;
+    SyncRound round;
     std::uint64_t number = 0;
     Digest digest{};
 };
@@ -164,24 +164,24 @@ struct ApplyValue {
 };
 /// The state as it is at this point of the order: StateRead.
 struct ReadState {
-    Epoch epoch;
+    SyncRound round;
 };
 /// These entries as they are at this point of the order: UpdatesRead.
 struct ReadUpdates {
-    Epoch epoch;
+    SyncRound round;
     std::vector<InodeNumber> inodes;
     bool packed = false;  ///< all members understand PackedUpdates
 };
 /// Their next piece: UpdatesRead. The entries are still those of the point where ReadUpdates came.
 struct ReadMoreUpdates {
-    Epoch epoch;
+    SyncRound round;
 };
 /// The rest of them is not wanted any more.
 struct StopReadingUpdates {};
 /// Take over the leader's tree: delete what `own_index` lists and `leader_index` does not, take in
 /// the updates; the result's index must be the leader's, to the byte: Committed.
 struct Commit {
-    Epoch epoch;
+    SyncRound round;
     Member leader;
     std::string own_index;
     std::string leader_index;
@@ -195,7 +195,7 @@ struct MergeStates {
 };
 /// The checksum of the tree as it is at this point of the order: ChecksumComputed.
 struct ComputeChecksum {
-    Epoch epoch;
+    SyncRound round;
     std::uint64_t number = 0;
 };
 
@@ -241,11 +241,12 @@ struct CollectingIndexes {
     std::map<Member, std::string> received;
     std::set<Member> plain;  ///< of those: who does not understand packed messages
     Claims claims;
+    LegacyClaims legacy_claims;
     // With Conduct::Ranked:
     std::optional<StateRead> own;
     bool has_sent_state = false;
     std::optional<Reconciliation> reconciliation;  ///< until a full state is delivered
-    /// How long the reconciliation had waited for these members by then.
+    /// How long the sync start and the reconciliation had waited for these members.
     std::map<Member, Patience::Milliseconds> silent_ms;
 };
 /// Our tree is old; the leader sends what we lack.
@@ -272,16 +273,15 @@ std::string_view to_string(const Mode& mode);
 /// Our conduct differs from the original's where that is allowed but unwise; no peer can tell. Tests of
 /// mixed groups need all.
 enum class Conduct : std::uint8_t {
-    Careful,
-    Unpacked,  ///< the same without packed messages, as we were before them
-    AsTheOriginal,
-    Ranked,  ///< Careful with reconciliation, and with epochs in the configuration group
+    Ranked,         ///< this release: reconciliation, and epochs in the configuration group
+    Careful,        ///< releases 455f11f and 56b277a
+    AsTheOriginal,  ///< pmxcfs
 };
 
 /// Threads: one at a time.
 class GroupMachine {
 public:
-    GroupMachine(GroupKind kind, Member self, Conduct conduct = Conduct::Careful);
+    GroupMachine(GroupKind kind, Member self, Conduct conduct = Conduct::Ranked);
 
     /// `now`: this node's clock, seconds since 1970, for what is sent.
     Effects step(const Event& event, std::uint32_t now);
@@ -353,7 +353,7 @@ private:
     void on_normal(Member from, NormalMessage message);
     void on_sync(Member from, SyncMessage message, std::uint32_t now);
     void on_sync_start(const Member& from, const SyncMessage& message, std::uint32_t now);
-    void tell_to_join_again(const Member& from, const Epoch& round, std::uint32_t now);
+    void tell_to_join_again(const Member& from, const SyncRound& round, std::uint32_t now);
     void on_state(Member from, SyncMessage message, std::uint32_t now);
     void on_updates(const Member& from, const SyncMessage& message);
     void on_update_complete(std::uint32_t now);
@@ -387,12 +387,12 @@ private:
     Patience patience_;
     EpochProtocol epochs_;
 
-    std::uint32_t epochs_made_ = 0;
-    Epoch epoch_;
+    std::uint32_t rounds_made_ = 0;
+    SyncRound round_;
     std::set<Member> plain_;
-    bool packs_values_ = false;    // the round was reconciled, so no member is older
-    UpdateFlow updates_;           // runs while we lead, until the last of them is sent
-    std::optional<Epoch> commit_;  // told to the applier, not answered yet
+    bool packs_values_ = false;        // the round was reconciled, so no member is older
+    UpdateFlow updates_;               // runs while we lead, until the last of them is sent
+    std::optional<SyncRound> commit_;  // told to the applier, not answered yet
 
     // Messages that wait during a round: see the top of this file.
     std::deque<Queued> by_count_;
@@ -402,7 +402,7 @@ private:
     std::uint64_t verifications_ = 0;  // the last number that we asked for
     struct Verification {
         std::uint64_t number = 0;
-        Epoch epoch;
+        SyncRound round;
         std::optional<Digest> own;
         bool ours = false;                // we asked
         std::optional<Digest> requester;  // delivered before our own was known

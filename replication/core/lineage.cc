@@ -3,23 +3,29 @@
 
 #include <algorithm>
 #include <iterator>
+#include <optional>
+#include <ranges>
 #include <utility>
 
 namespace cfsgate::replication {
 namespace {
 
-constexpr std::size_t kEpochsMax = 64;
-constexpr std::size_t kEpochsWithTail = 8;
+constexpr std::size_t kEpochsMax = 256;
+/// These stay even without a configuration change, and keep their whole tail.
+constexpr std::size_t kRecentEpochs = 8;
 constexpr std::size_t kTailRunsMax = 32;
+constexpr std::size_t kOldTailRunsMax = 8;
 
-void put_lineage_epoch(ByteWriter& out, const LineageEpoch& epoch) {
+void put_epoch(ByteWriter& out, const Epoch& epoch) {
     out.put(epoch.id);
     out.put(epoch.start.value());
+    out.put(epoch.end.value());
+    out.put(epoch.last_change.value());
+    out.put(epoch.author.value());
     out.put(epoch.time);
     out.put(static_cast<std::uint8_t>(epoch.basis));
-    out.put(static_cast<std::uint8_t>((epoch.is_established ? 1U : 0U) |
-                                      (epoch.is_mixed ? 2U : 0U) |
-                                      (epoch.follows_outage ? 4U : 0U)));
+    out.put(
+        static_cast<std::uint8_t>((epoch.is_established ? 1U : 0U) | (epoch.is_mixed ? 2U : 0U)));
     out.put(static_cast<std::uint16_t>(epoch.tail.size()));
     for (const WriterRun& run : epoch.tail) {
         out.put(run.first.value());
@@ -27,16 +33,18 @@ void put_lineage_epoch(ByteWriter& out, const LineageEpoch& epoch) {
     }
 }
 
-LineageEpoch take_lineage_epoch(ByteReader& in) {
-    LineageEpoch epoch;
+Epoch take_epoch(ByteReader& in) {
+    Epoch epoch;
     epoch.id = in.take<std::uint64_t>();
     epoch.start = Version(in.take<std::uint64_t>());
+    epoch.end = Version(in.take<std::uint64_t>());
+    epoch.last_change = Version(in.take<std::uint64_t>());
+    epoch.author = NodeId(in.take<std::uint32_t>());
     epoch.time = in.take<std::uint32_t>();
-    epoch.basis = std::min(static_cast<Basis>(in.take<std::uint8_t>()), Basis::Quorum);
+    epoch.basis = take_basis(in);
     const auto flags = in.take<std::uint8_t>();
     epoch.is_established = (flags & 1U) != 0;
     epoch.is_mixed = (flags & 2U) != 0;
-    epoch.follows_outage = (flags & 4U) != 0;
     for (auto count = in.take<std::uint16_t>(); count > 0 && !in.failed(); --count) {
         const Version first(in.take<std::uint64_t>());
         epoch.tail.push_back({first, NodeId(in.take<std::uint32_t>())});
@@ -44,20 +52,14 @@ LineageEpoch take_lineage_epoch(ByteReader& in) {
     return epoch;
 }
 
-Version end_of_epoch(LineageTip tip, std::size_t index) {
-    const auto& epochs = tip.lineage.epochs;
-    return index + 1 < epochs.size() ? epochs[index + 1].start : tip.version;
-}
-
-std::optional<NodeId> writer_in_tail(const LineageEpoch& epoch, Version version) {
+std::optional<NodeId> writer_in_tail(const Epoch& epoch, Version version) {
     const auto next = std::ranges::upper_bound(epoch.tail, version, {}, &WriterRun::first);
     if (next == epoch.tail.begin()) return {};
     return std::prev(next)->writer;
 }
 
 /// Each node's changes arrive in its own order, so equal writers mean equal changes.
-std::optional<Version> first_mismatch(const LineageEpoch& one, const LineageEpoch& other,
-                                      Version upto) {
+std::optional<Version> first_mismatch(const Epoch& one, const Epoch& other, Version upto) {
     std::optional<Version> first;
     for (const auto* const tail : {&one.tail, &other.tail}) {
         for (const WriterRun& run : *tail) {
@@ -70,138 +72,108 @@ std::optional<Version> first_mismatch(const LineageEpoch& one, const LineageEpoc
     return first;
 }
 
-bool is_solitary(const LineageEpoch& epoch) {
-    return epoch.basis != Basis::Quorum && !epoch.is_mixed && !epoch.is_established;
+void keep_last_runs(std::vector<WriterRun>& tail, std::size_t count) {
+    if (tail.size() > count)
+        tail.erase(tail.begin(), tail.end() - static_cast<std::ptrdiff_t>(count));
 }
 
 }  // namespace
 
-bool is_majority_of(const Voters& voters, const std::set<NodeId>& nodes) {
-    std::uint64_t all = 0;
-    std::uint64_t present = 0;
-    for (const auto& [node, votes] : voters) {
-        all += votes;
-        if (nodes.contains(node)) present += votes;
-    }
-    return 2 * present > all;
+Basis take_basis(ByteReader& in) {
+    return std::min(static_cast<Basis>(in.take<std::uint8_t>()), Basis::Quorum);
 }
 
-void put_voters(ByteWriter& out, const Voters& voters) {
-    out.put(static_cast<std::uint16_t>(voters.size()));
-    for (const auto& [node, votes] : voters) {
-        out.put(node.value());
-        out.put(votes);
-    }
-}
-
-Voters take_voters(ByteReader& in) {
-    Voters voters;
-    for (auto count = in.take<std::uint16_t>(); count > 0 && !in.failed(); --count) {
-        const NodeId node(in.take<std::uint32_t>());
-        voters[node] = in.take<std::uint32_t>();
-    }
-    return voters;
+Version Lineage::last_change() const {
+    Version last;
+    for (const Epoch& epoch : epochs) last = std::max(last, epoch.last_change);
+    return last;
 }
 
 void put_lineage(ByteWriter& out, const Lineage& lineage) {
     out.put(lineage.authority);
-    out.put(lineage.number);
-    out.put(lineage.confirmed.value());
-    out.put(static_cast<std::uint8_t>(lineage.has_had_quorum));
     out.put(lineage.home);
-    put_voters(out, lineage.voters);
-    out.put(lineage.abandoned_at);
-    out.put(static_cast<std::uint16_t>(lineage.abandoned.size()));
-    for (const NodeId node : lineage.abandoned) out.put(node.value());
+    out.put(static_cast<std::uint8_t>(lineage.is_emptied));
+    out.put(lineage.unrecorded.value());
     out.put(static_cast<std::uint16_t>(lineage.epochs.size()));
-    for (const LineageEpoch& epoch : lineage.epochs) put_lineage_epoch(out, epoch);
+    for (const Epoch& epoch : lineage.epochs) put_epoch(out, epoch);
 }
 
 Lineage take_lineage(ByteReader& in) {
     Lineage lineage;
     lineage.authority = in.take<std::uint64_t>();
-    lineage.number = in.take<std::uint64_t>();
-    lineage.confirmed = Version(in.take<std::uint64_t>());
-    lineage.has_had_quorum = in.take<std::uint8_t>() != 0;
     lineage.home = in.take<std::uint64_t>();
-    lineage.voters = take_voters(in);
-    lineage.abandoned_at = in.take<std::uint64_t>();
+    lineage.is_emptied = in.take<std::uint8_t>() != 0;
+    lineage.unrecorded = Version(in.take<std::uint64_t>());
     for (auto count = in.take<std::uint16_t>(); count > 0 && !in.failed(); --count) {
-        lineage.abandoned.emplace(in.take<std::uint32_t>());
-    }
-    for (auto count = in.take<std::uint16_t>(); count > 0 && !in.failed(); --count) {
-        lineage.epochs.push_back(take_lineage_epoch(in));
+        lineage.epochs.push_back(take_epoch(in));
     }
     return lineage;
 }
 
-void append_epoch(Lineage& lineage, LineageEpoch epoch) {
+Lineage lineage_of_unknown_state(std::uint64_t id, Version version) {
+    return {.unrecorded = version, .epochs = {{.id = id, .end = version, .last_change = version}}};
+}
+
+void append_epoch(Lineage& lineage, Epoch epoch) {
     auto& epochs = lineage.epochs;
-    if (!epochs.empty() && epochs.back().start == epoch.start && is_solitary(epochs.back())) {
-        epoch.follows_outage = epoch.follows_outage || epochs.back().follows_outage;
+    if (!epochs.empty() && epochs.back().start == epochs.back().end &&
+        epochs.back().basis != Basis::Quorum) {
         epochs.pop_back();
     }
-    if (epoch.is_mixed) {
-        // Older members continue without recording it, so a rank would not tell who is ahead.
-        lineage.number = 0;
-        lineage.confirmed = {};
-    }
-    const Basis basis = std::exchange(epoch.basis, Basis::None);
+    epoch.end = epoch.start;
+    if (epoch.is_mixed) lineage.unrecorded = epoch.start;
     epochs.push_back(std::move(epoch));
-    raise_basis(lineage, basis);
+    if (epochs.size() <= kRecentEpochs) return;
+    const auto aged = epochs.end() - kRecentEpochs - 1;
+    keep_last_runs(aged->tail, kOldTailRunsMax);
+    if (aged->last_change == Version()) epochs.erase(aged);
     if (epochs.size() > kEpochsMax) epochs.erase(epochs.begin());
-    if (epochs.size() > kEpochsWithTail) epochs[epochs.size() - kEpochsWithTail - 1].tail.clear();
 }
 
-bool raise_basis(Lineage& lineage, Basis basis) {
-    LineageEpoch& epoch = lineage.epochs.back();
-    if (basis <= epoch.basis) return false;
-    epoch.basis = basis;
-    if (basis == Basis::Quorum && !epoch.is_established) lineage.has_had_quorum = true;
-    return true;
-}
-
-void note_writer(Lineage& lineage, Version version, NodeId writer) {
-    auto& tail = lineage.epochs.back().tail;
-    if (!tail.empty() && tail.back().writer == writer) return;
-    if (tail.size() >= kTailRunsMax) tail.erase(tail.begin());
-    tail.push_back({version, writer});
+void note_change(Lineage& lineage, Version version, NodeId writer, bool is_configuration) {
+    Epoch& epoch = lineage.epochs.back();
+    epoch.end = version;
+    if (epoch.is_mixed) lineage.unrecorded = version;
+    if (is_configuration && std::exchange(epoch.last_change, version) == Version())
+        epoch.author = writer;
+    if (!epoch.tail.empty() && epoch.tail.back().writer == writer) return;
+    epoch.tail.push_back({version, writer});
+    keep_last_runs(epoch.tail, kTailRunsMax);
 }
 
 bool share_an_epoch(const Lineage& one, const Lineage& other) {
-    return std::ranges::find_first_of(one.epochs, other.epochs, {}, &LineageEpoch::id,
-                                      &LineageEpoch::id) != one.epochs.end();
+    return std::ranges::find_first_of(one.epochs, other.epochs, {}, &Epoch::id, &Epoch::id) !=
+           one.epochs.end();
 }
 
-std::optional<Version> common_version(LineageTip one, LineageTip other) {
-    std::optional<Version> common;
-    const auto& others = other.lineage.epochs;
-    for (std::size_t i = 0; i < one.lineage.epochs.size(); ++i) {
-        const LineageEpoch& epoch = one.lineage.epochs[i];
-        const auto same = std::ranges::find(others, epoch.id, &LineageEpoch::id);
-        if (same == others.end()) continue;
-        const Version end = end_of_epoch(one, i);
-        const Version other_end =
-            end_of_epoch(other, static_cast<std::size_t>(same - others.begin()));
-        common = std::min(end, other_end);
-        if (const auto mismatch = first_mismatch(epoch, *same, *common)) {
-            return Version(mismatch->value() - 1);
-        }
-        if (end != other_end) break;
+Version common_version(const Lineage& one, const Lineage& other) {
+    for (const Epoch& epoch : one.epochs | std::views::reverse) {
+        const auto same = std::ranges::find(other.epochs, epoch.id, &Epoch::id);
+        if (same == other.epochs.end()) continue;
+        const Version end = std::min(epoch.end, same->end);
+        const auto mismatch = first_mismatch(epoch, *same, end);
+        return mismatch ? Version(mismatch->value() - 1) : end;
     }
-    return common;
+    return {};
 }
 
-std::optional<Version> recorded_since(const Lineage& one, const Lineage& other) {
-    if (one.epochs.empty() || other.epochs.empty()) return {};
-    return std::max(one.epochs.front().start, other.epochs.front().start);
+bool contains(const Lineage& one, const Lineage& other, Version version) {
+    return common_version(one, other) >= version;
 }
 
-const LineageEpoch* first_solitary_epoch(LineageTip tip) {
-    const LineageEpoch* first = nullptr;
-    const auto& epochs = tip.lineage.epochs;
-    for (auto epoch = epochs.rbegin(); epoch != epochs.rend() && is_solitary(*epoch); ++epoch) {
-        if (epoch->start < tip.version) first = &*epoch;
+bool has_changed_between(const Lineage& lineage, Version one, Version other) {
+    return one != other && std::ranges::any_of(lineage.epochs, [&](const Epoch& epoch) {
+               return epoch.last_change > std::min(one, other) &&
+                      epoch.start < std::max(one, other);
+           });
+}
+
+const Epoch* first_solitary_epoch(const Lineage& lineage) {
+    const Epoch* first = nullptr;
+    for (const Epoch& epoch : lineage.epochs | std::views::reverse) {
+        if (epoch.basis == Basis::Quorum || epoch.is_mixed || epoch.end <= lineage.unrecorded)
+            break;
+        if (epoch.start < epoch.end) first = &epoch;
     }
     return first;
 }

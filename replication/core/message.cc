@@ -15,13 +15,13 @@ void put_header(ByteWriter& out, std::uint16_t type, std::uint16_t subtype, std:
     out.put(abilities);
 }
 
-Epoch take_epoch(ByteReader& in) {
-    Epoch epoch;
-    epoch.counter = in.take<std::uint32_t>();
-    epoch.time = in.take<std::uint32_t>();
-    epoch.maker.node = NodeId(in.take<std::uint32_t>());
-    epoch.maker.pid = in.take<std::uint32_t>();
-    return epoch;
+SyncRound take_round(ByteReader& in) {
+    SyncRound round;
+    round.counter = in.take<std::uint32_t>();
+    round.time = in.take<std::uint32_t>();
+    round.maker.node = NodeId(in.take<std::uint32_t>());
+    round.maker.pid = in.take<std::uint32_t>();
+    return round;
 }
 
 }  // namespace
@@ -42,7 +42,7 @@ Result<Message> decode_message(std::string_view bytes, std::uint32_t protocol) {
         message.body = in.take_rest();
         return Message(std::move(message));
     }
-    SyncMessage message{type, time, take_epoch(in), {}, abilities};
+    SyncMessage message{type, time, take_round(in), {}, abilities};
     if (in.failed()) return fail(Errno::BadMessage, "truncated sync message header");
     message.body = in.take_rest();
     return Message(std::move(message));
@@ -60,10 +60,10 @@ std::string encode_message(const NormalMessage& message, std::uint32_t protocol)
 std::string encode_message(const SyncMessage& message, std::uint32_t protocol) {
     ByteWriter out;
     put_header(out, message.type, 0, protocol, message.time, message.abilities);
-    out.put(message.epoch.counter);
-    out.put(message.epoch.time);
-    out.put(message.epoch.maker.node.value());
-    out.put(message.epoch.maker.pid);
+    out.put(message.round.counter);
+    out.put(message.round.time);
+    out.put(message.round.maker.node.value());
+    out.put(message.round.maker.pid);
     out.put_bytes(message.body);
     return out.take();
 }

@@ -26,12 +26,12 @@ enum class MessageType : std::uint16_t {
 };
 
 /// One round of state sync. Messages of another round are dropped, bit for bit.
-struct Epoch {
+struct SyncRound {
     std::uint32_t counter = 0;  ///< of its maker, one more for each view change
     std::uint32_t time = 0;     ///< maker's clock, seconds since 1970
     Member maker;
 
-    friend bool operator==(const Epoch&, const Epoch&) = default;
+    friend bool operator==(const SyncRound&, const SyncRound&) = default;
 };
 
 struct NormalMessage {
@@ -50,7 +50,7 @@ inline constexpr std::uint32_t kUnpacks = 1;
 struct SyncMessage {
     std::uint16_t type = 0;  ///< a MessageType, or one that nobody knows
     std::uint32_t time = 0;
-    Epoch epoch;
+    SyncRound round;
     std::string body;
     std::uint32_t abilities = 0;  ///< kUnpacks
 

@@ -18,7 +18,8 @@ public:
     using Milliseconds = std::uint64_t;
 
     /// A member whose node is in the ring may just be slow: a hanging disk, a suspended machine.
-    static constexpr Milliseconds kForMember = 10'000;
+    /// With the ticks that follow, writes wait for less than 10 s.
+    static constexpr Milliseconds kForMember = 6'000;
     /// One whose node is not there is a ghost, or has gone a moment ago and the view is yet to say so.
     static constexpr Milliseconds kForAbsent = 2'000;
     /// The leader reads what it sends, and checks its tree before.
@@ -51,7 +52,7 @@ public:
     void keep_only(const View& view);
 
     /// Whether this member's tree holds all that was ordered until the present round. Only then may
-    /// it ask to go on without a member that is there and silent: that one could have a newer tree.
+    /// a minority go on without a member that is there and silent: that one could have a newer tree.
     bool settled() const { return settled_; }
     /// Something may have been ordered that this member does not get.
     void unsettle();

@@ -20,7 +20,7 @@ std::string stepped_back(std::string index) {
 }  // namespace
 
 void GroupMachine::StateSteps::send(std::string_view message) const {
-    EpochSteps{machine, now}.send_aside({AsideKind::Reconcile, round_id(machine.epoch_), message});
+    EpochSteps{machine, now}.send_aside({AsideKind::Reconcile, round_id(machine.round_), message});
 }
 
 void GroupMachine::StateSteps::announce(const StateRead& state) const {
@@ -66,7 +66,7 @@ void GroupMachine::StateSteps::abandon_reconciliation(std::string why) const {
     if (!round.reconciliation) return;
     machine.effects_.emplace_back(ReconciliationAbandoned{std::move(why)});
     for (const Member& member : round.reconciliation->awaited()) {
-        round.silent_ms[member] = machine.patience_.waited();
+        round.silent_ms[member] += machine.patience_.waited();
     }
     round.reconciliation.reset();
 }
@@ -100,7 +100,7 @@ bool GroupMachine::StateSteps::is_waiting_in_vain() const {
 void GroupMachine::StateSteps::send_state_if_due() const {
     if (!round.own || round.has_sent_state) return;
     if (round.reconciliation && !is_waiting_in_vain()) return;
-    SyncMessage state{static_cast<std::uint16_t>(MessageType::State), now, machine.epoch_, {}};
+    SyncMessage state{static_cast<std::uint16_t>(MessageType::State), now, machine.round_, {}};
     std::optional<bool> steps_back = false;
     if (machine.kind_ == GroupKind::Configuration) {
         steps_back = EpochSteps{machine, now}.steps_back(round);

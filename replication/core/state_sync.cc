@@ -8,6 +8,7 @@
 #include <tuple>
 #include <utility>
 
+#include "replication/core/foreign_states.h"
 #include "store/base/bytes.h"
 
 namespace cfsgate::replication {
@@ -26,10 +27,64 @@ void collect_missing(const Index& leader, const Index& other, std::set<InodeNumb
     }
 }
 
+template <class ClaimMap>
+Contenders contenders_among(const std::map<Member, Index>& indexes, const ClaimMap& claims) {
+    Contenders contenders;
+    for (const auto& [member, index] : indexes) {
+        const auto claim = claims.find(member);
+        if (claim != claims.end()) contenders.push_back({member, index.head, &claim->second});
+    }
+    return contenders;
+}
+
+/// A group serves a state, not a node. An identical one with a better lineage may therefore win.
+Claims share_serving(Claims claims, const std::map<Member, std::string>& indexes) {
+    const auto strength = [](const Serving& one) { return std::pair(one.holds_locks, one.basis); };
+    for (auto& [member, claim] : claims) {
+        for (const auto& [other, other_claim] : claims) {
+            if (strength(other_claim.serving) > strength(claim.serving) &&
+                indexes.contains(member) && indexes.contains(other) &&
+                indexes.at(member) == indexes.at(other)) {
+                claim.serving = other_claim.serving;
+            }
+        }
+    }
+    return claims;
+}
+
+void choose_by_claims(const std::map<Member, Index>& indexes, const Claims& claims,
+                      SyncDecision& decision) {
+    Contenders contenders = contenders_among(indexes, claims);
+    decision.foreign = set_foreign_states_aside(contenders);
+    Verdict verdict = choose_winner(contenders);
+    decision.rule = SyncDecision::Rule::Ranked;
+    decision.heir = decision.leader = verdict.winner;
+    decision.staying_out = std::move(verdict.staying_out);
+    decision.rank = std::move(verdict.rank);
+}
+
+void choose_by_legacy_claims(const std::map<Member, Index>& indexes, const LegacyClaims& claims,
+                             SyncDecision& decision) {
+    Contenders contenders = contenders_among(indexes, claims);
+    decision.foreign = set_foreign_states_aside(contenders);
+    decision.rule = SyncDecision::Rule::Legacy;
+    decision.leader = choose_legacy_winner(contenders, claims);
+    decision.rank = claims.at(decision.leader).rank;
+    if (decision.rank) decision.rank->protected_change = indexes.at(decision.leader).head.version;
+}
+
+Member newest_member(const std::map<Member, Index>& indexes) {
+    auto newest = indexes.begin();
+    for (auto other = std::next(newest); other != indexes.end(); ++other) {
+        if (is_newer(other->second.head, newest->second.head)) newest = other;
+    }
+    return newest->first;
+}
+
 }  // namespace
 
-Result<SyncDecision> decide_sync(const std::map<Member, std::string>& indexes,
-                                 const Claims& claims) {
+Result<SyncDecision> decide_sync(const std::map<Member, std::string>& indexes, const Claims& claims,
+                                 const LegacyClaims& legacy) {
     SyncDecision decision;
     std::map<Member, Index> decoded;
     for (const auto& [member, bytes] : indexes) {
@@ -41,31 +96,32 @@ Result<SyncDecision> decide_sync(const std::map<Member, std::string>& indexes,
         }
     }
     if (decoded.empty()) return fail(Errno::BadMessage, "no member sent a valid state index");
-    auto leader = decoded.begin();
-    for (auto candidate = std::next(leader); candidate != decoded.end(); ++candidate) {
-        if (is_newer(candidate->second.head, leader->second.head)) leader = candidate;
+    const auto is_from_all = [&](const auto& sent) {
+        return std::ranges::all_of(indexes,
+                                   [&](const auto& one) { return sent.contains(one.first); });
+    };
+    if (is_from_all(claims)) {
+        choose_by_claims(decoded, share_serving(claims, indexes), decision);
+    } else if (is_from_all(legacy)) {
+        choose_by_legacy_claims(decoded, legacy, decision);
+    } else {
+        decision.leader = newest_member(decoded);
     }
-    std::map<Member, TreeHead> heads;
-    if (std::ranges::all_of(indexes, [&](const auto& one) { return claims.contains(one.first); })) {
-        for (const auto& [member, index] : decoded) heads.emplace(member, index.head);
-        Ranking ranking = rank_states(heads, claims);
-        leader = decoded.find(ranking.winner);
-        decision.heir = ranking.winner;
-        decision.foreign = std::move(ranking.foreign);
-    }
-    decision.leader = leader->first;
     std::set<InodeNumber> missing;
-    const std::string& best = indexes.at(leader->first);
     for (const auto& [member, index] : decoded) {
-        if (decision.foreign.contains(member)) continue;
-        if (indexes.at(member) == best) {
+        if (decision.excludes(member)) continue;
+        if (indexes.at(member) == indexes.at(decision.leader)) {
             decision.synced.insert(member);
-            if (claims.contains(member)) heads.emplace(member, index.head);
         } else {
-            collect_missing(leader->second, index, missing);
+            collect_missing(decoded.at(decision.leader), index, missing);
         }
     }
-    if (!decision.heir && !heads.empty()) decision.heir = rank_states(heads, claims).winner;
+    if (!decision.heir) {
+        Contenders heirs = contenders_among(decoded, claims);
+        std::erase_if(heirs,
+                      [&](const auto& one) { return !decision.synced.contains(one.member); });
+        if (!heirs.empty()) decision.heir = choose_winner(heirs).winner;
+    }
     decision.send.assign(missing.begin(), missing.end());
     return decision;
 }

@@ -9,7 +9,7 @@
 #include <string_view>
 #include <vector>
 
-#include "replication/core/claim.h"
+#include "replication/core/legacy_claim.h"
 #include "replication/core/reconciliation.h"
 #include "replication/core/view.h"
 #include "store/base/result.h"
@@ -24,14 +24,22 @@ struct SyncDecision {
     std::vector<InodeNumber> send;  ///< ascending: what some member lacks or has otherwise
     /// Those whose index makes no sense, and why. They count for nothing.
     std::map<Member, std::string> left_out;
-    std::set<Member> foreign;    ///< their states belong to another cluster
-    std::optional<Member> heir;  ///< a synced member whose lineage all adopt
+    std::set<Member> foreign;      ///< their states belong to another cluster
+    std::set<Member> staying_out;  ///< the leader may not replace their states
+    std::optional<Member> heir;    ///< a synced member whose lineage all adopt
+    std::optional<Rank> rank;      ///< that all adopt
+    enum class Rule : std::uint8_t { Version, Legacy, Ranked } rule = Rule::Version;
+
+    bool excludes(const Member& member) const {
+        return left_out.contains(member) || foreign.contains(member) ||
+               staying_out.contains(member);
+    }
 };
 
-/// Every member's encoded index. The rank decides if all have claims, else the version.
+/// Every member's encoded index. The claims decide if all have sent one, else the version.
 /// Errors: BadMessage where none makes sense.
 Result<SyncDecision> decide_sync(const std::map<Member, std::string>& indexes,
-                                 const Claims& claims = {});
+                                 const Claims& claims = {}, const LegacyClaims& legacy = {});
 
 /// An index as its header and its entries.
 Items items_of_index(std::string_view index);

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-// Decides, before a takeover, what becomes of the changes that only this node has.
+// Compares this node's state with the winner's before a takeover.
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
-#include <vector>
 
 #include "replication/core/group_machine.h"
 #include "replication/lineage/three_way.h"
@@ -15,12 +15,16 @@ namespace cfsgate::replication {
 struct ForkFinding {
     /// The last own version that the winning state is known to have; 0 if that is unknown.
     Version kept;
-    bool is_foreign = false;       ///< the winning state has another cluster ID
-    ChangedPaths paths;            ///< own changes that it lacks
-    std::vector<Operation> merge;  ///< not empty if they may be merged automatically
+    bool is_foreign = false;  ///< the winning state has another cluster ID
+    ChangedPaths paths;       ///< own changes that it lacks
+    /// The first of the winner's latest epochs in local mode or under forced quorum, if they change
+    /// this node's configuration.
+    std::optional<Epoch> adopted_edits;
 };
 
-/// The state's cluster ID. Empty if it has none, or nothing else that a new member would not have.
+/// Whether the state has nothing but what a node needs to join.
+bool is_empty_state(const store::ReadView& view);
+/// The state's cluster ID. Empty if it has none, or is empty.
 Result<std::string> protected_cluster_id(const store::ReadView& view);
 
 /// `commit` has a start. `own` describes the store's present state. `suspected`: the changes that the

@@ -2,31 +2,55 @@
 #include "replication/lineage/lineage_file.h"
 
 #include <algorithm>
+#include <ranges>
 #include <utility>
 
+#include "replication/core/legacy_claim.h"
 #include "replication/lineage/checked_file.h"
+#include "replication/lineage/configuration_change.h"
 #include "store/files/state_file.h"
 #include "store/history/history.h"
 
 namespace cfsgate::replication {
 namespace {
 
-constexpr std::string_view kLineageTitle = "cfsgate lineage 1\n";
-constexpr std::uint64_t kTailRecordsRead = 256;
+constexpr std::string_view kLineageTitle = "cfsgate lineage 2\n";
+constexpr std::string_view kLineageTitle1 = "cfsgate lineage 1\n";
 
 void put_lineage_record(ByteWriter& out, const LineageRecord& record) {
-    put_lineage(out, record.lineage);
-    out.put(record.promised);
+    put_standing(out, record);
     out.put(record.sequence.value());
     out.put(record.version.value());
 }
 
 LineageRecord take_lineage_record(ByteReader& in) {
-    LineageRecord record;
-    record.lineage = take_lineage(in);
-    record.promised = in.take<std::uint64_t>();
+    LineageRecord record{take_standing(in)};
     record.sequence = Sequence(in.take<std::uint64_t>());
     record.version = Version(in.take<std::uint64_t>());
+    return record;
+}
+
+/// Format 1 does not say which epochs changed the configuration, so all are assumed to. Members that
+/// are upgraded together keep their common epochs.
+LineageRecord take_lineage_record_1(ByteReader& in) {
+    const LegacyClaim legacy = take_legacy_standing(in);
+    LineageRecord record{legacy};
+    record.sequence = Sequence(in.take<std::uint64_t>());
+    record.version = Version(in.take<std::uint64_t>());
+    auto& epochs = record.lineage.epochs;
+    if (epochs.empty()) return record;
+    // Its ID follows from that of the first epoch, which began with this state.
+    epochs.insert(epochs.begin(), Epoch{.id = ~epochs.front().id, .is_established = true});
+    Version end = record.version;
+    for (Epoch& epoch : epochs | std::views::reverse) {
+        epoch.end = std::exchange(end, epoch.start);
+        if (epoch.end > epoch.start) epoch.last_change = epoch.end;
+        if (record.rank && epoch.is_established)
+            record.rank->protected_change = std::max(record.rank->protected_change, epoch.end);
+    }
+    const Epoch* const solitary = first_solitary_epoch(legacy, Version(UINT64_MAX));
+    record.lineage.unrecorded = solitary != nullptr ? solitary->start : record.version;
+    if (solitary == nullptr) epochs.back().is_mixed = true;
     return record;
 }
 
@@ -35,16 +59,30 @@ tl::unexpected<Error> outdated_lineage() {
                 "the store was replaced, rolled back or changed by another program");
 }
 
-/// Adds the writers of the last `count` records, which were applied after `record` was written.
-Status read_tail(const std::string& directory, std::uint64_t count, LineageRecord& record) {
+/// The journal does not say whether a save changed the content, so each one counts.
+bool may_change_configuration(const store::HistoryRecord& change) {
+    using Kind = store::HistoryRecord::Kind;
+    return change.kind != Kind::SetMtime &&
+           (!is_routine_path(change.path) ||
+            (change.kind == Kind::Rename && !is_routine_path(change.target)));
+}
+
+/// Adds the changes that were applied after `record` was written, up to this position.
+Status add_later_changes(const std::string& directory, Sequence sequence, Version version,
+                         LineageRecord& record) {
+    const std::uint64_t count = sequence.value() - record.sequence.value();
     const store::History history = CFSGATE_TRY(store::History::open(directory));
-    const auto records = CFSGATE_TRY(history.find({.most = std::min(count, kTailRecordsRead)}));
-    if (records.size() < count) record.lineage.epochs.back().tail.clear();
-    for (auto change = records.rbegin(); change != records.rend(); ++change) {
-        if (change->sequence <= record.sequence) continue;
-        if (change->kind == store::HistoryRecord::Kind::Takeover) return outdated_lineage();
-        note_writer(record.lineage, change->version, change->stamp.node);
+    auto changes = CFSGATE_TRY(history.find({.from = Sequence(sequence.value() + 1),
+                                             .most = std::min(count, kRecordsAfterLineageMax)}));
+    std::erase_if(changes, [&](const auto& change) { return change.sequence <= record.sequence; });
+    const bool is_complete = changes.size() == count;
+    if (!is_complete) record.lineage.epochs.back().tail.clear();
+    for (const store::HistoryRecord& change : changes | std::views::reverse) {
+        if (change.kind == store::HistoryRecord::Kind::Takeover) return outdated_lineage();
+        record.note_change(change.version, change.stamp.node, may_change_configuration(change));
     }
+    if (!is_complete)
+        record.note_change(version, changes.empty() ? NodeId() : changes[0].stamp.node, true);
     return {};
 }
 
@@ -61,13 +99,17 @@ Status write_lineage_file(const std::string& directory, const LineageFile& file)
 
 Result<LineageFile> read_lineage_file(const std::string& directory) {
     const std::string path = directory + "/" + kLineageFileName;
-    const std::string body = CFSGATE_TRY(read_checked_file(path, kLineageTitle));
-    ByteReader in(body);
+    auto body = read_checked_file(path, kLineageTitle);
+    const bool is_format_1 = !body && body.error().code == Errno::Corrupt;
+    if (is_format_1) body = read_checked_file(path, kLineageTitle1);
+    if (!body) return tl::unexpected(body.error());
+    const auto take_record = is_format_1 ? take_lineage_record_1 : take_lineage_record;
+    ByteReader in(*body);
     LineageFile file;
     file.store_id = in.take<std::uint64_t>();
     file.is_closed = in.take<std::uint8_t>() != 0;
-    file.record = take_lineage_record(in);
-    if (in.remaining() > 0) file.after_takeover = take_lineage_record(in);
+    file.record = take_record(in);
+    if (in.remaining() > 0) file.after_takeover = take_record(in);
     if (!in.finish("lineage")) return fail(Errno::Corrupt, path + ": invalid length");
     return file;
 }
@@ -85,7 +127,8 @@ Result<LineageRecord> load_lineage(const std::string& directory, const store::St
         view->head().version.value() != record.version.value() + count) {
         return outdated_lineage();
     }
-    if (count > 0) CFSGATE_TRY(read_tail(directory, count, record));
+    if (count > 0)
+        CFSGATE_TRY(add_later_changes(directory, view->journal(), view->head().version, record));
     record.sequence = view->journal();
     record.version = view->head().version;
     return record;

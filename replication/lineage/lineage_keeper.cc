@@ -5,35 +5,22 @@
 #include <utility>
 
 #include "replication/core/epoch_protocol.h"
+#include "replication/lineage/ancestor.h"
 #include "replication/lineage/checked_file.h"
 #include "replication/lineage/fork_file.h"
 #include "replication/lineage/fork_finder.h"
 #include "store/base/files.h"
 #include "store/files/authoritative_marker.h"
+#include "store/files/notices.h"
 #include "store/files/state_file.h"
 
 namespace cfsgate::replication {
 namespace {
 
-/// A merge has no effect if another change comes first.
-constexpr unsigned kMergeAttemptsMax = 3;
-
-void establish(Lineage& lineage, const EpochStart& start) {
-    const std::set<NodeId> nodes = start.nodes();
-    std::erase_if(lineage.abandoned, [&](NodeId node) { return nodes.contains(node); });
-    if (lineage.number != 0 && !is_majority_of(lineage.voters, nodes)) {
-        if (lineage.abandoned.empty()) lineage.abandoned_at = lineage.number;
-        for (const auto& voter : lineage.voters) {
-            if (!start.electorate.voters.contains(voter.first))
-                lineage.abandoned.insert(voter.first);
-        }
-    }
-    lineage.number = start.number;
-    lineage.confirmed = lineage.epochs.back().start;
-    lineage.has_had_quorum = false;
-    lineage.home = start.electorate.home;
-    lineage.voters = start.electorate.voters;
-    lineage.epochs.back().is_established = true;
+std::string describe_edits(const Epoch& edits, const std::string& author) {
+    return "Changes that " + author + " made " +
+           (edits.basis == Basis::Local ? "in local mode" : "under forced quorum") +
+           " have replaced this node's previous configuration";
 }
 
 }  // namespace
@@ -41,26 +28,49 @@ void establish(Lineage& lineage, const EpochStart& start) {
 LineageKeeper::LineageKeeper(store::Store& store, LineageOptions options, Logger log)
     : store_(store), options_(std::move(options)), log_(std::move(log)) {}
 
+std::uint64_t LineageKeeper::new_id() const {
+    ByteWriter identity;
+    identity.put(store_id_.value());
+    identity.put(options_.clock());
+    identity.put(store_.journal_status().appended.value());
+    identity.put(record_.lineage.epochs.empty() ? 0 : record_.lineage.epochs.back().id);
+    return hash_to_id(identity.bytes());
+}
+
 Status LineageKeeper::load() {
     if (store_id_) return {};
     const std::string& directory = options_.directory;
     const std::uint64_t store_id = CFSGATE_TRY(store::read_state_file(directory)).ids.store;
     auto record = load_lineage(directory, store_);
-    if (!record && record.error().code != Errno::NotFound) {
-        log_->warn("this node's state has no rank: {}", record.error().detail);
-        // Later changes could make the file look valid again.
+    if (!record) {
+        const Errno code = record.error().code;
+        if (code != Errno::NotFound && code != Errno::Corrupt)
+            return tl::unexpected(record.error());
+        if (code == Errno::Corrupt)
+            log_->warn("this node's state has no rank: {}", record.error().detail);
+        // Later changes could make the files look valid again.
+        CFSGATE_TRY(remove_durably(directory, kAncestorFileName));
         CFSGATE_TRY(remove_durably(directory, kLineageFileName));
     }
-    record_ = std::move(record).value_or(LineageRecord());
+    const auto view = CFSGATE_TRY(store_.read());
     store_id_ = store_id;
+    record_ = std::move(record).value_or(LineageRecord());
+    if (record_.lineage.epochs.empty()) {
+        const std::uint64_t authority = record_.lineage.authority;
+        record_.lineage = is_empty_state(*view)
+                              ? Lineage{.is_emptied = true}
+                              : lineage_of_unknown_state(new_id(), view->head().version);
+        record_.lineage.authority = authority;
+    }
     if (!exists(directory + "/" + store::kAuthoritativeMarker)) return {};
     record_.lineage.authority = options_.clock();
-    CFSGATE_TRY(save());
+    CFSGATE_TRY(save_or_go_on());
     return is_recorded_ ? remove_durably(directory, store::kAuthoritativeMarker) : Status();
 }
 
 /// The journal comes first, so that the file never describes changes that a power failure removes.
 Status LineageKeeper::save(bool is_closed, const std::optional<LineageRecord>& after_takeover) {
+    has_failed_ = false;
     CFSGATE_TRY(store_.check_files());
     {
         const auto view = CFSGATE_TRY(store_.read());
@@ -68,28 +78,36 @@ Status LineageKeeper::save(bool is_closed, const std::optional<LineageRecord>& a
         record_.version = view->head().version;
     }
     CFSGATE_TRY(store_.sync(record_.sequence));
+    saved_at_ = options_.clock();
     const Status written = write_lineage_file(
         options_.directory, {store_id_.value(), is_closed, record_, after_takeover});
     is_recorded_ = written.has_value();
-    // At a stop, the previous file stays valid, as it does after a crash.
-    if (written || is_closed) return written;
-    if (!std::exchange(failed_at_, options_.clock())) {
+    has_failed_ = !written;
+    is_misleading_ = false;
+    return written;
+}
+
+/// Fails only if the store does.
+Status LineageKeeper::save_or_go_on() {
+    const bool had_failed = has_failed_;
+    Status saved = save();
+    if (!has_failed_) return saved;
+    if (!had_failed) {
         log_->warn("cannot record the epoch, so this node does not count toward a majority: {}",
-                   written.error().detail);
+                   saved.error().detail);
     }
-    return remove_durably(options_.directory, kLineageFileName);
+    return {};
 }
 
 Status LineageKeeper::describe(StateRead& state) {
     CFSGATE_TRY(store_.check_files());
     CFSGATE_TRY(load());
     Claim& claim = state.claim.emplace();
-    claim.promised = record_.promised;
     claim.is_durable = options_.is_durable;
     claim.wants_reports = options_.wants_reports;
     state.steps_back = has_given_up_;
     if (state.steps_back) return {};
-    claim.lineage = record_.lineage;
+    static_cast<Standing&>(claim) = record_;
     claim.cluster_id = CFSGATE_TRY(protected_cluster_id(*CFSGATE_TRY(store_.read())));
     return {};
 }
@@ -97,20 +115,30 @@ Status LineageKeeper::describe(StateRead& state) {
 LineageRecord LineageKeeper::with_epoch(const BeginEpoch& begin, Version version) const {
     const EpochStart& start = begin.start;
     LineageRecord record = record_;
-    if (start.inherited) record.lineage = *start.inherited;
-    if (start.is_majority) record.promised = std::max(record.promised, start.number);
+    if (start.inherited) {
+        record.lineage = *start.inherited;
+        record.rank = start.rank;
+    }
+    // pmxcfs goes on without recording anything, so a rank would not tell who is ahead.
+    if (start.is_mixed && !start.is_legacy) record.rank.reset();
+    if (record.rank) {
+        Version& change = record.rank->protected_change;
+        change = std::min(change, record.lineage.last_change());
+    }
+    if (start.next) record.promise = {start.next->founding, start.next->number};
     append_epoch(record.lineage, {.id = start.id,
                                   .start = version,
                                   .time = options_.clock(),
                                   .basis = begin.basis,
-                                  .is_mixed = start.is_mixed,
-                                  .follows_outage = start.follows_outage});
+                                  .is_mixed = start.is_mixed});
     return record;
 }
 
-std::vector<EpochEvent> LineageKeeper::announce(std::optional<Version> kept) const {
-    std::vector<EpochEvent> events{EpochBegun{epoch_->id, record_.sequence, kept, is_recorded_}};
-    if (epoch_->is_majority && is_recorded_)
+std::vector<EpochEvent> LineageKeeper::announce(std::optional<Version> kept, bool is_new) const {
+    EpochBegun begun{epoch_->id, record_.sequence, kept, is_recorded_};
+    if (is_new && !epoch_->is_renewal) begun.serving = epoch_->serving;
+    std::vector<EpochEvent> events{begun};
+    if (epoch_->is_majority() && is_recorded_)
         events.emplace_back(Flushed{epoch_->id, record_.version, {}});
     return events;
 }
@@ -123,7 +151,8 @@ Result<std::vector<EpochEvent>> LineageKeeper::begin(const BeginEpoch& begin) {
     if (has_given_up_) own.start.inherited.reset();
     record_ = with_epoch(own, CFSGATE_TRY(store_.read())->head().version);
     epoch_ = begin.start;
-    CFSGATE_TRY(save());
+    needs_ancestor_ = !epoch_->is_majority() && !epoch_->is_mixed;
+    CFSGATE_TRY(save_or_go_on());
     return announce({});
 }
 
@@ -150,21 +179,33 @@ Result<std::vector<EpochEvent>> LineageKeeper::seal(const Seal& seal) {
     last_seal_ = seal;
     if (!is_recorded_) return events;
     Lineage& lineage = record_.lineage;
-    if (!lineage.epochs.back().is_established) establish(lineage, *epoch_);
-    const Version version = CFSGATE_TRY(store_.read())->head().version;
-    lineage.confirmed = std::max(lineage.confirmed, std::min(seal.version, version));
-    CFSGATE_TRY(save());
-    if (is_recorded_) events.emplace_back(Flushed{seal.id, record_.version, lineage.confirmed});
+    if (!std::exchange(lineage.epochs.back().is_established, true)) {
+        record_.rank = epoch_->next;
+        record_.rank.value().sealed = lineage.epochs.back().start;
+        record_.rank.value().protected_change = lineage.last_change();
+        lineage.home = epoch_->electorate.home;
+        lineage.is_emptied = false;
+        CFSGATE_TRY(remove_durably(options_.directory, kAncestorFileName));
+    }
+    Version& sealed = record_.rank.value().sealed;
+    sealed = std::max(sealed, std::min(seal.version, CFSGATE_TRY(store_.read())->head().version));
+    CFSGATE_TRY(save_or_go_on());
+    if (is_recorded_) events.emplace_back(Flushed{seal.id, record_.version, sealed});
     return events;
 }
 
-Result<std::vector<EpochEvent>> LineageKeeper::retry_record() {
-    if (!epoch_ || is_recorded_ || failed_at_ == options_.clock()) return std::vector<EpochEvent>();
-    CFSGATE_TRY(save());
-    if (!is_recorded_) return std::vector<EpochEvent>();
-    failed_at_.reset();
+Result<std::vector<EpochEvent>> LineageKeeper::record_if_due() {
+    if (!epoch_) return std::vector<EpochEvent>();
+    const std::uint64_t later = store_.journal_status().appended.value() - record_.sequence.value();
+    const bool was_recorded = is_recorded_;
+    if ((was_recorded && !is_misleading_ && later < kRecordsAfterLineageMax / 2) ||
+        saved_at_ == options_.clock()) {
+        return std::vector<EpochEvent>();
+    }
+    CFSGATE_TRY(save_or_go_on());
+    if (was_recorded || !is_recorded_) return std::vector<EpochEvent>();
     log_->info("recorded the epoch; this node counts toward a majority again");
-    std::vector<EpochEvent> events = announce({});
+    std::vector<EpochEvent> events = announce({}, false);
     if (!last_seal_) return events;
     for (EpochEvent& event : CFSGATE_TRY(seal(*last_seal_))) events.push_back(std::move(event));
     return events;
@@ -180,35 +221,31 @@ Status LineageKeeper::save_pending_fork() {
     return {};
 }
 
-MergeWanted LineageKeeper::encode_merge(std::uint64_t id,
-                                        const std::vector<Operation>& operations) const {
-    MergeWanted wanted{id, {}};
-    for (const Operation& operation : operations) {
-        EncodedOperation encoded = encode_operation(operation);
-        wanted.changes.push_back({encoded.subtype, options_.clock(), 0, std::move(encoded.body)});
-    }
-    return wanted;
+Status LineageKeeper::post_adopted_edits(const Epoch& edits, const std::string& id) {
+    const std::string name = "before-edits-" + id;
+    const Status saved = store_.past().create_snapshot(name);
+    if (!saved && saved.error().code != Errno::Exists) return saved;
+    const std::string author = options_.name_of ? options_.name_of(edits.author)
+                                                : "node " + std::to_string(edits.author.value());
+    const store::Notice notice{name, "edits-adopted", options_.clock(), "@" + name,
+                               describe_edits(edits, author)};
+    log_->warn("{}; the snapshot {} undoes them", notice.message, name);
+    return store::post_notice(options_.directory, notice);
 }
 
-Result<std::optional<EpochEvent>> LineageKeeper::before_takeover(const Commit& commit) {
-    using Refusal = std::optional<EpochEvent>;
+Result<bool> LineageKeeper::before_takeover(const Commit& commit) {
     CFSGATE_TRY(load());
     epoch_.reset();
-    const BeginEpoch& begin = commit.begin.value();
+    BeginEpoch begin = commit.begin.value();
     ForkFinding finding = CFSGATE_TRY(find_fork(store_, options_.directory, record_.lineage, commit,
                                                 CFSGATE_TRY(paths_of_fork_without_takeover())));
-    // Among ranked members, the state sync has already excluded foreign states.
-    if (finding.is_foreign && begin.start.is_mixed && !has_given_up_)
-        return Refusal(CommitRefused());
-    if (!finding.merge.empty() && merge_attempts_ < kMergeAttemptsMax) {
-        if (begin.basis != Basis::None) ++merge_attempts_;
-        log_->warn("merging changes to {} paths that this node made while the others were down",
-                   finding.paths.size());
-        return Refusal(encode_merge(begin.start.id, finding.merge));
-    }
+    // If all members have sent claims, the state sync has already excluded foreign states.
+    if (finding.is_foreign && begin.start.is_mixed && !begin.start.is_legacy && !has_given_up_)
+        return false;
+    const std::string id = fork_id_of(CFSGATE_TRY(store_.encoded_index()));
+    if (finding.adopted_edits) CFSGATE_TRY(post_adopted_edits(*finding.adopted_edits, id));
     if (!finding.paths.empty()) {
-        const Fork fork{fork_id_of(CFSGATE_TRY(store_.encoded_index())), options_.clock(),
-                        commit.leader.node, std::move(finding.paths)};
+        const Fork fork{id, options_.clock(), commit.leader.node, std::move(finding.paths)};
         pending_fork_ = fork;
         CFSGATE_TRY(save_pending_fork());
         log_->error(
@@ -218,37 +255,58 @@ Result<std::optional<EpochEvent>> LineageKeeper::before_takeover(const Commit& c
     } else {
         CFSGATE_TRY(forget_fork_without_takeover());
     }
-    BeginEpoch adopted = begin;
-    if (!adopted.start.inherited) adopted.start.inherited.emplace();
     const Version version = CFSGATE_TRY(decode_index(commit.leader_index)).head.version;
-    takeover_ = {begin.start, with_epoch(adopted, version), finding.kept};
+    if (!begin.start.inherited)
+        begin.start.inherited = lineage_of_unknown_state(hash_to_id(commit.leader_index), version);
+    takeover_ = {begin.start, with_epoch(begin, version), finding.kept};
+    if (has_given_up_ && !begin.start.next) takeover_->record.promise = {};
     takeover_->record.sequence = Sequence(store_.journal_status().appended.value() + 1);
     takeover_->record.version = version;
     CFSGATE_TRY(save(false, takeover_->record));
-    return Refusal();
+    CFSGATE_TRY(remove_durably(options_.directory, kAncestorFileName));
+    return true;
 }
 
 Result<std::vector<EpochEvent>> LineageKeeper::after_takeover() {
     Takeover takeover = std::exchange(takeover_, {}).value();
     record_ = std::move(takeover.record);
     epoch_ = std::move(takeover.start);
+    needs_ancestor_ = !epoch_->is_majority() && !epoch_->is_mixed;
     has_given_up_ = false;
     may_have_idle_fork_ = false;
-    merge_attempts_ = 0;
     // A takeover that changes nothing writes no record.
     const bool is_as_recorded = store_.journal_status().appended == record_.sequence;
-    CFSGATE_TRY(is_as_recorded ? store_.sync(record_.sequence) : save());
+    CFSGATE_TRY(is_as_recorded ? store_.sync(record_.sequence) : save_or_go_on());
     return announce(takeover.kept);
 }
 
-Status LineageKeeper::before_changes(Basis basis) {
-    return epoch_ && raise_basis(record_.lineage, basis) ? save() : Status();
+void LineageKeeper::keep_ancestor_if_possible() {
+    const auto view = store_.read();
+    const Status kept =
+        view ? keep_ancestor(options_.directory, **view) : tl::unexpected(view.error());
+    if (!kept) log_->warn("cannot keep the ancestor of a possible fork: {}", kept.error().detail);
 }
 
-void LineageKeeper::note_change(Version version, NodeId writer) {
+Status LineageKeeper::before_changes(Basis basis) {
+    if (!epoch_) return {};
+    if (std::exchange(needs_ancestor_, false)) {
+        CFSGATE_TRY(store_.check_files());
+        keep_ancestor_if_possible();
+    }
+    // The first one stays: a node learns of a larger ring's quorum before its epoch has ended.
+    Epoch& epoch = record_.lineage.epochs.back();
+    if (epoch.basis != Basis::None || basis == Basis::None) return {};
+    epoch.basis = basis;
+    return save_or_go_on();
+}
+
+void LineageKeeper::note_change(Version version, NodeId writer, ChangeClass change) {
     if (!epoch_ || version <= record_.version) return;
     record_.version = version;
-    note_writer(record_.lineage, version, writer);
+    record_.note_change(version, writer, change == ChangeClass::Configuration);
+    if (change == ChangeClass::SameContent &&
+        record_.lineage.epochs.back().last_change == Version())
+        is_misleading_ = true;
 }
 
 std::optional<Flushed> LineageKeeper::report_of(Version version) const {
@@ -260,13 +318,11 @@ std::optional<Flushed> LineageKeeper::report_of(Version version) const {
 Status LineageKeeper::begin_local_epoch() {
     CFSGATE_TRY(load());
     CFSGATE_TRY(forget_fork_without_takeover());
-    const std::uint32_t now = options_.clock();
-    const auto view = CFSGATE_TRY(store_.read());
-    const std::string identity = std::to_string(*store_id_) + " " + std::to_string(now) + " " +
-                                 std::to_string(view->journal().value());
-    append_epoch(record_.lineage, {.id = hash_to_id(identity),
-                                   .start = view->head().version,
-                                   .time = now,
+    CFSGATE_TRY(store_.check_files());
+    keep_ancestor_if_possible();
+    append_epoch(record_.lineage, {.id = new_id(),
+                                   .start = CFSGATE_TRY(store_.read())->head().version,
+                                   .time = options_.clock(),
                                    .basis = Basis::Local});
     return save();
 }

@@ -22,10 +22,13 @@ struct LineageOptions {
     bool is_durable = true;
     bool wants_reports = false;
     WallClock clock = system_wall_clock();
+    /// For notices. Threads: the applier's.
+    std::function<std::string(NodeId)> name_of = {};
 };
 
-/// If the lineage cannot be written, it is deleted: the node keeps serving, but has no rank until a
-/// retry succeeds. An error means that neither was possible. Threads: the applier's, except where noted.
+/// If the lineage cannot be written, the previous file stays. The node keeps serving, but takes over no
+/// other state and does not count toward a majority until a retry succeeds.
+/// Threads: the applier's, except where noted.
 class LineageKeeper {
 public:
     /// Borrows the store.
@@ -39,18 +42,19 @@ public:
     /// These return events for the machine.
     Result<std::vector<EpochEvent>> begin(const BeginEpoch& begin);
     Result<std::vector<EpochEvent>> seal(const Seal& seal);
-    /// Keeps the displaced changes, and prepares the lineage for a crash during the takeover. If it
-    /// returns an event, the takeover must not happen.
-    Result<std::optional<EpochEvent>> before_takeover(const Commit& commit);
+    /// Keeps the displaced changes, and prepares the lineage for a crash during the takeover. False:
+    /// the winning state belongs to another cluster, and the takeover must not happen.
+    Result<bool> before_takeover(const Commit& commit);
     Result<std::vector<EpochEvent>> after_takeover();
 
-    /// After a failed write of the lineage; at most once a second.
-    Result<std::vector<EpochEvent>> retry_record();
+    /// Call it after changes. Writes the lineage if that has failed before, or if the journal would
+    /// not say enough after a crash; at most once a second.
+    Result<std::vector<EpochEvent>> record_if_due();
     /// While this fails, another state sync would fail too, and would pause the whole cluster.
     Status save_pending_fork();
 
     Status before_changes(Basis basis);
-    void note_change(Version version, NodeId writer);
+    void note_change(Version version, NodeId writer, ChangeClass change);
     /// What to report once this version is flushed, if any member waits for that.
     std::optional<Flushed> report_of(Version version) const;
 
@@ -69,10 +73,13 @@ private:
     Status load();
     Status save(bool is_closed = false, const std::optional<LineageRecord>& after_takeover = {});
     LineageRecord with_epoch(const BeginEpoch& begin, Version version) const;
-    std::vector<EpochEvent> announce(std::optional<Version> kept) const;
+    std::vector<EpochEvent> announce(std::optional<Version> kept, bool is_new = true) const;
     Status forget_fork_without_takeover();
     Result<ChangedPaths> paths_of_fork_without_takeover() const;
-    MergeWanted encode_merge(std::uint64_t id, const std::vector<Operation>& operations) const;
+    Status save_or_go_on();
+    void keep_ancestor_if_possible();
+    Status post_adopted_edits(const Epoch& edits, const std::string& id);
+    std::uint64_t new_id() const;
 
     store::Store& store_;
     const LineageOptions options_;
@@ -80,14 +87,17 @@ private:
     std::atomic<bool> has_given_up_{false};
     std::optional<std::uint64_t> store_id_;  ///< set once loaded
     LineageRecord record_;
-    bool is_recorded_ = false;                ///< the file has the last epoch
-    std::optional<std::uint32_t> failed_at_;  ///< the last failed write
+    bool is_recorded_ = false;  ///< the file has the last epoch
+    bool has_failed_ = false;   ///< the last write
+    bool is_misleading_ =
+        false;  ///< the journal's later records look like the epoch's first change
+    bool needs_ancestor_ = false;  ///< before the next change
+    std::uint32_t saved_at_ = 0;   ///< the last attempt
     std::optional<EpochStart> epoch_;
     std::optional<Seal> last_seal_;
     std::optional<Fork> pending_fork_;
     std::optional<Takeover> takeover_;
     bool may_have_idle_fork_ = true;
-    unsigned merge_attempts_ = 0;
 };
 
 /// Begins a local epoch while no keeper exists. A failure is logged, so that local mode always starts.

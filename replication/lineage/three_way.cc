@@ -1,22 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "replication/lineage/three_way.h"
 
-#include <algorithm>
-#include <array>
 #include <utility>
 
-#include "store/model/cluster_id.h"
 #include "store/model/digest.h"
 #include "store/model/path.h"
-#include "store/model/path_class.h"
 
 namespace cfsgate::replication {
-namespace {
-
-constexpr std::array<std::string_view, 5> kRoutinePaths{
-    "priv/authkey.key", "authkey.pub", "authkey.pub.old", "priv/lock", kClusterIdFile};
-
-}  // namespace
 
 Fingerprint fingerprint_of(const Inode& inode, std::string_view content) {
     if (inode.is_directory()) return kDirectoryFingerprint;
@@ -81,28 +71,41 @@ std::map<std::string, std::string> deleted_guests_kept_in(const PathListing& oth
     return kept;
 }
 
-bool is_routine_path(const std::string& path) {
-    return classify_path(path) == PathClass::Runtime ||
-           std::ranges::find(kRoutinePaths, path) != kRoutinePaths.end();
+Fingerprints fingerprints_of(const PathListing& listing) {
+    Fingerprints fingerprints;
+    for (const auto& [path, entry] : listing) fingerprints.emplace(path, entry.fingerprint);
+    return fingerprints;
 }
 
 ChangedPaths changes_missing_from(const PathListing& other, const PathListing& side,
-                                  const PathListing& ancestor) {
+                                  const Fingerprints& ancestor) {
     ChangedPaths changes;
     std::set<std::string> gone;
-    for (const PathListing* const listing : {&side, &ancestor}) {
-        for (const auto& entry : *listing) {
-            const std::string& path = entry.first;
-            const auto is = fingerprint_at(side, path);
-            const auto was = fingerprint_at(ancestor, path);
-            if (!is && !other.contains(path)) gone.insert(path);
-            if (is == was || is == fingerprint_at(other, path) || is_routine_path(path)) continue;
+    const auto compare = [&](const std::string& path, const std::optional<Fingerprint>& was) {
+        const auto is = fingerprint_at(side, path);
+        if (!is && !other.contains(path)) gone.insert(path);
+        if (is != was && is != fingerprint_at(other, path) && !is_routine_path(path))
             changes.emplace(path, was);
-        }
+    };
+    for (const auto& [path, was] : ancestor) compare(path, was);
+    for (const auto& entry : side) {
+        if (!ancestor.contains(entry.first)) compare(entry.first, {});
     }
     for (const auto& guest : deleted_guests_kept_in(other, side, gone))
-        changes.emplace(guest.first, fingerprint_at(ancestor, guest.first));
+        changes.emplace(guest.first, ancestor.at(guest.first));
     return changes;
+}
+
+ChangedPaths differences_between(const PathListing& one, const PathListing& other) {
+    ChangedPaths differences;
+    for (const PathListing* const side : {&one, &other}) {
+        for (const auto& entry : *side) {
+            const std::string& path = entry.first;
+            if (fingerprint_at(one, path) != fingerprint_at(other, path) && !is_routine_path(path))
+                differences.emplace(path, kUnknownAncestor);
+        }
+    }
+    return differences;
 }
 
 Result<std::vector<Operation>> plan_merge(const std::set<std::string>& paths,

@@ -10,6 +10,7 @@
 #include <string_view>
 #include <vector>
 
+#include "replication/lineage/configuration_change.h"
 #include "store/model/operation.h"
 #include "store/tree/read_view.h"
 
@@ -41,14 +42,18 @@ std::map<std::string, std::string> deleted_guests_kept_in(const PathListing& oth
                                                           const PathListing& side,
                                                           const std::set<std::string>& gone);
 
-/// What services rewrite by themselves: runtime state, the ticket keys and the cluster ID.
-bool is_routine_path(const std::string& path);
+using Fingerprints = std::map<std::string, Fingerprint>;
+Fingerprints fingerprints_of(const PathListing& listing);
 
 /// For each path that one side has changed: the ancestor's fingerprint, if it existed.
 using ChangedPaths = std::map<std::string, std::optional<Fingerprint>>;
 /// The changes of `side` since `ancestor` that `other` lacks, without routine ones.
 ChangedPaths changes_missing_from(const PathListing& other, const PathListing& side,
-                                  const PathListing& ancestor);
+                                  const Fingerprints& ancestor);
+/// Equals no file and no directory, so a merge finds that both sides have changed the path.
+inline constexpr Fingerprint kUnknownAncestor{0xff};
+/// For sides without a known ancestor: all paths that differ, except routine ones.
+ChangedPaths differences_between(const PathListing& one, const PathListing& other);
 
 /// Operations that give `paths` in `target` the state that they have in `source`, which `view` shows.
 /// Creates missing parents, and deletes what lies below a deleted directory.

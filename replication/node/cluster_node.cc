@@ -31,9 +31,13 @@ ElectorateChanged electorate_of(const ClusterConfig& config) {
     return {std::move(electorate)};
 }
 
-std::string why_not_current(bool is_foreign, const std::optional<Error>& refusal) {
-    if (is_foreign) return "its state belongs to another cluster";
+std::string why_not_current(const std::optional<Error>& refusal) {
     return refusal ? "it cannot sync: " + refusal->detail : "waiting for the state sync";
+}
+
+const char* why_excluded(const StaysOut& why) {
+    return why.is_foreign ? "its state belongs to another cluster"
+                          : "it has changes that the running nodes lack";
 }
 
 }  // namespace
@@ -155,16 +159,20 @@ void ClusterNode::on_config(ClusterConfig config) {
 
 void ClusterNode::consider_quorum() {
     const std::vector<NodeId> present = configuration_.members();
-    const bool quorate = quorum_.may_write(present);
+    may_apply_ = quorum_.may_write(present);
+    serving_.on_quorum(may_apply_ ? quorum_.basis() : Basis::None, quorum_.ring(), ports_.now());
+    exclusion_.on_ring(quorum_.ring());
+    const bool quorate = may_apply_ && !exclusion_.why();
     if (!quorate) shown_.on_quorum_lost();
     if (quorate_.exchange(quorate) != quorate) {
         if (quorate && !refusal_.get()) configuration_.reset_backoff();
-        log_->info(
-            "this node {}{}", quorate ? "has quorum" : "has no quorum",
-            quorum_.daemons_are_few(present) ? ": " + quorum_.why_not(present) : std::string());
+        std::string why = quorum_.daemons_are_few(present) ? quorum_.why_not(present) : "";
+        if (const auto& excluded = exclusion_.why()) why = why_excluded(*excluded);
+        log_->info("this node {}{}{}", quorate ? "has quorum" : "has no quorum",
+                   why.empty() ? "" : ": ", why);
     }
     next_votes_ = {};
-    configuration_.feed(QuorumChanged{quorate});
+    configuration_.feed(QuorumChanged{may_apply_});
     if (quorate) return;
     majority_.advance();
     queue_.refuse_held(Errno::NoAccess, "this node has lost quorum");
@@ -178,6 +186,7 @@ void ClusterNode::before_message() { ports_.take_quorum_notices(); }
 
 void ClusterNode::view_changed() {
     shown_.on_view();
+    serving_.on_view();
     majority_.gate().suspend();
     if (options_.ack == Ack::Rotation) consider_quorum();
 }
@@ -193,6 +202,7 @@ void ClusterNode::tick() {
     values_.send_metrics();
     absences_.update(corosync_config_.nodes, values_.link().members(), options_.clock());
     majority_.advance();
+    serving_.tick(now);
     if (now >= next_verify_) verify();
     if (quorum_.corosync_is_there() && now >= next_votes_) {
         // A question without an answer changes nothing.
@@ -201,7 +211,8 @@ void ClusterNode::tick() {
         const auto& known = quorum_.votes();
         const bool may_change = known && (known->device_flags || known->total != known->expected);
         next_votes_ = may_change ? now : now + kVotesEvery;
-        if (quorum_.may_write(configuration_.members()) != quorate()) consider_quorum();
+        if (quorum_.may_write(configuration_.members()) != may_apply_) consider_quorum();
+        serving_.on_quorum(may_apply_ ? quorum_.basis() : Basis::None, quorum_.ring(), now);
     }
 }
 
@@ -212,7 +223,7 @@ void ClusterNode::verify() {
 
 // --- The applier ---
 
-void ClusterNode::on_applier_answer(const Event& event) {
+void ClusterNode::on_applier_answer(Event event) {
     // Nothing is applied between the takeover and this event.
     if (std::holds_alternative<Committed>(event) && std::exchange(takes_over_, false)) {
         era_.fetch_add(1, std::memory_order_acq_rel);
@@ -220,9 +231,17 @@ void ClusterNode::on_applier_answer(const Event& event) {
     }
     const auto* const epoch_event = std::get_if<EpochEvent>(&event);
     if (const auto* const begun = std::get_if<EpochBegun>(epoch_event)) {
-        is_foreign_ = false;
+        serving_.on_begun(*begun, ports_.now());
+        if (exclusion_.end()) consider_quorum();
         majority_.gate().begin(*begun);
         majority_.advance();
+    }
+    if (const auto* const used = std::get_if<QuorumUsed>(epoch_event))
+        return serving_.on_use(used->serving, ports_.now());
+    if (auto* const state = std::get_if<StateRead>(&event); state != nullptr && state->claim) {
+        if (exclusion_.forbids_group_of(configuration_.members()))
+            return configuration_.feed(ApplierFailed{"this node waits for the running nodes"});
+        state->claim->serving = serving_.claim(state->claim->lineage, ports_.now());
     }
     configuration_.feed(event);
 }
@@ -236,7 +255,7 @@ void ClusterNode::on_applier_ready(const Status& ready) {
     }
     refusal_.set({});
     configuration_.join();
-    configuration_.feed(QuorumChanged{quorate()});
+    configuration_.feed(QuorumChanged{may_apply_});
     configuration_.feed(EpochEvent(electorate_of(corosync_config_)));
 }
 
@@ -263,6 +282,8 @@ struct ClusterNode::Performer {
         if (apply.own_count) change.own = node.queue_.take_ordered(*apply.own_count);
         change.what = std::move(apply);
         change.basis = node.quorum_.basis();
+        change.serving = node.serving_.basis_of_use();
+        change.may_start_serving = node.serving_.awaits_use();
         node.works_.emplace_back(std::move(change));
     }
     void operator()(Commit commit) const {
@@ -273,13 +294,17 @@ struct ClusterNode::Performer {
     void expect(BeginEpoch& begin) const {
         begin.basis = node.quorum_.basis();
         node.majority_.expect(begin.start);
+        node.serving_.on_concluded(begin.start);
     }
     void operator()(EpochEffect effect) const { std::visit(*this, std::move(effect)); }
     void operator()(BeginEpoch begin) const {
         expect(begin);
         node.works_.emplace_back(std::move(begin));
     }
-    void operator()(Seal seal) const { node.works_.emplace_back(seal); }
+    void operator()(Seal seal) const {
+        node.serving_.on_established();
+        node.works_.emplace_back(seal);
+    }
     void operator()(const Confirmed& confirmed) const {
         node.majority_.gate().confirm(confirmed);
         node.majority_.advance();
@@ -288,7 +313,11 @@ struct ClusterNode::Performer {
         node.majority_.gate().note_echo();
         node.majority_.advance();
     }
-    void operator()(Foreign /*foreign*/) const { node.is_foreign_ = true; }
+    void operator()(StaysOut why) const {
+        node.serving_.on_excluded();
+        node.exclusion_.begin(std::move(why));
+        node.consider_quorum();
+    }
     void operator()(ReadState read) const { node.works_.emplace_back(std::move(read)); }
     void operator()(ReadUpdates read) const { node.works_.emplace_back(std::move(read)); }
     void operator()(ReadMoreUpdates read) const { node.works_.emplace_back(read); }
@@ -303,6 +332,7 @@ struct ClusterNode::Performer {
     /// Other members may have the changes that were sent, and may apply them.
     void operator()(const Leave& leave) const {
         node.out_since_ = node.ports_.now();
+        node.serving_.on_left();
         node.majority_.gate().suspend();
         node.queue_.give_up_sent("this node has left the group: " + leave.reason);
     }
@@ -432,11 +462,17 @@ ClusterStatus ClusterNode::describe() const {
     status.awaits_sync = quorate() && !status.quorate;
     status.quorate_since = shown_.since();
     if (!quorate()) status.why_not_quorate = quorum_.why_not(configuration_.members());
-    if (status.awaits_sync) status.why_not_quorate = why_not_current(is_foreign_, refusal_.get());
+    if (status.awaits_sync) status.why_not_quorate = why_not_current(refusal_.get());
+    if (const auto& excluded = exclusion_.why()) {
+        status.why_not_quorate = why_excluded(*excluded);
+        status.is_foreign = excluded->is_foreign;
+        if (!excluded->is_foreign)
+            status.excluded_by.assign(excluded->winners.begin(), excluded->winners.end());
+    }
     status.votes = quorum_.votes();
     status.ack_limit = majority_.limit();
+    status.has_new_stores = majority_.has_new_stores();
     status.requires_majority = options_.ack == Ack::Majority;
-    status.is_foreign = is_foreign_;
     status.configuration = configuration_.describe();
     status.values = values_.link().describe();
     status.last_verification = verification_;

@@ -23,11 +23,13 @@
 #include "replication/node/absences.h"
 #include "replication/node/change_queue.h"
 #include "replication/node/cluster_options.h"
+#include "replication/node/exclusion.h"
 #include "replication/node/group_link.h"
 #include "replication/node/majority_answers.h"
 #include "replication/node/ports.h"
 #include "replication/node/quorum.h"
 #include "replication/node/rotation_gate.h"
+#include "replication/node/serving_record.h"
 #include "replication/node/shown_quorum.h"
 #include "replication/node/values_group.h"
 
@@ -38,7 +40,7 @@ class ClusterNode final : private LinkOwner {
 public:
     /// Borrows the store and the ports. `conduct`: tests of mixed groups need the original's.
     ClusterNode(store::Store& store, ClusterOptions options, NodePorts& ports, Logger log,
-                Conduct conduct = Conduct::Careful);
+                Conduct conduct = Conduct::Ranked);
 
     // --- Callers. Threads: any ---
 
@@ -63,7 +65,7 @@ public:
     void on_corosync_lost();
     void on_config(ClusterConfig config);
     /// The results of ReadState, ReadUpdates, Commit and ComputeChecksum.
-    void on_applier_answer(const Event& event);
+    void on_applier_answer(Event event);
     /// The answer to NodePorts::restart_applier().
     void on_applier_ready(const Status& ready);
     /// An ordered change cannot be applied here.
@@ -91,6 +93,7 @@ public:
     ValuesGroup& values() { return values_; }
     const ValuesGroup& values() const { return values_; }
     ShownQuorum& shown_quorum() { return shown_; }
+    ServingRecord& serving() { return serving_; }
 
     /// Leaves the groups.
     void stop();
@@ -150,7 +153,9 @@ private:
     ChangeQueue queue_;
     RotationAnswers rotation_;
     MajorityAnswers majority_;
-    bool is_foreign_ = false;
+    ServingRecord serving_;
+    Exclusion exclusion_;
+    bool may_apply_ = false;  // as quorate_, but also while this node is excluded
     std::vector<Work> works_;
     SteadyTime out_since_{};   // of the configuration group
     bool takes_over_ = false;  // the commit under way brings another tree

@@ -5,6 +5,7 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <string>
 
 #include "replication/values/values.h"
 #include "store/base/clock.h"
@@ -32,6 +33,7 @@ struct ClusterOptions {
     /// Ordered changes that wait to be applied. Above that this node leaves the group, and catches up by a
     /// state sync.
     std::size_t apply_bytes_max = 256UL << 20;
+    std::string run_directory;  ///< for what outlasts only a restart; empty: nothing does
     WallClock clock = system_wall_clock();
 };
 

@@ -40,9 +40,9 @@ SyncCompletion MajorityAnswers::keep_back(Sequence own, Sequence upto, SyncCompl
 
 void MajorityAnswers::expect(const EpochStart& start) {
     gate_.expect(start);
-    if (start.is_mixed) {
+    if (start.is_mixed && !start.is_legacy) {
         epoch_limit_ = AckLimit::OlderMembers;
-    } else if (!start.is_majority) {
+    } else if (!start.is_majority()) {
         const bool is_complete = is_majority_of(start.electorate.voters, start.nodes());
         epoch_limit_ = is_complete ? AckLimit::NewStores : AckLimit::TooFewDaemons;
     } else {

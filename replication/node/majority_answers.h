@@ -31,6 +31,8 @@ public:
 
     /// Why a configuration change is acknowledged without a majority, or is refused.
     AckLimit limit() const;
+    /// Whether the group is a majority only with stores that were emptied or restored.
+    bool has_new_stores() const { return epoch_limit_ == AckLimit::NewStores; }
     /// Whether `--ack=majority` forbids sending this change now.
     bool refuses(const Operation& operation) const;
 

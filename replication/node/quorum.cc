@@ -4,6 +4,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "replication/core/winner.h"
+
 namespace cfsgate::replication {
 
 void Quorum::set_ring(bool quorate, std::vector<NodeId> nodes) {
@@ -36,11 +38,14 @@ bool Quorum::has_majority() const {
 
 Basis Quorum::basis() const {
     if (!quorate_) return Basis::None;
-    if (has_majority()) return Basis::Quorum;
-    if (!votes_) return Basis::Forced;
-    const bool is_two_node = nodes_.size() == 2 && votes_->expected == 2 && votes_->needed == 1;
-    const bool has_device_vote = votes_->device_flags && votes_->device_flags->is_voting();
-    return is_two_node || has_device_vote || votes_->shrinks ? Basis::Quorum : Basis::Forced;
+    if (!votes_) return has_majority() ? Basis::Quorum : Basis::Forced;
+    VoteCount count{votes_of(ring_), 0, votes_->total, votes_->expected, votes_->shrinks};
+    for (const ConfiguredNode& node : nodes_) count.configured_expected += node.votes;
+    if (const auto& device = votes_->device_flags) {
+        count.configured_expected += votes_->device_votes;
+        if (device->is_voting()) count.configured_total += votes_->device_votes;
+    }
+    return basis_of_quorum(count);
 }
 
 std::uint32_t Quorum::votes_of(const std::vector<NodeId>& nodes) const {

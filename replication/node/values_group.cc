@@ -14,9 +14,9 @@ constexpr std::size_t kMetricsPerMessage = 128;
 
 void ValuesGroup::perform(Effect effect) {
     if (const auto* read = std::get_if<ReadState>(&effect)) {
-        ports_.post([this, epoch = read->epoch] {
+        ports_.post([this, round = read->round] {
             const GroupMachine& machine = *link_.machine();
-            link_.feed(StateRead{.epoch = epoch,
+            link_.feed(StateRead{.round = round,
                                  .state = values_.state(),
                                  .items = values_.items(machine.view(), machine.self())});
             link_.flush();

@@ -166,6 +166,12 @@ const std::string* Values::name_of(NodeId id) const {
     return found == nodes_.end() ? nullptr : &found->name;
 }
 
+std::string Values::describe(NodeId node) const {
+    const MutexLock lock(mutex_);
+    const std::string* const name = name_of(node);
+    return name != nullptr ? *name : "node " + std::to_string(node.value());
+}
+
 Values::Outcome Values::apply(const std::string& node, std::string_view key,
                               std::string_view value) {
     if (key.starts_with(kMetricPrefix)) {

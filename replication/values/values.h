@@ -64,6 +64,8 @@ public:
     /// A value of a node, by its name; "" is this one. Errors: NotFound.
     Result<std::string> get(std::string_view node, std::string_view key) const
         CFSGATE_EXCLUDES(mutex_);
+    /// For people: the node's name, or its ID if it is not configured.
+    std::string describe(NodeId node) const CFSGATE_EXCLUDES(mutex_);
     /// The values of all nodes that have ever set one, and of this one, which comes first.
     std::vector<std::pair<std::string, Table>> tables() const CFSGATE_EXCLUDES(mutex_);
     /// The same without the values: how often each was set again.

@@ -34,6 +34,7 @@ constexpr auto kCatalog = std::to_array<CatalogEntry>({
     {"authoritative", FileRole::Store, false},
     {"purged", FileRole::Store, false},
     {"fork.NAME", FileRole::Companion, false},
+    {"ancestor", FileRole::Companion, false},
     {"config.db", FileRole::Companion, true},
     {"config.db.imported", FileRole::Companion, false},
     {"config-db.written", FileRole::Companion, false},

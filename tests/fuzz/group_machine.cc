@@ -110,7 +110,7 @@ private:
             }
         }
         ++views_;
-        epoch_ = Epoch{views_, kNow, machine_.self()};
+        epoch_ = SyncRound{views_, kNow, machine_.self()};
         step(event);
     }
     void deliver(std::uint8_t from, std::string_view bytes) {
@@ -125,7 +125,7 @@ private:
     void deliver_sync() {
         const std::uint8_t from = byte();
         const std::uint16_t type = byte() % 9;
-        if (type == 1) epoch_ = Epoch{byte(), kNow, member(1)};
+        if (type == 1) epoch_ = SyncRound{byte(), kNow, member(1)};
         SyncMessage message{type, kNow, epoch_, sync_body(type)};
         if ((from & 8) != 0) message.abilities = kUnpacks;
         deliver(from, encode_message(message, protocol()));
@@ -234,9 +234,9 @@ private:
             expect(decode_message(sent->bytes, protocol()).has_value(), "what is sent decodes");
             outbox_.push_back(sent->bytes);
         } else if (const auto* const state = std::get_if<ReadState>(&effect)) {
-            asked_.push_back(StateRead{state->epoch, small_index(8, 0x15), Claim()});
+            asked_.push_back(StateRead{state->round, small_index(8, 0x15), Claim()});
         } else if (const auto* const read = std::get_if<ReadUpdates>(&effect)) {
-            UpdatesRead answer{read->epoch, {}, true};
+            UpdatesRead answer{read->round, {}, true};
             for (const auto inode : read->inodes) {
                 answer.updates.push_back(small_update(static_cast<std::uint8_t>(inode.value())));
             }
@@ -245,11 +245,11 @@ private:
             if (read->packed) answer.updates = {pack(answer.updates)};
             asked_.push_back(std::move(answer));
         } else if (const auto* const more = std::get_if<ReadMoreUpdates>(&effect)) {
-            asked_.push_back(UpdatesRead{more->epoch, {}, true});
+            asked_.push_back(UpdatesRead{more->round, {}, true});
         } else if (const auto* const commit = std::get_if<Commit>(&effect)) {
-            asked_.push_back(Committed{commit->epoch});
+            asked_.push_back(Committed{commit->round});
         } else if (const auto* const compute = std::get_if<ComputeChecksum>(&effect)) {
-            asked_.push_back(ChecksumComputed{compute->epoch, compute->number, {}});
+            asked_.push_back(ChecksumComputed{compute->round, compute->number, {}});
         }
     }
 
@@ -258,7 +258,7 @@ private:
     GroupKind kind_;
     GroupMachine machine_;
     ByteReader in_;
-    Epoch epoch_;
+    SyncRound epoch_;
     std::uint32_t views_ = 0;
     std::uint64_t now_ms_ = 0;
     std::size_t delivered_ = 0;

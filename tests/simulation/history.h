@@ -24,7 +24,7 @@ public:
 };
 
 using Round = std::tuple<std::uint32_t, std::uint32_t, Member>;
-inline Round round_of(const replication::Epoch& epoch) {
+inline Round round_of(const replication::SyncRound& epoch) {
     return {epoch.counter, epoch.time, epoch.maker};
 }
 

@@ -234,7 +234,7 @@ public:
     }
     StateRead read_state(const ReadState& effect) const override {
         process_.arrived();
-        process_.history_.read(round_of(effect.epoch), process_.setup_.self, process_.tree_);
+        process_.history_.read(round_of(effect.round), process_.setup_.self, process_.tree_);
         return TreeApplier::read_state(effect);
     }
     Result<UpdatesRead> read_updates(const ReadUpdates& effect) override {
@@ -264,7 +264,7 @@ private:
 
 Result<Committed> Process::Tree::commit(Commit effect) {
     CFSGATE_TRY(fail_if_wanted());
-    const Step* const theirs = process_.history_.tree_of(round_of(effect.epoch), effect.leader);
+    const Step* const theirs = process_.history_.tree_of(round_of(effect.round), effect.leader);
     if (process_.setup_.sabotage == Sabotage::KeepAtTakeover) {
         effect.own_index = effect.leader_index;
     }
@@ -511,7 +511,7 @@ void Process::take_in() {
         hand_over();
         if (auto* const commit = std::get_if<Commit>(&work)) sabotage_commit(*commit);
         has_summed_ = has_summed_ || std::holds_alternative<replication::ComputeChecksum>(work);
-        if (const auto* const read = std::get_if<ReadState>(&work)) round_ = round_of(read->epoch);
+        if (const auto* const read = std::get_if<ReadState>(&work)) round_ = round_of(read->round);
         works_.push_back(std::move(work));
     }
     hand_over();

@@ -122,8 +122,8 @@ Result<json> answer_merge(ControlContext& context, const requests::Merge& reques
         return fail(Errno::NotSupported, "this node is not in a cluster");
     const replication::ClusterStatus cluster = context.cluster->cluster_status();
     if (request.rejoin) {
-        if (!cluster.is_foreign)
-            return fail(Errno::Invalid, "this node's state belongs to this cluster");
+        if (!cluster.is_foreign && cluster.excluded_by.empty())
+            return fail(Errno::Invalid, "this node does not stay out of the cluster");
         if (!request.dry_run) context.cluster->give_up_state();
         return json::object();
     }

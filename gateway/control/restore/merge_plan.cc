@@ -23,6 +23,7 @@ using replication::PathListing;
 
 std::string_view change_between(const std::optional<Fingerprint>& was,
                                 const std::optional<Fingerprint>& is) {
+    if (was == replication::kUnknownAncestor) return is ? "present" : "absent";
     if (was == is) return "unchanged";
     if (!was) return "created";
     return is ? "modified" : "deleted";

@@ -24,7 +24,7 @@ struct MergedPath {
 
     std::string path;
     /// Since the ancestor: "unchanged", "created", "modified" or "deleted". For a guest also
-    /// "moved" or "present".
+    /// "moved" or "present". If the ancestor is unknown, "present" or "absent".
     std::string_view in_fork;
     std::string_view in_cluster;
     Action action = Action::Apply;

@@ -55,7 +55,7 @@ protected:
         return entries;
     }
 
-    const Epoch epoch{.counter = 1, .time = 1700000000, .maker = {NodeId(1), 7}};
+    const SyncRound epoch{.counter = 1, .time = 1700000000, .maker = {NodeId(1), 7}};
     const test::StoreDirectory directory;
     const std::unique_ptr<store::Store> store = directory.open();
     TreeApplier applier{*store, {}, null_logger()};
@@ -70,7 +70,7 @@ TEST_P(UpdatesTest, ComeInPiecesOfTheTreeAsItWasAtTheFirst) {
         put("new-" + std::to_string(pieces), "x");
         test::apply_alone(*store, Delete{"f"}, kStamp);
         read = take(applier.read_more_updates({epoch}));
-        EXPECT_EQ(read.epoch, epoch);
+        EXPECT_EQ(read.round, epoch);
         std::size_t bytes = 0;
         for (const Entry& entry : entries_in(read)) {
             bytes += entry.content.size();

@@ -182,7 +182,7 @@ protected:
 
     GroupMachine machine;
     std::uint32_t protocol;
-    Epoch epoch{.counter = 7, .time = kNow - 1, .maker = member(1)};
+    SyncRound epoch{.counter = 7, .time = kNow - 1, .maker = member(1)};
 };
 
 /// A member that runs 56b277a.

@@ -61,7 +61,7 @@ TEST_F(SilenceTest, AGhostIsNotWaitedFor) {
 TEST_F(SilenceTest, AGhostWhoseNodeIsBackIsNotWaitedForEither) {
     const Member ghost{NodeId(1), member(1).pid + 1};
     machine.step(ViewChanged{{member(1), ghost, member(2)}, true}, kNow);
-    epoch = Epoch{1, kNow, member(1)};
+    epoch = SyncRound{1, kNow, member(1)};
     ring({1, 2});
     deliver(1, MessageType::SyncStart);
     deliver(2, MessageType::State, index_of(9));
@@ -183,8 +183,8 @@ TEST_F(SilenceTest, ARoundThatTheLowestNodeDoesNotStartIsStartedByTheNext) {
     EXPECT_EQ(machine.awaited(), std::vector{member(1)});
     EXPECT_TRUE(pass(3).empty());
     EXPECT_EQ(sent_types(pass(1)), Types{MessageType::SyncStart});
-    epoch = Epoch{1, kNow, member(2)};
-    EXPECT_EQ(only<ReadState>(deliver(2, MessageType::SyncStart)).epoch, epoch);
+    epoch = SyncRound{1, kNow, member(2)};
+    EXPECT_EQ(only<ReadState>(deliver(2, MessageType::SyncStart)).round, epoch);
     deliver(2, MessageType::State, index_of(9));
     deliver(3, MessageType::State, index_of(9));
     pass(4);
@@ -204,7 +204,7 @@ TEST_F(SilenceTest, AGhostThatComesToLifeIsToldToJoinAgain) {
     ASSERT_TRUE(machine.is_synced());
     EXPECT_TRUE(deliver(2, MessageType::SyncStart).empty()) << "its own, from before";
     EXPECT_TRUE(deliver(9, MessageType::SyncStart).empty()) << "of one that is gone";
-    epoch = Epoch{99, kNow, member(1)};
+    epoch = SyncRound{99, kNow, member(1)};
     const auto sent = only<Multicast>(deliver(1, MessageType::SyncStart));
     const SyncMessage expected{static_cast<std::uint16_t>(MessageType::GoOn), kNow, epoch, {}};
     EXPECT_EQ(sent.bytes, encode_message(expected, 1));
@@ -218,7 +218,7 @@ TEST_F(SilenceTest, AGhostThatComesToLifeIsToldToJoinAgain) {
 /// Also if it was in service before, and its ring parted from ours and came back unseen.
 TEST_F(SilenceTest, AMemberThatHasSeenAnotherViewIsToldToJoinAgain) {
     synced();
-    epoch = Epoch{99, kNow, member(1)};
+    epoch = SyncRound{99, kNow, member(1)};
     for (int times = 0; times < 2; ++times) {
         EXPECT_EQ(sent_types(deliver(1, MessageType::SyncStart)), Types{MessageType::GoOn});
     }

@@ -44,7 +44,7 @@ TEST_F(GroupMachineTest, TheLowestNodeStartsTheRoundUnderItsOwnNewEpoch) {
     const Multicast sent = only<Multicast>(effects);
     EXPECT_FALSE(sent.own_count);
     const SyncMessage expected{static_cast<std::uint16_t>(MessageType::SyncStart), kNow,
-                               Epoch{2, kNow, member(2)}, ""};
+                               SyncRound{2, kNow, member(2)}, ""};
     EXPECT_EQ(sent.bytes, encode_message(expected, 1));
 }
 
@@ -228,12 +228,12 @@ TEST_F(GroupMachineTest, MessagesAreDroppedWhileOut) {
 
 TEST_F(GroupMachineTest, MessagesOfAnotherEpochAreIgnoredInEveryMode) {
     const auto expect_ignored = [&] {
-        const Epoch right = epoch;
-        for (const Epoch& other :
-             {Epoch{right.counter + 1, right.time, right.maker},
-              Epoch{right.counter, right.time + 1, right.maker},
-              Epoch{right.counter, right.time, {NodeId(3), right.maker.pid}},
-              Epoch{right.counter, right.time, {right.maker.node, right.maker.pid + 1}}}) {
+        const SyncRound right = epoch;
+        for (const SyncRound& other :
+             {SyncRound{right.counter + 1, right.time, right.maker},
+              SyncRound{right.counter, right.time + 1, right.maker},
+              SyncRound{right.counter, right.time, {NodeId(3), right.maker.pid}},
+              SyncRound{right.counter, right.time, {right.maker.node, right.maker.pid + 1}}}) {
             epoch = other;
             for (std::uint16_t type = 2; type < 9; ++type) {
                 EXPECT_TRUE(deliver(1, sync_message(type, "x")).empty()) << type;
@@ -267,7 +267,7 @@ protected:
             view({2});
             machine.step(SendFailed{"x"}, kNow);
             machine.step(Restarted{}, kNow);
-            epoch = Epoch{1, kNow, member(2)};
+            epoch = SyncRound{1, kNow, member(2)};
         }
         if (mode == 1) collect({1, 2});
         if (mode == 2) synced();
@@ -311,7 +311,7 @@ INSTANTIATE_TEST_SUITE_P(
 
 TEST_F(GroupMachineTest, TheStartOfARoundAsksForOurStateUnderItsEpoch) {
     view({1, 2});
-    EXPECT_EQ(only<ReadState>(deliver(1, MessageType::SyncStart)).epoch, epoch);
+    EXPECT_EQ(only<ReadState>(deliver(1, MessageType::SyncStart)).round, epoch);
     machine.step(StateRead{epoch, index_of(8), Claim()}, kNow);
     const auto sent = only<Multicast>(deliver(1, MessageType::State, index_of(9)));
     const SyncMessage expected{static_cast<std::uint16_t>(MessageType::State), kNow, epoch,
@@ -322,15 +322,15 @@ TEST_F(GroupMachineTest, TheStartOfARoundAsksForOurStateUnderItsEpoch) {
 TEST_F(GroupMachineTest, AStartFromAnotherThanTheLowestIsObeyed) {
     view({1, 2, 3});
     epoch.maker = member(3);
-    EXPECT_EQ(only<ReadState>(deliver(3, MessageType::SyncStart)).epoch, epoch);
+    EXPECT_EQ(only<ReadState>(deliver(3, MessageType::SyncStart)).round, epoch);
 }
 
 TEST_F(GroupMachineTest, ASecondStartBeginsAnew) {
     collect({1, 2});
     deliver(1, MessageType::State, index_of(9));
-    const Epoch first = epoch;
+    const SyncRound first = epoch;
     ++epoch.counter;
-    EXPECT_EQ(only<ReadState>(deliver(1, MessageType::SyncStart)).epoch, epoch);
+    EXPECT_EQ(only<ReadState>(deliver(1, MessageType::SyncStart)).round, epoch);
     EXPECT_TRUE(machine.step(StateRead{first, "late"}, kNow).empty()) << "of the round before";
     deliver(1, MessageType::State, index_of(9));
     EXPECT_TRUE(in<CollectingIndexes>());
@@ -379,7 +379,7 @@ TEST_F(GroupMachineTest, TheLeaderIsSyncedAtOnceAndSendsUpdatesWhenTheyAreRead) 
     EXPECT_TRUE(machine.is_synced());
     EXPECT_EQ(machine.last_leader(), member(2));
     const auto read = only<ReadUpdates>(effects);
-    EXPECT_EQ(read.epoch, epoch);
+    EXPECT_EQ(read.round, epoch);
     EXPECT_EQ(read.inodes, std::vector{InodeNumber(2)});
     EXPECT_TRUE(sent_types(effects).empty());
 
@@ -418,7 +418,7 @@ TEST_F(GroupMachineTest, TheLeaderReadsOnWhenWhatItHasSentComesBack) {
     collect({1, 2});
     deliver_able_state(1, index_of(8));
     deliver_able_state(2, index_of(9));
-    EXPECT_EQ(only<ReadMoreUpdates>(machine.step(UpdatesRead{epoch, {large}, false}, kNow)).epoch,
+    EXPECT_EQ(only<ReadMoreUpdates>(machine.step(UpdatesRead{epoch, {large}, false}, kNow)).round,
               epoch);
     EXPECT_TRUE(
         all_of<ReadMoreUpdates>(machine.step(UpdatesRead{epoch, {large}, false}, kNow)).empty());
@@ -467,7 +467,7 @@ TEST_F(GroupMachineTest, UpdatesReadForAnOlderRoundAreNotSent) {
     collect({1, 2});
     deliver(1, MessageType::State, index_of(8));
     deliver(2, MessageType::State, index_of(9));
-    const Epoch first = epoch;
+    const SyncRound first = epoch;
     view({1, 2, 3});
     EXPECT_TRUE(machine.step(UpdatesRead{first, {"late"}, true}, kNow).empty());
 }
@@ -480,7 +480,7 @@ TEST_F(GroupMachineTest, TheEndOfUpdatesCommitsThem) {
     deliver(3, MessageType::Update, encode_update(sample_entry(0)));  // the sender is not compared
     const Effects effects = deliver(1, MessageType::UpdateComplete);
     const auto commit = only<Commit>(effects);
-    EXPECT_EQ(commit.epoch, epoch);
+    EXPECT_EQ(commit.round, epoch);
     EXPECT_EQ(commit.leader, member(1));
     EXPECT_EQ(commit.own_index, index_of(8));
     EXPECT_EQ(commit.leader_index, index_of(9));
@@ -493,7 +493,7 @@ TEST_F(GroupMachineTest, NothingIsSubmittedUntilTheCommitIsKnownToHaveSucceeded)
     await_updates();
     deliver(1, MessageType::UpdateComplete);
     EXPECT_FALSE(machine.can_send());
-    Epoch older = epoch;
+    SyncRound older = epoch;
     --older.counter;
     machine.step(Committed{older}, kNow);
     EXPECT_FALSE(machine.can_send()) << "that was an older one";

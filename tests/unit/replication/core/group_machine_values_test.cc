@@ -80,7 +80,7 @@ TEST_F(ValuesMachineTest, UnknownSubtypesAreForTheApplierToIgnore) {
 TEST_F(ValuesMachineTest, NothingIsVerified) {
     view({2});
     EXPECT_TRUE(machine.step(VerifyDue{}, kNow).empty());
-    epoch = Epoch{1, kNow, member(2)};
+    epoch = SyncRound{1, kNow, member(2)};
     EXPECT_TRUE(deliver(2, MessageType::VerifyRequest, number_body(1)).empty());
     EXPECT_TRUE(deliver(2, MessageType::Verify, "malformed").empty());
 }

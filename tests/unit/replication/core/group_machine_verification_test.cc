@@ -15,7 +15,7 @@ protected:
     /// As the lowest node of the view {2, 3}.
     void lead() {
         view({2, 3});
-        epoch = Epoch{++views, kNow, member(2)};
+        epoch = SyncRound{++views, kNow, member(2)};
         deliver(2, MessageType::SyncStart);
         deliver(2, MessageType::State, index_of(9));
         deliver(3, MessageType::State, index_of(9));
@@ -59,7 +59,7 @@ TEST_F(VerificationTest, TheRequesterSendsItsChecksumWhenItIsComputed) {
     machine.step(VerifyDue{}, kNow);
     const auto compute =
         only<ComputeChecksum>(deliver(2, MessageType::VerifyRequest, number_body(1)));
-    EXPECT_EQ(compute.epoch, epoch);
+    EXPECT_EQ(compute.round, epoch);
     EXPECT_EQ(compute.number, 1U);
     const auto sent = only<Multicast>(computed(1, good));
     const SyncMessage expected{static_cast<std::uint16_t>(MessageType::Verify), kNow, epoch,
@@ -103,7 +103,7 @@ TEST_F(VerificationTest, AChecksumForAnotherNumberOrEpochIsIgnored) {
     deliver(1, MessageType::VerifyRequest, number_body(2));
     EXPECT_TRUE(deliver(1, MessageType::Verify, verify_body(1, bad)).empty());
     EXPECT_TRUE(computed(1, bad).empty());
-    Epoch older = epoch;
+    SyncRound older = epoch;
     --older.counter;
     EXPECT_TRUE(machine.step(ChecksumComputed{older, 2, bad}, kNow).empty());
     computed(2, good);
@@ -112,7 +112,7 @@ TEST_F(VerificationTest, AChecksumForAnotherNumberOrEpochIsIgnored) {
 
 TEST_F(VerificationTest, AChecksumComputedBeforeAViewChangeIsIgnored) {
     deliver(1, MessageType::VerifyRequest, number_body(1));
-    const Epoch first = epoch;
+    const SyncRound first = epoch;
     synced();
     EXPECT_TRUE(machine.step(ChecksumComputed{first, 1, bad}, kNow).empty());
     EXPECT_TRUE(machine.is_synced());

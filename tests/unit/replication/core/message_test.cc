@@ -38,7 +38,7 @@ std::string encode_again(std::string_view bytes, std::uint32_t protocol) {
 NormalMessage sample_normal() { return {5, 1700000100, 11, "body"}; }
 SyncMessage sample_sync() {
     return {static_cast<std::uint16_t>(MessageType::State), 1700000100,
-            Epoch{3, 1700000099, {NodeId(1), 1001}}, "state"};
+            SyncRound{3, 1700000099, {NodeId(1), 1001}}, "state"};
 }
 
 template <class Expected>
@@ -73,7 +73,7 @@ TEST(MessageTest, RecordedRoundsHaveTheRecordedTypeAndAnEpochOfTheLowestNode) {
         const auto message = decode_message(recorded.bytes, recorded.protocol);
         ASSERT_TRUE(is_a<SyncMessage>(message)) << recorded.row;
         const auto& sync = std::get<SyncMessage>(*message);
-        EXPECT_EQ(sync.epoch.maker, (Member{NodeId(1), 1001})) << recorded.row;
+        EXPECT_EQ(sync.round.maker, (Member{NodeId(1), 1001})) << recorded.row;
         if (recorded.row.contains("type")) {
             EXPECT_EQ(sync.type, recorded.row["type"].get<std::uint16_t>());
         }
@@ -129,7 +129,8 @@ TEST(MessageTest, EveryFieldAtItsMaximumComesBack) {
     const auto first = decode_message(encode_message(normal, 1), 1);
     ASSERT_TRUE(is_a<NormalMessage>(first));
     EXPECT_EQ(std::get<NormalMessage>(*first), normal);
-    const SyncMessage sync{UINT16_MAX, kMax, Epoch{kMax, kMax, {NodeId(kMax), kMax}}, "x", kMax};
+    const SyncMessage sync{UINT16_MAX, kMax, SyncRound{kMax, kMax, {NodeId(kMax), kMax}}, "x",
+                           kMax};
     const auto second = decode_message(encode_message(sync, 1), 1);
     ASSERT_TRUE(is_a<SyncMessage>(second));
     EXPECT_EQ(std::get<SyncMessage>(*second), sync);
@@ -170,16 +171,16 @@ TEST(MessageTest, TheReservedFieldOfANormalMessageIsNotLookedAtAndSentAsZero) {
 }
 
 TEST(MessageTest, EachPartOfTheEpochCounts) {
-    const Epoch epoch = sample_sync().epoch;
+    const SyncRound epoch = sample_sync().round;
     const auto differs = [&](auto change) {
-        Epoch other = epoch;
+        SyncRound other = epoch;
         change(other);
         return !(other == epoch);
     };
-    EXPECT_TRUE(differs([](Epoch& e) { ++e.counter; }));
-    EXPECT_TRUE(differs([](Epoch& e) { ++e.time; }));
-    EXPECT_TRUE(differs([](Epoch& e) { e.maker.node = NodeId(2); }));
-    EXPECT_TRUE(differs([](Epoch& e) { ++e.maker.pid; }));
+    EXPECT_TRUE(differs([](SyncRound& e) { ++e.counter; }));
+    EXPECT_TRUE(differs([](SyncRound& e) { ++e.time; }));
+    EXPECT_TRUE(differs([](SyncRound& e) { e.maker.node = NodeId(2); }));
+    EXPECT_TRUE(differs([](SyncRound& e) { ++e.maker.pid; }));
 }
 
 }  // namespace

@@ -13,7 +13,7 @@ protected:
         : GroupMachineTest(kind) {}
 
     std::string aside(AsideKind kind, const std::string& payload) const {
-        const SyncMessage message{static_cast<std::uint16_t>(MessageType::Aside), kNow, kAsideEpoch,
+        const SyncMessage message{static_cast<std::uint16_t>(MessageType::Aside), kNow, kAsideRound,
                                   encode_aside({kind, round_id(epoch), payload})};
         return encode_message(message, protocol);
     }

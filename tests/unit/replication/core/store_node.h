@@ -68,14 +68,14 @@ private:
         void operator()(const Multicast& effect) const { node.outbox.push_back(effect.bytes); }
         void operator()(const Apply& effect) const { node.apply(effect, answers); }
         void operator()(const ReadState& effect) const {
-            answers.push_back(StateRead{effect.epoch, node.index()});
+            answers.push_back(StateRead{effect.round, node.index()});
         }
         void operator()(const ReadUpdates& effect) const { node.read_updates(effect, answers); }
         void operator()(const ReadMoreUpdates&) const { throw std::logic_error("it has all"); }
         void operator()(const StopReadingUpdates&) const {}
         void operator()(const Commit& effect) const { node.commit(effect, answers); }
         void operator()(const ComputeChecksum& effect) const {
-            answers.push_back(ChecksumComputed{effect.epoch, effect.number,
+            answers.push_back(ChecksumComputed{effect.round, effect.number,
                                                test::take(node.store_->tree_checksum())});
         }
         void operator()(const Refuse& effect) const { node.refused.insert(effect.own_count); }
@@ -117,7 +117,7 @@ private:
     }
     void read_updates(const ReadUpdates& effect, std::deque<Event>& answers) const {
         const auto entries = entries_of(*store_);
-        UpdatesRead answer{effect.epoch, {}, true};
+        UpdatesRead answer{effect.round, {}, true};
         for (const InodeNumber inode : effect.inodes) {
             answer.updates.push_back(encode_update(entries.at(inode)));
         }
@@ -137,7 +137,7 @@ private:
         }
         const auto report = store_->take_over(takeover);
         if (report) {
-            answers.push_back(Committed{effect.epoch});
+            answers.push_back(Committed{effect.round});
         } else {
             answers.push_back(ApplierFailed{report.error().detail});
         }

@@ -1,0 +1,72 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "replication/lineage/configuration_change.h"
+
+#include <algorithm>
+#include <array>
+#include <optional>
+#include <string_view>
+
+#include "store/model/cluster_id.h"
+#include "store/model/path_class.h"
+
+namespace cfsgate::replication {
+namespace {
+
+constexpr std::array<std::string_view, 5> kRoutinePaths{
+    "priv/authkey.key", "authkey.pub", "authkey.pub.old", "priv/lock", kClusterIdFile};
+constexpr std::string_view kHaLockPrefix = "priv/lock/ha_";
+
+/// None unless it is a file that can be read.
+std::optional<std::string_view> stored_content(const store::ReadView& tree,
+                                               const std::string& path) {
+    const auto content = [&]() -> Result<std::string_view> {
+        const Inode inode = CFSGATE_TRY(tree.inode(CFSGATE_TRY(tree.resolve(path))));
+        if (inode.is_directory() || inode.unbacked) return fail(Errno::Invalid);
+        return tree.content(inode);
+    }();
+    return content ? std::optional(*content) : std::nullopt;
+}
+
+struct ChangeClassifier {
+    const store::ReadView& tree;
+
+    static ChangeClass by_path(const std::string& path) {
+        return is_routine_path(path) ? ChangeClass::Routine : ChangeClass::Configuration;
+    }
+    ChangeClass operator()(const CreateFile& create) const { return by_path(create.path); }
+    ChangeClass operator()(const Delete& remove) const { return by_path(remove.path); }
+    ChangeClass operator()(const Unlock& /*unlock*/) const { return ChangeClass::Routine; }
+    ChangeClass operator()(const MakeDirectory& make) const {
+        return make.path.starts_with(kHaLockPrefix) ? ChangeClass::HaLock : by_path(make.path);
+    }
+    /// The time 0 asks to break a lock.
+    ChangeClass operator()(const SetMtime& touch) const {
+        return touch.mtime != 0 && touch.path.starts_with(kHaLockPrefix) ? ChangeClass::HaLock
+                                                                         : ChangeClass::Routine;
+    }
+    ChangeClass operator()(const WriteFile& write) const {
+        if (is_routine_path(write.path)) return ChangeClass::Routine;
+        const bool is_same = write.offset == 0 && stored_content(tree, write.path) == write.data;
+        return is_same ? ChangeClass::SameContent : ChangeClass::Configuration;
+    }
+    ChangeClass operator()(const Rename& rename) const {
+        if (!is_routine_path(rename.path)) return ChangeClass::Configuration;
+        if (is_routine_path(rename.target)) return ChangeClass::Routine;
+        const auto saved = stored_content(tree, rename.path);
+        const bool is_same = saved && saved == stored_content(tree, rename.target);
+        return is_same ? ChangeClass::SameContent : ChangeClass::Configuration;
+    }
+};
+
+}  // namespace
+
+bool is_routine_path(const std::string& path) {
+    return classify_path(path) == PathClass::Runtime ||
+           std::ranges::find(kRoutinePaths, path) != kRoutinePaths.end();
+}
+
+ChangeClass classify_change(const store::ReadView& tree, const Operation& operation) {
+    return std::visit(ChangeClassifier{tree}, operation);
+}
+
+}  // namespace cfsgate::replication

@@ -1,0 +1,25 @@
+// SPDX-License-Identifier: Apache-2.0
+// Tells the changes that an administrator would miss from those that services make by themselves.
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "store/model/operation.h"
+#include "store/tree/read_view.h"
+
+namespace cfsgate::replication {
+
+/// What services rewrite by themselves: runtime state, the ticket keys and the cluster ID.
+bool is_routine_path(const std::string& path);
+
+enum class ChangeClass : std::uint8_t {
+    Routine,
+    HaLock,       ///< an HA service takes or renews its lock
+    SameContent,  ///< a save of configuration that changes nothing; each boot makes some
+    Configuration,
+};
+/// What the operation is if it succeeds on this tree.
+ChangeClass classify_change(const store::ReadView& tree, const Operation& operation);
+
+}  // namespace cfsgate::replication

@@ -1,0 +1,30 @@
+// SPDX-License-Identifier: Apache-2.0
+// The file `serving` in the run directory. A node that serves alone has no member that could tell it
+// so after a restart, and would lose its HA locks to a node that joins meanwhile.
+#pragma once
+
+#include <string>
+
+#include "replication/node/serving_record.h"
+#include "store/base/log.h"
+
+namespace cfsgate::replication {
+
+/// The file is not flushed, because a reboot ends serving. Threads: the node's.
+class ServingFile {
+public:
+    /// Borrows the record, and restores it from the file. Without a directory it does nothing.
+    ServingFile(const std::string& run_directory, ServingRecord& record, Logger log);
+
+    /// Writes or removes the file. Call it every second, and at the end.
+    void update();
+
+private:
+    const std::string path_;
+    ServingRecord& record_;
+    const Logger log_;
+    bool may_exist_ = true;
+    bool has_failed_ = false;
+};
+
+}  // namespace cfsgate::replication
