@@ -68,8 +68,7 @@ protected:
         run_until([this] { return change("in-service").ok(); }, "changes are taken");
     }
     StoreNode& add_member(std::uint32_t number) {
-        members.push_back(
-            std::make_unique<StoreNode>(Member{NodeId(number), number * 1001}, Conduct::Careful));
+        members.push_back(std::make_unique<StoreNode>(Member{NodeId(number), number * 1001}));
         members.back()->set_time(kTime);
         return *members.back();
     }

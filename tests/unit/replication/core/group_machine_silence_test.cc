@@ -89,7 +89,7 @@ TEST_F(SilenceTest, ASilentMemberWhoseNodeIsThereIsGivenMoreTime) {
     deliver(2, MessageType::State, index_of(9));
     deliver(1, MessageType::State, index_of(8));
     pass(1);
-    expect_wait(10);
+    expect_wait(6);
     deliver(2, MessageType::GoOn);
     EXPECT_TRUE(machine.is_synced());
 }
@@ -98,10 +98,10 @@ TEST_F(SilenceTest, EachStateBeginsTheWaitAnew) {
     settle_and_meet_node_3();
     ring({1, 2, 3});
     deliver(2, MessageType::State, index_of(9));
-    pass(9);
+    pass(5);
     deliver(1, MessageType::State, index_of(8));
     pass(1);
-    expect_wait(10);
+    expect_wait(6);
 }
 
 /// The silent member may have the newest tree. Only one who was in service until now knows better.
@@ -164,7 +164,7 @@ TEST_F(SilenceTest, TheNextRoundsGoOnAtOnceUntilTheMemberIsHeard) {
         deliver(1, MessageType::State, index_of(8));
     };
     answer();
-    pass(11);
+    pass(7);
     deliver(2, MessageType::GoOn);
     collect({1, 2, 3, 4});
     answer();
@@ -174,7 +174,7 @@ TEST_F(SilenceTest, TheNextRoundsGoOnAtOnceUntilTheMemberIsHeard) {
     deliver(3, create(1, "it lives"));
     collect({1, 2, 3});
     answer();
-    EXPECT_TRUE(pass(9).empty());
+    EXPECT_TRUE(pass(5).empty());
 }
 
 TEST_F(SilenceTest, ARoundThatTheLowestNodeDoesNotStartIsStartedByTheNext) {

@@ -651,13 +651,8 @@ TEST_F(GroupMachineTest, WhileUpdatesAreAwaitedTheUnsyncedKeepTheirPlaceOfArriva
               (Paths{"first", "second", "third"}));
 }
 
-class UnpackedConductTest : public GroupMachineTest {
-protected:
-    UnpackedConductTest() : GroupMachineTest(GroupKind::Configuration, Conduct::Unpacked) {}
-};
-
 /// So the simulation shows what becomes of a member to which somebody sends them all the same.
-TEST_F(UnpackedConductTest, DoesNotKnowPackedUpdates) {
+TEST_F(OriginalConductTest, DoesNotKnowPackedUpdates) {
     view({1, 2});
     deliver(1, MessageType::SyncStart);
     const auto sent = only<Multicast>(machine.step(StateRead{epoch, "state"}, kNow));

@@ -32,6 +32,10 @@ bool is_update(std::string_view message) {
     return message.starts_with(std::string_view("\3\0", 2));
 }
 
+bool is_aside(std::string_view message) {
+    return message.at(0) == static_cast<char>(MessageType::Aside);
+}
+
 /// A group that delivers in the order of the recording, to all members at once.
 class GroupVectorsTest : public testing::TestWithParam<Conduct> {
 protected:
@@ -52,6 +56,11 @@ protected:
         view.clear();
         for (const std::uint32_t number : numbers) view.push_back(member(number));
         for (const Member& one : view) node(one.node.value()).step(ViewChanged{view, joined});
+    }
+    void start_alone(std::uint32_t number) {
+        change_view({number}, true);
+        settle();
+        EXPECT_TRUE(node(number).machine.is_synced());
     }
     void deliver(const Member& from, const std::string& bytes) {
         for (const Member& to : view) node(to.node.value()).step(Delivered{from, bytes});
@@ -91,6 +100,15 @@ protected:
         if (state) bytes.replace(12, 4, 4, '\0');
         return bytes;
     }
+    /// pmxcfs ignores aside messages, and answers none. A member that gets no answer sends its full
+    /// state after a timeout.
+    void drop_asides() {
+        for (const auto& one : nodes) {
+            if (std::erase_if(one->outbox, is_aside) == 0) continue;
+            one->step(TimePassed{now_ms});
+            one->step(TimePassed{now_ms += Patience::kForMember});
+        }
+    }
     void replay(const json& row) {
         const std::string bytes = test::recorded(row).bytes;
         StoreNode& from = node(row.at("sender_nodeid").get<std::uint32_t>());
@@ -98,6 +116,7 @@ protected:
         ASSERT_TRUE(take_sent(from, bytes))
             << row << " next: " << test::to_hex(from.outbox.front());
         deliver(from.self(), bytes);
+        drop_asides();
         const char* const key =
             row.contains("modes_after") ? "modes_after" : "modes_after_delivery";
         if (row.contains(key)) expect_modes(row[key], row);
@@ -129,12 +148,14 @@ protected:
 
     std::vector<std::unique_ptr<StoreNode>> nodes;
     std::vector<Member> view;
+    std::uint64_t now_ms = 1000;
 };
 
-/// No peer can tell the two apart.
-const auto kConducts = testing::Values(Conduct::Careful, Conduct::AsTheOriginal);
+/// The simulation uses the last two as older peers, so they must match the recordings as well.
+const auto kConducts = testing::Values(Conduct::Ranked, Conduct::Careful, Conduct::AsTheOriginal);
 
 std::string name_of(const testing::TestParamInfo<Conduct>& info) {
+    if (info.param == Conduct::Ranked) return "Ranked";
     return info.param == Conduct::Careful ? "Careful" : "AsTheOriginal";
 }
 
@@ -164,8 +185,7 @@ protected:
         std::vector<std::uint32_t> all;
         for (const auto& one : nodes) {
             all.push_back(one->self().node.value());
-            change_view({all.back()}, true);
-            EXPECT_TRUE(one->machine.is_synced());
+            start_alone(all.back());
         }
         set_time(kBefore + 10);
         change_view(all, true);
@@ -207,7 +227,7 @@ protected:
     void SetUp() override {
         for (const std::uint32_t number : {1U, 2U, 3U}) add_node(number);
         set_time(kBefore);
-        for (const std::uint32_t number : {1U, 2U, 3U}) change_view({number}, true);
+        for (const std::uint32_t number : {1U, 2U, 3U}) start_alone(number);
         change_view({1, 2}, true);
         settle();
         for (int i = 0; i < 10; ++i) {
@@ -280,7 +300,7 @@ protected:
     void SetUp() override {
         add_node(1);
         set_time(kBefore);
-        change_view({1}, true);
+        start_alone(1);
     }
     /// The call that led to the recorded message.
     static GroupOperation call_of(const std::string& bytes) {

@@ -28,7 +28,7 @@ protected:
     void offer(const std::string& index) {
         collect({1, 2});
         const Effects offered = machine.step(StateRead{epoch, index, Claim()}, kNow);
-        ASSERT_EQ(sent_types(offered), (Types{MessageType::Aside, MessageType::Aside}));
+        ASSERT_EQ(sent_types(offered), Types(3, MessageType::Aside)) << "two claims, a summary";
         own_summary = replication::all_of<Multicast>(offered).back().bytes;
         echo(offered);
     }

@@ -31,7 +31,7 @@ inline std::map<InodeNumber, Entry> entries_of(const store::Store& store) {
 
 class StoreNode {
 public:
-    StoreNode(Member self, Conduct conduct)
+    explicit StoreNode(Member self, Conduct conduct = Conduct::Ranked)
         : machine(GroupKind::Configuration, self, conduct), self_(self) {
         store_ = directory_.open();
         step(QuorumChanged{true});
@@ -53,6 +53,7 @@ public:
     std::uint64_t version() const { return test::take(store_->read())->head().version.value(); }
 
     GroupMachine machine;
+    Claim claim;
     std::deque<std::string> outbox;        ///< what it has multicast
     std::map<std::uint64_t, int> results;  ///< of own messages, by count
     std::set<std::uint64_t> refused;
@@ -68,7 +69,7 @@ private:
         void operator()(const Multicast& effect) const { node.outbox.push_back(effect.bytes); }
         void operator()(const Apply& effect) const { node.apply(effect, answers); }
         void operator()(const ReadState& effect) const {
-            answers.push_back(StateRead{effect.round, node.index()});
+            answers.push_back(StateRead{effect.round, node.index(), node.claim});
         }
         void operator()(const ReadUpdates& effect) const { node.read_updates(effect, answers); }
         void operator()(const ReadMoreUpdates&) const { throw std::logic_error("it has all"); }
@@ -82,7 +83,9 @@ private:
         void operator()(const Leave& effect) const {
             node.reasons_to_leave.push_back(effect.reason);
         }
-        void operator()(const EpochEffect&) const {}  // only with Conduct::Ranked
+        void operator()(const EpochEffect& effect) const {
+            if (const auto* const begin = std::get_if<BeginEpoch>(&effect)) node.begin(*begin);
+        }
         void operator()(const ReconciliationAbandoned&) const {}
         void operator()(const VerifyFinished& effect) const {
             node.verifications.emplace_back(effect.number, effect.equal);
@@ -97,6 +100,14 @@ private:
         for (const Effect& effect : machine.step(event, now_))
             std::visit(Carry{*this, answers}, effect);
     }
+    /// The lineage stays in memory, and no epoch is established.
+    void begin(const BeginEpoch& epoch) {
+        claim.lineage = epoch.start.inherited.value_or(Lineage());
+        append_epoch(claim.lineage, {.id = epoch.start.id,
+                                     .start = Version(version()),
+                                     .basis = Basis::Quorum,
+                                     .is_mixed = epoch.start.is_mixed});
+    }
     void apply(const Apply& effect, std::deque<Event>& answers) {
         int result = 0;
         if (const auto* request = std::get_if<UnlockRequest>(&effect.operation)) {
@@ -106,6 +117,8 @@ private:
         } else {
             result = test::result_of(*store_, std::get<Operation>(effect.operation),
                                      {effect.from.node, effect.time});
+            if (result >= 0 && !claim.lineage.epochs.empty())
+                claim.note_change(Version(version()), effect.from.node, true);
         }
         if (effect.own_count) results.emplace(*effect.own_count, result);
     }
@@ -137,6 +150,7 @@ private:
         }
         const auto report = store_->take_over(takeover);
         if (report) {
+            if (effect.begin) begin(*effect.begin);
             answers.push_back(Committed{effect.round});
         } else {
             answers.push_back(ApplierFailed{report.error().detail});

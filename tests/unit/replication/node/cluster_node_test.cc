@@ -73,6 +73,10 @@ protected:
         node->on_config(std::move(config));
         node->on_quorum(true, {NodeId(1)});
         tick();
+        // Even the only member begins an epoch with a state sync.
+        const SyncRound round = std::get<ReadState>(node->take_works().at(0)).round;
+        node->on_applier_answer(StateRead{round, test::take(store->encoded_index()), Claim()});
+        settle();
     }
     /// A second later.
     void tick() {
