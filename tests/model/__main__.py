@@ -1,0 +1,69 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Checks the model of which replica wins a state sync. Run it in tests/ as `python3 -m model`."""
+import argparse
+import gc
+import sys
+
+from . import search
+from .checks import Violation
+from .rules import Rules
+from .stories import CLAUSES, STORIES, play
+
+
+def violation_in(rules, story):
+    try:
+        play(rules, story)
+    except Violation as violation:
+        return violation
+    return None
+
+
+def play_stories(rules):
+    failures = 0
+    for name, story in STORIES.items():
+        if violation := violation_in(rules, story):
+            print(f"{name}: {story.steps}: {violation}")
+            failures += 1
+    print(f"{len(STORIES) - failures} of {len(STORIES)} stories end as expected")
+    return failures
+
+
+def remove_clauses():
+    failures = 0
+    for clause, name in CLAUSES.items():
+        violation = violation_in(Rules(removed=clause), STORIES[name])
+        print(f"without '{clause}': {STORIES[name].steps}: {violation or 'NOTHING GOES WRONG'}")
+        failures += violation is None
+    return failures
+
+
+def run_searches(searches):
+    gc.disable()  # a search frees nothing
+    failures = 0
+    for one in searches:
+        try:
+            print(f"{search.run(one):7} states: {one}", flush=True)
+        except Violation as violation:
+            print(violation, flush=True)
+            failures += 1
+        gc.collect()
+    return failures
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__)
+    commands = parser.add_subparsers(dest="command", required=True)
+    commands.add_parser("stories", help="play the stories")
+    commands.add_parser("clauses", help="remove each clause, and show what goes wrong")
+    searching = commands.add_parser("search", help="check every state within the bounds")
+    searching.add_argument("size", choices=search.SEARCHES)
+    options = parser.parse_args()
+    if options.command == "stories":
+        return play_stories(Rules())
+    if options.command == "clauses":
+        return remove_clauses()
+    return run_searches(search.SEARCHES[options.size])
+
+
+if __name__ == "__main__":
+    sys.exit(1 if main() else 0)

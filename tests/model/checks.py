@@ -1,0 +1,59 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The properties that the rules must have. They read what the nodes really hold and do."""
+from .rules import IDLE, REAL, further_changes, is_emptied
+
+
+class Violation(Exception):
+    pass
+
+
+def check(condition, text):
+    if not condition:
+        raise Violation(text)
+
+
+def check_replacements(world, present, decision, forks):
+    """`world` is the one before the sync, and `present` are the nodes that took part."""
+    winner = world.nodes[decision.winner]
+    for i in present:
+        node = world.nodes[i]
+        is_replaced = i in decision.group
+        lost = set(node.data) - set(winner.data)
+        has_evidence = node.lineage == node.data and winner.lineage == winner.data
+        check(not is_replaced or not lost or i in forks, "a change is lost silently")
+        check(lost or not has_evidence or is_replaced and i not in forks,
+              "a node that is only behind is reported")
+        if is_replaced and node.authority == winner.authority:
+            check(not any(change in lost & node.acked for change, _ in world.acked),
+                  "an acknowledged change is displaced")
+        if not is_replaced and winner.busy == IDLE:
+            foundings = {world.nodes[j].rank.founding for j in present if world.nodes[j].rank}
+            check(len(foundings) > 1, "a node stays out although no side is running")
+
+
+def check_running_side(nodes, winner):
+    """The winner serves as strongly as any node, or continues such a node that holds no locks."""
+    if not winner.quorum or len({node.authority for node in nodes}) > 1:
+        return
+    running = [node for node in nodes if not is_emptied(node)]
+    strongest = max((node.busy for node in running), default=IDLE)
+    if winner.busy >= strongest:
+        return
+    check(not strongest.locks or winner.busy.locks, "the running side loses its locks")
+    check(not strongest.locks and any(change.basis == REAL for node in running
+                                      for change in further_changes(winner.lineage, node.lineage)
+                                      if node.busy == strongest),
+          "a serving side loses to a weaker one")
+
+
+def check_seal(world, authority, node, rank):
+    check(all(change in node.data for change, key in world.acked
+              if key == (authority, rank.founding)),
+          "an established epoch lacks an acknowledged change")
+
+
+def check_majority_is_regained(node, is_established):
+    """For a member of a group that has quorum."""
+    check(is_established or any(votes and i not in node.group
+                                for i, votes in enumerate(node.voters)),
+          "all voters are members, but no majority can ever acknowledge")

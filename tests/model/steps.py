@@ -1,0 +1,223 @@
+# SPDX-License-Identifier: Apache-2.0
+"""What can happen to node i. Each step returns its outcomes as in sync.py; none if impossible.
+
+A node that is alone and does nothing is as good as powered off.
+"""
+from .checks import check
+from .rules import FORCED, IDLE, NONE, REAL, Change, Promise, Serving, is_majority
+from .world import ENDING, ESTABLISHED, NOBODY, WEAK, put
+
+STOPPED = dict(serving=IDLE, busy=IDLE, waits=NOBODY, epoch=WEAK)
+BLANK = dict(STOPPED, rank=None, promise=Promise(), authority=0, acked=NOBODY)
+
+STEPS = {}
+
+
+def step(is_possible):
+    """Registers a step, which is possible if is_possible(world, node)."""
+    def register(perform):
+        def guarded(cluster, world, i, argument):
+            if not is_possible(world, world.nodes[i]):
+                return []
+            return perform(cluster, world, i, *([] if argument is None else [argument]))
+        STEPS[perform.__name__] = guarded
+        return perform
+    return register
+
+
+def is_writable(_, node):
+    return node.group and node.quorum and node.epoch <= ESTABLISHED
+
+
+def is_stable(world, node):
+    return all(world.nodes[i].epoch <= ESTABLISHED for i in node.ring)
+
+
+def use(cluster, world, who, locks=None):
+    """These members use their quorum. `locks` says whether they hold HA locks, if that changes."""
+    node = world.nodes[min(who)]
+    world = put(world, who, version=node.version + 1)
+    if node.epoch not in (ESTABLISHED, ENDING) and node.group != node.ring:
+        if cluster.rules.has("serving needs own votes"):
+            return world
+
+    def used(serving):
+        return Serving(serving.locks if locks is None else locks, node.quorum)
+    return put(world, who, serving=used(node.serving), busy=used(node.busy))
+
+
+def write(cluster, world, who, basis, **fields):
+    """One configuration change reaches these nodes."""
+    change = Change(world.changes + 1, basis)
+    for i in who:
+        node = world.nodes[i]
+        is_protected = node.epoch in (ESTABLISHED, ENDING)
+        world = put(use(cluster, world, {i}), {i}, data=node.data + (change,),
+                    lineage=node.lineage + (change,), **fields,
+                    rank=node.rank._replace(protected=change) if is_protected else node.rank)
+    return world._replace(changes=change.number)
+
+
+def acknowledge(world, who):
+    node = world.nodes[min(who)]
+    change = node.data[-1]
+    for i in who:
+        world = put(world, {i}, acked=world.nodes[i].acked | {change})
+    return world._replace(acked=world.acked | {(change, (node.authority, node.rank.founding))})
+
+
+def write_to_group(cluster, world, node, **fields):
+    world = write(cluster, world, node.group, node.quorum, **fields)
+    return acknowledge(world, node.group) if node.epoch == ESTABLISHED else world
+
+
+def resync(cluster, world, i):
+    """A change stops counting as acknowledged once a fault has hit all nodes that vouched."""
+    held = frozenset(entry for entry in world.acked
+                     if any(entry[0] in node.acked for node in world.nodes))
+    return cluster.sync(world._replace(acked=held), world.nodes[i].ring)
+
+
+def fault(cluster, world, i, **fields):
+    return resync(cluster, put(world, {i}, **fields)._replace(faults=world.faults + 1), i)
+
+
+@step(is_writable)
+def lock(cluster, world, i):
+    """The group writes an HA lock."""
+    return [(use(cluster, world, world.nodes[i].group, locks=True), [])]
+
+
+@step(is_writable)
+def minute(cluster, world, i):
+    """The group has had quorum for a minute, and holds no HA lock."""
+    return [(use(cluster, world, world.nodes[i].group, locks=False), [])]
+
+
+@step(is_writable)
+def beat(_, world, i, count):
+    """The group writes status files."""
+    return [(put(world, world.nodes[i].group, version=world.nodes[i].version + count), [])]
+
+
+@step(is_writable)
+def save(cluster, world, i):
+    """A configuration change that all members flush. A merge is one too."""
+    return [(write_to_group(cluster, world, world.nodes[i]), [])]
+
+
+@step(is_writable)
+def voters(cluster, world, i, votes):
+    """The group saves new votes in corosync.conf."""
+    node = world.nodes[i]
+    world = write_to_group(cluster, world, node, voters=votes)
+    quorum = REAL if is_majority(votes, node.ring) else node.quorum
+    return cluster.sync(put(world, node.ring, quorum=quorum), node.ring)
+
+
+@step(lambda _, node: node.epoch == ESTABLISHED and node.quorum)
+def seal(cluster, world, i):
+    """Just before a partition, a majority seals a change that node i misses."""
+    node = world.nodes[i]
+    who = node.group - {i}
+    if not is_majority(node.voters, who):
+        return []
+    world = put(world, node.group, epoch=ENDING)
+    world = acknowledge(write(cluster, world, who, node.quorum), who)
+    return [(put(world, who, rank=world.nodes[min(who)].rank._replace(sealed=1)), [])]
+
+
+@step(lambda _, node: node.epoch in (ESTABLISHED, ENDING) and node.quorum and len(node.group) > 1)
+def tail(cluster, world, i):
+    """Just before a partition, only node i gets a change."""
+    node = world.nodes[i]
+    if is_stable(world, node):
+        world = put(world, node.group, epoch=ENDING)
+    return [(write(cluster, world, {i}, node.quorum), [])]
+
+
+@step(lambda world, node: is_stable(world, node) and not node.quorum)
+def force(cluster, world, i):
+    """`pvecm expected 1`"""
+    return cluster.change_quorum(world, world.nodes[i].ring, FORCED)
+
+
+@step(is_stable)
+def reboot(cluster, world, i):
+    """Or any other outage of more than a minute."""
+    node = world.nodes[i]
+    quorum = NONE if node.quorum == FORCED and node.ring == {i} else node.quorum
+    return resync(cluster, put(world, {i}, quorum=quorum, **STOPPED), i)
+
+
+@step(lambda world, node: is_stable(world, node) and not node.down)
+def stop(cluster, world, i):
+    """Only the daemon stops, and for less than a minute."""
+    node = world.nodes[i]
+    is_alone = node.group == {i}
+    serving = node.serving if is_alone and cluster.rules.has("restart") else IDLE
+    world = put(world, {i}, down=True, busy=node.busy if is_alone else IDLE, serving=serving)
+    return resync(cluster, world, i)
+
+
+@step(lambda world, node: is_stable(world, node) and node.down)
+def start(cluster, world, i):
+    return resync(cluster, put(world, {i}, down=False), i)
+
+
+@step(lambda world, node: is_stable(world, node) and (len(node.ring) == 1 or node.down))
+def local(cluster, world, i):
+    """A configuration change in local mode."""
+    world = write(cluster, put(world, {i}, **STOPPED), {i}, NONE)
+    return resync(cluster, put(world, {i}, **STOPPED), i)
+
+
+@step(is_stable)
+def empty(cluster, world, i):
+    """The store is emptied."""
+    return fault(cluster, world, i, data=(), lineage=(), version=0, **BLANK)
+
+
+@step(is_stable)
+def forget(cluster, world, i):
+    """The lineage is lost. The new one begins with a change that no other state has."""
+    return fault(cluster, world, i, lineage=(Change(-2 - world.faults, NONE),), **BLANK)
+
+
+@step(is_stable)
+def restore(cluster, world, i, count):
+    """The store is replaced by a copy with its first `count` changes."""
+    node = world.nodes[i]
+    if count > len(node.data):
+        return []
+    fields = BLANK
+    if not cluster.rules.has("copies lose rank"):
+        rank = node.rank and node.rank._replace(protected=node.data[count - 1])
+        fields = dict(STOPPED, acked=NOBODY, rank=rank)
+    return fault(cluster, world, i, data=node.data[:count], lineage=node.lineage[:count], **fields)
+
+
+@step(is_stable)
+def choose(cluster, world, i):
+    """`recover --authoritative`"""
+    authority = max(node.authority for node in world.nodes) + 1
+    return fault(cluster, world, i, authority=authority, **STOPPED)
+
+
+@step(lambda world, node: is_stable(world, node) and node.waits and not node.down
+      and any(world.nodes[i].group for i in node.ring))
+def rejoin(cluster, world, i):
+    """`merge --rejoin`"""
+    fields = dict(BLANK, version=-1)
+    if not cluster.rules.has("a rejoin drops the promise"):
+        del fields["promise"]
+    results = resync(cluster, put(world, {i}, **fields), i)
+    check(all(after.nodes[i].group for after, _ in results), "a rejoin does not help")
+    return results
+
+
+def perform(cluster, world, word, i, argument=None):
+    """The word `net` forms the rings in `argument`, and the device picks that of node i."""
+    if word == "net":
+        return cluster.connect(world, argument, i)
+    return STEPS[word](cluster, world, i, argument)

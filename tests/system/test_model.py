@@ -1,0 +1,35 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The model of which replica wins a state sync, in tests/model."""
+import pathlib
+import subprocess
+import sys
+
+import pytest
+
+TESTS = pathlib.Path(__file__).resolve().parent.parent
+
+
+def run_model(*arguments):
+    done = subprocess.run([sys.executable, "-B", "-m", "model", *arguments], cwd=TESTS,
+                          capture_output=True, text=True, check=False)
+    assert done.returncode == 0, done.stdout + done.stderr
+
+
+def test_the_stories_end_as_expected():
+    run_model("stories")
+
+
+def test_each_clause_is_needed():
+    run_model("clauses")
+
+
+@pytest.mark.seconds(600)
+def test_a_quick_search_finds_no_violation():
+    run_model("search", "quick")
+
+
+@pytest.mark.long
+@pytest.mark.seconds(7200)
+@pytest.mark.parametrize("size", ["full", "deep"])
+def test_a_large_search_finds_no_violation(size):
+    run_model("search", size)
