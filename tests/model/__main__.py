@@ -6,6 +6,7 @@ import sys
 
 from . import search
 from .checks import Violation
+from .probe import ComparedRules
 from .rules import Rules
 from .stories import CLAUSES, STORIES, play
 
@@ -37,12 +38,12 @@ def remove_clauses():
     return failures
 
 
-def run_searches(searches):
+def run_searches(rules, searches):
     gc.disable()  # a search frees nothing
     failures = 0
     for one in searches:
         try:
-            print(f"{search.run(one):7} states: {one}", flush=True)
+            print(f"{search.run(rules, one):7} states: {one}", flush=True)
         except Violation as violation:
             print(violation, flush=True)
             failures += 1
@@ -52,17 +53,20 @@ def run_searches(searches):
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--probe", metavar="PROGRAM",
+                        help="compare each sync of a story or a search with the daemon's rules")
     commands = parser.add_subparsers(dest="command", required=True)
     commands.add_parser("stories", help="play the stories")
     commands.add_parser("clauses", help="remove each clause, and show what goes wrong")
     searching = commands.add_parser("search", help="check every state within the bounds")
     searching.add_argument("size", choices=search.SEARCHES)
     options = parser.parse_args()
+    rules = ComparedRules(options.probe) if options.probe else Rules()
     if options.command == "stories":
-        return play_stories(Rules())
+        return play_stories(rules)
     if options.command == "clauses":
         return remove_clauses()
-    return run_searches(search.SEARCHES[options.size])
+    return run_searches(rules, search.SEARCHES[options.size])
 
 
 if __name__ == "__main__":

@@ -60,10 +60,12 @@ class Rules:
 
     def decide(self, claims):
         """One decision for each state that can win. `claims` maps the members to their claims."""
-        keys = {i: self.strength(one, claims.values()) for i, one in claims.items()}
-        strongest = max(keys.values())
-        states = {claims[i][:5]: i for i in sorted(claims, reverse=True) if keys[i] == strongest}
+        states = {claims[i][:5]: i for i in reversed(self.strongest(claims))}
         return [self.follow(winner, claims) for winner in states.values()]
+
+    def strongest(self, claims):
+        keys = {i: self.strength(one, claims.values()) for i, one in claims.items()}
+        return [i for i in sorted(claims) if keys[i] == max(keys.values())]
 
     def follow(self, winner, claims):
         won = claims[winner]

@@ -8,7 +8,6 @@ from functools import lru_cache
 from itertools import combinations
 
 from .checks import Violation
-from .rules import Rules
 from .steps import perform
 from .stories import describe
 from .sync import Cluster
@@ -129,9 +128,9 @@ def canonical(world):
     return World(nodes, acked, *world[2:]), key
 
 
-def run(search):
+def run(rules, search):
     """Returns the number of states. A Violation has the shortest story that leads to it."""
-    cluster = Cluster(Rules(), search.mode, "torn" in search.words)
+    cluster = Cluster(rules, search.mode, "torn" in search.words)
     actions, start = list(actions_of(search)), begin(search.nodes)
     seen, queue = {canonical(start)[1]}, deque([(start, ())])
     while queue:

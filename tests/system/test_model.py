@@ -1,17 +1,20 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The model of which replica wins a state sync, in tests/model."""
+"""The model of which replica wins a state sync, in tests/model, and the daemon's rules."""
 import pathlib
 import subprocess
 import sys
 
 import pytest
 
+import cfs
+
 TESTS = pathlib.Path(__file__).resolve().parent.parent
 
 
 def run_model(*arguments):
-    done = subprocess.run([sys.executable, "-B", "-m", "model", *arguments], cwd=TESTS,
-                          capture_output=True, text=True, check=False)
+    probe = f"{cfs.build_directory()}/tests/model/winner_probe"
+    done = subprocess.run([sys.executable, "-B", "-m", "model", "--probe", probe, *arguments],
+                          cwd=TESTS, capture_output=True, text=True, check=False)
     assert done.returncode == 0, done.stdout + done.stderr
 
 
