@@ -1,6 +1,7 @@
 # Seeded histories of a whole cluster in one process, with real stores and a modelled group. See
 # docs/internals/testing.md and scripts/simulate.
 add_executable(simulate
+  checks.cc
   divergence.cc
   group_service.cc
   history.cc
@@ -20,16 +21,16 @@ function(cfsgate_simulation name)
     TIMEOUT 5400 LABELS simulation RESOURCE_LOCK simulation COST 10000000)
 endfunction()
 # tests/system/test_simulation.py runs more seeds in the long tier.
-cfsgate_simulation(majority --histories 100 --epochs majority)
-cfsgate_simulation(majorities --histories 40 --epochs majority --majorities)
-cfsgate_simulation(strangers --histories 10 --from 81 --epochs auto --majorities)
-cfsgate_simulation(auto --histories 60 --epochs auto)
-cfsgate_simulation(delivery --histories 60 --from 201 --epochs delivery)
-cfsgate_simulation(upgrade --histories 60 --from 2801 --epochs auto --old)
+cfsgate_simulation(majority --histories 100 --diverge --ack majority)
+cfsgate_simulation(majorities --histories 40 --ack majority --majorities)
+cfsgate_simulation(strangers --histories 10 --from 81 --majorities)
+cfsgate_simulation(auto --histories 60 --diverge)
+cfsgate_simulation(delivery --histories 60 --from 201 --diverge --ack delivery)
+cfsgate_simulation(upgrade --histories 60 --from 2801 --diverge --old)
 # A takeover fails after its fork was written, and the next winner has those changes.
-cfsgate_simulation(failed_takeover --histories 1 --from 54596 --epochs auto --old)
-cfsgate_simulation(short --histories 300)
-cfsgate_simulation(mixed --histories 300 --mixed)
-# Without --rotation some twenty are lost in these histories.
-cfsgate_simulation(rotation --histories 300 --rotation --lost-max 3)
+cfsgate_simulation(failed_takeover --histories 1 --from 54596 --diverge --old)
+cfsgate_simulation(short --histories 150)
+cfsgate_simulation(mixed --histories 150 --mixed)
+# With --ack delivery some ten are lost in these histories.
+cfsgate_simulation(rotation --histories 150 --ack rotation --lost-max 2)
 cfsgate_simulation(sabotage --histories 300 --all-sabotages)

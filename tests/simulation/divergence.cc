@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-// The faults and checks of histories with epochs: what makes replicas diverge, and what must survive it.
+// The faults that make replicas diverge.
 #include <algorithm>
 #include <filesystem>
 #include <string>
 #include <utility>
 
-#include "replication/lineage/fork_file.h"
 #include "store/model/cluster_id.h"
 #include "tests/simulation/simulation.h"
 
@@ -83,37 +82,21 @@ void Simulation::replace_store(std::size_t node) {
     start(node);
 }
 
+void Simulation::rejoin_excluded_nodes() {
+    for (std::size_t node = 0; node < nodes_.size(); ++node) {
+        Process* const process = nodes_[node].process.get();
+        if (process == nullptr || process->excluded_by().empty()) continue;
+        check_staying_out(node);
+        say("node " + std::to_string(node + 1) + ": merge --rejoin");
+        ++totals_.rejoins;
+        process->give_up_state();
+    }
+}
+
 void Simulation::weakened(std::size_t node) {
     for (auto& entry : callers_) {
         Caller& caller = entry.second;
         if (caller.node == node && caller.answers == 0) caller.is_guaranteed = false;
-    }
-}
-
-void Simulation::check_forks() {
-    std::set<std::string> reported;
-    for (const Node& node : nodes_) {
-        const auto forks = replication::list_forks(node.directory).value();
-        for (const replication::Fork& fork : forks) {
-            ++totals_.forks;
-            for (const auto& change : fork.paths) reported.insert(change.first);
-        }
-    }
-    const auto view = nodes_.front().process->store().read().value();
-    for (const auto& [number, caller] : callers_) {
-        if (!caller.durable || caller.unique_path.empty()) continue;
-        totals_.guaranteed += caller.is_guaranteed ? 1 : 0;
-        if (view->resolve(caller.unique_path)) continue;
-        const std::string name = "call " + std::to_string(number) + " for " + caller.unique_path;
-        if (caller.is_guaranteed)
-            throw Broken(name + " was acknowledged by a majority, and is lost");
-        if (reported.contains(caller.unique_path)) {
-            ++totals_.kept_for_merge;
-        } else if (options_.has_old_members || caller.may_be_on_replaced_disk) {
-            ++totals_.lost_apart;
-        } else {
-            throw Broken(name + " was acknowledged, and is lost silently");
-        }
     }
 }
 

@@ -23,6 +23,21 @@ public:
     using std::runtime_error::runtime_error;
 };
 
+template <class T>
+T must(Result<T> result, const char* what = "a store cannot be used") {
+    if (!result) {
+        throw Broken(std::string(what) + ": " + std::string(to_string(result.error().code)) + " " +
+                     result.error().detail);
+    }
+    return std::move(*result);
+}
+
+inline void must(const Status& status, const char* what = "a store cannot be used") {
+    if (!status) throw Broken(std::string(what) + ": " + status.error().detail);
+}
+
+inline NodeId id_of(std::size_t node) { return NodeId(static_cast<std::uint32_t>(node + 1)); }
+
 using Round = std::tuple<std::uint32_t, std::uint32_t, Member>;
 inline Round round_of(const replication::SyncRound& epoch) {
     return {epoch.counter, epoch.time, epoch.maker};

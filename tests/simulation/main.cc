@@ -31,20 +31,17 @@ constexpr const char* kHelp =
     "  --from S         the seed of the first one, 1 if not given\n"
     "  --seed S         only this one, with its whole trace\n"
     "  --nodes N        2 to 64; 2 to 7, as the seed has it, if not given\n"
-    "  --mixed          members that behave like the original come and go\n"
-    "  --rotation       changes are acknowledged as by --ack=rotation\n"
-    "  --epochs ACK     members have epochs and use --ack=majority, auto or delivery; adds local "
-    "mode,\n"
-    "                   forced quorum, a QDevice, replaced stores and power failures of all nodes\n"
-    "  --old            with --epochs: members without epochs come and go; --mixed implies it\n"
-    "  --majorities     with --epochs: one majority follows another, each cut off just after an\n"
-    "                   acknowledgement; no other faults\n"
+    "  --ack ACK        the members' --ack: auto (default), majority, delivery or rotation\n"
+    "  --old            older cfsgate members, which have no epochs, come and go\n"
+    "  --mixed          members that behave like pmxcfs come and go\n"
+    "  --diverge        adds local mode, forced quorum, a QDevice, replaced stores and power\n"
+    "                   failures of all nodes\n"
+    "  --majorities     one majority follows another, each cut off just after an acknowledgement\n"
     "  --lost-max N     fails if a process sees more acknowledged creations lost, in whatever way\n"
     "  --jobs N         processes, 1 if not given\n"
     "  --progress       says how far it is, and which seeds had a creation overruled, or with\n"
-    "                   --rotation lost in any way\n"
-    "  --traffic FILES  with --epochs: no faults; prints the bytes that a restart of one daemon "
-    "sends\n"
+    "                   --ack rotation lost in any way\n"
+    "  --traffic FILES  no faults; prints the bytes that a restart of one daemon sends\n"
     "  --sabotage NAME  with this bug\n"
     "  --all-sabotages  each bug must be found within the histories\n";
 
@@ -105,10 +102,9 @@ void print(const Totals& totals, double seconds) {
         number(totals.lost_apart), number(totals.lost_overruled), number(totals.lost_undone));
     if (totals.guaranteed + totals.forks == 0) return;
     std::printf(
-        "%llu creations acknowledged by a majority, %llu kept in %llu forks, %llu automatic "
-        "merges\n",
+        "%llu creations acknowledged by a majority, %llu kept in %llu forks, %llu rejoins\n",
         number(totals.guaranteed), number(totals.kept_for_merge), number(totals.forks),
-        number(totals.merges));
+        number(totals.rejoins));
 }
 
 /// Every `jobs`-th history, beginning with number `job`. Returns an exit code.
@@ -168,14 +164,13 @@ int run_sabotages(const Command& command) {
     int code = 0;
     using Sabotages = std::span<const std::pair<Sabotage, std::string_view>>;
     for (const auto& [sabotage, name] :
-         command.options.has_epochs ? Sabotages(kEpochSabotages) : kSabotages) {
+         command.options.diverges ? Sabotages(kEpochSabotages) : kSabotages) {
         Options options = command.options;
         options.sabotage = sabotage;
         options.changes_majorities = cfsgate::simulation::needs_changing_majorities(sabotage);
-        // A majority never acknowledges the changes that only these rules protect.
-        if (sabotage == Sabotage::NoTail || sabotage == Sabotage::NoOrigin) {
-            options.ack = Ack::Delivery;
-        }
+        // A majority never acknowledges the changes that only this rule protects.
+        if (sabotage == Sabotage::NoTail) options.ack = Ack::Delivery;
+        if (sabotage == Sabotage::FalseAbility) options.mixed = options.has_old_members = true;
         Totals totals;
         std::string found;
         std::uint64_t seed = command.from;
@@ -229,7 +224,8 @@ Sabotage sabotage_of(std::string_view wanted) {
 Ack ack_of(std::string_view name) {
     if (name == "majority") return Ack::Majority;
     if (name == "auto") return Ack::Auto;
-    if (name != "delivery") fail_usage("--epochs takes majority, auto or delivery");
+    if (name == "rotation") return Ack::Rotation;
+    if (name != "delivery") fail_usage("--ack takes auto, majority, delivery or rotation");
     return Ack::Delivery;
 }
 
@@ -261,14 +257,13 @@ Command read_command(int argc, char** argv) {
             command.lost_max = number();
         } else if (option == "--jobs") {
             command.jobs = number();
-        } else if (option == "--rotation") {
-            command.options.ack = Ack::Rotation;
-        } else if (option == "--epochs") {
-            if (++i == argc) fail_usage("--epochs needs a value");
-            command.options.has_epochs = true;
+        } else if (option == "--ack") {
+            if (++i == argc) fail_usage("--ack needs a value");
             command.options.ack = ack_of(argv[i]);
+        } else if (option == "--diverge") {
+            command.options.diverges = true;
         } else if (option == "--majorities") {
-            command.options.changes_majorities = true;
+            command.options.changes_majorities = command.options.diverges = true;
         } else if (option == "--old") {
             command.options.has_old_members = true;
         } else if (option == "--mixed") {
@@ -287,9 +282,6 @@ Command read_command(int argc, char** argv) {
             fail_usage("there is no option " + std::string(option));
         }
     }
-    if ((command.options.files || command.options.changes_majorities) &&
-        !command.options.has_epochs)
-        fail_usage("--traffic and --majorities need --epochs");
     if (single) {
         command.histories = 1;
         command.jobs = 1;

@@ -14,19 +14,6 @@ namespace {
 
 using namespace replication;  // NOLINT(google-build-using-namespace): the types it is made of
 
-template <class T>
-T must(Result<T> result, const char* what) {
-    if (!result) {
-        throw Broken(std::string(what) + ": " + std::string(to_string(result.error().code)) + " " +
-                     result.error().detail);
-    }
-    return std::move(*result);
-}
-
-void must(const Status& status, const char* what) {
-    if (!status) throw Broken(std::string(what) + ": " + status.error().detail);
-}
-
 constexpr std::size_t kSyncHeaderBytes = 32;
 constexpr std::size_t kAbilitiesOffset = 12;
 
@@ -186,6 +173,7 @@ void Process::corosync_gone() {
     if (values_connection_ != nullptr) values_connection_->lose();
     quorum_inbox_.clear();
     ring_size_ = 0;
+    votes_.reset();
     node_.on_corosync_lost();
     take_in();
 }
@@ -195,6 +183,7 @@ void Process::take_quorum() {
     quorum_inbox_.pop_front();
     say(notice.quorate ? "has quorum" : "has no quorum");
     ring_size_ = notice.ring.size();
+    votes_ = notice.votes;
     node_.on_quorum(notice.quorate, notice.ring);
 }
 
@@ -202,13 +191,6 @@ void Process::take_quorum() {
 void Process::take_quorum_notices() {
     if (setup_.conduct == Conduct::AsTheOriginal) return;
     while (!quorum_inbox_.empty()) take_quorum();
-}
-
-std::optional<Votes> Process::votes() {
-    const auto expected = static_cast<std::uint32_t>(setup_.nodes);
-    Votes votes{expected, static_cast<std::uint32_t>(ring_size_), expected / 2 + 1, {}, {}};
-    if (setup_.has_qdevice) votes.device_flags = QDeviceFlags{true, 2 * ring_size_ >= expected};
-    return votes;
 }
 
 // --- The tree ---
@@ -268,13 +250,16 @@ Result<Committed> Process::Tree::commit(Commit effect) {
     if (process_.setup_.sabotage == Sabotage::KeepAtTakeover) {
         effect.own_index = effect.leader_index;
     }
-    const std::string own_index = must(process_.store_->encoded_index(), "index");
-    const std::string own_id =
-        must(protected_cluster_id(*must(process_.store_->read(), "read")), "ID");
+    const std::optional<Lineage> winner =
+        effect.begin ? effect.begin->start.inherited : std::nullopt;
+    const Replaced replaced{must(process_.store_->encoded_index(), "index"),
+                            must(protected_cluster_id(*must(process_.store_->read())), "ID"),
+                            process_.creations(),
+                            winner && share_an_epoch(process_.claimed_, *winner)};
     const Committed committed = must(TreeApplier::commit(std::move(effect)), "takeover");
     if (theirs == nullptr) throw Broken("a takeover from one whose tree was not read");
     process_.say("took over version " + std::to_string(theirs->version));
-    process_.check_takeover(theirs, own_index, own_id);
+    process_.check_takeover(theirs, replaced);
     process_.tree_ = theirs;
     process_.performed_.clear();
     process_.arrived();
@@ -311,7 +296,9 @@ Process::Process(Setup setup, World& world, test::Prng& prng, History& history,
                    ? nullptr
                    : std::make_unique<LineageKeeper>(
                          *store_,
-                         LineageOptions{setup_.store.directory, true, setup_.ack != Ack::Delivery,
+                         LineageOptions{setup_.store.directory,
+                                        setup_.store.durability == store::Durability::Durable,
+                                        setup_.ack == Ack::Auto || setup_.ack == Ack::Majority,
                                         [this] { return world_.next_time(setup_.node); }},
                          trace_logger([this](const auto& line) { say(line); }))),
       applier_(*tree_applier_, applier_callbacks(), null_logger(), lineage_.get()) {
@@ -509,7 +496,6 @@ void Process::take_in() {
             continue;
         }
         hand_over();
-        if (auto* const commit = std::get_if<Commit>(&work)) sabotage_commit(*commit);
         has_summed_ = has_summed_ || std::holds_alternative<replication::ComputeChecksum>(work);
         if (const auto* const read = std::get_if<ReadState>(&work)) round_ = round_of(read->round);
         works_.push_back(std::move(work));
@@ -604,7 +590,7 @@ void Process::note_applied(std::span<const OrderedChange> changes) {
         const OrderedChange& change = changes[i];
         const Mark& mark = marks_[i];
         if (std::holds_alternative<UnlockRequest>(change.what.operation)) continue;
-        if (!performed_.insert(mark.key).second) world_.repeated(setup_.node, mark.key);
+        if (performed_.contains(mark.key)) world_.repeated(setup_.node, mark.key);
         const Step* const before = tree_;
         tree_ = history_.apply(tree_, mark.key, change.result, mark.in_quorate_ring, mark.round);
         say("applied " + std::to_string(mark.key.first.node.value()) + "/" +
@@ -612,6 +598,9 @@ void Process::note_applied(std::span<const OrderedChange> changes) {
             (change.result ? ": version " + std::to_string(tree_->version)
                            : ": " + std::string(to_string(change.result.error().code))));
         if (tree_ != before) passed.push_back(tree_);
+        // A sender that has missed its own change sends it again. If it had no effect here, no
+        // takeover tells the sender, and this node tries it once more.
+        if (tree_ != before || mark.key.first == setup_.self) performed_.insert(mark.key);
         if (mark.call) world_.applied(*mark.call, tree_);
     }
     // One journal record each.

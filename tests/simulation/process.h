@@ -11,6 +11,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <vector>
@@ -39,6 +40,14 @@ struct Call {
 struct QuorumNotice {
     bool quorate = false;
     std::vector<NodeId> ring;
+    replication::Votes votes = {};
+};
+
+/// Of the files that no caller changes after creating them.
+struct Takeover {
+    std::set<std::string> lost;
+    std::set<std::string> reported;  ///< all paths of the fork
+    bool has_given_up = false;
 };
 
 /// What a process needs of the simulation.
@@ -58,6 +67,7 @@ public:
     virtual void unequal(std::size_t node) = 0;
     /// This node may acknowledge its present calls without a majority.
     virtual void weakened(std::size_t node) = 0;
+    virtual void took_over(std::size_t node, const Takeover& takeover) = 0;
 };
 
 class Process final : private replication::NodePorts {
@@ -65,10 +75,9 @@ public:
     struct Setup {
         std::size_t node = 0;
         Member self;
-        replication::Conduct conduct = replication::Conduct::Careful;
+        replication::Conduct conduct = replication::Conduct::Ranked;
         store::StoreOptions store;
-        replication::Ack ack = replication::Ack::Delivery;
-        bool has_qdevice = false;
+        replication::Ack ack = replication::Ack::Auto;
         bool has_pauses = true;              ///< seconds pass between some of its steps
         std::size_t nodes = 0;               ///< in the cluster, with a vote each
         Sabotage sabotage = Sabotage::None;  ///< of this node
@@ -134,6 +143,9 @@ public:
     }
     bool is_quiet() const;
     bool acknowledges_weakly();
+    std::vector<NodeId> excluded_by() const { return node_.describe().excluded_by; }
+    /// The files that no caller changes after creating them.
+    std::set<std::string> creations() const;
     bool nothing_to_apply() const {
         return works_.empty() && !restart_asked_ && !applier_.is_broken();
     }
@@ -155,6 +167,13 @@ private:
         replication::OrderedChange ordered;
         Mark mark;
     };
+    /// This node's state before a takeover.
+    struct Replaced {
+        std::string index;
+        std::string cluster_id;
+        std::set<std::string> creations;
+        bool shares_an_epoch = false;  ///< with the winner
+    };
 
     // NodePorts
     replication::SteadyTime now() const override {
@@ -164,7 +183,7 @@ private:
     Result<std::unique_ptr<replication::GroupConnection>> connect(
         GroupKind kind, replication::GroupEvents events) override;
     void take_quorum_notices() override;
-    std::optional<replication::Votes> votes() override;
+    std::optional<replication::Votes> votes() override { return votes_; }
     /// Whatever waits is dropped, so these need no marks.
     void restart_applier(std::vector<replication::Work> works) override {
         std::move(works.begin(), works.end(), std::back_inserter(works_));
@@ -192,10 +211,8 @@ private:
     void note_applied(std::span<const replication::OrderedChange> changes);
     void arrived();
     void recall_tree();
-    void check_takeover(const Step* winner, const std::string& own_index,
-                        const std::string& own_id);
+    void check_takeover(const Step* winner, const Replaced& replaced);
     void sabotage_answer(replication::Event& event);
-    void sabotage_commit(replication::Commit& commit) const;
     std::uint64_t appended() const { return store_->journal_status().appended.value(); }
 
     void boundary();
@@ -219,6 +236,7 @@ private:
     std::deque<QuorumNotice> quorum_inbox_;
     std::deque<std::function<void()>> letters_;
     std::size_t ring_size_ = 0;
+    std::optional<replication::Votes> votes_;
     std::uint64_t verified_ = 0;  ///< the last verification whose result was looked at
     bool has_summed_ = false;     ///< for a verification; describe() is slow
     replication::ClusterNode node_;
@@ -242,7 +260,7 @@ private:
     const Step* tree_ = nullptr;
     std::optional<Round> round_;
     std::map<Key, std::uint64_t> arrivals_;  ///< Sabotage::ArrivalOrder
-    std::set<Key> performed_;                ///< since the last takeover
+    std::set<Key> performed_;                ///< since the last takeover; must not come again
     std::uint64_t highest_sent_ = 0;         ///< own count, in the configuration group
     std::string own_go_on_;                  ///< Sabotage::OwnClock
 };

@@ -9,16 +9,9 @@
 #include "tests/simulation/process.h"
 
 namespace cfsgate::simulation {
-namespace {
-
-void require(const Status& status) {
-    if (!status) throw Broken(status.error().detail);
-}
-
-}  // namespace
 
 void Process::create_locally(const std::vector<std::string>& paths) {
-    if (lineage_) require(lineage_->begin_local_epoch());
+    if (lineage_) must(lineage_->begin_local_epoch());
     for (const std::string& path : paths) {
         const std::uint32_t time = world_.next_time(setup_.node);
         const auto batch = store_->begin().value();
@@ -28,12 +21,13 @@ void Process::create_locally(const std::vector<std::string>& paths) {
         tree_ = history_.apply(tree_, {setup_.self, time}, outcome, false, {});
         arrived();
     }
-    require(store_->sync(Sequence(appended())));
+    must(store_->sync(Sequence(appended())));
 }
 
 void Process::give_up_state() {
     has_given_up_ = true;
     if (lineage_) lineage_->give_up_state();
+    node_.configuration().reset_backoff();
 }
 
 bool Process::acknowledges_weakly() {
@@ -43,30 +37,39 @@ bool Process::acknowledges_weakly() {
     return node_.majority().limit() != AckLimit::None;
 }
 
-void Process::check_takeover(const Step* winner, const std::string& own_index,
-                             const std::string& own_id) {
-    if (!lineage_) return;
-    const std::string& directory = setup_.store.directory;
-    const std::string id = replication::protected_cluster_id(*store_->read().value()).value();
-    if (!own_id.empty() && id != own_id && !has_given_up_ && !id.empty()) {
-        throw Broken("a state with another cluster ID was overwritten");
-    }
-    const auto fork = replication::read_fork(directory, replication::fork_id_of(own_index));
-    if (!fork) return;
-    say("keeps a fork with " + std::to_string(fork->paths.size()) + " paths");
-    if (winner->contains(tree_)) {
-        throw Broken("a false alarm: node " + std::to_string(setup_.node + 1) +
-                     " was only behind, and reports " + fork->paths.begin()->first);
-    }
-    if (setup_.sabotage == Sabotage::ForgetFork)
-        require(replication::remove_fork(directory, fork->id));
+std::set<std::string> Process::creations() const {
+    std::set<std::string> names;
+    must(must(store_->read())->headers(kRootInode, InodeNumber(), [&](const Inode& child) {
+        if (child.name.starts_with('f')) names.insert(child.name);
+        return true;
+    }));
+    return names;
 }
 
-void Process::sabotage_commit(replication::Commit& commit) const {
-    if (setup_.sabotage != Sabotage::NoOrigin) return;
-    auto& winner = commit.begin.value().start.inherited;
-    if (!winner || winner->epochs.empty() || replication::share_an_epoch(claimed_, *winner)) return;
-    winner->epochs.front().start = decode_index(commit.leader_index).value().head.version;
+void Process::check_takeover(const Step* winner, const Replaced& replaced) {
+    if (!lineage_) return;
+    const std::string& directory = setup_.store.directory;
+    const std::string id = must(replication::protected_cluster_id(*must(store_->read())));
+    Takeover takeover{replaced.creations, {}, std::exchange(has_given_up_, false)};
+    if (!replaced.cluster_id.empty() && !id.empty() && id != replaced.cluster_id &&
+        !takeover.has_given_up) {
+        throw Broken("a state with another cluster ID was overwritten");
+    }
+    const std::string fork_id = replication::fork_id_of(replaced.index);
+    if (setup_.sabotage == Sabotage::ForgetFork ||
+        (setup_.sabotage == Sabotage::NoEvidenceNoFork && !replaced.shares_an_epoch)) {
+        must(replication::remove_fork(directory, fork_id));
+    }
+    if (const auto fork = replication::read_fork(directory, fork_id)) {
+        say("keeps a fork with " + std::to_string(fork->paths.size()) + " paths");
+        for (const auto& change : fork->paths) takeover.reported.insert(change.first);
+        if (winner->contains(tree_)) {
+            throw Broken("a false alarm: node " + std::to_string(setup_.node + 1) +
+                         " was only behind, and reports " + fork->paths.begin()->first);
+        }
+    }
+    for (const std::string& name : creations()) takeover.lost.erase(name);
+    world_.took_over(setup_.node, takeover);
 }
 
 void Process::sabotage_answer(replication::Event& event) {
@@ -80,22 +83,18 @@ void Process::sabotage_answer(replication::Event& event) {
     claimed_ = claim.lineage;
     auto& epochs = claim.lineage.epochs;
     switch (setup_.sabotage) {
-        case Sabotage::NoRank:
-            claim.lineage.number = 0;
-            for (auto& epoch : epochs) epoch.basis = replication::Basis::Quorum;
+        case Sabotage::NoProtection:
+            if (claim.rank) claim.rank->protected_change = {};
             break;
         case Sabotage::NoPromise:
-            claim.promised = std::min<std::uint64_t>(claim.promised, 1);
-            break;
-        case Sabotage::CountEmptyStore:
-            claim.promised = std::max<std::uint64_t>(claim.promised, 1);
+            claim.promise.number = std::min<std::uint64_t>(claim.promise.number, 1);
             break;
         case Sabotage::NoTail:
             for (auto& epoch : epochs) epoch.tail.clear();
             break;
         case Sabotage::NoClusterId: claim.cluster_id.clear(); break;
-        case Sabotage::EarlyEpoch:
-            if (!epochs.empty()) epochs.back().start = Version(epochs.back().start.value() / 2);
+        case Sabotage::ShortEpoch:
+            if (!epochs.empty()) epochs.back().end = epochs.back().start;
             break;
         default: break;
     }

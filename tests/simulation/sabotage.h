@@ -29,16 +29,15 @@ enum class Sabotage : std::uint8_t {
     OwnClock,           ///< one node stops waiting for a silent member by itself
     FalseAbility,       ///< members say that they understand packed messages and do not
     // Of epochs:
-    NoRank,           ///< the highest version wins
-    NoPromise,        ///< epoch numbers are used again
-    NoSeal,           ///< a majority of flushes counts as confirmed
-    NoFlush,          ///< members report changes before they are flushed
-    NoTail,           ///< the last writers of an epoch are not compared
-    NoOrigin,         ///< without a common epoch, only the content is compared
-    NoClusterId,      ///< the cluster IDs are not compared
-    CountEmptyStore,  ///< an emptied store counts toward a majority
-    EarlyEpoch,       ///< epochs claim to have begun earlier
-    ForgetFork,       ///< displaced changes are not reported
+    NoProtection,      ///< any state may replace any other
+    NoPromise,         ///< epoch numbers are used again
+    NoSeal,            ///< a majority of flushes counts as confirmed
+    NoFlush,           ///< members report changes before they are flushed
+    NoTail,            ///< the last writers of an epoch are not compared
+    NoEvidenceNoFork,  ///< without a common epoch, no fork is reported
+    NoClusterId,       ///< the cluster IDs are not compared
+    ShortEpoch,        ///< the last epoch claims to have no changes
+    ForgetFork,        ///< displaced changes are not reported
 };
 
 constexpr std::array<std::pair<Sabotage, std::string_view>, 16> kSabotages{{
@@ -60,25 +59,23 @@ constexpr std::array<std::pair<Sabotage, std::string_view>, 16> kSabotages{{
     {Sabotage::FalseAbility, "false-ability"},
 }};
 
-constexpr std::array<std::pair<Sabotage, std::string_view>, 10> kEpochSabotages{{
-    {Sabotage::NoRank, "no-rank"},
+constexpr std::array<std::pair<Sabotage, std::string_view>, 9> kEpochSabotages{{
+    {Sabotage::NoProtection, "no-protection"},
     {Sabotage::NoPromise, "no-promise"},
     {Sabotage::NoSeal, "no-seal"},
     {Sabotage::NoFlush, "no-flush"},
     {Sabotage::NoTail, "no-tail"},
-    {Sabotage::NoOrigin, "no-origin"},
+    {Sabotage::NoEvidenceNoFork, "no-evidence-no-fork"},
     {Sabotage::NoClusterId, "no-cluster-id"},
-    {Sabotage::CountEmptyStore, "count-empty-store"},
-    {Sabotage::EarlyEpoch, "early-epoch"},
+    {Sabotage::ShortEpoch, "short-epoch"},
     {Sabotage::ForgetFork, "forget-fork"},
 }};
 
 /// Faults at random moments hardly ever expose these.
 constexpr bool needs_changing_majorities(Sabotage sabotage) {
-    return sabotage == Sabotage::NoRank || sabotage == Sabotage::NoPromise ||
+    return sabotage == Sabotage::NoProtection || sabotage == Sabotage::NoPromise ||
            sabotage == Sabotage::NoSeal || sabotage == Sabotage::NoFlush ||
-           sabotage == Sabotage::NoTail || sabotage == Sabotage::NoOrigin ||
-           sabotage == Sabotage::CountEmptyStore;
+           sabotage == Sabotage::NoTail;
 }
 
 }  // namespace cfsgate::simulation

@@ -11,15 +11,13 @@
 #include "store/files/segment.h"
 #include "store/files/state_file.h"
 #include "store/model/digest.h"
-#include "store/rescue/checker.h"
-#include "store/tree/guests.h"
-#include "store/tree/scan.h"
 
 namespace cfsgate::simulation {
 namespace {
 
 using replication::Conduct;
 using replication::Outcome;
+using replication::Votes;
 
 constexpr std::size_t kTraceLines = 400;
 /// The end of the line by which a member leaves for such a message.
@@ -28,21 +26,11 @@ constexpr std::uint64_t kStepsToQuiet = 200'000;
 /// For more nodes than kNodesMostly: where all join one after the other there is a view for each, in which everybody
 /// sends his state to everybody.
 constexpr std::uint64_t kStepsForEachState = 8;
+constexpr std::uint64_t kStepsUntilRejoin = 2000;
 constexpr int kVerificationsMax = 6;
 constexpr std::uint64_t kRecordHeaderBytes = 20;
 /// Each store allocates a share of its map in advance, which would take a third of a history's time.
 constexpr std::uint64_t kMapBytes = 4ULL << 20;
-
-template <class T>
-T must(Result<T> result) {
-    if (!result) throw Broken("a store cannot be used: " + result.error().detail);
-    return std::move(*result);
-}
-void must(const Status& status) {
-    if (!status) throw Broken("a store cannot be used: " + status.error().detail);
-}
-
-NodeId id_of(std::size_t node) { return NodeId(static_cast<std::uint32_t>(node + 1)); }
 
 /// Where directories are made; renaming then brings them anywhere.
 bool may_be_directory(const std::string& path) {
@@ -84,7 +72,7 @@ void Totals::add(const Totals& other) {
     guaranteed += other.guaranteed;
     kept_for_merge += other.kept_for_merge;
     forks += other.forks;
-    merges += other.merges;
+    rejoins += other.rejoins;
     takeovers += other.takeovers;
     kills += other.kills;
     rings += other.rings;
@@ -132,7 +120,6 @@ void Simulation::say(const std::string& line) {
 void Simulation::trace(std::size_t node, const std::string& what) {
     say("node " + std::to_string(node + 1) + ": " + what);
     if (what.starts_with("took over")) ++totals_.takeovers;
-    if (what.find("merging changes to") != std::string::npos) ++totals_.merges;
     if (what.find(kPackedUnknown) != std::string::npos) misunderstood_ = node;
     if (what.find(": continuing the state sync without node") != std::string::npos)
         ++totals_.left_out;
@@ -166,7 +153,7 @@ bool Simulation::is_sabotaged(std::size_t node) const {
         case Sabotage::AnswerTwice:
         case Sabotage::NeverAnswer:
         case Sabotage::FalseAbility: return true;
-        default: return options_.has_epochs || node == victim_;
+        default: return options_.diverges || node == victim_;
     }
 }
 
@@ -199,8 +186,8 @@ void Simulation::set_up() {
     fault_every_ = 30 + prng_.below(200);
     submit_every_ = 4 + prng_.below(30);
     // What a rotation promises is worth nothing on stores that a power cut empties.
-    durable_ = options_.has_epochs || options_.ack == replication::Ack::Rotation || prng_.one_in(2);
-    if (options_.has_epochs && !options_.changes_majorities) choose_scenario();
+    durable_ = options_.diverges || options_.ack == replication::Ack::Rotation || prng_.one_in(2);
+    if (options_.diverges && !options_.changes_majorities) choose_scenario();
     regroup({all});
     for (const std::size_t node : all) start(node);
     say(std::to_string(count) + " nodes" + (values_ ? ", both groups" : ""));
@@ -220,11 +207,9 @@ void Simulation::fill(Node& node, char cluster, std::size_t files) {
                              "nodes/n1/lxc", "nodes/n2", "nodes/n2/qemu-server"}) {
         batch->apply(MakeDirectory{path}, Stamp{NodeId(), 1690000000});
     }
-    if (options_.has_epochs) {
-        batch->apply(CreateFile{"cluster-id"}, Stamp{NodeId(), 1690000000});
-        batch->apply(WriteFile{"cluster-id", std::string(20, cluster), 0, true},
-                     Stamp{NodeId(), 1690000000});
-    }
+    batch->apply(CreateFile{"cluster-id"}, Stamp{NodeId(), 1690000000});
+    batch->apply(WriteFile{"cluster-id", std::string(20, cluster), 0, true},
+                 Stamp{NodeId(), 1690000000});
     for (std::size_t i = 0; i < files; ++i) {
         batch->apply(CreateFile{"other" + std::to_string(i)}, Stamp{NodeId(), 1690000000});
     }
@@ -234,27 +219,20 @@ void Simulation::fill(Node& node, char cluster, std::size_t files) {
 
 void Simulation::start(std::size_t node) {
     Node& at = nodes_[node];
-    if (at.starts == 0 && (options_.has_epochs || !prng_.one_in(6))) {
+    if (at.starts == 0 && (options_.diverges || options_.files || !prng_.one_in(6))) {
         fill(at, 'a', options_.files.value_or(0));
     }
     ++at.starts;
-    if (options_.has_epochs) {
-        const Conduct old = options_.mixed ? Conduct::AsTheOriginal : Conduct::Careful;
-        const bool is_old = options_.has_old_members &&
-                            (options_.files ? node % 2 == 1 : prng_.one_in(others_one_in_));
-        at.conduct = is_old ? old : Conduct::Ranked;
-    } else if (prng_.one_in(others_one_in_)) {
-        at.conduct = options_.mixed ? Conduct::AsTheOriginal : Conduct::Unpacked;
-    } else {
-        at.conduct = Conduct::Careful;
-    }
+    const Conduct old = options_.mixed ? Conduct::AsTheOriginal : Conduct::Careful;
+    const bool is_old =
+        options_.has_old_members && (options_.files ? node % 2 == 1 : prng_.one_in(others_one_in_));
+    at.conduct = is_old ? old : Conduct::Ranked;
     Process::Setup setup;
     setup.node = node;
     setup.self = Member{id_of(node), 100 + at.starts};
     setup.conduct = at.conduct;
-    const bool lacks_epochs = options_.has_epochs && at.conduct != Conduct::Ranked;
+    const bool lacks_epochs = is_old && options_.ack != replication::Ack::Rotation;
     setup.ack = lacks_epochs ? replication::Ack::Delivery : options_.ack;
-    setup.has_qdevice = has_qdevice_;
     setup.has_pauses = !options_.files;
     setup.nodes = nodes_.size();
     setup.store.directory = at.directory;
@@ -282,6 +260,19 @@ QuorumNotice Simulation::notice_for(std::size_t node) const {
     for (const std::size_t other : configuration_->members_of(*configuration_->ring_of(node))) {
         notice.ring.push_back(id_of(other));
     }
+    const auto nodes = static_cast<std::uint32_t>(nodes_.size());
+    Votes& votes = notice.votes;
+    votes.total = static_cast<std::uint32_t>(notice.ring.size());
+    votes.expected = nodes;
+    if (has_qdevice_) {
+        votes.device_flags = replication::QDeviceFlags{true, notice.quorate};
+        votes.device_votes = 1;
+        votes.total += notice.quorate ? 1 : 0;
+        ++votes.expected;
+    } else if (notice.quorate && 2 * votes.total <= nodes) {
+        votes.expected = votes.total;
+    }
+    votes.needed = votes.expected / 2 + 1;
     return notice;
 }
 
@@ -332,9 +323,9 @@ void Simulation::cut_power(std::size_t number) {
 
 void Simulation::run_random_faults() {
     // Most histories begin with a cluster that has a rank.
-    if (options_.has_epochs && !prng_.one_in(8)) run_until_quiet();
+    if (options_.diverges && !prng_.one_in(8)) run_until_quiet();
     std::uint64_t steps = 300 + prng_.below(700);
-    if (options_.has_epochs) steps = step_ + 2 * steps;
+    if (options_.diverges) steps = step_ + 2 * steps;
     if (nodes_.size() > kNodesMostly) {
         // Otherwise it would be over before they have found each other.
         run_until_quiet();
@@ -449,7 +440,7 @@ void Simulation::submit_something(std::size_t node) {
     Process* const process = nodes_[node].process.get();
     if (process == nullptr) return;
     // Reconciliation must keep the order of values that are on their way.
-    if (options_.has_epochs && values_) {
+    if (values_) {
         must(process->values().set("busy", std::to_string(prng_.below(3))));
     }
     const std::uint64_t number = callers_.size() + 1;
@@ -458,10 +449,11 @@ void Simulation::submit_something(std::size_t node) {
     caller.process = process->setup().self;
     Call call;
     call.number = number;
-    // Only those who ask for that wait for a rotation of the ring.
-    caller.wants_durable = options_.ack != replication::Ack::Delivery || prng_.one_in(2);
-    caller.is_guaranteed =
-        options_.has_epochs && !options_.has_old_members && !process->acknowledges_weakly();
+    // Only those who ask for that wait for a majority, or for a rotation of the ring.
+    caller.wants_durable = options_.ack == replication::Ack::Rotation ||
+                           (options_.diverges && options_.ack != replication::Ack::Delivery) ||
+                           prng_.one_in(2);
+    caller.is_guaranteed = !options_.has_old_members && !process->acknowledges_weakly();
     if (!caller.wants_durable) {
         call.submission.need =
             number % 2 == 0 ? replication::Need::Applied : replication::Need::Flushing;
@@ -548,7 +540,7 @@ void Simulation::let(std::size_t node, const std::function<void()>& act) {
 void Simulation::cause_something() {
     const std::size_t node = prng_.below(nodes_.size());
     Node& at = nodes_[node];
-    if (options_.has_epochs && prng_.one_in(5)) return cause_divergence(node);
+    if (options_.diverges && prng_.one_in(5)) return cause_divergence(node);
     switch (prng_.below(13)) {
         case 0:
         case 1:
@@ -654,52 +646,7 @@ void Simulation::start_corosync(std::size_t node) {
     regroup_at_random();
 }
 
-// --- Checks ---
-
-/// Members in sync that have applied the same beginning of one ring's order have the same tree.
-void Simulation::check_position(std::size_t node) {
-    const Process& process = *nodes_[node].process;
-    if (!process.is_synced() || !process.nothing_to_apply() || process.at().second == 0) return;
-    const auto [known, first] = trees_at_.try_emplace(process.at(), process.tree(), node);
-    if (known->second.first == process.tree()) return;
-    throw Broken("nodes " + std::to_string(known->second.second + 1) + " and " +
-                 std::to_string(node + 1) + " differ at place " +
-                 std::to_string(process.at().second) + " of ring " +
-                 std::to_string(process.at().first) + ": versions " +
-                 std::to_string(known->second.first->version) + " and " +
-                 std::to_string(process.tree()->version));
-}
-
-void Simulation::check_quiet_rings() {
-    if (options_.mixed) return;
-    std::map<std::size_t, std::vector<std::size_t>> by_ring;
-    std::set<std::size_t> busy;
-    for (std::size_t i = 0; i < nodes_.size(); ++i) {
-        const auto ring = configuration_->ring_of(i);
-        if (!ring) continue;
-        const Process* const process = nodes_[i].process.get();
-        const bool quiet = !configuration_->can_order(i) && !configuration_->can_receive(i) &&
-                           (process == nullptr || process->is_quiet());
-        if (!quiet) busy.insert(*ring);
-        if (process != nullptr && process->is_synced()) by_ring[*ring].push_back(i);
-    }
-    for (const auto& [ring, members] : by_ring) {
-        if (!busy.contains(ring)) check_equal(members, "in a quiet ring");
-    }
-}
-
-void Simulation::check_equal(const std::vector<std::size_t>& nodes, const char* when) {
-    for (const std::size_t node : nodes) {
-        const store::Store& one = nodes_[nodes.front()].process->store();
-        const store::Store& other = nodes_[node].process->store();
-        if (must(one.encoded_index()) == must(other.encoded_index()) &&
-            must(one.tree_checksum()) == must(other.tree_checksum())) {
-            continue;
-        }
-        throw Broken("the trees of nodes " + std::to_string(nodes.front() + 1) + " and " +
-                     std::to_string(node + 1) + " differ " + when);
-    }
-}
+// --- The end ---
 
 void Simulation::end_faults() {
     say("--- faults end ---");
@@ -723,6 +670,7 @@ void Simulation::run_until_quiet(std::optional<std::size_t> away) {
         last += kStepsForEachState * nodes_.size() * nodes_.size() * nodes_.size();
     }
     while (step()) {
+        if (step_ % kStepsUntilRejoin == 0) rejoin_excluded_nodes();
         if (step_ < last) continue;
         std::string text = "no peace:";
         for (const Node& node : nodes_) text += "\n  " + node.process->describe();
@@ -764,93 +712,6 @@ void Simulation::verify_until_equal() {
         say("trees differ; the first node verifies");
         nodes_.front().process->verify();
         run_until_quiet();
-    }
-}
-
-void Simulation::check_end() {
-    std::vector<std::size_t> all;
-    for (std::size_t node = 0; node < nodes_.size(); ++node) all.push_back(node);
-    check_equal(all, "at the end");
-    for (const Node& node : nodes_) check_node(node);
-    if (values_) check_values();
-    check_callers();
-    if (options_.has_epochs) check_forks();
-}
-
-/// Each value of a node is the same on all others. A node that began anew has forgotten its own.
-void Simulation::check_values() {
-    for (const Node& owner : nodes_) {
-        const auto own = owner.process->values().tables().front();
-        for (const Node& node : nodes_) {
-            for (const auto& [key, value] : own.second) {
-                const auto found = node.process->values().get(own.first, key);
-                if (found && *found == value.bytes) continue;
-                throw Broken("node " + std::to_string(node.process->setup().node + 1) +
-                             " has another value of " + own.first + " for " + key);
-            }
-        }
-    }
-}
-
-void Simulation::check_node(const Node& node) {
-    const store::Store& store = node.process->store();
-    const auto view = must(store.read());
-    const auto report = must(store::check_tree(*view));
-    if (!report.findings.empty()) {
-        throw Broken("the checker finds: " + report.findings.front().where + ": " +
-                     report.findings.front().what);
-    }
-    store::GuestRegistry rebuilt;
-    rebuilt.rebuild(must(store::find_guests(*view)));
-    const auto expected = rebuilt.list().guests;
-    const auto guests = store.guests().list().guests;
-    const bool same = std::equal(guests.begin(), guests.end(), expected.begin(), expected.end(),
-                                 [](const auto& a, const auto& b) {
-                                     return a.first == b.first && a.second.node == b.second.node &&
-                                            a.second.type == b.second.type;
-                                 });
-    if (!same) {
-        throw Broken("node " + std::to_string(node.process->setup().node + 1) +
-                     " has another guest list than its tree says");
-    }
-}
-
-void Simulation::check_callers() {
-    const auto view = must(nodes_.front().process->store().read());
-    const Step* const final = nodes_.front().process->tree();
-    for (const auto& [number, caller] : callers_) {
-        const std::string name = "call " + std::to_string(number);
-        if (caller.answers == 0 && !caller.gone) throw Broken(name + " was never answered");
-        if (caller.not_sent && !caller.unique_path.empty() && view->resolve(caller.unique_path)) {
-            throw Broken(name + " was told that nothing was sent, and " + caller.unique_path +
-                         " is there");
-        }
-        if (!caller.acknowledged || caller.unique_path.empty()) continue;
-        ++totals_.creations;
-        if (options_.has_epochs || view->resolve(caller.unique_path)) continue;
-        switch (history_.judge(caller.applied, final, partial_)) {
-            case History::Loss::Apart:
-                ++totals_.lost_apart;
-                say(name + " is lost: those who went on had never got it");
-                break;
-            case History::Loss::Overruled:
-                ++totals_.lost_overruled;
-                say(name + " is lost: a tree that was written apart has won");
-                break;
-            case History::Loss::Undone:
-                if (something_cut_ && !caller.durable) {
-                    ++totals_.lost_undone;
-                    break;
-                }
-                [[fallthrough]];
-            case History::Loss::None:
-            case History::Loss::Wrong:
-                if (options_.mixed) {
-                    ++totals_.lost_apart;
-                    break;
-                }
-                throw Broken(name + ", acknowledged, is not in the tree: " + caller.unique_path);
-        }
     }
 }
 

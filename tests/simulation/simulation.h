@@ -23,8 +23,8 @@ struct Options {
     std::uint64_t seed = 1;
     std::optional<std::size_t> nodes;  ///< empty: as the seed has it
     bool mixed = false;                ///< members that behave like the original come and go
-    replication::Ack ack = replication::Ack::Delivery;
-    bool has_epochs = false;          ///< and the faults that make replicas diverge
+    replication::Ack ack = replication::Ack::Auto;
+    bool diverges = false;            ///< adds the faults that make replicas diverge
     bool has_old_members = false;     ///< without epochs; they come and go
     bool changes_majorities = false;  ///< in place of faults at random moments
     bool verbose = false;             ///< print the trace as it grows
@@ -49,7 +49,7 @@ struct Totals {
     std::uint64_t guaranteed = 0;  ///< creations that a majority has acknowledged
     std::uint64_t kept_for_merge = 0;
     std::uint64_t forks = 0;
-    std::uint64_t merges = 0;  ///< automatic ones
+    std::uint64_t rejoins = 0;  ///< of nodes that stayed out
     std::uint64_t takeovers = 0;
     std::uint64_t kills = 0;
     std::uint64_t rings = 0;
@@ -79,7 +79,7 @@ private:
     struct Node {
         std::unique_ptr<Process> process;
         std::string directory;
-        replication::Conduct conduct = replication::Conduct::Careful;
+        replication::Conduct conduct = replication::Conduct::Ranked;
         bool corosync = false;
         bool is_deaf = false;  ///< it receives nothing, which no node has noticed yet
         std::uint32_t starts = 0;
@@ -123,11 +123,12 @@ private:
     void repeated(std::size_t node, const Key& change) override;
     void unequal(std::size_t node) override;
     void weakened(std::size_t node) override;
+    void took_over(std::size_t node, const Takeover& takeover) override;
 
     void say(const std::string& line);
     bool is_sabotaged(std::size_t node) const;
     void set_up();
-    /// With epochs, `cluster` makes the cluster ID.
+    /// `cluster` makes the cluster ID.
     void fill(Node& node, char cluster = 'a', std::size_t files = 0);
     void start(std::size_t node);
     QuorumNotice notice_for(std::size_t node) const;
@@ -165,7 +166,7 @@ private:
     void cause_divergence(std::size_t node);
     void run_in_local_mode(std::size_t node);
     void replace_store(std::size_t node);
-    void check_forks();
+    void rejoin_excluded_nodes();
 
     void check_position(std::size_t node);
     void check_quiet_rings();
@@ -179,6 +180,8 @@ private:
     void check_node(const Node& node);
     void check_callers();
     void check_values();
+    void check_forks();
+    void check_staying_out(std::size_t node) const;
 
     const Options options_;
     test::Prng prng_;
@@ -199,12 +202,13 @@ private:
     std::uint64_t creations_ = 0;
     std::uint64_t fault_every_ = 0;
     std::uint64_t submit_every_ = 0;
-    std::uint64_t others_one_in_ = 0;  ///< processes that start do not understand packed messages
+    std::uint64_t others_one_in_ = 0;  ///< processes that start are older members
     bool calm_ = false;
     bool has_qdevice_ = false;
     bool forces_quorum_ = false;
     std::optional<std::size_t> replaced_;  ///< the node whose store was replaced
     bool is_replacement_foreign_ = false;
+    std::set<std::string> given_up_;  ///< files that `merge --rejoin` has displaced
     std::deque<std::string> trace_;
     Totals totals_;
 };

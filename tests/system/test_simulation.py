@@ -15,7 +15,7 @@ def simulate(*arguments):
 
 def test_a_restart_sends_no_index_unless_a_member_is_older():
     def restart_bytes(files, *options):
-        output = simulate("--epochs", "auto", "--nodes", 5, "--traffic", files, *options)
+        output = simulate("--nodes", 5, "--traffic", files, *options)
         return int(re.match(r"restart: (\d+) bytes", output)[1])
     reconciled = restart_bytes(5000)
     assert reconciled < 1.2 * restart_bytes(50)
@@ -24,9 +24,11 @@ def test_a_restart_sends_no_index_unless_a_member_is_older():
 
 @pytest.mark.long
 @pytest.mark.seconds(1800)
-@pytest.mark.parametrize("options", ["", "--epochs majority", "--epochs auto", "--epochs delivery",
-                                     "--epochs auto --old", "--epochs auto --mixed",
-                                     "--epochs majority --majorities", "--epochs auto --majorities",
-                                     "--epochs majority --all-sabotages"])
+@pytest.mark.parametrize("options", ["", "--old", "--mixed", "--diverge",
+                                     "--diverge --ack majority", "--diverge --ack delivery",
+                                     "--diverge --old",
+                                     "--diverge --mixed", "--majorities",
+                                     "--majorities --ack majority",
+                                     "--diverge --ack majority --all-sabotages"])
 def test_2000_histories_keep_the_invariants(options):
     simulate("--histories", "2000", "--jobs", "2", *options.split())
