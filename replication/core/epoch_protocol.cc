@@ -117,8 +117,14 @@ Claim EpochProtocol::complete(Claim claim) const {
 
 EpochProtocol::Output EpochProtocol::note_quorum(bool is_quorate) {
     Output output;
-    is_quorate_ = is_quorate;
-    seal_if_due(output);
+    const bool is_gained = !std::exchange(is_quorate_, is_quorate) && is_quorate;
+    if (!is_gained || !current_ || !current_->is_majority() || sealed_) return output;
+    // This may be the quorum of a larger ring, whose view has yet to arrive. A message that is sent
+    // now comes back after that view, which ends the epoch.
+    awaits_echo_ = true;
+    ByteWriter payload;
+    payload.put(Version().value());
+    output.asides.push_back(aside(AsideKind::Seal, payload));
     return output;
 }
 
@@ -133,7 +139,7 @@ EpochProtocol::Output EpochProtocol::stay_out(StaysOut why) {
 void EpochProtocol::conclude(EpochStart start) {
     start.inherited.reset();
     current_ = std::move(start);
-    is_active_ = is_renewing_ = false;
+    is_active_ = is_renewing_ = awaits_echo_ = false;
     progress_.clear();
     to_seal_ = {};
     sealed_.reset();
@@ -227,15 +233,16 @@ void EpochProtocol::on_report(const Member& from, std::string_view payload, Outp
 
 void EpochProtocol::on_seal(const Member& from, std::string_view payload, Output& output) {
     to_seal_ = std::max(to_seal_, Version(ByteReader(payload).take<std::uint64_t>()));
+    const bool confirms_quorum = from == self_ && std::exchange(awaits_echo_, false);
     seal_if_due(output);
-    if (from == self_) output.effects.emplace_back(SealEchoed());
+    if (from == self_ && !confirms_quorum) output.effects.emplace_back(SealEchoed());
 }
 
 /// The epoch's number may give a rank only when every later majority will hear of it, whether by the
 /// previous or the new votes. Without quorum it gives none, because a QDevice or a tie breaker may
 /// have chosen the other side.
 void EpochProtocol::seal_if_due(Output& output) {
-    if (!is_active_ || !is_quorate_ || (sealed_ && *sealed_ >= to_seal_)) return;
+    if (!is_active_ || !is_quorate_ || awaits_echo_ || (sealed_ && *sealed_ >= to_seal_)) return;
     if (majority_version(&Progress::flushed) == Version()) return;
     const std::optional<Rank>& previous = current_->rank;
     if (!current_->is_mixed && previous && previous->founding == current_->next->founding) {

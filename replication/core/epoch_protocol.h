@@ -101,6 +101,7 @@ private:
     std::optional<EpochStart> current_;
     bool is_active_ = false;
     bool is_renewing_ = false;
+    bool awaits_echo_ = false;  ///< which shows that the quorum gained is that of this epoch's ring
     std::map<Member, Progress> progress_;
     Version to_seal_;
     std::optional<Version> sealed_;
