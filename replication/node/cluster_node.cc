@@ -131,9 +131,9 @@ void ClusterNode::on_quorum(bool quorate, std::vector<NodeId> ring) {
     configuration_.feed(RingChanged{quorum_.ring()});
     values_.link().feed(RingChanged{quorum_.ring()});
     // Not otherwise: a corosync that is ending takes a second to answer.
-    if (options_.ack == Ack::Rotation || (quorate && !quorum_.has_majority())) {
-        quorum_.set_votes(ports_.votes());
-    }
+    const bool may_be_forced =
+        quorate && (!quorum_.has_majority() || quorum_.basis() != Basis::Quorum);
+    if (options_.ack == Ack::Rotation || may_be_forced) quorum_.set_votes(ports_.votes());
     consider_quorum();
 }
 
