@@ -94,6 +94,7 @@ EpochStart plan_epoch(const SyncRound& round, const std::map<Member, std::string
     start.is_legacy ? add_claims(start, legacy) : add_claims(start, claims);
     // The voters are part of the winning state.
     if (!start.is_mixed) start.electorate = claims.at(decision.leader).electorate;
+    start.serving = decision.serving;
     for (const Member& member : decision.synced) {
         const auto claim = claims.find(member);
         if (claim == claims.end()) continue;

@@ -61,6 +61,7 @@ void choose_by_claims(const std::map<Member, Index>& indexes, const Claims& clai
     decision.heir = decision.leader = verdict.winner;
     decision.staying_out = std::move(verdict.staying_out);
     decision.rank = std::move(verdict.rank);
+    decision.serving = verdict.serving;
 }
 
 void choose_by_legacy_claims(const std::map<Member, Index>& indexes, const LegacyClaims& claims,

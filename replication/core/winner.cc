@@ -31,13 +31,14 @@ Serving serving_of(const Claim& claim) {
 /// A serving group that is only behind this state has no advantage over it, apart from its locks.
 /// Otherwise a stale node that idles with a QDevice's vote would displace all that its peer has saved
 /// before a reboot.
-Basis basis_of_states_behind(const Claim& claim, const Contenders& contenders) {
-    Basis basis = Basis::None;
+Serving counted_serving(const Claim& claim, const Contenders& contenders) {
+    Serving serving = serving_of(claim);
     for (const Contender& other : contenders) {
         const Basis theirs = serving_of(*other.claim).basis;
-        if (theirs > basis && is_only_behind(other.claim->lineage, claim.lineage)) basis = theirs;
+        if (theirs > serving.basis && is_only_behind(other.claim->lineage, claim.lineage))
+            serving.basis = theirs;
     }
-    return basis;
+    return serving;
 }
 
 /// The first difference decides:
@@ -49,10 +50,9 @@ Basis basis_of_states_behind(const Claim& claim, const Contenders& contenders) {
 /// - Otherwise the version decides, as in pmxcfs, which lets a repair on a single node win.
 auto strength_of(const Contender& one, const Contenders& contenders) {
     const Claim& claim = *one.claim;
-    Serving serving = serving_of(claim);
+    const Serving serving = counted_serving(claim, contenders);
     const bool is_safe = std::ranges::all_of(
         contenders, [&](const Contender& other) { return may_replace(claim, *other.claim); });
-    if (is_safe) serving.basis = std::max(serving.basis, basis_of_states_behind(claim, contenders));
     return std::tuple(claim.lineage.authority, serving.holds_locks, serving.basis, is_safe,
                       one.head.version, one.head.mtime, claim.lineage.epochs.size());
 }
@@ -102,6 +102,8 @@ Verdict choose_winner(const Contenders& contenders) {
     const Contender& winner =
         *(contenders.begin() + (std::ranges::max_element(strengths) - strengths.begin()));
     Verdict verdict{winner.member};
+    // If the group forgot what it was lent, the next node to join could displace it.
+    verdict.serving = counted_serving(*winner.claim, contenders);
     // A serving side can lack an acknowledged change. Replacing it would stop the guests, and
     // replacing the others would lose the change, so the administrator has to choose.
     Contenders group;

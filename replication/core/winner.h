@@ -29,6 +29,7 @@ struct Verdict {
     Member winner;
     std::set<Member> staying_out = {};  ///< the winner may not replace their states
     std::optional<Rank> rank = {};      ///< that the others have afterwards
+    Serving serving = {};               ///< likewise
 };
 
 /// Rule 1: nothing is silent. Whether a replaced state is to be kept and reported, unless its

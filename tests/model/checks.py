@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """The properties that the rules must have. They read what the nodes really hold and do."""
-from .rules import IDLE, REAL, further_changes, is_emptied
+from .rules import IDLE, REAL, Serving, further_changes, is_emptied
 
 
 class Violation(Exception):
@@ -12,7 +12,7 @@ def check(condition, text):
         raise Violation(text)
 
 
-def check_replacements(world, present, decision, forks):
+def check_replacements(world, present, decision, forks, busy):
     """`world` is the one before the sync, and `present` are the nodes that took part."""
     winner = world.nodes[decision.winner]
     for i in present:
@@ -26,24 +26,27 @@ def check_replacements(world, present, decision, forks):
         if is_replaced and node.authority == winner.authority:
             check(not any(change in lost & node.acked for change, _ in world.acked),
                   "an acknowledged change is displaced")
-        if not is_replaced and winner.busy == IDLE:
+        if not is_replaced and busy == IDLE:
             foundings = {world.nodes[j].rank.founding for j in present if world.nodes[j].rank}
             check(len(foundings) > 1, "a node stays out although no side is running")
 
 
-def check_running_side(nodes, winner):
-    """The winner serves as strongly as any node, or continues such a node that holds no locks."""
-    if not winner.quorum or len({node.authority for node in nodes}) > 1:
+def continued_service(nodes, winner):
+    """How the winner's state really serves. It takes the place of any side that it continues."""
+    if not winner.quorum:
+        return IDLE
+    continued = [node for node in nodes if not is_emptied(node) and any(
+        change.basis == REAL for change in further_changes(winner.lineage, node.lineage))]
+    return Serving(winner.busy.locks, max(node.busy.quorum for node in (winner, *continued)))
+
+
+def check_running_side(nodes, busy):
+    if not nodes[0].quorum or len({node.authority for node in nodes}) > 1:
         return
-    running = [node for node in nodes if not is_emptied(node)]
-    strongest = max((node.busy for node in running), default=IDLE)
-    if winner.busy >= strongest:
-        return
-    check(not strongest.locks or winner.busy.locks, "the running side loses its locks")
-    check(not strongest.locks and any(change.basis == REAL for node in running
-                                      for change in further_changes(winner.lineage, node.lineage)
-                                      if node.busy == strongest),
-          "a serving side loses to a weaker one")
+    for node in nodes:
+        check(node.busy <= busy or is_emptied(node),
+              "the running side loses its locks" if node.busy.locks
+              else "a serving side loses to a weaker one")
 
 
 def check_seal(world, authority, node, rank):

@@ -7,7 +7,7 @@ A request is a list of members. A list is its length, followed by its entries.
   lineage   authority, emptied, a list of (epoch ID, basis)
   rank      founding, number, sealed version, protected change, voters
 
-The response is: winner | staying out | forks | inherited rank | next rank.
+The response is: winner | staying out | forks | inherited rank | next rank | serving.
 """
 import subprocess
 
@@ -53,7 +53,8 @@ class Encoder:
         if new and not (decision.rank and decision.rank.founding == new.founding):
             next_rank[0] = NEW_FOUNDING
         return [[decision.winner + 1], [i + 1 for i in sorted(set(claims) - decision.group)],
-                [i + 1 for i in decision.uncontained], self.rank(decision.rank, lineage), next_rank]
+                [i + 1 for i in decision.uncontained], self.rank(decision.rank, lineage), next_rank,
+                [SERVING_BASIS[decision.serving.quorum], int(decision.serving.locks)]]
 
 
 class ComparedRules(Rules):

@@ -16,10 +16,10 @@ Serving = namedtuple("Serving", "locks quorum")  # ordered by strength
 IDLE = Serving(False, NONE)
 Claim = namedtuple("Claim", "lineage voters rank authority version promise serving")
 
-# `group` adopts the winner's state and inherits `rank`. The other members stay out. `uncontained`
-# are the members whose state is a fork unless its configuration equals the winner's. `next_rank`
-# is promised at once, and sealed with quorum.
-Decision = namedtuple("Decision", "winner group uncontained rank next_rank")
+# `group` adopts the winner's state, `rank` and `serving`. The other members stay out.
+# `uncontained` are the members whose state is a fork unless its configuration equals the winner's.
+# `next_rank` is promised at once, and sealed with quorum.
+Decision = namedtuple("Decision", "winner group uncontained rank next_rank serving")
 
 
 def tip(claim):
@@ -72,8 +72,10 @@ class Rules:
         group = {i: one for i, one in sorted(claims.items()) if self.may_replace(won, one)}
         uncontained = [i for i, one in group.items() if not self.is_contained(one, won)]
         rank = self.inherited_rank(won, group.values())
+        serving = self.counted_serving(won, claims.values())
         return Decision(winner, frozenset(group), uncontained, rank,
-                        self.next_rank(won, rank, group))
+                        self.next_rank(won, rank, group),
+                        serving if self.has("the winner keeps lent serving") else won.serving)
 
     def is_contained(self, loser, winner):
         if not self.has("missing evidence is a fork"):
@@ -102,22 +104,22 @@ class Rules:
         return any(change.basis == REAL or not self.has("continuing needs real quorum")
                    for change in further_changes(one.lineage, other.lineage))
 
-    def counted_serving(self, one, claims, is_safe):
-        """A safe state counts as serving with the quorum of any group that it continues."""
+    def counted_serving(self, one, claims):
+        """A state counts as serving with the quorum of any group that it continues."""
         serving = self.own_serving(one)
-        if not self.has("continuing") or not is_safe and self.has("continuing needs safety"):
+        if not self.has("continuing"):
             return serving
         for other in claims:
             if self.continues(one, other):
                 lent = self.own_serving(other)
                 has_locks = lent.locks and not self.has("locks are not lent")
-                serving = max(serving, Serving(has_locks, lent.quorum))
+                serving = Serving(serving.locks or has_locks, max(serving.quorum, lent.quorum))
         return serving
 
     def strength(self, one, claims):
         is_safe = (not self.has("safe before version")
                    or all(self.may_replace(one, other) for other in claims))
-        serving = self.counted_serving(one, claims, is_safe)
+        serving = self.counted_serving(one, claims)
         version = one.version if self.has("version") else 0
         if not self.has("staying out"):
             return one.authority, is_safe, serving, version

@@ -59,6 +59,8 @@ STORIES = {
         "2 wins, fork 1"),
     "raised votes": Story(
         3, "plain", "12|3, save 1, beat 1 9, force 3, voters 3 113, 123", "1 wins, out 3"),
+    "raised votes, then a save": Story(
+        3, "plain", "12|3, save 1, beat 1 9, force 3, voters 3 113, save 3, 123", "1 wins, out 3"),
     "week alone": Story(2, "plain", f"{WEEK}, 12", "2 wins"),
     "week alone, reboot": Story(2, "plain", f"{WEEK}, reboot 2, 12", "2 wins"),
     "peer's daemon starts first": Story(
@@ -106,9 +108,9 @@ STORIES = {
     "majority lacks an unacknowledged change": Story(
         5, "plain", "1234|5, save 1, tail 4, 123|4|5, minute 1, beat 1 9, force 5, save 5, 12345",
         "1 wins, fork 4, fork 5"),
-    "unsafe continuation": Story(
+    "stale side is continued": Story(
         5, "device", "12|345*, save 3, 12*|345, save 1, 1*|2|345, save 1, beat 1 9, 1|2*|345, "
-        "minute 2, 12345", "2 wins, fork 1, out 3, out 4, out 5"),
+        "minute 2, 12345, stop 5", "1 wins, out 3, out 4, out 5"),
     "late QDevice vote": Story(
         3, "device", "12|3*, 12*|3, save 1, 1|2|3, local 3, local 3, 123", "1 wins, fork 3"),
     "promise without a seal": Story(3, "device", "12|3*, save 3, 1|2|3, 123", "3 wins"),
@@ -142,7 +144,7 @@ CLAUSES = {
     "locks before quorum": "returning nodes idle",
     "continuing": "stale peer idles",
     "continuing needs real quorum": "outage, then a minute",
-    "continuing needs safety": "unsafe continuation",
+    "the winner keeps lent serving": "stale side is continued",
     "locks are not lent": "stale peer holds locks",
 }
 

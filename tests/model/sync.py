@@ -92,19 +92,20 @@ class Cluster:
         for decision in self.rules.decide(claims):
             winner = nodes[decision.winner]
             forks = [i for i in decision.uncontained if nodes[i].data != winner.data]
-            checks.check_replacements(world, present, decision, forks)
-            checks.check_running_side([nodes[i] for i in present], winner)
+            busy = checks.continued_service([nodes[i] for i in present], winner)
+            checks.check_replacements(world, present, decision, forks, busy)
+            checks.check_running_side([nodes[i] for i in present], busy)
             check(not (quorum and decision.group & waiting),
                   "a node that stayed out serves beside the running side")
             after = put(parted, present - decision.group, waits=decision.group, serving=IDLE,
                         busy=IDLE)
-            after = self.adopt(after, decision)
+            after = self.adopt(after, decision, busy)
             results += [(begun, forks) for begun in self.begin_epoch(after, decision)]
         return results
 
-    def adopt(self, world, decision):
+    def adopt(self, world, decision, busy):
         winner = world.nodes[decision.winner]
-        serving, busy = (winner.serving, winner.busy) if winner.quorum else (IDLE, IDLE)
+        serving = max(decision.serving, winner.serving) if winner.quorum else IDLE
         if not self.rules.has("serving needs use"):
             serving = Serving(serving.locks, winner.quorum)
         for i in decision.group:

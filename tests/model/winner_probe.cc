@@ -87,7 +87,9 @@ void decide(std::istream& in) {
     }
     print(verdict.rank);
     print(next_rank(verdict.rank, winner.electorate.voters, promises, kNewFounding));
-    std::cout << '\n' << std::flush;
+    std::cout << " | " << static_cast<int>(verdict.serving.basis) << ' '
+              << verdict.serving.holds_locks << '\n'
+              << std::flush;
 }
 
 }  // namespace
