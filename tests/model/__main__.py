@@ -4,7 +4,7 @@ import argparse
 import gc
 import sys
 
-from . import search
+from . import daemons, search
 from .checks import Violation
 from .probe import ComparedRules
 from .rules import Rules
@@ -55,6 +55,8 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--probe", metavar="PROGRAM",
                         help="compare each sync of a story or a search with the daemon's rules")
+    parser.add_argument("--simulator", metavar="PROGRAM",
+                        help="play the stories, or remove the clauses, on simulated daemons")
     commands = parser.add_subparsers(dest="command", required=True)
     commands.add_parser("stories", help="play the stories")
     commands.add_parser("clauses", help="remove each clause, and show what goes wrong")
@@ -62,10 +64,11 @@ def main():
     searching.add_argument("size", choices=search.SEARCHES)
     options = parser.parse_args()
     rules = ComparedRules(options.probe) if options.probe else Rules()
+    simulator = options.simulator
     if options.command == "stories":
-        return play_stories(rules)
+        return daemons.play_stories(simulator) if simulator else play_stories(rules)
     if options.command == "clauses":
-        return remove_clauses()
+        return daemons.remove_clauses(simulator) if simulator else remove_clauses()
     return run_searches(rules, search.SEARCHES[options.size])
 
 

@@ -110,7 +110,7 @@ STORIES = {
         "1 wins, fork 4, fork 5"),
     "stale side is continued": Story(
         5, "device", "12|345*, save 3, 12*|345, save 1, 1*|2|345, save 1, beat 1 9, 1|2*|345, "
-        "minute 2, 12345, stop 5", "1 wins, out 3, out 4, out 5"),
+        "minute 2, 12345, stop 5, start 5", "1 wins, out 3, out 4, out 5"),
     "late QDevice vote": Story(
         3, "device", "12|3*, 12*|3, save 1, 1|2|3, local 3, local 3, 123", "1 wins, fork 3"),
     "promise without a seal": Story(3, "device", "12|3*, save 3, 1|2|3, 123", "3 wins"),

@@ -9,8 +9,13 @@ add_executable(simulate
   majorities.cc
   process.cc
   process_epochs.cc
+  process_sabotage.cc
+  referee.cc
   simulation.cc
-  traffic.cc)
+  story.cc
+  story_player.cc
+  traffic.cc
+  vote_quorum.cc)
 target_link_libraries(simulate PRIVATE cfsgate_replication)
 
 # They need processors and nothing else. So they run beside all other tests from the beginning, one after the other, and
@@ -29,6 +34,7 @@ cfsgate_simulation(delivery --histories 60 --from 201 --diverge --ack delivery)
 cfsgate_simulation(upgrade --histories 60 --from 2801 --diverge --old)
 # A takeover fails after its fork was written, and the next winner has those changes.
 cfsgate_simulation(failed_takeover --histories 1 --from 54596 --diverge --old)
+cfsgate_simulation(stories --histories 100 --stories)
 cfsgate_simulation(short --histories 150)
 cfsgate_simulation(mixed --histories 150 --mixed)
 # With --ack delivery some ten are lost in these histories.

@@ -173,6 +173,12 @@ void Simulation::check_forks() {
 
 /// Older members lose changes silently.
 void Simulation::took_over(std::size_t node, const Takeover& takeover) {
+    if (on_takeover_) {
+        on_takeover_(node, takeover);  // it knows which lineages were lost
+    } else if (takeover.was_only_behind && !takeover.reported.empty()) {
+        throw Broken("a false alarm: node " + std::to_string(node + 1) +
+                     " was only behind, and reports " + *takeover.reported.begin());
+    }
     for (const std::string& path : takeover.lost) {
         if (takeover.has_given_up) given_up_.insert(path);
         if (options_.has_old_members || takeover.reported.contains(path)) continue;

@@ -47,9 +47,14 @@ void Simulation::cause_divergence(std::size_t node) {
 void Simulation::run_in_local_mode(std::size_t node) {
     end(node, false);
     start(node);
-    Process& process = *nodes_[node].process;
+    edit_locally(node, 1 + prng_.below(20));
+    end(node, false);
+    start(node);
+}
+
+void Simulation::edit_locally(std::size_t node, std::size_t files) {
     say("node " + std::to_string(node + 1) + ": runs in local mode");
-    std::vector<std::string> paths(1 + prng_.below(20));
+    std::vector<std::string> paths(files);
     for (std::string& path : paths) {
         path = "f" + std::to_string(++creations_);
         Caller& caller = callers_[callers_.size() + 1];
@@ -57,16 +62,10 @@ void Simulation::run_in_local_mode(std::size_t node) {
         caller.answers = 1;
         caller.acknowledged = caller.durable = true;
     }
-    process.create_locally(paths);
-    end(node, false);
-    start(node);
+    nodes_[node].process->create_locally(paths);
 }
 
-/// By an empty store or one of another cluster. Only once, because a majority survives no more.
-void Simulation::replace_store(std::size_t node) {
-    if (replaced_) return;
-    replaced_ = node;
-    end(node, false);
+void Simulation::empty_store(std::size_t node) {
     Node& at = nodes_[node];
     at.kept.reset();
     at.trees.clear();
@@ -74,9 +73,17 @@ void Simulation::replace_store(std::size_t node) {
     std::filesystem::remove_all(at.directory);
     std::filesystem::create_directory(at.directory);
     for (auto& entry : callers_) entry.second.may_be_on_replaced_disk = true;
+}
+
+/// By an empty store or one of another cluster. Only once, because a majority survives no more.
+void Simulation::replace_store(std::size_t node) {
+    if (replaced_) return;
+    replaced_ = node;
+    end(node, false);
+    empty_store(node);
     is_replacement_foreign_ =
         !options_.has_old_members && !options_.changes_majorities && prng_.one_in(2);
-    if (is_replacement_foreign_) fill(at, 'b', 1 + prng_.below(100));
+    if (is_replacement_foreign_) fill(nodes_[node], 'b', 1 + prng_.below(100));
     say("node " + std::to_string(node + 1) +
         (is_replacement_foreign_ ? ": gets a foreign store" : ": gets an empty store"));
     start(node);
@@ -91,6 +98,17 @@ void Simulation::rejoin_excluded_nodes() {
         ++totals_.rejoins;
         process->give_up_state();
     }
+}
+
+std::vector<replication::LineageRecord> Simulation::records_in_ring(std::size_t node) const {
+    std::vector<replication::LineageRecord> records;
+    for (const std::size_t other : configuration_->members_of(*configuration_->ring_of(node))) {
+        const Node& at = nodes_[other];
+        if (!at.process) continue;
+        if (auto record = replication::load_lineage(at.directory, at.process->store()))
+            records.push_back(std::move(*record));
+    }
+    return records;
 }
 
 void Simulation::weakened(std::size_t node) {

@@ -18,6 +18,7 @@ namespace {
 
 using cfsgate::replication::Ack;
 using cfsgate::simulation::Broken;
+using cfsgate::simulation::kClauseSabotages;
 using cfsgate::simulation::kEpochSabotages;
 using cfsgate::simulation::kSabotages;
 using cfsgate::simulation::Options;
@@ -37,6 +38,8 @@ constexpr const char* kHelp =
     "  --diverge        adds local mode, forced quorum, a QDevice, replaced stores and power\n"
     "                   failures of all nodes\n"
     "  --majorities     one majority follows another, each cut off just after an acknowledgement\n"
+    "  --stories        random stories: changing votes, HA locks, lost lineages and more\n"
+    "  --story STORY    only this one, such as '3 plain: 12|3, save 1, 123'; prints its outcome\n"
     "  --lost-max N     fails if a process sees more acknowledged creations lost, in whatever way\n"
     "  --jobs N         processes, 1 if not given\n"
     "  --progress       says how far it is, and which seeds had a creation overruled, or with\n"
@@ -72,6 +75,7 @@ bool run_one(const Options& options, Totals& totals, bool quiet, std::string* fo
     try {
         simulation.run();
         totals.add(simulation.totals());
+        if (options.story) std::printf("outcome: %s\n", simulation.outcome().c_str());
         return true;
     } catch (const Broken& broken) {
         if (found != nullptr) *found = broken.what();
@@ -163,11 +167,13 @@ int run_shares(const Command& command) {
 int run_sabotages(const Command& command) {
     int code = 0;
     using Sabotages = std::span<const std::pair<Sabotage, std::string_view>>;
-    for (const auto& [sabotage, name] :
-         command.options.diverges ? Sabotages(kEpochSabotages) : kSabotages) {
+    Sabotages sabotages = command.options.diverges ? Sabotages(kEpochSabotages) : kSabotages;
+    if (command.options.plays_story) sabotages = kClauseSabotages;
+    for (const auto& [sabotage, name] : sabotages) {
         Options options = command.options;
         options.sabotage = sabotage;
-        options.changes_majorities = cfsgate::simulation::needs_changing_majorities(sabotage);
+        options.changes_majorities =
+            !options.plays_story && cfsgate::simulation::needs_changing_majorities(sabotage);
         // A majority never acknowledges the changes that only this rule protects.
         if (sabotage == Sabotage::NoTail) options.ack = Ack::Delivery;
         if (sabotage == Sabotage::FalseAbility) options.mixed = options.has_old_members = true;
@@ -218,6 +224,9 @@ Sabotage sabotage_of(std::string_view wanted) {
     for (const auto& [sabotage, name] : kEpochSabotages) {
         if (name == wanted) return sabotage;
     }
+    for (const auto& [sabotage, name] : kClauseSabotages) {
+        if (name == wanted) return sabotage;
+    }
     fail_usage("there is no such bug");
 }
 
@@ -264,6 +273,13 @@ Command read_command(int argc, char** argv) {
             command.options.diverges = true;
         } else if (option == "--majorities") {
             command.options.changes_majorities = command.options.diverges = true;
+        } else if (option == "--stories") {
+            command.options.plays_story = command.options.diverges = true;
+        } else if (option == "--story") {
+            if (++i == argc) fail_usage("--story needs a value");
+            command.options.story = cfsgate::simulation::parse_story(argv[i]);
+            if (!command.options.story) fail_usage("invalid story");
+            command.options.plays_story = command.options.diverges = true;
         } else if (option == "--old") {
             command.options.has_old_members = true;
         } else if (option == "--mixed") {
@@ -281,6 +297,11 @@ Command read_command(int argc, char** argv) {
         } else {
             fail_usage("there is no option " + std::string(option));
         }
+    }
+    const Options& options = command.options;
+    if (options.plays_story && (options.has_old_members || options.changes_majorities ||
+                                options.nodes || options.files || options.ack != Ack::Auto)) {
+        fail_usage("stories cannot be combined with another variant");
     }
     if (single) {
         command.histories = 1;

@@ -133,6 +133,7 @@ Status Process::Connection::multicast(std::string_view bytes) {
     process_.boundary();
     if (is_configuration() && sabotage_sending(bytes)) return {};
     std::string sent(bytes);
+    if (is_configuration()) process_.sabotage_claim_in(sent);
     if (process_.setup_.sabotage == Sabotage::FalseAbility &&
         sent[0] == static_cast<char>(MessageType::State)) {
         sent[kAbilitiesOffset] = static_cast<char>(kUnpacks);
@@ -172,7 +173,8 @@ void Process::corosync_gone() {
     if (configuration_ != nullptr) configuration_->lose();
     if (values_connection_ != nullptr) values_connection_->lose();
     quorum_inbox_.clear();
-    ring_size_ = 0;
+    ring_.clear();
+    has_quorum_ = false;
     votes_.reset();
     node_.on_corosync_lost();
     take_in();
@@ -182,7 +184,8 @@ void Process::take_quorum() {
     const QuorumNotice notice = std::move(quorum_inbox_.front());
     quorum_inbox_.pop_front();
     say(notice.quorate ? "has quorum" : "has no quorum");
-    ring_size_ = notice.ring.size();
+    ring_ = notice.ring;
+    has_quorum_ = notice.quorate;
     votes_ = notice.votes;
     node_.on_quorum(notice.quorate, notice.ring);
 }
@@ -255,7 +258,8 @@ Result<Committed> Process::Tree::commit(Commit effect) {
     const Replaced replaced{must(process_.store_->encoded_index(), "index"),
                             must(protected_cluster_id(*must(process_.store_->read())), "ID"),
                             process_.creations(),
-                            winner && share_an_epoch(process_.claimed_, *winner)};
+                            winner && share_an_epoch(process_.claimed_.lineage, *winner),
+                            winner && winner->authority > process_.claimed_.lineage.authority};
     const Committed committed = must(TreeApplier::commit(std::move(effect)), "takeover");
     if (theirs == nullptr) throw Broken("a takeover from one whose tree was not read");
     process_.say("took over version " + std::to_string(theirs->version));
@@ -306,12 +310,8 @@ Process::Process(Setup setup, World& world, test::Prng& prng, History& history,
     values_.connect([this](SubmitValue message) {
         post([this, message = std::move(message)] { node_.values().send(message); });
     });
-    ClusterConfig config;
-    config.cluster_name = "simulated";
-    for (std::uint32_t id = 1; id <= setup_.nodes; ++id) {
-        config.nodes.push_back({NodeId(id), 1, "n" + std::to_string(id), {}});
-    }
-    node_.on_config(std::move(config));
+    if (setup_.serving) node_.serving().restore(*setup_.serving, now());
+    node_.on_config(setup_.config);
     say("starts: " + std::string(store::to_string(store_->start_kind())) + ", version " +
         std::to_string(tree_->version));
 }
@@ -437,6 +437,26 @@ void Process::tick(std::uint64_t milliseconds) {
     if (!own_go_on_.empty() && configuration_ != nullptr) configuration_->deliver(own_go_on_);
 }
 
+void Process::pass_time(std::uint64_t milliseconds) {
+    tick(milliseconds);
+    take_in();
+}
+
+void Process::retry_joining() {
+    if (node_.configuration().joined()) return;
+    take_quorum_notices();
+    node_.configuration().reset_backoff();
+    pass_time(0);
+}
+
+void Process::reload(ClusterConfig config, QuorumNotice notice) {
+    take_quorum_notices();
+    votes_ = notice.votes;
+    node_.on_config(std::move(config));
+    put_quorum(std::move(notice));
+    take_in();
+}
+
 void Process::pass_deadline() {
     now_ms_ += 30'000;
     node_.send_held();
@@ -475,6 +495,7 @@ void Process::answer(std::uint64_t call, const Result<Outcome>& result) {
 // --- From the node to the applier ---
 
 void Process::take_in() {
+    sabotage_node();
     awaits_majority_ = node_.majority().gate().size() > 0;
     if (lineage_ && acknowledges_weakly()) world_.weakened(setup_.node);
     const auto verification = has_summed_ ? node_.describe().last_verification : std::nullopt;
@@ -496,6 +517,7 @@ void Process::take_in() {
             continue;
         }
         hand_over();
+        if (sabotage_work(work)) continue;
         has_summed_ = has_summed_ || std::holds_alternative<replication::ComputeChecksum>(work);
         if (const auto* const read = std::get_if<ReadState>(&work)) round_ = round_of(read->round);
         works_.push_back(std::move(work));

@@ -47,7 +47,9 @@ struct QuorumNotice {
 struct Takeover {
     std::set<std::string> lost;
     std::set<std::string> reported;  ///< all paths of the fork
+    bool was_only_behind = false;
     bool has_given_up = false;
+    bool is_overruled = false;  ///< by a higher authority
 };
 
 /// What a process needs of the simulation.
@@ -68,6 +70,8 @@ public:
     /// This node may acknowledge its present calls without a majority.
     virtual void weakened(std::size_t node) = 0;
     virtual void took_over(std::size_t node, const Takeover& takeover) = 0;
+    /// What the daemons in this node's ring have stored. For sabotage.
+    virtual std::vector<replication::LineageRecord> records_in_ring(std::size_t node) const = 0;
 };
 
 class Process final : private replication::NodePorts {
@@ -78,9 +82,12 @@ public:
         replication::Conduct conduct = replication::Conduct::Ranked;
         store::StoreOptions store;
         replication::Ack ack = replication::Ack::Auto;
-        bool has_pauses = true;              ///< seconds pass between some of its steps
-        std::size_t nodes = 0;               ///< in the cluster, with a vote each
-        Sabotage sabotage = Sabotage::None;  ///< of this node
+        bool has_pauses = true;  ///< seconds pass between some of its steps
+        std::size_t nodes = 0;   ///< in the cluster, with a vote each
+        replication::ClusterConfig config;
+        std::uint64_t uptime_ms = 0;
+        std::optional<replication::KeptServing> serving;  ///< from the previous process
+        Sabotage sabotage = Sabotage::None;               ///< of this node
         /// The trees that the store had, by the journal's sequence. Borrowed; empty: a new store.
         std::map<std::uint64_t, const Step*>* trees = nullptr;
         std::uint64_t durable = 0;  ///< what was surely kept of them
@@ -130,6 +137,13 @@ public:
     void create_locally(const std::vector<std::string>& paths);
     /// As `cfsgate merge --rejoin`.
     void give_up_state();
+    /// As a clean stop does. The process has to end afterwards.
+    void close_lineage();
+    /// corosync has reloaded its configuration.
+    void reload(replication::ClusterConfig config, QuorumNotice notice);
+    void pass_time(std::uint64_t milliseconds);
+    /// If it is out of the group; without its backoff.
+    void retry_joining();
     /// Killed at one of the next effects.
     void kill_after(std::size_t effects) { effects_to_live_ = effects; }
 
@@ -143,6 +157,14 @@ public:
     }
     bool is_quiet() const;
     bool acknowledges_weakly();
+    bool is_quorate() const { return node_.quorate(); }
+    bool has(const std::string& path) const {
+        return must(store_->read())->resolve(path).has_value();
+    }
+    std::uint64_t uptime_ms() const { return now_ms_; }
+    std::optional<replication::KeptServing> serving_to_keep() {
+        return node_.serving().to_keep(now());
+    }
     std::vector<NodeId> excluded_by() const { return node_.describe().excluded_by; }
     /// The files that no caller changes after creating them.
     std::set<std::string> creations() const;
@@ -173,6 +195,7 @@ private:
         std::string cluster_id;
         std::set<std::string> creations;
         bool shares_an_epoch = false;  ///< with the winner
+        bool is_overruled = false;
     };
 
     // NodePorts
@@ -212,8 +235,16 @@ private:
     void arrived();
     void recall_tree();
     void check_takeover(const Step* winner, const Replaced& replaced);
-    void sabotage_answer(replication::Event& event);
     std::uint64_t appended() const { return store_->journal_status().appended.value(); }
+
+    // Sabotage of epochs
+    void sabotage_answer(replication::Event& event);
+    void sabotage_claim_in(std::string& message);
+    void sabotage_standing(replication::Standing& claim) const;
+    void sabotage_serving(replication::Claim& claim) const;
+    void sabotage_node();
+    /// Returns whether the work is lost on purpose.
+    bool sabotage_work(replication::Work& work);
 
     void boundary();
     bool sabotages(Sabotage what, std::size_t one_in) {
@@ -227,7 +258,7 @@ private:
     History& history_;
     GroupService& configuration_service_;
     GroupService* const values_service_;
-    std::uint64_t now_ms_ = 100'000;  ///< each process has a clock of its own
+    std::uint64_t now_ms_ = setup_.uptime_ms;  ///< each node has a clock of its own
 
     std::unique_ptr<store::Store> store_;
     replication::Values values_;
@@ -235,7 +266,8 @@ private:
     Connection* values_connection_ = nullptr;
     std::deque<QuorumNotice> quorum_inbox_;
     std::deque<std::function<void()>> letters_;
-    std::size_t ring_size_ = 0;
+    std::vector<NodeId> ring_;
+    bool has_quorum_ = false;
     std::optional<replication::Votes> votes_;
     std::uint64_t verified_ = 0;  ///< the last verification whose result was looked at
     bool has_summed_ = false;     ///< for a verification; describe() is slow
@@ -246,7 +278,9 @@ private:
     replication::Applier applier_;
     bool awaits_majority_ = false;
     bool has_given_up_ = false;
-    replication::Lineage claimed_;  // in the last state sync
+    replication::Standing claimed_;  // in the last state sync, unless it had given up
+    replication::Serving claimed_serving_;
+    bool has_begun_without_quorum_ = false;
     std::deque<replication::Work> works_;
     std::deque<Mark> marks_;  ///< of the changes in works_
     std::vector<replication::FlushWaiter> durable_;

@@ -24,6 +24,10 @@ void Process::create_locally(const std::vector<std::string>& paths) {
     must(store_->sync(Sequence(appended())));
 }
 
+void Process::close_lineage() {
+    if (lineage_) must(lineage_->close());
+}
+
 void Process::give_up_state() {
     has_given_up_ = true;
     if (lineage_) lineage_->give_up_state();
@@ -33,7 +37,7 @@ void Process::give_up_state() {
 bool Process::acknowledges_weakly() {
     using replication::AckLimit;
     if (!node_.quorate()) return false;
-    if (setup_.ack == replication::Ack::Majority) return 2 * ring_size_ <= setup_.nodes;
+    if (setup_.ack == replication::Ack::Majority) return 2 * ring_.size() <= setup_.nodes;
     return node_.majority().limit() != AckLimit::None;
 }
 
@@ -50,7 +54,11 @@ void Process::check_takeover(const Step* winner, const Replaced& replaced) {
     if (!lineage_) return;
     const std::string& directory = setup_.store.directory;
     const std::string id = must(replication::protected_cluster_id(*must(store_->read())));
-    Takeover takeover{replaced.creations, {}, std::exchange(has_given_up_, false)};
+    Takeover takeover{.lost = replaced.creations,
+                      .reported = {},
+                      .was_only_behind = winner->contains(tree_),
+                      .has_given_up = std::exchange(has_given_up_, false),
+                      .is_overruled = replaced.is_overruled};
     if (!replaced.cluster_id.empty() && !id.empty() && id != replaced.cluster_id &&
         !takeover.has_given_up) {
         throw Broken("a state with another cluster ID was overwritten");
@@ -63,41 +71,9 @@ void Process::check_takeover(const Step* winner, const Replaced& replaced) {
     if (const auto fork = replication::read_fork(directory, fork_id)) {
         say("keeps a fork with " + std::to_string(fork->paths.size()) + " paths");
         for (const auto& change : fork->paths) takeover.reported.insert(change.first);
-        if (winner->contains(tree_)) {
-            throw Broken("a false alarm: node " + std::to_string(setup_.node + 1) +
-                         " was only behind, and reports " + fork->paths.begin()->first);
-        }
     }
     for (const std::string& name : creations()) takeover.lost.erase(name);
     world_.took_over(setup_.node, takeover);
-}
-
-void Process::sabotage_answer(replication::Event& event) {
-    if (auto* const flushed =
-            std::get_if<replication::Flushed>(std::get_if<replication::EpochEvent>(&event))) {
-        if (setup_.sabotage == Sabotage::NoSeal) flushed->confirmed = flushed->version;
-    }
-    auto* const state = std::get_if<replication::StateRead>(&event);
-    if (state == nullptr || !state->claim) return;
-    replication::Claim& claim = *state->claim;
-    claimed_ = claim.lineage;
-    auto& epochs = claim.lineage.epochs;
-    switch (setup_.sabotage) {
-        case Sabotage::NoProtection:
-            if (claim.rank) claim.rank->protected_change = {};
-            break;
-        case Sabotage::NoPromise:
-            claim.promise.number = std::min<std::uint64_t>(claim.promise.number, 1);
-            break;
-        case Sabotage::NoTail:
-            for (auto& epoch : epochs) epoch.tail.clear();
-            break;
-        case Sabotage::NoClusterId: claim.cluster_id.clear(); break;
-        case Sabotage::ShortEpoch:
-            if (!epochs.empty()) epochs.back().end = epochs.back().start;
-            break;
-        default: break;
-    }
 }
 
 }  // namespace cfsgate::simulation

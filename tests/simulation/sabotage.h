@@ -38,6 +38,32 @@ enum class Sabotage : std::uint8_t {
     NoClusterId,       ///< the cluster IDs are not compared
     ShortEpoch,        ///< the last epoch claims to have no changes
     ForgetFork,        ///< displaced changes are not reported
+    // Of the winner rules; see kClauseSabotages:
+    NoContainment,
+    NoInheritance,
+    VoteWithoutPromise,
+    CopyKeepsRank,
+    RejoinKeepsPromise,
+    PromiseOfAnyFounding,
+    OneFounding,
+    NoNewFounding,
+    NoServing,
+    ForcedEqualsReal,
+    ServingWithoutUse,
+    ServingWithOthersVotes,
+    EmptiedStoresServe,
+    RestartEndsServing,
+    NoStayingOut,
+    NoWaiting,
+    VersionBeforeSafe,
+    NoVersion,
+    SealWithoutQuorum,
+    NoSealAtQuorum,
+    LocksDoNotCount,
+    NoContinuing,
+    AnyQuorumContinues,
+    LocksAreLent,
+    LentServingEnds,
 };
 
 constexpr std::array<std::pair<Sabotage, std::string_view>, 16> kSabotages{{
@@ -69,6 +95,37 @@ constexpr std::array<std::pair<Sabotage, std::string_view>, 9> kEpochSabotages{{
     {Sabotage::NoClusterId, "no-cluster-id"},
     {Sabotage::ShortEpoch, "short-epoch"},
     {Sabotage::ForgetFork, "forget-fork"},
+}};
+
+/// Each is named after the clause in tests/model/stories.py that it removes.
+constexpr std::array<std::pair<Sabotage, std::string_view>, 27> kClauseSabotages{{
+    {Sabotage::NoEvidenceNoFork, "without missing evidence is a fork"},
+    {Sabotage::NoProtection, "without protection"},
+    {Sabotage::NoContainment, "without containment"},
+    {Sabotage::NoInheritance, "without inheritance"},
+    {Sabotage::VoteWithoutPromise, "without promise needed to vote"},
+    {Sabotage::CopyKeepsRank, "without copies lose rank"},
+    {Sabotage::RejoinKeepsPromise, "without a rejoin drops the promise"},
+    {Sabotage::PromiseOfAnyFounding, "without promise per founding"},
+    {Sabotage::OneFounding, "without foundings differ"},
+    {Sabotage::NoNewFounding, "without new founding"},
+    {Sabotage::NoServing, "without serving"},
+    {Sabotage::ForcedEqualsReal, "without real beats forced"},
+    {Sabotage::ServingWithoutUse, "without serving needs use"},
+    {Sabotage::ServingWithOthersVotes, "without serving needs own votes"},
+    {Sabotage::EmptiedStoresServe, "without emptied stores do not serve"},
+    {Sabotage::RestartEndsServing, "without restart"},
+    {Sabotage::NoStayingOut, "without staying out"},
+    {Sabotage::NoWaiting, "without waiting"},
+    {Sabotage::VersionBeforeSafe, "without safe before version"},
+    {Sabotage::NoVersion, "without version"},
+    {Sabotage::SealWithoutQuorum, "without sealing needs quorum"},
+    {Sabotage::NoSealAtQuorum, "without gaining quorum seals"},
+    {Sabotage::LocksDoNotCount, "without locks before quorum"},
+    {Sabotage::NoContinuing, "without continuing"},
+    {Sabotage::AnyQuorumContinues, "without continuing needs real quorum"},
+    {Sabotage::LocksAreLent, "without locks are not lent"},
+    {Sabotage::LentServingEnds, "without the winner keeps lent serving"},
 }};
 
 /// Faults at random moments hardly ever expose these.

@@ -11,6 +11,7 @@
 #include "store/files/segment.h"
 #include "store/files/state_file.h"
 #include "store/model/digest.h"
+#include "tests/simulation/story_player.h"
 
 namespace cfsgate::simulation {
 namespace {
@@ -157,19 +158,19 @@ bool Simulation::is_sabotaged(std::size_t node) const {
     }
 }
 
-void Simulation::set_up() {
+void Simulation::set_up(std::optional<std::size_t> nodes) {
     const std::size_t chosen = 2 + prng_.below(6);
     const std::size_t odd = chosen == 5 ? 5 : 3;
-    const std::size_t count = options_.nodes.value_or(options_.changes_majorities ? odd : chosen);
+    const std::size_t count = nodes.value_or(options_.changes_majorities ? odd : chosen);
     nodes_.resize(count);
     victim_ = prng_.below(count);
     configuration_ =
         std::make_unique<GroupService>(GroupKind::Configuration, count, prng_, partial_);
     configuration_->sabotage(options_.sabotage, victim_);
-    if (prng_.one_in(4) || options_.files) {
+    if (!options_.plays_story && (prng_.one_in(4) || options_.files)) {
         values_ = std::make_unique<GroupService>(GroupKind::Values, count, prng_, partial_);
     }
-    if (options_.mixed) {
+    if (options_.mixed || options_.plays_story) {
         configuration_->allow_no_ghosts();
         if (values_) values_->allow_no_ghosts();
     }
@@ -187,7 +188,8 @@ void Simulation::set_up() {
     submit_every_ = 4 + prng_.below(30);
     // What a rotation promises is worth nothing on stores that a power cut empties.
     durable_ = options_.diverges || options_.ack == replication::Ack::Rotation || prng_.one_in(2);
-    if (options_.diverges && !options_.changes_majorities) choose_scenario();
+    if (options_.diverges && !options_.changes_majorities && !options_.plays_story)
+        choose_scenario();
     regroup({all});
     for (const std::size_t node : all) start(node);
     say(std::to_string(count) + " nodes" + (values_ ? ", both groups" : ""));
@@ -233,8 +235,12 @@ void Simulation::start(std::size_t node) {
     setup.conduct = at.conduct;
     const bool lacks_epochs = is_old && options_.ack != replication::Ack::Rotation;
     setup.ack = lacks_epochs ? replication::Ack::Delivery : options_.ack;
-    setup.has_pauses = !options_.files;
+    setup.has_pauses = !options_.files && !options_.plays_story;
     setup.nodes = nodes_.size();
+    setup.config = vote_quorum_ ? vote_quorum_->cluster_config(node)
+                                : VoteQuorum(QuorumMode::Plain, nodes_.size()).cluster_config(node);
+    setup.uptime_ms = at.uptime_ms;
+    if (options_.sabotage != Sabotage::RestartEndsServing) setup.serving = at.serving;
     setup.store.directory = at.directory;
     setup.store.durability = durable_ ? store::Durability::Durable : store::Durability::Relaxed;
     setup.trees = &at.trees;
@@ -256,6 +262,7 @@ void Simulation::start(std::size_t node) {
 }
 
 QuorumNotice Simulation::notice_for(std::size_t node) const {
+    if (vote_quorum_) return vote_quorum_->notice(node);
     QuorumNotice notice{configuration_->has_quorum(node), {}};
     for (const std::size_t other : configuration_->members_of(*configuration_->ring_of(node))) {
         notice.ring.push_back(id_of(other));
@@ -285,6 +292,8 @@ void Simulation::end(std::size_t node, bool power) {
         const store::JournalStatus journal = at.process->store().journal_status();
         at.appended = journal.appended.value();
         at.durable = std::max(at.durable, journal.synced.value());
+        at.uptime_ms = at.process->uptime_ms();
+        at.serving = at.process->serving_to_keep();
         configuration_->disconnect(node);
         if (values_) values_->disconnect(node);
         at.process.reset();
@@ -302,6 +311,7 @@ void Simulation::end(std::size_t node, bool power) {
 void Simulation::cut_power(std::size_t number) {
     Node& node = nodes_[number];
     ++node.boots;
+    node.serving.reset();
     std::ofstream(node.directory + "/tree.mdb", std::ios::binary | std::ios::trunc)
         << std::string(8192, '\xa5');
     std::uint64_t unsure = node.appended - std::min(node.appended, node.durable);
@@ -345,7 +355,15 @@ void Simulation::run_random_faults() {
 }
 
 void Simulation::run() {
-    set_up();
+    totals_.histories = 1;
+    if (options_.plays_story) {
+        calm_ = true;
+        outcome_ =
+            StoryPlayer(*this, options_.story ? *options_.story : random_story(prng_)).play();
+        totals_.steps = step_;
+        return;
+    }
+    set_up(options_.nodes);
     if (options_.changes_majorities) {
         run_changing_majorities();
     } else {
@@ -356,7 +374,6 @@ void Simulation::run() {
     if (options_.mixed) verify_until_equal();
     if (!options_.mixed && prng_.one_in(4)) live_with_a_ghost();
     check_end();
-    totals_.histories = 1;
     totals_.steps = step_;
 }
 

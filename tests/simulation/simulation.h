@@ -15,6 +15,7 @@
 
 #include "store/base/unique_fd.h"
 #include "tests/simulation/process.h"
+#include "tests/simulation/story.h"
 #include "tests/support/temp_directory.h"
 
 namespace cfsgate::simulation {
@@ -27,6 +28,8 @@ struct Options {
     bool diverges = false;            ///< adds the faults that make replicas diverge
     bool has_old_members = false;     ///< without epochs; they come and go
     bool changes_majorities = false;  ///< in place of faults at random moments
+    bool plays_story = false;         ///< in place of faults at random moments
+    std::optional<Story> story;       ///< empty: as the seed has it
     bool verbose = false;             ///< print the trace as it grows
     Sabotage sabotage = Sabotage::None;
     std::optional<std::size_t> files;  ///< in every store, for measure_traffic()
@@ -71,11 +74,15 @@ public:
     /// In place of run(). Requires Options::files. Throws Broken.
     Traffic measure_traffic();
 
+    /// Of the story's last step.
+    const std::string& outcome() const { return outcome_; }
     const Totals& totals() const { return totals_; }
     /// The last lines of what happened.
     const std::deque<std::string>& trace_lines() const { return trace_; }
 
 private:
+    friend class StoryPlayer;
+
     struct Node {
         std::unique_ptr<Process> process;
         std::string directory;
@@ -88,8 +95,10 @@ private:
         std::map<std::uint64_t, const Step*> trees;  ///< by the journal's sequence
         std::uint64_t appended = 0;                  ///< when the process ended
         std::uint64_t durable = 0;
-        std::vector<std::uint64_t> stalled;  ///< until which step, by action
-        UniqueFd kept;                       ///< tree.mdb, as systemd holds it
+        std::vector<std::uint64_t> stalled;               ///< until which step, by action
+        std::uint64_t uptime_ms = 100'000;                ///< when the process ended
+        std::optional<replication::KeptServing> serving;  ///< as in its run directory
+        UniqueFd kept;                                    ///< tree.mdb, as systemd holds it
     };
     struct Caller {
         std::size_t node = 0;
@@ -124,10 +133,11 @@ private:
     void unequal(std::size_t node) override;
     void weakened(std::size_t node) override;
     void took_over(std::size_t node, const Takeover& takeover) override;
+    std::vector<replication::LineageRecord> records_in_ring(std::size_t node) const override;
 
     void say(const std::string& line);
     bool is_sabotaged(std::size_t node) const;
-    void set_up();
+    void set_up(std::optional<std::size_t> nodes);
     /// `cluster` makes the cluster ID.
     void fill(Node& node, char cluster = 'a', std::size_t files = 0);
     void start(std::size_t node);
@@ -165,6 +175,8 @@ private:
     std::vector<std::size_t> choose_favoured(const std::vector<std::vector<std::size_t>>& rings);
     void cause_divergence(std::size_t node);
     void run_in_local_mode(std::size_t node);
+    void edit_locally(std::size_t node, std::size_t files);
+    void empty_store(std::size_t node);
     void replace_store(std::size_t node);
     void rejoin_excluded_nodes();
 
@@ -208,7 +220,10 @@ private:
     bool forces_quorum_ = false;
     std::optional<std::size_t> replaced_;  ///< the node whose store was replaced
     bool is_replacement_foreign_ = false;
-    std::set<std::string> given_up_;  ///< files that `merge --rejoin` has displaced
+    std::set<std::string> given_up_;         ///< files that `merge --rejoin` has displaced
+    std::optional<VoteQuorum> vote_quorum_;  ///< in a story
+    std::function<void(std::size_t, const Takeover&)> on_takeover_;
+    std::string outcome_;
     std::deque<std::string> trace_;
     Totals totals_;
 };

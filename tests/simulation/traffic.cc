@@ -33,7 +33,7 @@ void set_task_list(replication::Values& values, test::Prng& prng) {
 
 Traffic Simulation::measure_traffic() {
     calm_ = true;
-    set_up();
+    set_up(options_.nodes);
     run_until_quiet();
     for (const Node& node : nodes_) set_task_list(node.process->values(), prng_);
     // In one burst, each node would store its own entries first, and so evict others than its peers.

@@ -27,6 +27,12 @@ def test_each_clause_is_needed():
 
 
 @pytest.mark.seconds(600)
+@pytest.mark.parametrize("command", ["stories", "clauses"])
+def test_simulated_daemons_agree(command):
+    run_model("--simulator", f"{cfs.build_directory()}/tests/simulation/simulate", command)
+
+
+@pytest.mark.seconds(600)
 def test_a_quick_search_finds_no_violation():
     run_model("search", "quick")
 

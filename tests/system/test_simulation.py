@@ -28,7 +28,7 @@ def test_a_restart_sends_no_index_unless_a_member_is_older():
                                      "--diverge --ack majority", "--diverge --ack delivery",
                                      "--diverge --old",
                                      "--diverge --mixed", "--majorities",
-                                     "--majorities --ack majority",
+                                     "--majorities --ack majority", "--stories",
                                      "--diverge --ack majority --all-sabotages"])
 def test_2000_histories_keep_the_invariants(options):
     simulate("--histories", "2000", "--jobs", "2", *options.split())

@@ -1,0 +1,280 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tests/simulation/referee.h"
+
+#include <algorithm>
+#include <iterator>
+
+namespace cfsgate::simulation {
+namespace {
+
+using replication::Basis;
+
+void require(bool condition, const std::string& otherwise) {
+    if (!condition) throw Broken(otherwise);
+}
+
+std::string node_name(std::size_t node) { return "node " + std::to_string(node + 1); }
+
+template <class Predicate>
+Ring nodes_where(const Ring& nodes, Predicate predicate) {
+    Ring chosen;
+    std::ranges::copy_if(nodes, std::back_inserter(chosen), predicate);
+    return chosen;
+}
+
+/// It stays out, and corosync lists winning nodes, but none of their daemons runs.
+bool must_wait(const NodeView& view, const Ring& ring, const NodeViews& views) {
+    const Ring winners = nodes_where(
+        view.excluded_by, [&](std::size_t node) { return std::ranges::count(ring, node) > 0; });
+    return !winners.empty() &&
+           std::ranges::none_of(winners, [&](std::size_t node) { return views[node].is_up; });
+}
+
+bool has_own_votes(const Ring& ring, const Ring& group, const NodeViews& views) {
+    return views[group.front()].is_established() || group == ring;
+}
+
+}  // namespace
+
+Ring group_in(const Ring& ring, const NodeViews& views) {
+    return nodes_where(ring, [&](std::size_t node) { return views[node].is_synced; });
+}
+
+// --- The record ---
+
+void Referee::note_use(const Ring& ring, const NodeViews& views, bool is_lock) {
+    const Ring group = group_in(ring, views);
+    if (!has_own_votes(ring, group, views)) return;
+    for (const std::size_t node : group) {
+        Strength& serving = facts_[node].serving;
+        serving = {serving.first || is_lock, views[node].quorum};
+    }
+}
+
+void Referee::note_change(const Ring& group, const NodeViews& views, const std::string& name) {
+    for (const std::size_t node : group) {
+        Basis& basis = facts_[node].basis;
+        if (basis == Basis::None) basis = views[node].quorum;
+        if (basis == Basis::Quorum) real_changes_.insert(name);
+    }
+}
+
+void Referee::note_acknowledgement(const std::string& name, const Ring& group,
+                                   const NodeView& writer) {
+    if (!writer.is_established()) return;
+    acknowledged_[name] = {writer.stored.lineage.authority, writer.stored.rank->founding};
+    for (const std::size_t node : group) facts_[node].vouched.insert(name);
+}
+
+void Referee::note_idle_time(std::size_t node, bool has_quorum) {
+    facts_[node].serving.first = false;
+    facts_[node].has_idled = has_quorum;
+}
+
+void Referee::note_stop(std::size_t node, bool keeps_serving) {
+    Facts& facts = facts_[node];
+    if (!keeps_serving || facts.group.size() > 1) facts.serving = {};
+    facts.has_idled = false;
+    facts.group.clear();
+}
+
+void Referee::note_store_fault(std::size_t node, bool loses_lineage) {
+    facts_[node].vouched.clear();
+    has_all_lineages_ = has_all_lineages_ && !loses_lineage;
+    is_undisturbed_ = false;
+}
+
+void Referee::note_rejoin(std::size_t node) {
+    facts_[node].rejoins = true;
+    note_store_fault(node, false);
+}
+
+void Referee::pass_on(const Sync& sync) {
+    Strength shared;
+    bool has_synced = sync.group.size() < sync.contenders.size();
+    for (const std::size_t node : sync.group) {
+        has_synced = has_synced || facts_[node].group != sync.group;
+        if (sync.before[node].tree == sync.served().tree)
+            shared = std::max(shared, facts_[node].serving);
+    }
+    for (const std::size_t node : sync.contenders) {
+        if (!sync.group.empty() && continues(sync.served(), sync.before[node]))
+            shared.second = std::max(shared.second, strength_of(sync, node).second);
+    }
+    for (const std::size_t node : sync.ring) {
+        Facts& facts = facts_[node];
+        const NodeView& view = sync.after[node];
+        if (!view.is_up) continue;
+        std::erase_if(facts.vouched, [&](const auto& one) { return !view.changes.contains(one); });
+        facts.rejoins = false;
+        facts.group = view.is_synced ? sync.group : Ring();
+        if (!view.is_synced || has_synced) facts.serving = view.is_synced ? shared : Strength();
+        if (!view.is_synced) continue;
+        const std::uint64_t epoch = view.stored.lineage.epochs.back().id;
+        if (std::exchange(facts.epoch, epoch) != epoch) {
+            facts.has_had_quorum = false;
+            facts.basis = view.quorum;
+        }
+        facts.has_had_quorum = facts.has_had_quorum || view.quorum != Basis::None;
+        if (facts.has_idled && has_own_votes(sync.ring, sync.group, sync.after))
+            facts.serving.second = view.quorum;
+    }
+    std::erase_if(acknowledged_, [this](const auto& change) {
+        return std::ranges::none_of(
+            facts_, [&](const Facts& facts) { return facts.vouched.contains(change.first); });
+    });
+}
+
+Referee::Strength Referee::strength_of(const Sync& sync, std::size_t node) const {
+    return sync.before[node].is_emptied ? Strength() : facts_[node].serving;
+}
+
+bool Referee::continues(const NodeView& ahead, const NodeView& behind) const {
+    return std::ranges::includes(ahead.changes, behind.changes) &&
+           std::ranges::any_of(ahead.changes, [&](const std::string& name) {
+               return real_changes_.contains(name) && !behind.changes.contains(name);
+           });
+}
+
+bool Referee::Sync::has_one_founding(const NodeViews& views) const {
+    std::set<std::uint64_t> foundings;
+    for (const std::size_t node : contenders) {
+        if (const auto& rank = views[node].stored.rank) foundings.insert(rank->founding);
+    }
+    return foundings.size() <= 1;
+}
+
+// --- The checks ---
+
+void Referee::check_takeover(std::size_t node, const Takeover& takeover) const {
+    require(!takeover.lost.empty() || takeover.reported.empty() || !has_all_lineages_,
+            node_name(node) + " was only behind, and reports a fork");
+    for (const std::string& name : takeover.lost) {
+        require(takeover.is_overruled || !facts_[node].vouched.contains(name),
+                "the acknowledged change " + name + " is displaced on " + node_name(node));
+    }
+}
+
+void Referee::check_ring(const Ring& ring, const NodeViews& before, const NodeViews& after) {
+    Sync sync{ring, before, after, group_in(ring, after), {}};
+    std::set<std::uint64_t> authorities;
+    for (const std::size_t node : ring) {
+        if (!after[node].is_up) continue;
+        if (after[node].quorum == Basis::None) {
+            facts_[node].serving = {};
+            facts_[node].has_idled = false;
+        }
+        if (facts_[node].rejoins || must_wait(before[node], ring, after)) continue;
+        sync.contenders.push_back(node);
+        authorities.insert(before[node].stored.lineage.authority);
+    }
+    check_members(sync);
+    if (!sync.group.empty() && authorities.size() == 1) {
+        check_running_side(sync);
+        check_highest_version(sync);
+        check_intact_store(sync);
+    }
+    pass_on(sync);
+    if (sync.group.empty()) return;
+    check_epoch(sync);
+    const bool stays_out = std::ranges::any_of(
+        sync.contenders, [&](std::size_t node) { return !after[node].is_synced; });
+    const bool is_running = std::ranges::any_of(
+        sync.group, [&](std::size_t node) { return facts_[node].serving != Strength(); });
+    require(!stays_out || is_running || !sync.has_one_founding(after),
+            "a node stays out although no side is running");
+}
+
+void Referee::check_members(const Sync& sync) const {
+    require(!sync.group.empty() ||
+                std::ranges::any_of(sync.ring,
+                                    [&](std::size_t node) { return !sync.after[node].is_up; }),
+            "all daemons run, but none serves");
+    for (const std::size_t node : sync.ring) {
+        const NodeView& view = sync.after[node];
+        if (!view.is_up) continue;
+        require(view.is_synced == view.excluded_by.empty(),
+                node_name(node) + " must either be in sync or say why not");
+        require(view.shows_quorum == (view.is_synced && view.quorum != Basis::None),
+                node_name(node) + " shows the wrong quorum");
+        require(!view.is_synced || !must_wait(sync.before[node], sync.ring, sync.after),
+                node_name(node) + " stayed out, and serves beside the running side");
+        require(view.is_synced || !facts_[node].rejoins, "a rejoin does not help");
+    }
+}
+
+/// A side without HA locks may yield to a state that continues its own with real quorum.
+void Referee::check_running_side(const Sync& sync) const {
+    Strength strongest;
+    for (const std::size_t node : sync.contenders) {
+        strongest = std::max(strongest, strength_of(sync, node));
+    }
+    if (strongest == Strength()) return;
+    const NodeView& served = sync.served();
+    const auto prevails = [&](std::size_t node) {
+        const NodeView& view = sync.before[node];
+        if (strength_of(sync, node) != strongest) return false;
+        return view.tree == served.tree || (!strongest.first && continues(served, view));
+    };
+    require(std::ranges::any_of(sync.contenders, prevails),
+            strongest.first ? "the running side loses its locks"
+                            : "a serving side loses to a weaker one");
+}
+
+/// pmxcfs would choose that state. If it has all changes, only a serving side is a reason not to.
+void Referee::check_highest_version(const Sync& sync) const {
+    const std::size_t highest = std::ranges::max(
+        sync.contenders, {}, [&](std::size_t node) { return sync.before[node].tree->version; });
+    const NodeView& best = sync.before[highest];
+    const auto yields = [&](std::size_t node) {
+        const NodeView& view = sync.before[node];
+        const Strength strength = strength_of(sync, node);
+        return view.tree == best.tree || (view.tree->version < best.tree->version &&
+                                          std::ranges::includes(best.changes, view.changes) &&
+                                          (strength <= strength_of(sync, highest) ||
+                                           (!strength.first && continues(best, view))));
+    };
+    require(!has_all_lineages_ || !best.stored.rank ||
+                !std::ranges::all_of(sync.contenders, yields) || sync.served().tree == best.tree,
+            "the state with all changes and the highest version loses");
+}
+
+void Referee::check_intact_store(const Sync& sync) const {
+    const auto is_ranked = [&](std::size_t node) { return sync.before[node].stored.rank; };
+    const auto wins_emptied = [&](std::size_t node) {
+        return sync.before[node].is_emptied && sync.before[node].tree == sync.served().tree;
+    };
+    const auto wins_intact = [&](std::size_t node) {
+        return !sync.before[node].is_emptied && sync.before[node].tree == sync.served().tree;
+    };
+    require(
+        std::ranges::none_of(sync.contenders, wins_emptied) ||
+            std::ranges::any_of(sync.contenders, wins_intact) ||
+            std::ranges::none_of(sync.contenders,
+                                 [&](std::size_t node) { return is_ranked(node).has_value(); }) ||
+            !sync.has_one_founding(sync.before),
+        "an emptied store wins over an intact one");
+}
+
+void Referee::check_epoch(const Sync& sync) const {
+    const NodeView& served = sync.served();
+    const VoteConfig& config = served.config;
+    const bool has_all_voters = config.votes_of(sync.group) == config.all_votes();
+    if (!served.is_established()) {
+        const bool is_due = has_all_voters || (is_undisturbed_ && config.is_majority(sync.group));
+        return require(served.quorum == Basis::None || !is_due,
+                       "the group has quorum and a majority, but establishes no epoch");
+    }
+    require(facts_[sync.group.front()].has_had_quorum, "an epoch is established without quorum");
+    const Ring promised = nodes_where(
+        sync.group, [&](std::size_t node) { return sync.before[node].stored.promise.number != 0; });
+    require(has_all_voters || config.is_majority(promised),
+            "an epoch is established by stores that have forgotten their promises");
+    const Founding founding{served.stored.lineage.authority, served.stored.rank->founding};
+    for (const auto& [name, own_founding] : acknowledged_) {
+        require(own_founding != founding || served.changes.contains(name),
+                "an established epoch lacks the acknowledged change " + name);
+    }
+}
+
+}  // namespace cfsgate::simulation
