@@ -137,7 +137,7 @@ public:
         conf_observer_ = std::move(observer);
     }
     void order_purge(std::string_view path, OrderCompletion done) override {
-        node_.order_purge(path, std::move(done));
+        replication::order_purge(node_, path, std::move(done));
     }
     void observe_purges(PurgeObserver observer) override { purge_observer_ = std::move(observer); }
     void give_up_state() override {

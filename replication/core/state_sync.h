@@ -28,7 +28,7 @@ struct SyncDecision {
     std::set<Member> staying_out;  ///< the leader may not replace their states
     std::optional<Member> heir;    ///< a synced member whose lineage all adopt
     std::optional<Rank> rank;      ///< that all adopt
-    Serving serving = {};  ///< that the winner has counted as
+    Serving serving = {};          ///< that the winner has counted as
     enum class Rule : std::uint8_t { Version, Legacy, Ranked } rule = Rule::Version;
 
     bool excludes(const Member& member) const {

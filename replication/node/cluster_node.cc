@@ -101,16 +101,16 @@ void ClusterNode::catch_up(SyncCompletion done) {
              });
 }
 
-void ClusterNode::order_purge(std::string_view path, OrderCompletion done) {
-    if (!quorate()) return done(fail(Errno::NoAccess, "this node has no quorum"));
+void order_purge(ClusterNode& node, std::string_view path, OrderCompletion done) {
+    if (!node.quorate()) return done(fail(Errno::NoAccess, "this node has no quorum"));
     const auto present = std::make_shared<std::vector<NodeId>>();
-    send_raw(
+    node.send_raw(
         purge_message(path),
         [done = std::move(done), present](const Result<Outcome>& outcome) {
             if (has_been_ordered(outcome)) return done(*present);
             done(tl::unexpected(outcome.error()));
         },
-        [this, present] { *present = configuration_.members(); });
+        [&node, present] { *present = node.configuration().members(); });
 }
 
 void ClusterNode::send_raw(GroupOperation operation, Completion done,

@@ -48,8 +48,6 @@ public:
     void submit(Submission submission, Completion done);
     /// As Sequencer.
     void catch_up(SyncCompletion done);
-    /// As ClusterSequencer.
-    void order_purge(std::string_view path, OrderCompletion done);
     /// Sends an operation as it is. The completion may be empty; NotFound is a success for those whose
     /// path nobody can create. `delivered` is called at its place in the order.
     void send_raw(GroupOperation operation, Completion done = {},
@@ -164,5 +162,8 @@ private:
     SteadyTime next_verify_{};
     ShownQuorum shown_;
 };
+
+/// As ClusterSequencer::order_purge(). Threads: any.
+void order_purge(ClusterNode& node, std::string_view path, OrderCompletion done);
 
 }  // namespace cfsgate::replication
