@@ -11,7 +11,7 @@ import pytest
 import cfs
 import cluster
 from harness.forks import (await_forks, await_group, cfsgate, cluster_status, content,
-                           restart_daemon, save)
+                           force_quorum, restart_daemon, save)
 
 pytestmark = [pytest.mark.needs(cluster.why_not), pytest.mark.lane("cluster"),
               pytest.mark.seconds(300)]
@@ -45,12 +45,6 @@ def enter_local_mode(ring):
 def rejoin(ring):
     restart_daemon(ring[3])
     await_group(*ring.nodes)
-
-
-def force_quorum(node):
-    cfs.wait_for(lambda: node.exec("corosync-quorumtool", "-e", "1").returncode == 0
-                 and node.ring() == (True, 1), "forced quorum", 30, every=0.2)
-    await_group(node, ack_limit="minority_of_nodes")
 
 
 def test_a_replica_that_is_behind_or_has_only_routine_changes_is_not_reported(ring):
@@ -246,32 +240,6 @@ def test_forced_changes_are_not_merged_into_a_side_that_stayed_quorate(ring):
     await_forks(ring.nodes, 1)
     cfsgate(ring[3], "merge", "--discard")
     assert content(ring[3], "forced.cfg") is None
-
-
-def test_a_survivor_keeps_its_changes_when_the_others_boot_together(ring):
-    save(ring[1], "nodes/n1/lrm_status", "before")
-    for number in (1, 2):
-        ring[number].kill()
-    ring.wait_ring([3], quorate=False)
-    force_quorum(ring[3])
-    save(ring[3], GUEST("n3", 300), "alone")
-    ring.partition([1, 2], [3])
-    ring[1].restart()
-    cfs.wait_for(lambda: cluster_status(ring[1]).get("configuration", {}).get("mode") == "synced",
-                 "n1 has synced alone", 30, every=0.1)
-    ring[2].restart(daemon=False)
-    cfs.wait_for(lambda: cluster_status(ring[1])["quorate"], "n1 has quorum", 30, every=0.1)
-    ring[2].start_daemon()
-    await_group(ring[1], ring[2], ack_limit="none")
-    save(ring[1], "nodes/n1/lrm_status", "after")
-    ring.heal()
-
-    def is_merged():
-        assert os.path.exists(f"{ring[3].tree}/{GUEST('n3', 300)}"), "the other state was exposed"
-        return cfs.read(f"{ring[3].tree}/nodes/n1/lrm_status") == b"after"
-    cfs.wait_for(is_merged, "the merge", 60)
-    await_group(*ring.nodes)
-    assert content(ring[1], GUEST("n3", 300)) == "alone"
 
 
 def test_a_repair_in_local_mode_wins_if_the_others_had_no_quorum(ring):

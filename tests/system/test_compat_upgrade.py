@@ -67,9 +67,9 @@ def cfsgate(node, *words):
     return node.exec(cfs.program("cfsgate"), *words, check=True, timeout=120).stdout
 
 
-def upgrade(node):
+def upgrade(node, options):
     previous, mounts = node.daemon, cfs.mounts_at("/etc/pve", node.init.pid)
-    node.start_daemon("--take-over", command=[cfs.program("cfsgated"), "--foreground"])
+    node.start_daemon("--take-over", *options, command=[cfs.program("cfsgated"), "--foreground"])
     assert previous.wait(120) == 0
     assert os.path.samefile(f"/proc/{node.daemon.pid}/exe", cfs.program("cfsgated"))
     assert cfs.mounts_at("/etc/pve", node.init.pid) == mounts, "the mount was replaced"
@@ -86,9 +86,11 @@ def assert_writes_are_kept(reader, writer, count):
 
 
 @pytest.mark.seconds(released_build.BUILD_SECONDS + 600)
-@pytest.mark.parametrize("release", [released_build.SECOND, released_build.LATEST])
-def test_a_cluster_is_upgraded_node_by_node(tmp_path, release):
-    command = [released_build.daemon(release), "--foreground"]
+@pytest.mark.parametrize("release, options", [
+    (released_build.SECOND, []), (released_build.LATEST, []),
+    (released_build.LATEST, ["--ack=majority"])])
+def test_a_cluster_is_upgraded_node_by_node(tmp_path, release, options):
+    command = [released_build.daemon(release), "--foreground", *options]
     with cluster.Cluster(3, daemon_command=command, token=3000) as ring:
         ring.start_daemons()
         for node in ring.nodes:
@@ -102,7 +104,7 @@ def test_a_cluster_is_upgraded_node_by_node(tmp_path, release):
                 writer.start(write_until, node, tmp_path / "stop")
             wait_for_writes(writers)
             for node in ring.nodes:
-                upgrade(node)
+                upgrade(node, options)
                 wait_for_writes(writers)
             (tmp_path / "stop").touch()
             counts = {node: writer.results(120)[0] for node, writer in writers.items()}

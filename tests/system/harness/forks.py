@@ -47,6 +47,12 @@ def restart_daemon(node, *arguments):
     node.start_daemon(*arguments)
 
 
+def force_quorum(node):
+    cfs.wait_for(lambda: node.exec("corosync-quorumtool", "-e", "1").returncode == 0
+                 and node.ring() == (True, 1), "forced quorum", 30, every=0.2)
+    await_group(node, ack_limit="minority_of_nodes")
+
+
 def await_forks(nodes, count):
     cfs.wait_for(lambda: all(len(cluster_status(node)["forks"]) == count for node in nodes),
                  f"every node reports {count} forks", 30, every=0.1)
