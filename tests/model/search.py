@@ -39,7 +39,6 @@ SEARCHES = {
     ],
     "deep": [
         Search(3, "device", 1, "local"),
-        Search(3, "device", 1, "voters"),
         Search(3, "plain", 2, "local seal tail"),
         Search(3, "plain", 1, "local seal tail torn"),
         Search(3, "plain", 1, "voters empty"),

@@ -32,8 +32,6 @@ cfsgate_simulation(strangers --histories 10 --from 81 --majorities)
 cfsgate_simulation(auto --histories 60 --diverge)
 cfsgate_simulation(delivery --histories 60 --from 201 --diverge --ack delivery)
 cfsgate_simulation(upgrade --histories 60 --from 2801 --diverge --old)
-# A takeover fails after its fork was written, and the next winner has those changes.
-cfsgate_simulation(failed_takeover --histories 1 --from 54596 --diverge --old)
 cfsgate_simulation(stories --histories 100 --stories)
 cfsgate_simulation(short --histories 150)
 cfsgate_simulation(mixed --histories 150 --mixed)

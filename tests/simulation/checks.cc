@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // What must hold during and after a history.
 #include <algorithm>
+#include <numeric>
 #include <string>
 #include <vector>
 
@@ -58,8 +59,8 @@ void Simulation::check_equal(const std::vector<std::size_t>& nodes, const char* 
 }
 
 void Simulation::check_end() {
-    std::vector<std::size_t> all;
-    for (std::size_t node = 0; node < nodes_.size(); ++node) all.push_back(node);
+    std::vector<std::size_t> all(nodes_.size());
+    std::iota(all.begin(), all.end(), 0U);
     check_equal(all, "at the end");
     for (const Node& node : nodes_) check_node(node);
     if (values_) check_values();

@@ -258,7 +258,10 @@ void Referee::check_intact_store(const Sync& sync) const {
 
 void Referee::check_epoch(const Sync& sync) const {
     const NodeView& served = sync.served();
-    const VoteConfig& config = served.config;
+    // The other members have yet to reload corosync.
+    const std::size_t winner = std::ranges::max(
+        sync.group, {}, [&](std::size_t node) { return sync.before[node].tree == served.tree; });
+    const VoteConfig& config = sync.after[winner].config;
     const bool has_all_voters = config.votes_of(sync.group) == config.all_votes();
     if (!served.is_established()) {
         const bool is_due = has_all_voters || (is_undisturbed_ && config.is_majority(sync.group));
