@@ -166,17 +166,21 @@ cfsgate_test(store_history_test
 cfsgate_test(replication_core_test
   SOURCES
     replication/core/claim_test.cc
+    replication/core/epoch_protocol_test.cc
     replication/core/group_machine_silence_test.cc
     replication/core/group_machine_test.cc
     replication/core/group_machine_values_test.cc
     replication/core/group_machine_verification_test.cc
     replication/core/group_machine_vectors_test.cc
+    replication/core/hung_member_test.cc
+    replication/core/lineage_test.cc
     replication/core/message_test.cc
     replication/core/operation_codec_test.cc
     replication/core/packing_test.cc
     replication/core/reconciliation_test.cc
     replication/core/state_steps_test.cc
     replication/core/state_sync_test.cc
+    replication/core/winner_test.cc
   LIBRARIES cfsgate_replication_core cfsgate_store cfsgate_test_support)
 
 cfsgate_test(released_formats_test
@@ -200,11 +204,15 @@ cfsgate_test(replication_test
     replication/apply/tree_applier_test.cc
     replication/cluster_status_test.cc
     replication/core/purge_message_test.cc
+    replication/lineage/fork_finder_test.cc
+    replication/lineage/lineage_file_test.cc
     replication/local_sequencer_test.cc
     replication/node/absences_test.cc
     replication/node/cluster_node_test.cc
+    replication/node/majority_gate_test.cc
     replication/node/own_cluster_test.cc
     replication/node/rotation_gate_test.cc
+    replication/node/serving_record_test.cc
   LIBRARIES cfsgate_replication cfsgate_test_support)
 
 # corosync's libraries are played by an object file, which the linker takes before them.

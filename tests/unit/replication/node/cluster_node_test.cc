@@ -190,5 +190,18 @@ TEST_F(ClusterNodeTest, NewVotesCountWithoutANoticeWhereTheDaemonsVotesDo) {
     EXPECT_FALSE(node->quorate());
 }
 
+/// With lms, the QDevice has one vote less than there are nodes.
+TEST(QuorumBasis, CountsTheQDeviceOnlyWhileItVotes) {
+    Quorum quorum(Ack::Auto);
+    quorum.set_nodes({{NodeId(1), 1, "", {}}, {NodeId(2), 1, "", {}}, {NodeId(3), 1, "", {}}});
+    EXPECT_EQ(quorum.basis(), Basis::None);
+    quorum.set_ring(true, {NodeId(1)});
+    quorum.set_votes(Votes{5, 3, 3, "Qdevice", QDeviceFlags{true, true}, false, 2});
+    EXPECT_EQ(quorum.basis(), Basis::Quorum);
+    quorum.set_ring(true, {NodeId(1), NodeId(2)});
+    quorum.set_votes(Votes{3, 2, 2, "Qdevice", QDeviceFlags{true, false}, false, 2});
+    EXPECT_EQ(quorum.basis(), Basis::Forced);
+}
+
 }  // namespace
 }  // namespace cfsgate::replication
