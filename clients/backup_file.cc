@@ -40,6 +40,7 @@ Answer take_backup(const Arguments& arguments) {
     header.file_system = offline.store->state.ids.file_system;
     header.former = offline.store->state.former;
     header.node = arguments.has(kNodeOfBackup) ? arguments.text(kNodeOfBackup) : host_name();
+    header.lineage = stopped_lineage(arguments, *offline.store);
     auto bytes = [&]() -> Result<std::string> {
         const auto scratch = CFSGATE_TRY(store::ScratchTree::make(offline.store->tree));
         return store::encode_backup(header, *CFSGATE_TRY(scratch->read()));

@@ -9,6 +9,7 @@
 #include "clients/instance/settings.h"
 #include "store/base/files.h"
 #include "store/files/exchange.h"
+#include "store/files/lineage_copy.h"
 #include "store/model/path.h"
 #include "store/rescue/repair.h"
 #include "store/store.h"
@@ -108,6 +109,12 @@ Result<std::string> follow_links_offline(const Arguments& arguments, const std::
         stored = join_path(stored, components[i]);
     }
     return stored;
+}
+
+std::string stopped_lineage(const Arguments& arguments, const store::Salvage& found) {
+    if (!found.is_well()) return {};
+    return store::read_lineage_copy(
+        arguments.state, {found.state.ids.store, found.tree.journal, found.tree.head.version});
 }
 
 bool is_for_files(const Arguments& arguments, const nlohmann::json& request, Answer& answer) {

@@ -42,6 +42,9 @@ Result<store::Salvage> read_locked_state(const Arguments& arguments,
 /// served the state directory, or else for this host. Errors: those of reading the settings.
 Result<std::string> follow_links_offline(const Arguments& arguments, const std::string& path);
 
+/// For a copy of that tree. Empty unless the daemon has stopped cleanly and the store is intact.
+std::string stopped_lineage(const Arguments& arguments, const store::Salvage& found);
+
 /// Whether a request about the tree is for the state directory itself: select_instance() found no
 /// daemon for it, or none responds. Otherwise `answer` has the daemon's response.
 bool is_for_files(const Arguments& arguments, const nlohmann::json& request, Answer& answer);

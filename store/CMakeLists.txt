@@ -87,6 +87,7 @@ add_library(cfsgate_store STATIC
   files/journal_reader.cc
   files/journal_tail.cc
   files/layout.cc
+  files/lineage_copy.cc
   files/new_store.cc
   files/notices.cc
   files/orphaned_lock.cc

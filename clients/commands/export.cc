@@ -15,8 +15,8 @@ namespace {
 
 using nlohmann::json;
 
-store::ConfigDb as_config_db(store::SavedTree tree) {
-    return {.head = tree.head, .entries = std::move(tree.entries)};
+store::ConfigDb as_config_db(store::SavedTree tree, std::string lineage) {
+    return {.head = tree.head, .entries = std::move(tree.entries), .lineage = std::move(lineage)};
 }
 
 Result<json> export_tree(const std::string& directory, const std::string& file,
@@ -46,7 +46,8 @@ int run_export(const Arguments& arguments) {
     const bool loses = offline.store && offline.store->loses_something();
     store::ConfigDb tree;
     if (offline.store) {
-        tree = as_config_db(std::move(offline.store->tree));
+        std::string lineage = stopped_lineage(arguments, *offline.store);
+        tree = as_config_db(std::move(offline.store->tree), std::move(lineage));
     } else if (offline.error.code != kInUse) {
         return report(offline.error);
     } else if (is_own) {
@@ -58,7 +59,7 @@ int run_export(const Arguments& arguments) {
         if (!answer.response) return report(answer.error);
         auto backup = store::decode_backup(answer.body, "the daemon's response");
         if (!backup) return report({kFailed, backup.error().detail});
-        tree = as_config_db(std::move(backup->tree));
+        tree = as_config_db(std::move(backup->tree), std::move(backup->header.lineage));
     }
     // A disk that hangs must not keep the store's lock.
     if (!is_own) offline.lock.reset();

@@ -18,6 +18,7 @@ Status import_into(const std::string& directory, const store::ConfigDb& database
     store::StoreContent content;
     content.head = database.head;
     content.entries = database.entries;
+    content.lineage = database.lineage;
     // A config.db that lies in the directory counts as known, or the next start would prefer it.
     content.files.push_back(CFSGATE_TRY(store::mark_of_config_db(directory)));
     CFSGATE_TRY(store::create_store(options, content));

@@ -6,16 +6,20 @@
 #include <utility>
 
 #include "replication/core/legacy_claim.h"
+#include "replication/lineage/ancestor.h"
 #include "replication/lineage/checked_file.h"
 #include "replication/lineage/configuration_change.h"
+#include "store/files/lineage_copy.h"
 #include "store/files/state_file.h"
 #include "store/history/history.h"
+#include "store/model/corosync_conf.h"
 
 namespace cfsgate::replication {
 namespace {
 
 constexpr std::string_view kLineageTitle = "cfsgate lineage 2\n";
 constexpr std::string_view kLineageTitle1 = "cfsgate lineage 1\n";
+constexpr std::uint8_t kLineageCopyFormat = 1;
 
 void put_lineage_record(ByteWriter& out, const LineageRecord& record) {
     put_standing(out, record);
@@ -86,6 +90,25 @@ Status add_later_changes(const std::string& directory, Sequence sequence, Versio
     return {};
 }
 
+Result<LineageRecord> record_of_view(const std::string& directory, LineageFile file,
+                                     const store::ReadView& view) {
+    const bool has_taken_over =
+        file.after_takeover && view.journal() >= file.after_takeover->sequence;
+    LineageRecord record = std::move(has_taken_over ? *file.after_takeover : file.record);
+    const std::uint64_t count = view.journal().value() - record.sequence.value();
+    const bool may_have_changed = !file.is_closed && !record.lineage.epochs.empty();
+    if (file.store_id != CFSGATE_TRY(store::read_state_file(directory)).ids.store ||
+        view.journal() < record.sequence || (count > 0 && !may_have_changed) ||
+        view.head().version.value() != record.version.value() + count) {
+        return outdated_lineage();
+    }
+    if (count > 0)
+        CFSGATE_TRY(add_later_changes(directory, view.journal(), view.head().version, record));
+    record.sequence = view.journal();
+    record.version = view.head().version;
+    return record;
+}
+
 }  // namespace
 
 Status write_lineage_file(const std::string& directory, const LineageFile& file) {
@@ -117,21 +140,54 @@ Result<LineageFile> read_lineage_file(const std::string& directory) {
 Result<LineageRecord> load_lineage(const std::string& directory, const store::Store& store) {
     LineageFile file = CFSGATE_TRY(read_lineage_file(directory));
     const auto view = CFSGATE_TRY(store.read());
-    const bool has_taken_over =
-        file.after_takeover && view->journal() >= file.after_takeover->sequence;
-    LineageRecord record = std::move(has_taken_over ? *file.after_takeover : file.record);
-    const std::uint64_t count = view->journal().value() - record.sequence.value();
-    const bool may_have_changed = !file.is_closed && !record.lineage.epochs.empty();
-    if (file.store_id != CFSGATE_TRY(store::read_state_file(directory)).ids.store ||
-        view->journal() < record.sequence || (count > 0 && !may_have_changed) ||
-        view->head().version.value() != record.version.value() + count) {
-        return outdated_lineage();
+    return record_of_view(directory, std::move(file), *view);
+}
+
+Result<std::string> copy_lineage(const std::string& directory, const store::ReadView& view) {
+    auto file = read_lineage_file(directory);
+    if (!file || !view.resolve(kCorosyncConfFile)) return std::string();
+    if (file->record.sequence > view.journal()) return fail(Errno::Busy, "the lineage is newer");
+    const auto record = record_of_view(directory, std::move(*file), view);
+    if (!record) return std::string();
+    ByteWriter out;
+    out.put(kLineageCopyFormat);
+    put_lineage(out, record->lineage);
+    return out.take();
+}
+
+Result<std::unique_ptr<store::ReadView>> read_with_lineage(const std::string& directory,
+                                                           const store::Store& store,
+                                                           std::string& lineage) {
+    constexpr int kAttemptsMax = 3;
+    for (int attempt = 1;; ++attempt) {
+        std::unique_ptr<store::ReadView> view = CFSGATE_TRY(store.read());
+        const auto copied = copy_lineage(directory, *view);
+        lineage = copied.value_or("");
+        if (copied || attempt == kAttemptsMax) return view;
     }
-    if (count > 0)
-        CFSGATE_TRY(add_later_changes(directory, view->journal(), view->head().version, record));
-    record.sequence = view->journal();
-    record.version = view->head().version;
-    return record;
+}
+
+Status adopt_lineage_copy(const std::string& directory, const store::Store& store) {
+    const auto view = CFSGATE_TRY(store.read());
+    LineageFile file;
+    file.store_id = CFSGATE_TRY(store::read_state_file(directory)).ids.store;
+    file.is_closed = true;
+    file.record.sequence = view->journal();
+    file.record.version = view->head().version;
+    const std::string copy = store::read_lineage_copy(
+        directory, {file.store_id, file.record.sequence, file.record.version});
+    if (copy.empty()) return {};
+    const auto own = load_lineage(directory, store);
+    if (own) return {};
+    if (own.error().code != Errno::NotFound && own.error().code != Errno::Corrupt)
+        return tl::unexpected(own.error());
+    ByteReader in(copy);
+    if (in.take<std::uint8_t>() != kLineageCopyFormat)
+        return fail(Errno::Corrupt, "it was written by a newer release");
+    file.record.lineage = take_lineage(in);
+    CFSGATE_TRY(in.finish("lineage"));
+    CFSGATE_TRY(remove_durably(directory, kAncestorFileName));
+    return write_lineage_file(directory, file);
 }
 
 }  // namespace cfsgate::replication

@@ -8,6 +8,7 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 
@@ -46,5 +47,17 @@ Result<LineageFile> read_lineage_file(const std::string& directory);
 /// The record that describes the store's present state.
 /// Errors: NotFound without a file; Corrupt if it does not describe this state; system errors.
 Result<LineageRecord> load_lineage(const std::string& directory, const store::Store& store);
+
+/// The lineage of `view`, encoded for a backup or config.db. It has no rank and no promise, because a
+/// restored copy may lack changes that its node has acknowledged since. Empty for a standalone node,
+/// and if the lineage is unknown. Errors: Busy if the file is newer than the view.
+Result<std::string> copy_lineage(const std::string& directory, const store::ReadView& view);
+/// A view of the present state, and in `lineage` the result of copy_lineage() for it.
+Result<std::unique_ptr<store::ReadView>> read_with_lineage(const std::string& directory,
+                                                           const store::Store& store,
+                                                           std::string& lineage);
+/// Gives a store without a lineage the one that came with its state (store/files/lineage_copy.h).
+/// Call it before the first change.
+Status adopt_lineage_copy(const std::string& directory, const store::Store& store);
 
 }  // namespace cfsgate::replication

@@ -19,6 +19,8 @@ namespace cfsgate::store {
 struct ConfigDb {
     TreeHead head;
     std::vector<Entry> entries;
+    /// Empty if it is unknown, or if another program has changed the tree since it was written.
+    std::string lineage = {};
 };
 
 /// Whether a write-ahead log beside a database belongs to it.
@@ -48,7 +50,8 @@ using RowSource = std::function<Status(const RowSink&)>;
 /// Writes a database that must not exist yet, mode 0600, by temporary file and rename, synced.
 /// `entries` is called once, and not after the file is complete. Errors: Exists, NoSpace,
 /// InputOutput; those of `entries`.
-Status write_config_db(const std::string& file, const TreeHead& head, const RowSource& entries);
+Status write_config_db(const std::string& file, const TreeHead& head, const RowSource& entries,
+                       std::string_view lineage = {});
 Status write_config_db(const std::string& file, const ConfigDb& tree);
 
 }  // namespace cfsgate::store

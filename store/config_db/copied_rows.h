@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <set>
+#include <string>
 #include <vector>
 
 #include "store/base/result.h"
@@ -19,6 +20,7 @@ struct CopyUpdate {
     std::vector<InodeNumber> runtime;  ///< those of `changed` that are runtime state
     bool has_configuration = false;    ///< something other than runtime state differs
     bool is_empty = true;
+    std::string lineage = {};  ///< of the tree at `head`; set by the caller of diff()
 
     std::uint64_t bytes() const;
 };

@@ -209,12 +209,13 @@ Result<ConfigDbCopy::Found> ConfigDbCopy::load_extracted() {
 }
 
 Status ConfigDbCopy::rewrite(const TreeHead& head, const RowSource& entries,
-                             const std::string& time) {
+                             std::string_view lineage, const std::string& time) {
     const NewDatabase fresh(file_ + kNewDatabaseSuffix);
     ConfigDbRecord record;
     record.generations = CopyGenerations{random_generation(), random_generation()};
     CFSGATE_TRY(fresh.create());
-    CFSGATE_TRY(write_whole_copy(fresh.path(), head, entries, record.generations->current));
+    CFSGATE_TRY(
+        write_whole_copy(fresh.path(), head, entries, lineage, record.generations->current));
     CFSGATE_TRY(backdate(fresh.path()));
     CFSGATE_TRY(fresh.sync());
     const DatabaseStamp written = CFSGATE_TRY(stamp_existing(fresh.path()));
@@ -285,6 +286,7 @@ Status ConfigDbCopy::commit(CopyWriter& writer, const CopyUpdate& update) {
     const std::uint32_t next = record_->generations.value().next;
     CFSGATE_TRY(check_untouched(true));
     CFSGATE_TRY(writer.write_rows(update.head, update.changed, update.removed));
+    CFSGATE_TRY(writer.set_lineage(update.head, update.lineage));
     CFSGATE_TRY(writer.set_generation(next, generation_));
     if (rows_.has_edits()) {
         const Status valid = writer.validate();

@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <string_view>
 
 #include "store/base/result.h"
 #include "store/base/unique_fd.h"
@@ -33,7 +34,8 @@ public:
     Result<Found> refresh();
 
     /// Writes a new file. One that the daemon did not write is set aside under `time`.
-    Status rewrite(const TreeHead& head, const RowSource& entries, const std::string& time);
+    Status rewrite(const TreeHead& head, const RowSource& entries, std::string_view lineage,
+                   const std::string& time);
 
     // The rest requires that refresh() found the current copy.
 

@@ -47,6 +47,26 @@ Status put_copy_rows(sqlite3* database, const TreeHead& head, const RowSource& e
     });
 }
 
+/// Older releases update the other tables and leave this one, so the row names its tree's head.
+Status put_lineage_row(sqlite3* database, const TreeHead& head, std::string_view lineage,
+                       const std::string& what) {
+    if (lineage.empty())
+        return sqlite::execute(database, "DROP TABLE IF EXISTS cfsgate_lineage", what);
+    CFSGATE_TRY(sqlite::execute(
+        database,
+        "CREATE TABLE IF NOT EXISTS cfsgate_lineage (version INTEGER NOT NULL, writer INTEGER NOT "
+        "NULL, mtime INTEGER NOT NULL, lineage BLOB NOT NULL); DELETE FROM cfsgate_lineage",
+        what));
+    const auto insert = CFSGATE_TRY(
+        sqlite::prepare(database, "INSERT INTO cfsgate_lineage VALUES (?1, ?2, ?3, ?4)", what));
+    sqlite3_bind_int64(insert.get(), 1, as_sql_integer(head.version.value()));
+    sqlite3_bind_int64(insert.get(), 2, head.writer.value());
+    sqlite3_bind_int64(insert.get(), 3, head.mtime);
+    sqlite3_bind_blob64(insert.get(), 4, lineage.data(), lineage.size(), SQLITE_STATIC);
+    CFSGATE_TRY(sqlite::step(insert.get(), what));
+    return {};
+}
+
 std::string generation_pragmas(std::uint32_t generation, std::uint32_t predecessor) {
     return "PRAGMA user_version = " + std::to_string(generation) +
            "; PRAGMA application_id = " + std::to_string(predecessor);
@@ -80,8 +100,19 @@ Result<sqlite::Database> open_own_copy(const std::string& file) {
     return database;
 }
 
+Status fill_copy_tables(sqlite3* database, const TreeHead& head, const RowSource& entries,
+                        std::string_view lineage, const std::string& what) {
+    CFSGATE_TRY(sqlite::execute(
+        database,
+        "CREATE TABLE cfsgate_base (inode INTEGER PRIMARY KEY NOT NULL, parent INTEGER NOT "
+        "NULL, type INTEGER NOT NULL, name TEXT NOT NULL, digest INTEGER NOT NULL)",
+        what));
+    CFSGATE_TRY(put_copy_rows(database, head, entries, what));
+    return put_lineage_row(database, head, lineage, what);
+}
+
 Status write_whole_copy(const std::string& file, const TreeHead& head, const RowSource& entries,
-                        std::uint32_t generation) {
+                        std::string_view lineage, std::uint32_t generation) {
     const std::string what = "cannot write " + file;
     const auto database = CFSGATE_TRY(sqlite::open(file, SQLITE_OPEN_READWRITE, what));
     const auto run = [&](const std::string& sql) {
@@ -89,10 +120,7 @@ Status write_whole_copy(const std::string& file, const TreeHead& head, const Row
     };
     CFSGATE_TRY(run("PRAGMA journal_mode = OFF; PRAGMA synchronous = OFF; BEGIN"));
     CFSGATE_TRY(create_tree_table(database.get(), what));
-    CFSGATE_TRY(
-        run("CREATE TABLE cfsgate_base (inode INTEGER PRIMARY KEY NOT NULL, parent INTEGER NOT "
-            "NULL, type INTEGER NOT NULL, name TEXT NOT NULL, digest INTEGER NOT NULL)"));
-    CFSGATE_TRY(put_copy_rows(database.get(), head, entries, what));
+    CFSGATE_TRY(fill_copy_tables(database.get(), head, entries, lineage, what));
     CFSGATE_TRY(run(generation_pragmas(generation, random_generation())));
     return run("COMMIT; PRAGMA journal_mode = WAL");
 }
@@ -134,6 +162,10 @@ Status CopyWriter::write_rows(const TreeHead& head, const std::vector<Entry>& ch
         return {};
     };
     return put_copy_rows(database_.get(), head, entries, what_);
+}
+
+Status CopyWriter::set_lineage(const TreeHead& head, std::string_view lineage) {
+    return put_lineage_row(database_.get(), head, lineage, what_);
 }
 
 Status CopyWriter::set_generation(std::uint32_t generation, std::uint32_t predecessor) {

@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "store/config_db/config_db.h"
@@ -12,9 +13,13 @@
 
 namespace cfsgate::store {
 
+/// Fills the empty table `tree`, and adds `cfsgate_base` and, with a lineage, `cfsgate_lineage`.
+Status fill_copy_tables(sqlite3* database, const TreeHead& head, const RowSource& entries,
+                        std::string_view lineage, const std::string& what);
+
 /// Fills the empty file with a complete copy in WAL mode. Does not sync it.
 Status write_whole_copy(const std::string& file, const TreeHead& head, const RowSource& entries,
-                        std::uint32_t generation);
+                        std::string_view lineage, std::uint32_t generation);
 
 /// A read-only connection that sees what a CopyWriter will see. The caller must check afterwards that
 /// the file did not change.
@@ -31,6 +36,7 @@ public:
     Status begin();
     Status write_rows(const TreeHead& head, const std::vector<Entry>& changed,
                       const std::vector<InodeNumber>& removed);
+    Status set_lineage(const TreeHead& head, std::string_view lineage);
     Status set_generation(std::uint32_t generation, std::uint32_t predecessor);
     /// Corrupt if the table `tree` is no valid tree.
     Status validate();

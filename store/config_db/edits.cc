@@ -72,11 +72,11 @@ Status read_base_table(sqlite3* database, const std::string& file, CopyContents&
     return {};
 }
 
-std::set<InodeNumber> edited_inodes(const CopyContents& copy) {
+std::set<InodeNumber> edited_inodes(const std::vector<BaseRow>& rows, const ConfigDb& tree) {
     std::unordered_map<InodeNumber, const BaseRow*> unmatched;
-    for (const BaseRow& row : copy.base) unmatched.emplace(row.inode.number, &row);
+    for (const BaseRow& row : rows) unmatched.emplace(row.inode.number, &row);
     std::set<InodeNumber> edited;
-    for (const auto& [inode, content] : copy.tree.entries) {
+    for (const auto& [inode, content] : tree.entries) {
         const auto node = unmatched.extract(inode.number);
         const BaseRow* const base = node ? node.mapped() : nullptr;
         if (base == nullptr || base->inode.parent != inode.parent ||
@@ -113,6 +113,22 @@ void add_moves(BaseByPath& before, const EntriesByPath& after, std::vector<PathE
     }
 }
 
+/// Empty if the table is missing or was written for another head.
+Result<std::string> read_lineage_row(sqlite3* database, const std::string& file,
+                                     const TreeHead& head) {
+    const auto select = sqlite::prepare(
+        database,
+        "SELECT lineage FROM cfsgate_lineage WHERE version = ?1 AND writer = ?2 AND mtime = ?3",
+        file);
+    if (!select && sqlite3_errcode(database) == SQLITE_ERROR) return std::string();
+    if (!select) return tl::unexpected(select.error());
+    sqlite3_bind_int64(select->get(), 1, static_cast<std::int64_t>(head.version.value()));
+    sqlite3_bind_int64(select->get(), 2, head.writer.value());
+    sqlite3_bind_int64(select->get(), 3, head.mtime);
+    if (!CFSGATE_TRY(sqlite::step(select->get(), file))) return std::string();
+    return std::string(sqlite::text_of(select->get(), 0));
+}
+
 Result<CopyContents> read_copy_tables(sqlite3* database, const std::string& file) {
     CopyContents copy;
     // One transaction, so that all statements see the same state.
@@ -122,11 +138,23 @@ Result<CopyContents> read_copy_tables(sqlite3* database, const std::string& file
     CFSGATE_TRY(sqlite::step(pragma.get(), file));
     copy.generation = static_cast<std::uint32_t>(sqlite3_column_int(pragma.get(), 0));
     CFSGATE_TRY(read_base_table(database, file, copy));
-    copy.edited = edited_inodes(copy);
+    copy.edited = edited_inodes(copy.base, copy.tree);
+    if (copy.edited.empty())
+        copy.tree.lineage = CFSGATE_TRY(read_lineage_row(database, file, copy.tree.head));
     return copy;
 }
 
 }  // namespace
+
+Status attach_lineage(sqlite3* database, const std::string& file, ConfigDb& tree) {
+    std::string lineage = CFSGATE_TRY(read_lineage_row(database, file, tree.head));
+    if (lineage.empty()) return {};
+    CopyContents copy;
+    if (const Status read = read_base_table(database, file, copy); !read)
+        return read.error().code == Errno::NotSupported ? Status() : read;
+    if (edited_inodes(copy.base, tree).empty()) tree.lineage = std::move(lineage);
+    return {};
+}
 
 std::uint64_t short_digest(std::string_view content) {
     const Digest digest = Sha256::of(content);

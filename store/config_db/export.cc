@@ -10,6 +10,7 @@
 
 #include "store/base/unique_fd.h"
 #include "store/config_db/config_db.h"
+#include "store/config_db/copy_writer.h"
 #include "store/config_db/sqlite.h"
 #include "store/config_db/tree_table.h"
 
@@ -132,14 +133,16 @@ Status insert_rows(sqlite3* database, const TreeHead& head, const RowSource& ent
     });
 }
 
-Status fill_database(const std::string& file, const TreeHead& head, const RowSource& entries) {
+Status fill_database(const std::string& file, const TreeHead& head, const RowSource& entries,
+                     std::string_view lineage) {
     const std::string what = "cannot write " + file;
     const auto database = CFSGATE_TRY(sqlite::open(file, SQLITE_OPEN_READWRITE, what));
     // Nothing to roll back to: a half-written file is never published.
     CFSGATE_TRY(sqlite::execute(database.get(), "PRAGMA journal_mode = OFF", what));
     CFSGATE_TRY(sqlite::execute(database.get(), "BEGIN", what));
     CFSGATE_TRY(create_tree_table(database.get(), what));
-    CFSGATE_TRY(insert_rows(database.get(), head, entries, what));
+    CFSGATE_TRY(lineage.empty() ? insert_rows(database.get(), head, entries, what)
+                                : fill_copy_tables(database.get(), head, entries, lineage, what));
     return sqlite::execute(database.get(), "COMMIT", what);
 }
 
@@ -174,18 +177,20 @@ Inode header_row(const TreeHead& head) {
     return header;
 }
 
-Status write_config_db(const std::string& file, const TreeHead& head, const RowSource& entries) {
+Status write_config_db(const std::string& file, const TreeHead& head, const RowSource& entries,
+                       std::string_view lineage) {
     CFSGATE_TRY(check_absent(file));
     auto temporary = CFSGATE_TRY(TemporaryFile::create_beside(file));
-    CFSGATE_TRY(fill_database(temporary.path(), head, entries));
+    CFSGATE_TRY(fill_database(temporary.path(), head, entries, lineage));
     return temporary.publish_as(file);
 }
 
 Status write_config_db(const std::string& file, const ConfigDb& tree) {
-    return write_config_db(file, tree.head, [&](const RowSink& sink) -> Status {
+    const auto entries = [&](const RowSink& sink) -> Status {
         for (const Entry& entry : tree.entries) CFSGATE_TRY(sink(entry.inode, entry.content));
         return {};
-    });
+    };
+    return write_config_db(file, tree.head, entries, tree.lineage);
 }
 
 }  // namespace cfsgate::store

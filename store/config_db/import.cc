@@ -244,7 +244,7 @@ Result<ConfigDb> read_config_db(const std::string& file, Wal wal) {
     ConfigDb tree;
     CFSGATE_TRY(read_database(file, wal, [&](sqlite3* database) -> Status {
         tree = CFSGATE_TRY(read_tree_table(database, file, RowNumbers::UpToHead));
-        return {};
+        return attach_lineage(database, file, tree);
     }));
     return tree;
 }

@@ -85,11 +85,13 @@ Result<ConfigDb> read_surveyed_config_db(const std::string& directory,
     const std::string database = config_db_path(directory);
     if (!survey.is_current_copy) return read_config_db(database, wal_use(survey));
     ConfigDb tree = CFSGATE_TRY(read_copy(database, wal_use(survey))).tree;
+    const Version written = tree.head.version;
     // New entries take the next version as their inode, so it must be above every inserted row.
     for (const Entry& entry : tree.entries) {
         tree.head.version =
             std::max({tree.head.version, entry.inode.version, Version(entry.inode.number.value())});
     }
+    if (tree.head.version != written) tree.lineage.clear();
     return tree;
 }
 

@@ -30,6 +30,9 @@ enum class RowNumbers : std::uint8_t {
 /// Reads and validates the table, with the errors of read_config_db().
 Result<ConfigDb> read_tree_table(sqlite3* database, const std::string& file, RowNumbers numbers);
 
+/// Sets the lineage of `tree`, which was read from this database, unless the tree has been edited.
+Status attach_lineage(sqlite3* database, const std::string& file, ConfigDb& tree);
+
 /// Those of these rows that exist, each validated by itself. Inode 0 is the header row.
 Result<std::vector<Entry>> read_tree_rows(sqlite3* database, const std::string& file,
                                           const std::set<InodeNumber>& numbers);

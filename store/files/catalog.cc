@@ -61,6 +61,7 @@ constexpr auto kCatalog = std::to_array<CatalogEntry>({
     {"host-operation.json", FileRole::Host, true},
     {"cluster-leave-contact", FileRole::Host, false},
     {"lineage", FileRole::Host, false},
+    {"lineage.copy", FileRole::Host, false},
     {"startup.choice", FileRole::Host, false},
     {"notice.NAME", FileRole::Host, false},
     {".pmxcfs.lockfile", FileRole::Host, false},

@@ -10,6 +10,7 @@
 #include "store/files/exchange.h"
 #include "store/files/file_io.h"
 #include "store/files/layout.h"
+#include "store/files/lineage_copy.h"
 #include "store/files/new_store.h"
 #include "store/files/snapshot.h"
 #include "store/files/snapshot_list.h"
@@ -28,6 +29,8 @@ Status make_files(const std::string& folder, const StoreOptions& options,
     store.segment_bytes = options.segment_bytes;
     store.map_bytes = options.map_bytes;
     for (const auto& [name, bytes] : content.files) CFSGATE_TRY(replace_file(folder, name, bytes));
+    CFSGATE_TRY(write_lineage_copy(
+        folder, {store.state.ids.store, store.journal, store.head.version}, content.lineage));
     return make_store(folder, store, content.entries);
 }
 

@@ -24,6 +24,7 @@ struct StoreContent {
     std::vector<std::pair<std::string, std::string>> files;
     /// Other files that move aside in the same step as the store that is replaced.
     std::vector<std::string> also_aside = {};
+    std::string lineage = {};  ///< of exactly this tree, if it is known (lineage_copy.h)
 };
 
 /// Makes a store in `options.directory`, whole or not at all (exchange.h). One that is there moves to the

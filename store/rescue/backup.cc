@@ -7,6 +7,7 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <charconv>
 #include <cstdio>
 #include <utility>
 
@@ -24,6 +25,33 @@ constexpr std::string_view kBackupMagic("cfsgate backup\n\0", 16);
 constexpr std::uint32_t kBackupFormat = 1;
 constexpr std::size_t kBackupChunkBytes = 1 << 20;
 constexpr std::uint32_t kFormerMax = 64;
+constexpr std::string_view kBackupLineageTag = "\nlineage ";
+
+/// The header must fit in the first chunk, so an excessive lineage is left out.
+std::string program_with_lineage(const BackupHeader& header) {
+    constexpr std::string_view kDigits = "0123456789abcdef";
+    std::string text = header.program;
+    if (header.lineage.empty() || header.lineage.size() > kBackupChunkBytes / 4) return text;
+    text += kBackupLineageTag;
+    for (const char c : header.lineage) {
+        const auto byte = static_cast<unsigned char>(c);
+        text += {kDigits[byte >> 4U], kDigits[byte & 15U]};
+    }
+    return text;
+}
+
+void split_off_lineage(BackupHeader& header) {
+    const std::size_t tag = header.program.find(kBackupLineageTag);
+    if (tag == std::string::npos) return;
+    const std::string digits = header.program.substr(tag + kBackupLineageTag.size());
+    header.program.resize(tag);
+    for (std::size_t at = 0; at + 1 < digits.size(); at += 2) {
+        unsigned char byte = 0;
+        const char* const end = &digits[at] + 2;
+        if (std::from_chars(&digits[at], end, byte, 16).ptr != end) return header.lineage.clear();
+        header.lineage += static_cast<char>(byte);
+    }
+}
 
 void put_header(ByteWriter& out, const BackupHeader& header) {
     out.put_bytes(kBackupMagic);
@@ -34,7 +62,7 @@ void put_header(ByteWriter& out, const BackupHeader& header) {
     for (const std::uint64_t id : header.former) out.put(id);
     out.put_sized(header.node);
     out.put_sized(header.cluster);
-    out.put_sized(header.program);
+    out.put_sized(program_with_lineage(header));
     out.put(header.head.version.value());
     out.put(header.head.writer.value());
     out.put(header.head.mtime);
@@ -58,6 +86,7 @@ BackupHeader take_header(ByteReader& in) {
     header.node = take_text(in);
     header.cluster = take_text(in);
     header.program = take_text(in);
+    split_off_lineage(header);
     header.head.version = Version(in.take<std::uint64_t>());
     header.head.writer = NodeId(in.take<std::uint32_t>());
     header.head.mtime = in.take<std::uint32_t>();

@@ -6,6 +6,9 @@
 // u64 entries (root not counted) | u64 bytes of content, then the entries ascending by inode
 // (entry_codec.h), and last the SHA-256 of everything before.
 //
+// A lineage follows `program` in the same text, as "\nlineage " and hexadecimal digits. Older releases
+// only display that text, and would refuse another format or field.
+//
 // It holds what only root may read.
 #pragma once
 
@@ -30,6 +33,7 @@ struct BackupHeader {
     TreeHead head;
     std::uint64_t entries = 0;
     std::uint64_t content_bytes = 0;
+    std::string lineage = {};  ///< of this tree; empty if it is unknown (lineage_copy.h)
 };
 
 struct Backup {

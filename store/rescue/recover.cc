@@ -135,6 +135,8 @@ Result<RecoverReport> recover(const RecoverOptions& options, Backup backup) {
     content.head = tree.head;
     content.entries = tree.entries;
     content.former_file_systems = file_systems_of(backup.header);
+    if (report.mending.nothing() && tree.head == backup.header.head)
+        content.lineage = backup.header.lineage;
     content.files = options.files;
     content.also_aside = options.also_aside;
     report.aside = CFSGATE_TRY(create_store(store, content, options.aside));

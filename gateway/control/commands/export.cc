@@ -3,6 +3,7 @@
 
 #include "gateway/control/command.h"
 #include "gateway/control/target_file.h"
+#include "replication/lineage/lineage_file.h"
 #include "store/config_db/config_db.h"
 #include "store/rescue/saved_tree.h"
 #include "store/store.h"
@@ -16,10 +17,13 @@ Result<json> answer_export(ControlContext& context, const requests::Export& requ
                            const std::stop_token& stop) {
     json response;
     const auto prepare = [&]() -> Result<TargetWriter> {
-        const auto view = CFSGATE_TRY(context.store.read());
+        std::string lineage;
+        const auto view = CFSGATE_TRY(
+            replication::read_with_lineage(context.state_directory, context.store, lineage));
         store::SavedTree tree = CFSGATE_TRY(store::copy_tree(*view));
         response = {{"version", tree.head.version.value()}, {"entries", tree.entries.size()}};
-        store::ConfigDb database{.head = tree.head, .entries = std::move(tree.entries)};
+        store::ConfigDb database{
+            .head = tree.head, .entries = std::move(tree.entries), .lineage = std::move(lineage)};
         return [file = request.file, database = std::move(database)] {
             return store::write_config_db(file, database);
         };

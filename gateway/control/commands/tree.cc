@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "gateway/control/command.h"
 #include "gateway/control/server.h"
+#include "replication/lineage/lineage_file.h"
 #include "store/base/clock.h"
 #include "store/files/state_file.h"
 #include "store/rescue/backup.h"
@@ -22,7 +23,8 @@ Result<json> answer_tree(ControlContext& context, const requests::Tree&, const s
     header.node = CFSGATE_TRY(context.status(false)).value("node", "");
     std::string bytes;
     {
-        const auto view = CFSGATE_TRY(context.store.read());
+        const auto view = CFSGATE_TRY(
+            replication::read_with_lineage(context.state_directory, context.store, header.lineage));
         bytes = CFSGATE_TRY(store::encode_backup(header, *view));
     }
     json answer{{"node", header.node},          {"cluster", header.cluster},

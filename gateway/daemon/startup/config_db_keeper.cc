@@ -8,6 +8,7 @@
 #include <memory>
 #include <utility>
 
+#include "replication/lineage/lineage_file.h"
 #include "store/files/disk_space.h"
 #include "store/files/layout.h"
 #include "store/files/notices.h"
@@ -135,12 +136,16 @@ Status ConfigDbKeeper::write_changes(Purpose purpose, const store::ReadView* clo
     const store::ReadView& tree = closed_tree != nullptr ? *closed_tree : *view;
     const Sequence position = tree.journal();
     if (purpose == Purpose::Routine && compared_ == position) return {};
-    const store::CopyUpdate update = CFSGATE_TRY(copy_.rows().diff(tree));
+    store::CopyUpdate update = CFSGATE_TRY(copy_.rows().diff(tree));
     const bool scrubs = purpose == Purpose::Scrub;
     // Each page is written twice, and a scrub passes the whole database through the WAL.
     const std::uint64_t bytes = 2 * update.bytes() + (scrubs ? tree.usage().content_bytes : 0);
-    view.reset();  // an open view keeps LMDB from reusing pages while the disk is slow
     if (scrubs || (purpose == Purpose::Stop ? !update.is_empty : update.has_configuration)) {
+        const auto lineage = replication::copy_lineage(directory_, tree);
+        if (!lineage && purpose == Purpose::Routine && store_.journal_status().appended > position)
+            return {};  // the next round has a newer view
+        update.lineage = lineage.value_or("");
+        view.reset();  // an open view keeps LMDB from reusing pages while the disk is slow
         CFSGATE_TRY(check_space(directory_, bytes));
         using Scrub = store::ConfigDbCopy::Scrub;
         CFSGATE_TRY(copy_.write(update, scrubs ? Scrub::Yes : Scrub::No));
@@ -158,7 +163,8 @@ Status ConfigDbKeeper::rewrite(const store::ReadView& tree) {
             return sink(inode, content);
         });
     };
-    return copy_.rewrite(tree.head(), entries, store::folder_time(std::time(nullptr)));
+    const std::string lineage = replication::copy_lineage(directory_, tree).value_or("");
+    return copy_.rewrite(tree.head(), entries, lineage, store::folder_time(std::time(nullptr)));
 }
 
 void ConfigDbKeeper::note(const Status& result, bool is_edited, Purpose purpose) {

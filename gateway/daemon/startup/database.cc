@@ -10,8 +10,10 @@
 #include "gateway/daemon/startup/config_db_keeper.h"
 #include "gateway/daemon/startup/open_store.h"
 #include "gateway/daemon/startup/pending_edits.h"
+#include "replication/lineage/lineage_file.h"
 #include "store/base/files.h"
 #include "store/config_db/known_config_db.h"
+#include "store/files/lineage_copy.h"
 #include "store/files/notices.h"
 #include "store/files/state_file.h"
 #include "store/model/corosync_conf.h"
@@ -55,6 +57,14 @@ Result<bool> needs_quick_first_copy(const store::Store& store, const std::string
     return survey && (!survey->is_current_copy || survey->was_extracted);
 }
 
+/// Offline commands cannot read the file `lineage`.
+Status leave_lineage_copy(const std::string& directory, const store::ReadView& tree) {
+    const std::string lineage = replication::copy_lineage(directory, tree).value_or("");
+    if (lineage.empty()) return {};
+    const std::uint64_t id = CFSGATE_TRY(store::read_state_file(directory)).ids.store;
+    return store::write_lineage_copy(directory, {id, tree.journal(), tree.head().version}, lineage);
+}
+
 }  // namespace
 
 Database::Database(std::string directory) : directory_(std::move(directory)) {}
@@ -65,6 +75,7 @@ Result<std::unique_ptr<Database>> Database::open(const StartupOptions& options,
                                                  const Logger& store_log,
                                                  const Logger& config_db_log) {
     std::unique_ptr<Database> database(new Database(options.store.directory));
+    database->log_ = store_log;
     database->store_ = CFSGATE_TRY(open_planned_store(options, store_log));
     const Status prepared = database->prepare(options, store_log, config_db_log);
     // An import, or the journal's last segment, was in memory whole; malloc would keep that.
@@ -85,6 +96,8 @@ std::unique_ptr<Database> Database::without_config_db(std::unique_ptr<store::Sto
 
 Status Database::prepare(const StartupOptions& options, const Logger& store_log,
                          const Logger& config_db_log) {
+    if (const Status adopted = replication::adopt_lineage_copy(directory_, *store_); !adopted)
+        store_log->warn("cannot use the lineage of the restored state: {}", adopted.error().detail);
     merger_ = std::make_unique<EditMerger>(*store_, directory_, config_db_log);
     if (options.use == ConfigDbUse::Keep) {
         const std::uint64_t store_id = CFSGATE_TRY(store::read_state_file(directory_)).ids.store;
@@ -119,6 +132,8 @@ Status Database::close(const std::function<void(const char*)>& phase) {
     const auto tree = store_->read();
     phase("closing the store");
     CFSGATE_TRY(store_->close());
+    if (const Status left = tree ? leave_lineage_copy(directory_, **tree) : Status(); !left)
+        log_->warn("offline backups will lack the lineage: {}", left.error().detail);
     phase("writing config.db");
     if (keeper_ && tree) keeper_->finish(**tree);
     return {};

@@ -57,6 +57,7 @@ private:
                    const Logger& config_db_log);
 
     const std::string directory_;
+    Logger log_ = null_logger();
     std::unique_ptr<store::Store> store_;
     std::unique_ptr<EditMerger> merger_;
     std::unique_ptr<ConfigDbKeeper> keeper_;  ///< with ConfigDbUse::Keep

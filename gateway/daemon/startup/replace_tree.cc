@@ -10,6 +10,7 @@
 #include "store/config_db/known_config_db.h"
 #include "store/files/exchange.h"
 #include "store/files/layout.h"
+#include "store/files/lineage_copy.h"
 #include "store/files/new_store.h"
 #include "store/files/notices.h"
 #include "store/files/state_file.h"
@@ -38,6 +39,14 @@ std::string replacement_id(const std::string& directory, const std::string& posi
     return to_hex(Sha256::of(owner + " " + position)).substr(0, kDigits);
 }
 
+Status keep_imported_lineage(const Store& store, const std::string& directory,
+                             const std::string& lineage) {
+    const std::uint64_t id = CFSGATE_TRY(store::read_state_file(directory)).ids.store;
+    const auto view = CFSGATE_TRY(store.read());
+    return store::write_lineage_copy(directory, {id, view->journal(), view->head().version},
+                                     lineage);
+}
+
 }  // namespace
 
 Status replace_store(const store::StoreOptions& options, const Replacement& replacement,
@@ -46,6 +55,7 @@ Status replace_store(const store::StoreOptions& options, const Replacement& repl
     store::StoreContent content;
     content.head = replacement.tree.head;
     content.entries = replacement.tree.entries;
+    content.lineage = replacement.tree.lineage;
     // The record arrives with the new store, so a crash leaves both or neither.
     content.files.push_back(CFSGATE_TRY(store::mark_of_config_db(directory)));
     if (!Store::exists(directory)) {
@@ -81,6 +91,7 @@ Result<std::unique_ptr<Store>> replace_tree(std::unique_ptr<Store> store,
     takeover.from = replacement.source;
     if (CFSGATE_TRY(store->encoded_index()) == takeover.index) {
         log->info("import skipped: {} has the same content as the store", replacement.source);
+        CFSGATE_TRY(keep_imported_lineage(*store, options.directory, replacement.tree.lineage));
         return store;
     }
     CFSGATE_TRY(store->close());
@@ -99,6 +110,7 @@ Result<std::unique_ptr<Store>> replace_tree(std::unique_ptr<Store> store,
                                     .location = "@" + before,
                                     .message = replacement.message}));
     CFSGATE_TRY(store->sync(CFSGATE_TRY(store->take_over(takeover)).sequence));
+    CFSGATE_TRY(keep_imported_lineage(*store, options.directory, replacement.tree.lineage));
     log->warn(
         "state replaced by {} (version {}); the previous state (version {}) is saved as snapshot "
         "{}. Compare with cfsgate diff @{}; restore files with cfsgate restore PATH@{}",
