@@ -109,9 +109,10 @@ EpochStart plan_epoch(const SyncRound& round, const std::map<Member, std::string
 
 Claim EpochProtocol::complete(Claim claim) const {
     claim.electorate = electorate_;
-    // A node in local mode does not know its ID.
+    // A node in local mode does not know its ID, and the file format 1 has no authors.
     for (Epoch& epoch : claim.lineage.epochs) {
-        if (epoch.basis == Basis::Local && epoch.author == NodeId()) epoch.author = self_.node;
+        const bool is_solitary = epoch.basis == Basis::Local || epoch.basis == Basis::Forced;
+        if (is_solitary && epoch.author == NodeId()) epoch.author = self_.node;
     }
     return claim;
 }

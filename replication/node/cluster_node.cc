@@ -134,11 +134,13 @@ void ClusterNode::on_quorum(bool quorate, std::vector<NodeId> ring) {
     const bool may_be_forced =
         quorate && (!quorum_.has_majority() || quorum_.basis() != Basis::Quorum);
     if (options_.ack == Ack::Rotation || may_be_forced) quorum_.set_votes(ports_.votes());
+    serving_.on_quorum(quorum_.basis(), quorum_.ring(), ports_.now());
     consider_quorum();
 }
 
 void ClusterNode::on_corosync_lost() {
     quorum_.lose_corosync();
+    serving_.on_quorum(Basis::None, {}, ports_.now());
     configuration_.feed(RingChanged{});
     values_.link().feed(RingChanged{});
     consider_quorum();
@@ -160,7 +162,6 @@ void ClusterNode::on_config(ClusterConfig config) {
 void ClusterNode::consider_quorum() {
     const std::vector<NodeId> present = configuration_.members();
     may_apply_ = quorum_.may_write(present);
-    serving_.on_quorum(may_apply_ ? quorum_.basis() : Basis::None, quorum_.ring(), ports_.now());
     exclusion_.on_ring(quorum_.ring());
     const bool quorate = may_apply_ && !exclusion_.why();
     if (!quorate) shown_.on_quorum_lost();
@@ -212,7 +213,7 @@ void ClusterNode::tick() {
         const bool may_change = known && (known->device_flags || known->total != known->expected);
         next_votes_ = may_change ? now : now + kVotesEvery;
         if (quorum_.may_write(configuration_.members()) != may_apply_) consider_quorum();
-        serving_.on_quorum(may_apply_ ? quorum_.basis() : Basis::None, quorum_.ring(), now);
+        serving_.on_quorum(quorum_.basis(), quorum_.ring(), now);
     }
 }
 

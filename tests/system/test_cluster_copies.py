@@ -115,6 +115,7 @@ def test_copies_of_format_1_are_read():
             cfsgate(fresh[number], "recover", f"{fresh.directory}/newer.backup")
         cfsgate(fresh[3], "import", f"{fresh.directory}/older.db")
         for node in fresh.nodes:
+            assert pathlib.Path(node.disk(), "lineage.copy").exists()
             node.start_daemon()
         assert own_forks(fresh) == []
         assert content(fresh[3], "copied.cfg") == "new"

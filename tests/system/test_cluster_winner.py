@@ -3,6 +3,7 @@
 import errno
 import json
 import os
+import pathlib
 import shutil
 import time
 
@@ -147,7 +148,8 @@ def test_a_node_that_has_lost_its_lineage_loses_and_every_difference_is_a_confli
     for number in range(20):
         save(ring[3], "local.cfg", str(number))
     ring[3].stop_daemon()
-    os.unlink(f"{ring[3].disk()}/lineage")
+    for name in ("lineage", "lineage.copy"):
+        pathlib.Path(ring[3].disk(), name).unlink(missing_ok=True)
     await_group(ring[1], ring[2])
     save(ring[1], "cluster.cfg", "acknowledged")
     ring[3].start_daemon()
