@@ -249,7 +249,8 @@ Diagnosis check_quorum(const responses::Cluster& cluster) {
         return {Level::Problem, "quorum",
                 quorum_text(cluster) + "; check /etc/corosync, then restart corosync"};
     }
-    if (cluster.awaits_sync) return {Level::Problem, "quorum", quorum_text(cluster)};
+    if (cluster.awaits_sync || cluster.stays_out())
+        return {Level::Problem, "quorum", quorum_text(cluster)};
     return {Level::Problem, "quorum",
             quorum_text(cluster) + "; /etc/pve is read-only until enough nodes are online"};
 }
@@ -257,10 +258,16 @@ Diagnosis check_quorum(const responses::Cluster& cluster) {
 Diagnosis check_members(const responses::Cluster& cluster) {
     const auto& nodes = cluster.nodes;
     std::vector<std::string> offline;
+    std::vector<std::string> excluded;
     for (const responses::Node& node : nodes) {
+        if (node.stays_out) excluded.push_back(node.name);
         if (!node.online) offline.push_back(node.name);
     }
     if (nodes.empty()) return {Level::Problem, "members", "the node list is not known yet"};
+    if (!excluded.empty()) {
+        return {Level::Problem, "members",
+                "staying out: " + joined(excluded) + "; run cfsgate status on those nodes"};
+    }
     if (offline.empty()) {
         return {Level::Ok, "members", "all " + std::to_string(nodes.size()) + " are online"};
     }
@@ -271,6 +278,10 @@ Diagnosis check_members(const responses::Cluster& cluster) {
 
 Diagnosis check_groups(const responses::Cluster& cluster) {
     if (cluster.is_in_sync()) return {Level::Ok, "synchronisation", "in sync with the cluster"};
+    if (cluster.stays_out()) {
+        return {Level::Problem, "synchronisation",
+                "this node stays out of the cluster; cfsgate status says how to end that"};
+    }
     const responses::Group& group = cluster.configuration;
     if (group.waits_for) {
         return {Level::Problem, "synchronisation",

@@ -133,7 +133,7 @@ private:
     void look_at_corosync() {
         const auto sockets = read_small_file("/proc/net/unix", kSocketTableMax);
         const bool listens = sockets && corosync_listens(*sockets);
-        found_.push_back(check_corosync(listens, cluster() != nullptr
+        found_.push_back(check_corosync(listens, cluster() != nullptr && !cluster()->stays_out()
                                                      ? cluster()->configuration.state
                                                      : responses::GroupState::Unknown));
         if (status_ && status_->mode == responses::DaemonMode::Local) {

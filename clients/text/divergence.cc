@@ -78,6 +78,11 @@ std::vector<Trouble> divergence_troubles(const responses::Status& status) {
         found.push_back(stray_guest_trouble(cluster, guest));
     for (const responses::Fork& fork : cluster.forks) found.push_back(fork_trouble(cluster, fork));
     if (cluster.stays_out()) found.push_back(exclusion_trouble(cluster));
+    for (const responses::Node& node : cluster.nodes) {
+        if (!node.stays_out || node.id == cluster.node_id) continue;
+        found.push_back({node.name + " stays out of the cluster and is read-only",
+                         "Run cfsgate status on " + node.name + " for the cause and the remedy"});
+    }
     const bool is_limited =
         cluster.ack_limit != AckLimit::None && cluster.ack_limit != AckLimit::MinorityOfNodes;
     if (cluster.requires_majority && is_limited && cluster.quorate && cluster.is_in_sync()) {

@@ -23,6 +23,7 @@ struct Node {
     bool online = false;                 ///< its daemon is a member of the values group
     std::optional<std::int64_t> offline_since;
     std::optional<std::string> ip;  ///< as announced by the node
+    bool stays_out = false;         ///< it is online, but its state and the cluster's differ
 
     static void fields(auto& self, auto&& field) {
         field("id", self.id);
@@ -32,6 +33,7 @@ struct Node {
         field("online", self.online);
         field("offline_since", self.offline_since);
         field("ip", self.ip);
+        field("stays_out", self.stays_out);
     }
 };
 

@@ -114,6 +114,10 @@ Result<responses::Cluster> describe_cluster(const replication::ClusterStatus& cl
     for (const NodeId node : cluster.excluded_by) part.excluded_by.push_back(node.value());
     part.awaits_sync = cluster.awaits_sync;
     part.is_other_corosync = cluster.is_other_corosync;
+    for (responses::Node& node : part.nodes) {
+        node.stays_out = node.id == part.node_id ? cluster.stays_out()
+                                                 : node.online && forks.stays_out(node.name);
+    }
     part.forks = CFSGATE_TRY(forks.list(part));
     for (const responses::Fork& fork : part.forks) {
         if (fork.node == part.node_id)

@@ -14,6 +14,7 @@ namespace {
 constexpr const char* kOpenForksKey = "cfsgate.forks";
 /// The IDs of the forks that were last merged or discarded on this node.
 constexpr const char* kClosedForksKey = "cfsgate.forks-closed";
+constexpr const char* kStaysOutKey = "cfsgate.stays-out";
 constexpr std::size_t kClosedForksMax = 16;
 constexpr std::size_t kAnnouncedBytesMax = 4096;
 constexpr std::chrono::seconds kForkPollInterval{1};
@@ -21,11 +22,14 @@ constexpr std::chrono::seconds kForkPollInterval{1};
 }  // namespace
 
 ForkNotices::ForkNotices(std::string directory, replication::Values& values,
-                         std::function<Status()> revert_conf, Logger log)
+                         std::function<Status()> revert_conf, std::function<bool()> stays_out,
+                         Logger log)
     : directory_(std::move(directory)),
       values_(values),
       revert_conf_(std::move(revert_conf)),
+      stays_out_(std::move(stays_out)),
       log_(std::move(log)) {
+    values_.withdraw(kStaysOutKey);
     values_.withdraw(kOpenForksKey);
     worker_.repeat("forks", "announcing forks", [this] {
         const Status announced = announce();
@@ -36,8 +40,14 @@ ForkNotices::ForkNotices(std::string directory, replication::Values& values,
     });
 }
 
+bool ForkNotices::stays_out(const std::string& name) const {
+    return values_.get(name, kStaysOutKey).has_value();
+}
+
 Status ForkNotices::announce() {
     const MutexLock lock(mutex_);
+    if (const bool is_out = stays_out_(); is_out != stays_out(""))
+        CFSGATE_TRY(values_.set(kStaysOutKey, is_out ? "1" : ""));
     std::string text;
     for (const replication::Fork& fork : CFSGATE_TRY(replication::list_forks(directory_))) {
         bool is_closed = false;

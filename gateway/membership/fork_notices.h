@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// Tells all nodes which of them keep unmerged changes, through the values group.
+// Tells all nodes which of them keep unmerged changes or stay out, through the values group.
 #pragma once
 
 #include <cstdint>
@@ -22,12 +22,14 @@ class ForkNotices {
 public:
     /// Borrows the values. `revert_conf` makes corosync run the cluster's corosync.conf.
     ForkNotices(std::string directory, replication::Values& values,
-                std::function<Status()> revert_conf, Logger log);
+                std::function<Status()> revert_conf, std::function<bool()> stays_out, Logger log);
 
     /// This node's forks, then those of the other nodes in the cluster.
     Result<std::vector<responses::Fork>> list(const responses::Cluster& cluster) const;
     /// The forks of another node.
     std::vector<responses::Fork> announced_by(std::uint32_t node, const std::string& name) const;
+    /// Whether that node has said that it stays out of the cluster.
+    bool stays_out(const std::string& name) const;
     /// Undoes what these changes have done outside the tree. Call it before they are removed from
     /// their fork, so that a failure leaves them reported.
     Status abandon(const replication::ChangedPaths& changes) const;
@@ -40,6 +42,7 @@ private:
     const std::string directory_;
     replication::Values& values_;
     const std::function<Status()> revert_conf_;
+    const std::function<bool()> stays_out_;
     const Logger log_;
     Mutex mutex_;
     std::deque<std::string> closed_ CFSGATE_GUARDED_BY(mutex_);

@@ -44,7 +44,8 @@ Membership::Membership(const store::Store& store, replication::ClusterSequencer&
             .configured = [this] { return configured_votes(cluster_.cluster_status()); }},
         system_wall_clock(), log_);
     forks_ = std::make_unique<ForkNotices>(
-        options_.state_directory, values, [conf] { return conf->revert(); }, log_);
+        options_.state_directory, values, [conf] { return conf->revert(); },
+        [this] { return cluster_.cluster_status().stays_out(); }, log_);
     stray_guests_ = std::make_unique<StrayGuests>(store_, options_.node_name, values, log_);
     cluster_id_ = std::make_unique<ClusterIdMaker>(
         store_, cluster_,
@@ -73,7 +74,7 @@ void Membership::await_sync(FileSystem& files,
          now = std::chrono::steady_clock::now()) {
         const auto status = cluster_.cluster_status();
         const auto& votes = status.votes;
-        if (status.is_foreign || !status.excluded_by.empty() || status.is_other_corosync) return;
+        if (status.stays_out() || status.is_other_corosync) return;
         if (votes && !status.quorate && votes->total < votes->needed) return;
         if (status.quorate && status.configuration.state == replication::GroupState::InSync) {
             const auto caught_up = await<void>(

@@ -122,7 +122,7 @@ Result<json> answer_merge(ControlContext& context, const requests::Merge& reques
         return fail(Errno::NotSupported, "this node is not in a cluster");
     const replication::ClusterStatus cluster = context.cluster->cluster_status();
     if (request.rejoin) {
-        if (!cluster.is_foreign && cluster.excluded_by.empty())
+        if (!cluster.stays_out())
             return fail(Errno::Invalid, "this node does not stay out of the cluster");
         if (!request.dry_run) context.cluster->give_up_state();
         return json::object();
