@@ -130,7 +130,7 @@ Referee::Strength Referee::strength_of(const Sync& sync, std::size_t node) const
 }
 
 bool Referee::continues(const NodeView& ahead, const NodeView& behind) const {
-    return std::ranges::includes(ahead.changes, behind.changes) &&
+    return std::ranges::includes(ahead.history, behind.history) &&
            std::ranges::any_of(ahead.changes, [&](const std::string& name) {
                return real_changes_.contains(name) && !behind.changes.contains(name);
            });
@@ -146,8 +146,10 @@ bool Referee::Sync::has_one_founding(const NodeViews& views) const {
 
 // --- The checks ---
 
-void Referee::check_takeover(std::size_t node, const Takeover& takeover) const {
-    require(!takeover.lost.empty() || takeover.reported.empty() || !has_all_lineages_,
+void Referee::check_takeover(std::size_t node, const Takeover& takeover,
+                             bool is_winner_emptied) const {
+    const bool has_lost = !takeover.lost.empty() || is_winner_emptied;
+    require(has_lost || takeover.reported.empty() || !has_all_lineages_,
             node_name(node) + " was only behind, and reports a fork");
     for (const std::string& name : takeover.lost) {
         require(takeover.is_overruled || !facts_[node].vouched.contains(name),
@@ -230,7 +232,7 @@ void Referee::check_highest_version(const Sync& sync) const {
         const NodeView& view = sync.before[node];
         const Strength strength = strength_of(sync, node);
         return view.tree == best.tree || (view.tree->version < best.tree->version &&
-                                          std::ranges::includes(best.changes, view.changes) &&
+                                          std::ranges::includes(best.history, view.history) &&
                                           (strength <= strength_of(sync, highest) ||
                                            (!strength.first && continues(best, view))));
     };

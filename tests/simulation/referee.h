@@ -26,7 +26,9 @@ struct NodeView {
     VoteConfig config;
     const Step* tree = nullptr;
     std::set<std::string> changes;  ///< each configuration change creates a file
-    replication::Standing stored;   ///< as of the last epoch or seal
+    /// With their places in the order, which the two sides of a partition can choose differently.
+    std::set<std::pair<std::string, InodeNumber>> history;
+    replication::Standing stored;  ///< as of the last epoch or seal
 
     bool is_established() const {
         return !stored.lineage.epochs.empty() && stored.lineage.epochs.back().is_established;
@@ -54,7 +56,7 @@ public:
     void note_rejoin(std::size_t node);
     void note_new_voters() { is_undisturbed_ = false; }
 
-    void check_takeover(std::size_t node, const Takeover& takeover) const;
+    void check_takeover(std::size_t node, const Takeover& takeover, bool is_winner_emptied) const;
     /// Checks what the ring's daemons have made of `before`, once they are quiet.
     void check_ring(const Ring& ring, const NodeViews& before, const NodeViews& after);
 

@@ -65,7 +65,7 @@ Ring StoryPlayer::all_nodes() const {
 std::string StoryPlayer::play() {
     simulation_.on_takeover_ = [this](std::size_t node, const Takeover& takeover) {
         if (!takeover.reported.empty()) forks_.insert(node);
-        referee_.check_takeover(node, takeover);
+        referee_.check_takeover(node, takeover, !process(node).has("nodes"));
     };
     try {
         quorum_.form({all_nodes()}, {});
@@ -209,6 +209,9 @@ NodeViews StoryPlayer::look() const {
         for (const NodeId id : daemon.excluded_by()) view.excluded_by.push_back(id.value() - 1);
         view.tree = daemon.tree();
         view.changes = daemon.creations();
+        for (const std::string& name : view.changes) {
+            view.history.emplace(name, must(must(daemon.store().read())->resolve(name)));
+        }
         if (auto file = replication::read_lineage_file(daemon.setup().store.directory))
             view.stored = current_record(*file, daemon.store().journal_status().appended);
         view.is_emptied = !daemon.has("nodes") && !view.stored.rank;
