@@ -10,9 +10,11 @@ add_library(cfsgate_gateway STATIC
   file_system/kept_texts.cc
   file_system/lock_table.cc
   file_system/open_files.cc
+  file_system/open_quota.cc
   file_system/orders.cc
   file_system/origins.cc
   file_system/process_texts.cc
+  file_system/removed_files.cc
   file_system/stored_files.cc
   file_system/submissions.cc
   file_system/virtual_files.cc)

@@ -17,7 +17,8 @@ CODE = ("store", "replication", "gateway", "clients", "tests")
 
 # What the doors (fuse, nfs) know of the façade.
 FACADE = ["gateway/file_system/file_system.h", "gateway/file_system/continuation.h", "gateway/file_system/file_id.h",
-          "gateway/file_system/lock_table.h"]
+          "gateway/file_system/lock_table.h",
+          "gateway/file_system/removed_files.h"]
 
 # The cluster manager's directories. Each may include only those before it.
 CLUSTER_LAYERS = ["formats", "model", "plans", "node", "executor", "join_server", "commands"]
@@ -78,9 +79,13 @@ OURS = {
                          "gateway/membership/fork_notices.h",
                          "gateway/nfs/service.h", "gateway/net/"],
     "gateway/daemon/handover/machine.": [],
+    "gateway/daemon/handover/loopback_mount.": [
+        "store/base/", "gateway/daemon/probe.h", "gateway/daemon/handover/mount_point.h",
+        "gateway/net/listening_socket.h", "gateway/nfs/refusal.h", "gateway/nfs/server.h"],
     "gateway/daemon/handover/": ["store/base/", "gateway/fuse/mount.h", "gateway/daemon/probe.h",
                                  "gateway/daemon/exit_codes.h", "gateway/daemon/stop_signals.h",
-                                 "gateway/daemon/handover/machine.h"],
+                                 "gateway/daemon/handover/machine.h",
+                                 "gateway/daemon/handover/loopback_mount.h"],
     "gateway/daemon/startup/": ["store/", "replication/", "gateway/control/responses.h",
                                 "gateway/file_system/await.h"],
     "gateway/daemon/": ["store/", "replication/", "gateway/"],

@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "gateway/file_system/access.h"
 
+#include <sys/stat.h>
+#include <unistd.h>
+
 #include <algorithm>
 
 #include "store/model/mode.h"
@@ -54,9 +57,31 @@ bool AccessRules::grants(const Caller& caller, std::uint32_t mode, int mask) con
     return std::find(groups.begin(), groups.end(), www_data_) != groups.end();
 }
 
+int AccessRules::granted(const Caller& caller, const Attributes& attributes) const {
+    constexpr std::uint32_t kAnyExecute = 0111;
+    const FileId id = attributes.id;
+    int granted = 0;
+    for (const int bit : {R_OK, W_OK, X_OK}) {
+        if (grants(caller, attributes.mode, bit)) granted |= bit;
+    }
+    // Root may read and write whatever the bits say, but executes only what somebody may.
+    const bool is_file = attributes.kind == FileKind::File;
+    if (is_file && (attributes.mode & kAnyExecute) == 0) granted &= ~X_OK;
+    // Root passes the owner's bits, but where they let nobody write nobody does.
+    const bool changes = to_virtual(id)
+                             ? *to_virtual(id) == VirtualEntry::Debug && caller.uid == 0
+                             : (attributes.mode & S_IWUSR) != 0 && may_change(caller).has_value();
+    if (!changes) granted &= ~W_OK;
+    return granted;
+}
+
 bool AccessRules::may_search(const Caller& caller, std::string_view directory) const {
     if (!is_private_path(directory)) return true;
     return caller.uid == 0 && exports(caller, directory);
+}
+
+bool AccessRules::may_see(const Caller& caller, std::string_view path) const {
+    return may_search(caller, split_path(path).directory) && exports(caller, path);
 }
 
 bool AccessRules::exports(const Caller& caller, std::string_view path) const {

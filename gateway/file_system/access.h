@@ -44,8 +44,12 @@ public:
 
     /// Whether `mode` on a file of root and the group grants `mask` (R_OK, W_OK, X_OK). Root passes.
     bool grants(const Caller& caller, std::uint32_t mode, int mask) const;
+    /// The caller's rights on an entry that it can see: a mask of R_OK, W_OK and X_OK.
+    int granted(const Caller& caller, const Attributes& attributes) const;
     /// Whether the caller may search a directory and all above it.
     bool may_search(const Caller& caller, std::string_view directory) const;
+    /// Whether the caller could find the entry at this path.
+    bool may_see(const Caller& caller, std::string_view path) const;
     /// Whether the caller's export has this entry; true where there is no restriction.
     bool exports(const Caller& caller, std::string_view path) const;
     /// Errors: NoAccess: nobody but root changes anything, and nobody without quorum; ReadOnly: the

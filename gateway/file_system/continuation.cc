@@ -11,13 +11,10 @@ namespace cfsgate::gateway {
 
 std::shared_ptr<OpenFile> Continuation::reopen(const Caller& caller, FileId id,
                                                OpenMode mode) const {
-    if (const auto entry = to_virtual(id)) return files_.open_virtual(*entry, mode);
-    const InodeNumber number = to_inode(id);
-    auto file = std::make_shared<OpenFile>();
-    files_.open_files_->add(number, mode.write);
-    file->counted_in_ = files_.open_files_;
-    file->id_ = id;
-    file->mode_ = mode;
+    auto file = files_.begin_open(caller, id, mode);
+    // A descriptor cannot be taken away, so one beyond the quota is restored without being counted.
+    static_cast<void>(file->charge(files_.quota_));
+    if (file->is_virtual()) return file;
     if (mode.write) file->note_ = store::encode_change_note({files_.origins_->of(caller)});
     file->remember(files_.store_.journal_status().appended);
     const auto attributes = files_.attributes(id);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "gateway/file_system/entries.h"
 
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -124,9 +125,16 @@ Status Entries::may_see(const Caller& caller, const store::ReadView& view,
                         const Inode& inode) const {
     if (caller.uid == 0 && caller.restriction == nullptr) return {};
     const std::string path = CFSGATE_TRY(view.path_of(inode.number));
-    if (access_.may_search(caller, split_path(path).directory) && access_.exports(caller, path)) {
-        return {};
-    }
+    if (access_.may_see(caller, path)) return {};
+    return fail(Errno::NoAccess);
+}
+
+Status Entries::may_see(const Caller& caller, const OpenFiles::Removal& removed) const {
+    if (caller.uid == 0 && caller.restriction == nullptr) return {};
+    // Without a path, the mode still tells whether the file was private.
+    const bool is_visible = removed.path.empty() ? (removed.attributes.mode & S_IRGRP) != 0
+                                                 : access_.may_see(caller, removed.path);
+    if (is_visible) return {};
     return fail(Errno::NoAccess);
 }
 
@@ -145,7 +153,7 @@ Status Entries::may_open(const Caller& caller, const store::ReadView& view, cons
     }
     if (caller.uid == 0 && caller.restriction == nullptr) return {};
     const std::string path = CFSGATE_TRY(view.path_of(inode.number));
-    if (access_.may_search(caller, split_path(path).directory) && access_.exports(caller, path) &&
+    if (access_.may_see(caller, path) &&
         access_.grants(caller, access_.mode(path, false), access_mask(mode))) {
         return {};
     }

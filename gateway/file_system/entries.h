@@ -48,6 +48,7 @@ public:
     Result<Inode> directory(const Caller& caller, const store::ReadView& view, FileId id) const;
     /// Whether the caller could find the entry by its name. Errors: NoAccess.
     Status may_see(const Caller& caller, const store::ReadView& view, const Inode& inode) const;
+    Status may_see(const Caller& caller, const OpenFiles::Removal& removed) const;
     Status may_search(const Caller& caller, const store::ReadView& view,
                       const Inode& directory) const;
     Status may_open(const Caller& caller, const store::ReadView& view, const Inode& inode,

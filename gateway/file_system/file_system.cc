@@ -13,6 +13,7 @@
 #include "gateway/file_system/entries.h"
 #include "gateway/file_system/lock_table.h"
 #include "gateway/file_system/open_files.h"
+#include "gateway/file_system/open_quota.h"
 #include "gateway/file_system/operation_times.h"
 #include "gateway/file_system/orders.h"
 #include "gateway/file_system/origins.h"
@@ -41,6 +42,7 @@ FileSystem::FileSystem(store::Store& store, replication::Sequencer& sequencer,
       log_(std::move(log)),
       access_(std::make_unique<AccessRules>(options_.www_data, sequencer, options_.chmod_policy)),
       open_files_(std::make_shared<OpenFiles>()),
+      quota_(std::make_shared<OpenQuota>()),
       locks_(std::make_unique<LockTable>()),
       change_signal_(std::make_unique<ChangeSignal>()),
       own_values_(options_.values != nullptr ? nullptr
@@ -60,7 +62,7 @@ FileSystem::FileSystem(store::Store& store, replication::Sequencer& sequencer,
         const auto published = store_.read();
         const auto path = published ? (*published)->path_of(inode.number) : fail(Errno::NotFound);
         open_files_->pin(inode.number, {entries_->last_attributes(inode, path ? *path : inode.name),
-                                        std::string(content)});
+                                        std::string(content), path ? *path : ""});
     });
     sequencer_.observe_changes([this](const std::vector<store::Change>& changes) {
         open_files_->settle();
@@ -113,26 +115,15 @@ Result<std::string> FileSystem::readlink(FileId id) const {
 }
 
 Result<int> FileSystem::granted(const Caller& caller, FileId id) const {
-    constexpr std::uint32_t kAnyExecute = 0111;
     const Attributes attributes = CFSGATE_TRY(this->attributes(caller, id));
     if (attributes.kind == FileKind::Directory && caller.restriction != nullptr) {
         const auto view = CFSGATE_TRY(store_.read());
         if (!access_->may_search(caller, CFSGATE_TRY(view->path_of(to_inode(id))))) return 0;
     }
-    int granted = 0;
-    for (const int bit : {R_OK, W_OK, X_OK}) {
-        if (access_->grants(caller, attributes.mode, bit)) granted |= bit;
-    }
-    // Root may read and write whatever the bits say, but executes only what somebody may.
-    const bool is_file = attributes.kind == FileKind::File;
-    if (is_file && (attributes.mode & kAnyExecute) == 0) granted &= ~X_OK;
-    // Root passes the owner's bits, but where they let nobody write nobody does.
-    const bool changes = to_virtual(id) ? *to_virtual(id) == VirtualEntry::Debug && caller.uid == 0
-                                        : (attributes.mode & S_IWUSR) != 0 &&
-                                              access_->may_change(caller).has_value();
-    if (!changes) granted &= ~W_OK;
-    return granted;
+    return access_->granted(caller, attributes);
 }
+
+Status FileSystem::may_change(const Caller& caller) const { return access_->may_change(caller); }
 
 Result<ReadResult> FileSystem::read(const Caller& caller, FileId id, std::uint64_t offset,
                                     std::size_t count) const {
@@ -286,14 +277,47 @@ FileSystemStatistics FileSystem::statfs() const {
 
 // --- Open files ---
 
-std::shared_ptr<OpenFile> FileSystem::open_virtual(VirtualEntry entry, OpenMode mode) const {
+std::shared_ptr<OpenFile> FileSystem::begin_open(const Caller& caller, FileId id,
+                                                 OpenMode mode) const {
     auto file = std::make_shared<OpenFile>();
-    file->id_ = to_file_id(entry);
+    file->id_ = id;
     file->mode_ = mode;
-    file->text_ = virtual_files_->text(entry);
-    file->opened_size_ = file->text_.size();
-    file->opened_version_ = text_version(file->text_);
+    if (!is_unrestricted(caller)) {
+        file->restricted_ = std::make_unique<OpenFile::RestrictedOpener>();
+        file->restricted_->uid = caller.uid;
+        file->restricted_->account = OpenQuota::account_of(caller);
+        if (caller.restriction != nullptr) file->restricted_->restriction = *caller.restriction;
+    }
+    if (const auto entry = to_virtual(id)) {
+        file->text_ = virtual_files_->shared_text(*entry);
+        file->opened_size_ = file->text_->size();
+        file->opened_version_ = text_version(*file->text_);
+        return file;
+    }
+    open_files_->add(to_inode(id), mode.write,
+                     file->restricted_ ? OpenFiles::Opener::Restricted : OpenFiles::Opener::Root);
+    file->counted_in_ = open_files_;
     return file;
+}
+
+Status OpenFile::charge(const std::shared_ptr<OpenQuota>& quota) {
+    if (!restricted_) return {};
+    CFSGATE_TRY(quota->charge(restricted_->account, text_.get()));
+    restricted_->charged_to = quota;
+    return {};
+}
+
+/// Privacy follows from the path, so a rename can take an open file out of its opener's reach.
+Status OpenFile::check_access(const Entries& entries, const store::ReadView& view) const {
+    if (!restricted_) return {};
+    const auto& restriction = restricted_->restriction;
+    const Caller opener{.uid = restricted_->uid,
+                        .restriction = restriction ? &*restriction : nullptr};
+    const auto inode = Entries::living(view, id_);
+    if (inode) return entries.may_see(opener, view, *inode);
+    const auto removed = counted_in_->removal(to_inode(id_));
+    if (!removed) return tl::unexpected(inode.error());
+    return entries.may_see(opener, *removed);
 }
 
 Result<std::shared_ptr<OpenFile>> FileSystem::open(const Caller& caller, FileId id, OpenMode mode) {
@@ -303,25 +327,25 @@ Result<std::shared_ptr<OpenFile>> FileSystem::open(const Caller& caller, FileId 
     if (const auto entry = to_virtual(id)) {
         const int mask = access_mask(mode);
         if (!access_->grants(caller, access_->mode(*entry), mask)) return fail(Errno::NoAccess);
-        return open_virtual(*entry, mode);
     }
     // Counted before it is looked up: see OpenFiles.
+    auto file = begin_open(caller, id, mode);
+    CFSGATE_TRY(file->charge(quota_));
+    if (file->is_virtual()) return file;
     const InodeNumber number = to_inode(id);
-    auto file = std::make_shared<OpenFile>();
-    open_files_->add(number, mode.write);
-    file->counted_in_ = open_files_;
-    file->id_ = id;
-    file->mode_ = mode;
     const auto view = CFSGATE_TRY(store_.read());
     const auto inode = view->inode(number);
     if (!inode && inode.error().code == Errno::NotFound) {
         CFSGATE_TRY(open_removed(caller, *file));
+        CFSGATE_TRY(file->check_access(*entries_, *view));
         return file;
     }
     if (!inode) return tl::unexpected(inode.error());
     CFSGATE_TRY(entries_->may_open(caller, *view, *inode, mode));
     file->opened_version_ = inode->version;
     file->opened_size_ = inode->size;
+    file->must_bypass_cache_ = open_files_->has_restricted_opener(number) &&
+                               is_private_path(CFSGATE_TRY(view->path_of(number)));
     if (mode.write) file->note_ = store::encode_change_note({origins_->of(caller)});
     if (inode->size <= mode.keep_bytes_max) {
         file->as_opened_ = std::string(CFSGATE_TRY(view->content(*inode)));
@@ -343,17 +367,22 @@ Status FileSystem::open_removed(const Caller& caller, OpenFile& file) const {
 }
 
 OpenFile::~OpenFile() {
-    if (counted_in_ != nullptr) counted_in_->remove(to_inode(id_), mode_.write);
+    if (restricted_ && restricted_->charged_to)
+        restricted_->charged_to->release(restricted_->account, text_.get());
+    if (counted_in_ == nullptr) return;
+    counted_in_->remove(to_inode(id_), mode_.write,
+                        restricted_ ? OpenFiles::Opener::Restricted : OpenFiles::Opener::Root);
 }
 
 Result<std::string> FileSystem::read(const OpenFile& file, std::uint64_t offset,
                                      std::size_t count) const {
     if (file.is_virtual()) {
-        if (offset >= file.text_.size()) return std::string();
-        return file.text_.substr(offset, count);
+        if (offset >= file.text_->size()) return std::string();
+        return file.text_->substr(offset, count);
     }
     const InodeNumber number = to_inode(file.id());
     const auto view = CFSGATE_TRY(store_.read());
+    CFSGATE_TRY(file.check_access(*entries_, *view));
     const auto inode = view->inode(number);
     if (!inode) {
         if (inode.error().code != Errno::NotFound) return tl::unexpected(inode.error());

@@ -13,6 +13,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "gateway/file_system/types.h"
@@ -29,7 +30,9 @@ class Values;
 
 namespace cfsgate::gateway {
 
+class Entries;
 class OpenFiles;
+class OpenQuota;
 
 /// State of one open: which entry, in which mode, and what must be made durable at close. Ends
 /// with its last reference; a removed file's content then goes.
@@ -47,18 +50,33 @@ public:
     bool is_virtual() const { return to_virtual(id_).has_value(); }
     /// The content of the opened version, where it was asked for and the file is not larger.
     const std::optional<std::string>& as_opened() const { return as_opened_; }
+    /// Whether its content must stay out of a cache that all descriptors share: the file is private,
+    /// and a user who may have opened it before it became so still has it open.
+    bool must_bypass_cache() const { return must_bypass_cache_; }
 
 private:
     friend class Continuation;
     friend class FileSystem;
     void remember(Sequence sequence);
+    Status charge(const std::shared_ptr<OpenQuota>& quota);
+    Status check_access(const Entries& entries, const store::ReadView& view) const;
+
+    /// An opener other than this host's root. Its access is checked again on every use.
+    struct RestrictedOpener {
+        uid_t uid = 0;
+        std::optional<Restriction> restriction;
+        std::shared_ptr<OpenQuota> charged_to;  ///< null: not counted
+        std::pair<uid_t, std::string> account;
+    };
 
     FileId id_;
+    std::unique_ptr<RestrictedOpener> restricted_;
+    bool must_bypass_cache_ = false;
     std::shared_ptr<OpenFiles> counted_in_;  ///< shared: a late answer may outlive the façade
     OpenMode mode_;
     Version opened_version_;
     std::uint64_t opened_size_ = 0;
-    std::string text_;  ///< of a virtual file, made at open
+    std::shared_ptr<const std::string> text_;  ///< of a virtual file, made at open
     std::optional<std::string> as_opened_;
     std::atomic<bool> written_{false};
     std::atomic<std::uint64_t> last_write_{0};  ///< journal sequence still to be made durable
@@ -113,7 +131,6 @@ struct FileSystemCounters {
 class AccessRules;
 class ChangeSignal;
 class Deadlines;
-class Entries;
 class LockTable;
 class OperationTimes;
 class Orders;
@@ -148,6 +165,8 @@ public:
     Result<Attributes> attributes(const Caller& caller, FileId id) const;
     /// The caller's rights: a mask of R_OK, W_OK and X_OK. Errors: as attributes().
     Result<int> granted(const Caller& caller, FileId id) const;
+    /// Errors: NoAccess, also without quorum; ReadOnly.
+    Status may_change(const Caller& caller) const;
     /// The directory that holds an entry, and its name there; the root holds itself. Errors: StaleHandle,
     /// NoAccess, also for a virtual entry.
     Result<EntryPlace> place_of(const Caller& caller, FileId id) const;
@@ -159,10 +178,10 @@ public:
                    const std::function<bool(const DirectoryEntry&)>& sink) const;
     FileSystemStatistics statfs() const;
 
-    /// Errors: StaleHandle, NoAccess, IsDirectory.
+    /// Errors: StaleHandle, NoAccess, IsDirectory; TryAgain if the caller has too many open files.
     Result<std::shared_ptr<OpenFile>> open(const Caller& caller, FileId id, OpenMode mode);
-    /// At most `count` bytes at `offset`, from one version of the file. No access check: open did
-    /// it. Errors: StaleHandle.
+    /// At most `count` bytes at `offset`, from one version of the file. Errors: StaleHandle;
+    /// NoAccess if the file has moved to a private path that the opener cannot see.
     Result<std::string> read(const OpenFile& file, std::uint64_t offset, std::size_t count) const;
     /// The same without an open file. Errors: StaleHandle, NoAccess, IsDirectory, Invalid for a link.
     Result<ReadResult> read(const Caller& caller, FileId id, std::uint64_t offset,
@@ -179,7 +198,9 @@ public:
     void drop_unowned_lock(const Caller& maker, FileId id);
     /// Errors: NotFound, IsDirectory and NotDirectory where it is of another kind, NotEmpty, Busy for the
     /// root, NoAccess (also for a virtual entry).
-    void remove(Order order, FileId parent, std::string name, FileKind kind);
+    /// With `only`, it fails with NotFound if the name refers to another entry by then.
+    void remove(Order order, FileId parent, std::string name, FileKind kind,
+                std::optional<FileId> only = {});
     /// Replaces an existing target; onto itself: success, nothing happens. Errors: NotFound, Exists
     /// (guest configured elsewhere), NotEmpty, IsDirectory, NotDirectory, Invalid (into itself),
     /// NameTooLong, NoAccess (also for locks and virtual entries).
@@ -249,9 +270,11 @@ public:
 private:
     friend class Activity;
     friend class Continuation;
+    friend class RemovedFiles;
     struct Creation;
 
-    std::shared_ptr<OpenFile> open_virtual(VirtualEntry entry, OpenMode mode) const;
+    /// Counts the file as open, without any check.
+    std::shared_ptr<OpenFile> begin_open(const Caller& caller, FileId id, OpenMode mode) const;
     Status open_removed(const Caller& caller, OpenFile& file) const;
     void write_virtual(VirtualEntry entry, std::uint64_t offset, std::string_view data,
                        const Done<std::uint32_t>& done);
@@ -259,8 +282,6 @@ private:
                       WriteMode mode, std::function<void(Result<std::uint32_t>)> done);
     void set_attributes_virtual(const Order& order, VirtualEntry entry,
                                 const NewAttributes& wanted);
-    Result<ChangeEffect> change_removed(const Caller& caller, FileId id,
-                                        const NewAttributes& wanted);
     void change_attributes(Order order, FileId id, NewAttributes wanted);
 
     store::Store& store_;
@@ -269,6 +290,7 @@ private:
     Logger log_;
     std::unique_ptr<AccessRules> access_;
     std::shared_ptr<OpenFiles> open_files_;
+    std::shared_ptr<OpenQuota> quota_;
     std::unique_ptr<LockTable> locks_;
     std::unique_ptr<ChangeSignal> change_signal_;
     std::unique_ptr<replication::Values> own_values_;  ///< where none were given

@@ -12,6 +12,7 @@
 #include "gateway/file_system/open_files.h"
 #include "gateway/file_system/operation_times.h"
 #include "gateway/file_system/orders.h"
+#include "gateway/file_system/removed_files.h"
 #include "gateway/file_system/submissions.h"
 #include "store/model/limits.h"
 #include "store/model/path.h"
@@ -117,6 +118,9 @@ void FileSystem::write(OpenFile& file, std::uint64_t offset, std::string data, W
     const InodeNumber inode = to_inode(file.id());
     Submission submission;
     const auto view = store_.read();
+    if (const Status allowed = view ? file.check_access(*entries_, **view) : Status(); !allowed) {
+        return done(tl::unexpected(allowed.error()));
+    }
     const auto path = view ? (*view)->path_of(inode) : fail(Errno::NotFound);
     WriteFile write;
     if (path) write.path = *path;
@@ -140,6 +144,9 @@ void FileSystem::truncate(OpenFile& file, std::uint64_t size, Done<Attributes> d
     const InodeNumber number = to_inode(id);
     const auto view = store_.read();
     if (!view) return done(tl::unexpected(view.error()));
+    if (const Status allowed = file.check_access(*entries_, **view); !allowed) {
+        return done(tl::unexpected(allowed.error()));
+    }
     // One that is removed has none, and is cut where open handles keep it.
     const auto path = (*view)->path_of(number);
     if (const Status allowed = AccessRules::check_protected(path ? *path : ""); !allowed) {
@@ -262,27 +269,6 @@ Status check_guard(const NewAttributes& wanted, const Attributes& found) {
 
 }  // namespace
 
-/// For a removed file, which only those see who have it open.
-Result<ChangeEffect> FileSystem::change_removed(const Caller& caller, FileId id,
-                                                const NewAttributes& wanted) {
-    const InodeNumber inode = to_inode(id);
-    if (!open_files_->attributes(inode)) return fail(Errno::StaleHandle);
-    CFSGATE_TRY(access_->may_change(caller));
-    if (wanted.mtime && (*wanted.mtime < 0 || *wanted.mtime > std::int64_t{UINT32_MAX})) {
-        return fail(Errno::Invalid);
-    }
-    if (wanted.size) {
-        if (*wanted.size > limits::kFileBytesMax) return fail(Errno::FileTooBig);
-        const Operation cut = Submissions::truncation("", *wanted.size);
-        CFSGATE_TRY(open_files_->write(inode, std::get<WriteFile>(cut),
-                                       {.truncate = true, .append = false}));
-    }
-    ChangeEffect effect;
-    effect.entry = open_files_->attributes(inode);
-    effect.id = id;
-    return effect;
-}
-
 void FileSystem::change_attributes(Order order, FileId id, NewAttributes wanted) {
     if (const auto entry = to_virtual(id)) return set_attributes_virtual(order, *entry, wanted);
     if (wanted.mtime_is_now) wanted.mtime = options_.clock();
@@ -352,7 +338,7 @@ void FileSystem::set_attributes(Order order, FileId id, NewAttributes wanted) {
         order.done = [this, caller = order.caller, id, wanted,
                       done = std::move(order.done)](Result<ChangeEffect> effect) {
             const bool is_gone = !effect && effect.error().code == Errno::StaleHandle;
-            done(is_gone ? change_removed(caller, id, wanted) : std::move(effect));
+            done(is_gone ? RemovedFiles(*this).change(caller, id, wanted) : std::move(effect));
         };
     }
     change_attributes(std::move(order), id, wanted);

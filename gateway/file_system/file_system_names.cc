@@ -146,10 +146,19 @@ void FileSystem::drop_unowned_lock(const Caller& maker, FileId id) {
     orders_->submit(std::move(*submission), order);
 }
 
-void FileSystem::remove(Order order, FileId parent, std::string name, FileKind kind) {
+void FileSystem::remove(Order order, FileId parent, std::string name, FileKind kind,
+                        std::optional<FileId> only) {
     order = orders_->accept(std::move(order));
     auto submission = submissions_->remove(order.caller, parent, name, kind);
     if (!submission) return orders_->refuse(order, submission.error(), {parent});
+    if (only) {
+        submission->check = [inode = to_inode(*only), check = std::move(submission->check)](
+                                const store::ReadView& now, const Operation& operation) -> Status {
+            if (CFSGATE_TRY(now.resolve(std::get<Delete>(operation).path)) != inode)
+                return fail(Errno::NotFound);
+            return check(now, operation);
+        };
+    }
     orders_->submit(std::move(*submission), order);
 }
 

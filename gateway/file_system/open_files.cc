@@ -2,6 +2,7 @@
 #include "gateway/file_system/open_files.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "store/model/limits.h"
 
@@ -12,7 +13,10 @@ namespace {
 constexpr std::uint64_t kPinnedBytesMax = 256ULL << 20;
 /// Limits for removed files that nobody has open.
 constexpr std::uint64_t kRecentBytesMax = 4ULL << 20;
-constexpr std::size_t kRecentMax = 64;
+constexpr std::size_t kRecentMax = 1024;
+/// Limits for removed files that root does not have open, so that room remains for root's.
+constexpr std::uint64_t kRestrictedBytesMax = 64ULL << 20;
+constexpr std::uint64_t kRestrictedPinsMax = 512;
 
 }  // namespace
 
@@ -25,11 +29,12 @@ void OpenFiles::keep(const Record& record) const {
     if (keeper_ != nullptr && record.pinned && record.opens > 0) keeper_->keep(*record.pinned);
 }
 
-void OpenFiles::add(InodeNumber inode, bool writes) {
+void OpenFiles::add(InodeNumber inode, bool writes, Opener opener) {
     MutexLock lock(mutex_);
     Record& record = records_[inode];
     ++opens_;
     if (writes) ++record.writers;
+    if (opener == Opener::Restricted) ++record.restricted;
     if (++record.opens == 1) keep(record);
 }
 
@@ -39,14 +44,18 @@ void OpenFiles::drop_pin(Record& record) {
     pinned_bytes_ -= record.pinned->content.size();
     --pinned_;
     record.pinned.reset();
+    if (!record.restricted_bytes) return;
+    --restricted_pins_;
+    restricted_bytes_ -= *std::exchange(record.restricted_bytes, std::nullopt);
 }
 
-void OpenFiles::remove(InodeNumber inode, bool writes) {
+void OpenFiles::remove(InodeNumber inode, bool writes, Opener opener) {
     MutexLock lock(mutex_);
     const auto found = records_.find(inode);
     if (found == records_.end()) return;
     --opens_;
     if (writes) --found->second.writers;
+    if (opener == Opener::Restricted) --found->second.restricted;
     if (--found->second.opens > 0) return;
     // Removed but not published yet: it can still be opened, and settle() decides.
     if (std::find(unsettled_.begin(), unsettled_.end(), inode) != unsettled_.end()) return;
@@ -61,11 +70,26 @@ bool OpenFiles::has_writer(InodeNumber inode) const {
     return found != records_.end() && found->second.writers > 0;
 }
 
+bool OpenFiles::has_restricted_opener(InodeNumber inode) const {
+    MutexLock lock(mutex_);
+    const auto found = records_.find(inode);
+    return found != records_.end() && found->second.restricted > 0;
+}
+
 void OpenFiles::pin(InodeNumber inode, Pinned pinned) {
     MutexLock lock(mutex_);
     if (pinned_bytes_ + pinned.content.size() > kPinnedBytesMax) return;
     Record& record = records_[inode];
     drop_pin(record);
+    if (record.opens > 0 && record.opens == record.restricted) {
+        if (restricted_pins_ == kRestrictedPinsMax ||
+            restricted_bytes_ + pinned.content.size() > kRestrictedBytesMax) {
+            return;
+        }
+        ++restricted_pins_;
+        restricted_bytes_ += record.restricted_bytes.emplace(pinned.content.size());
+    }
+    record.pinned_at = std::chrono::steady_clock::now();
     pinned_bytes_ += pinned.content.size();
     ++pinned_;
     record.pinned = std::move(pinned);
@@ -97,12 +121,18 @@ void OpenFiles::settle() {
 }
 
 std::optional<Attributes> OpenFiles::attributes(InodeNumber inode) const {
+    const auto found = removal(inode);
+    if (!found) return {};
+    return found->attributes;
+}
+
+std::optional<OpenFiles::Removal> OpenFiles::removal(InodeNumber inode) const {
     MutexLock lock(mutex_);
     const auto found = records_.find(inode);
     if (found == records_.end() || !found->second.pinned) return {};
     Attributes attributes = found->second.pinned->attributes;
     attributes.size = found->second.pinned->content.size();
-    return attributes;
+    return Removal{attributes, found->second.pinned->path, found->second.pinned_at};
 }
 
 Result<std::string> OpenFiles::read(InodeNumber inode, std::uint64_t offset,

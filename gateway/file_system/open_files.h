@@ -2,6 +2,7 @@
 // Which inodes are open, and what removed ones held: an open handle keeps its file.
 #pragma once
 
+#include <chrono>
 #include <deque>
 #include <map>
 #include <optional>
@@ -24,11 +25,20 @@ namespace cfsgate::gateway {
 class OpenFiles {
 public:
     using Pinned = RemovedFile;
+    enum class Opener : std::uint8_t { Root, Restricted };
+    /// Where a removed file was, and until when.
+    struct Removal {
+        Attributes attributes;
+        std::string path;
+        std::chrono::steady_clock::time_point time;
+    };
 
     /// Borrows it: told of the removed files that are open. Null: nobody.
     void use(RemovedFileKeeper* keeper) CFSGATE_EXCLUDES(mutex_);
-    void add(InodeNumber inode, bool writes) CFSGATE_EXCLUDES(mutex_);
-    void remove(InodeNumber inode, bool writes) CFSGATE_EXCLUDES(mutex_);
+    void add(InodeNumber inode, bool writes, Opener opener = Opener::Root) CFSGATE_EXCLUDES(mutex_);
+    void remove(InodeNumber inode, bool writes, Opener opener = Opener::Root)
+        CFSGATE_EXCLUDES(mutex_);
+    bool has_restricted_opener(InodeNumber inode) const CFSGATE_EXCLUDES(mutex_);
     bool has_writer(InodeNumber inode) const CFSGATE_EXCLUDES(mutex_);
 
     void pin(InodeNumber inode, Pinned pinned) CFSGATE_EXCLUDES(mutex_);
@@ -36,6 +46,7 @@ public:
     void settle() CFSGATE_EXCLUDES(mutex_);
 
     std::optional<Attributes> attributes(InodeNumber inode) const CFSGATE_EXCLUDES(mutex_);
+    std::optional<Removal> removal(InodeNumber inode) const CFSGATE_EXCLUDES(mutex_);
     /// Errors: StaleHandle.
     Result<std::string> read(InodeNumber inode, std::uint64_t offset, std::size_t count) const
         CFSGATE_EXCLUDES(mutex_);
@@ -54,7 +65,10 @@ private:
     struct Record {
         std::uint32_t opens = 0;
         std::uint32_t writers = 0;
+        std::uint32_t restricted = 0;  ///< of the opens
         std::optional<Pinned> pinned;
+        std::chrono::steady_clock::time_point pinned_at;
+        std::optional<std::uint64_t> restricted_bytes;  ///< if it was pinned for such opens
         bool recent = false;  ///< in recent_: stays even if nobody has it open
     };
     void drop_pin(Record& record) CFSGATE_REQUIRES(mutex_);
@@ -73,6 +87,8 @@ private:
     std::uint64_t opens_ CFSGATE_GUARDED_BY(mutex_) = 0;
     std::uint64_t pinned_ CFSGATE_GUARDED_BY(mutex_) = 0;
     std::uint64_t pinned_bytes_ CFSGATE_GUARDED_BY(mutex_) = 0;
+    std::uint64_t restricted_pins_ CFSGATE_GUARDED_BY(mutex_) = 0;
+    std::uint64_t restricted_bytes_ CFSGATE_GUARDED_BY(mutex_) = 0;
 };
 
 }  // namespace cfsgate::gateway

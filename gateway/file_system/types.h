@@ -205,6 +205,7 @@ struct NewAttributes {
 struct RemovedFile {
     Attributes attributes;
     std::string content;
+    std::string path = {};  ///< its last one; empty after a handover
 };
 
 /// Keeps removed files while they are open, so that another process can go on with them. Must not block.

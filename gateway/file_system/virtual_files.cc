@@ -40,6 +40,15 @@ std::string VirtualFiles::text(VirtualEntry entry) const {
     return {};
 }
 
+KeptTexts::Text VirtualFiles::shared_text(VirtualEntry entry) const {
+    auto current = std::make_shared<const std::string>(text(entry));
+    const MutexLock lock(mutex_);
+    auto& last = last_opened_.at(static_cast<std::size_t>(entry));
+    if (auto shared = last.lock(); shared && *shared == *current) return shared;
+    last = current;
+    return current;
+}
+
 std::string VirtualFiles::version_text() const {
     std::string text = "{\n";
     text.reserve(kVersionBytes);

@@ -2,6 +2,8 @@
 // The texts of the root's virtual entries, made when a file is opened or its size is asked for.
 #pragma once
 
+#include <array>
+#include <memory>
 #include <string>
 
 #include "gateway/file_system/file_system.h"
@@ -19,6 +21,8 @@ public:
 
     /// The text of a file, or the target of a link.
     std::string text(VirtualEntry entry) const;
+    /// The same for an open file. Opens that find the same text share one copy.
+    KeptTexts::Text shared_text(VirtualEntry entry) const CFSGATE_EXCLUDES(mutex_);
 
 private:
     std::string version_text() const;
@@ -26,6 +30,9 @@ private:
     std::string vm_list_text() const;
 
     mutable KeptTexts kept_texts_;
+    mutable Mutex mutex_;
+    mutable std::array<std::weak_ptr<const std::string>, kVirtualEntries> last_opened_
+        CFSGATE_GUARDED_BY(mutex_);
     const store::Store& store_;
     replication::Values& values_;
     const FileSystemOptions& options_;

@@ -291,7 +291,7 @@ CacheDecision KernelCache::open_for_reading(KernelNode node, const OpenFile& fil
 CacheDecision KernelCache::decide(KernelNode number, const OpenFile& file,
                                   bool& may_have_old_size) {
     CacheDecision decision;
-    if (file.is_virtual()) return decision;
+    if (file.is_virtual() || file.must_bypass_cache()) return decision;
     Shard& at = shard(number);
     MutexLock lock(at.mutex);
     const auto found = at.nodes.find(number);

@@ -205,7 +205,12 @@ void StreamLoop::accept_from(Listener& listener) {
 
 bool StreamLoop::has_room_for(const Stream& stream) const {
     const std::size_t kept = stream.of_root ? 0 : limits_.connections_kept_for_root;
-    return streams_.size() < limits_.connections - kept;
+    if (streams_.size() >= limits_.connections - kept) return false;
+    if (stream.of_root || streams_.size() < limits_.connections_of_one) return true;
+    const auto same = std::count_if(streams_.begin(), streams_.end(), [&](const auto& other) {
+        return other.second->account == stream.account;
+    });
+    return static_cast<std::size_t>(same) < limits_.connections_of_one;
 }
 
 void StreamLoop::take_in(UniqueFd socket) {

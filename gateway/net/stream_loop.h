@@ -28,6 +28,7 @@ using SteadyTime = std::chrono::steady_clock::time_point;
 struct StreamLimits {
     std::size_t connections = 4096;
     std::size_t connections_kept_for_root = 64;
+    std::size_t connections_of_one = 2048;    ///< of a user other than root, or of a remote address
     std::size_t calls_in_work = 128;          ///< changes, of one connection
     std::size_t work_bytes = 8UL << 20;       ///< arguments of those
     std::size_t reply_bytes = 4UL << 20;      ///< not yet sent to one connection
@@ -87,6 +88,7 @@ struct Stream {
     std::uint32_t events = 0;   ///< what epoll watches
     bool peer_is_done = false;  ///< it sends nothing more
     bool of_root = false;       ///< may have one of the connections that are kept for root
+    std::string account;        ///< the user ID of a local client, or the address of a remote one
     bool may_idle = false;      ///< without a limit
 
     const SteadyTime since;

@@ -78,11 +78,13 @@ add_library(cfsgate_nfs STATIC
   nfs/nsm.cc
   nfs/record_reader.cc
   nfs/record_writer.cc
+  nfs/refusal.cc
   nfs/reply_cache.cc
   nfs/rpc.cc
   nfs/rpc_client.cc
   nfs/server.cc
   nfs/server_loop.cc
   nfs/server_requests.cc
+  nfs/silly_renames.cc
   nfs/translate.cc)
 target_link_libraries(cfsgate_nfs PUBLIC cfsgate_net)

@@ -39,7 +39,10 @@ void VirtualTexts::drop_old(Time now) {
 }
 
 ExportAdapter::ExportAdapter(FileSystem& served, ExportRules export_rules)
-    : files(served), rules(std::move(export_rules)), file_system(served.id()) {
+    : files(served),
+      rules(std::move(export_rules)),
+      file_system(served.id()),
+      silly_renames(served) {
     std::random_device random;
     std::generate(write_verifier.begin(), write_verifier.end(),
                   [&] { return static_cast<char>(random()); });
@@ -67,7 +70,11 @@ Attributes ExportAdapter::as_seen(const Request& request, const Attributes& attr
 }
 
 Result<Attributes> ExportAdapter::attributes(const Request& request, FileId id) {
-    return as_seen(request, CFSGATE_TRY(files.attributes(request.caller(), id)));
+    const auto found = files.attributes(request.caller(), id);
+    if (found) return as_seen(request, *found);
+    if (found.error().code != Errno::StaleHandle) return found;
+    // Its link count is 0, so a client that has cached its name looks the name up again.
+    return RemovedFiles(files).attributes(request.caller(), id, usable_if_removed(id));
 }
 
 post_op_attr ExportAdapter::post_op(const Request& request, FileId id) {

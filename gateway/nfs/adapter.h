@@ -14,10 +14,12 @@
 #include <variant>
 
 #include "gateway/file_system/file_system.h"
+#include "gateway/file_system/removed_files.h"
 #include "gateway/net/served_as.h"
 #include "gateway/nfs/exclusive_creates.h"
 #include "gateway/nfs/reply_cache.h"
 #include "gateway/nfs/rpc.h"
+#include "gateway/nfs/silly_renames.h"
 #include "gateway/nfs/translate.h"
 
 namespace cfsgate::gateway::nfs {
@@ -100,6 +102,7 @@ struct ExportAdapter {
     ExclusiveCreates exclusive_creates;
     std::shared_ptr<LockManager> locks;
     VirtualTexts virtual_texts;
+    SillyRenames silly_renames;
     /// Another one in each process: all that was answered UNSTABLE might be gone. Nothing ever is.
     std::array<char, NFS3_WRITEVERFSIZE> write_verifier{};
     std::vector<std::string> networks;  ///< of the export rules, for EXPORT
@@ -115,7 +118,11 @@ struct ExportAdapter {
     std::string handle_of(FileId id) const;
     /// For a virtual file, the attributes of its kept text.
     Attributes as_seen(const Request& request, const Attributes& attributes);
+    /// Also for a removed file that is still usable.
     Result<Attributes> attributes(const Request& request, FileId id);
+    RemovedFiles::Which usable_if_removed(FileId id) const {
+        return silly_renames.holds(id) ? RemovedFiles::Which::Any : RemovedFiles::Which::Replaced;
+    }
     post_op_attr post_op(const Request& request, FileId id);
 };
 using ExportAdapterPtr = std::shared_ptr<ExportAdapter>;

@@ -14,6 +14,7 @@ Connection::Connection(std::uint64_t number, UniqueFd socket, SocketAddress from
       reader(limits) {
     const auto* local = std::get_if<LocalPeer>(&peer);
     of_root = local != nullptr && local->owner == 0;
+    account = local != nullptr ? std::to_string(local->owner) : ip;
 }
 
 std::string Connection::client_key() const {

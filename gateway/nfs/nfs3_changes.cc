@@ -88,6 +88,18 @@ Reply refuse(const Request& request, const Error& error) {
     return refuse<Res>(request, to_nfsstat3(error.code));
 }
 
+/// If the client holds the file by a silly name and it has been removed, `change` applies the
+/// change to the copy in memory. Any other change of a removed file fails, since it would be lost.
+Order or_in_memory(const ExportAdapterPtr& adapter, Order order, FileId id,
+                   std::function<Result<ChangeEffect>(const Caller&)> change) {
+    order.done = [adapter, id, caller = order.caller, change = std::move(change),
+                  done = std::move(order.done)](Result<ChangeEffect> effect) {
+        const bool is_removed = !effect && effect.error().code == Errno::StaleHandle;
+        done(is_removed && adapter->silly_renames.holds(id) ? change(caller) : std::move(effect));
+    };
+    return order;
+}
+
 /// CREATE, MKDIR: their results are alike.
 template <class Res, class Pick>
 std::function<std::string(const ChangeEffect&)> made(const ExportAdapterPtr& adapter,
@@ -133,7 +145,14 @@ Answer nfs3_setattr(const ExportAdapterPtr& adapter, const Request& request) {
             now.mode.reset();
             now.uid.reset();
             now.gid.reset();
+            now.mtime_is_now = false;  // the create has just set it
         }
+        // A truncation sets the time, so that needs no change of its own.
+        if (now.size) now.mtime_is_now = false;
+        order =
+            or_in_memory(adapter, std::move(order), id, [adapter, id, now](const Caller& caller) {
+                return RemovedFiles(adapter->files).change(caller, id, now);
+            });
         adapter->files.set_attributes(std::move(order), id, now);
     };
     parts.success = [adapter, xid = request.xid](const ChangeEffect& effect) {
@@ -159,6 +178,13 @@ Answer nfs3_write(const ExportAdapterPtr& adapter, const Request& request) {
     Parts parts;
     parts.harmless_to_repeat = true;
     parts.start = [adapter, id = *id, offset = wanted.offset, data](Order order) {
+        if (adapter->silly_renames.holds(id)) {
+            order = or_in_memory(
+                adapter, std::move(order), id,
+                [adapter, id, offset, copy = *data](const Caller& caller) {
+                    return RemovedFiles(adapter->files).write(caller, id, offset, copy);
+                });
+        }
         adapter->files.write(std::move(order), id, offset, std::move(*data));
     };
     // Each change is on stable storage when it is answered, also if less was asked for.
@@ -289,6 +315,8 @@ DeferredCall remove(const ExportAdapterPtr& adapter, const Request& request, Fil
                     std::string name, FileKind kind, Ok ok_of, Fail fail_of) {
     Parts parts;
     parts.start = [adapter, directory, name = std::move(name), kind](Order order) {
+        const auto held = kind == FileKind::File ? file_of_silly_name(name) : std::nullopt;
+        if (held && adapter->silly_renames.release(order, *held)) return;
         adapter->files.remove(std::move(order), directory, name, kind);
     };
     parts.success = [adapter, xid = request.xid, ok_of](const ChangeEffect& effect) {
@@ -331,8 +359,17 @@ Answer nfs3_rename(const ExportAdapterPtr& adapter, const Request& request) {
     const auto to = adapter->id_of((*arguments)->to.dir);
     if (!from || !to) return refuse<RENAME3res>(request, from ? to.error() : from.error());
     Parts parts;
-    parts.start = [adapter, from = *from, to = *to, name = std::string((*arguments)->from.name),
+    parts.start = [adapter, as = request.as, from = *from, to = *to,
+                   name = std::string((*arguments)->from.name),
                    new_name = std::string((*arguments)->to.name)](Order order) {
+        if (const auto id = from == to ? file_of_silly_name(new_name) : std::nullopt) {
+            const auto source = adapter->files.lookup(order.caller, from, name);
+            if (source && source->id == *id && source->kind == FileKind::File) {
+                return adapter->silly_renames.hold(std::move(order), as, from, name, *id);
+            }
+        }
+        if (adapter->files.may_change(order.caller))
+            adapter->silly_renames.cancel_deletion(to, new_name);
         adapter->files.rename(std::move(order), from, name, to, new_name);
     };
     parts.success = [adapter, xid = request.xid](const ChangeEffect& effect) {
@@ -397,7 +434,7 @@ Answer nfs3_commit(const ExportAdapterPtr& adapter, const Request& request) {
         }
         return whole_reply(xid, result);
     };
-    const auto allowed = adapter->files.attributes(request.caller(), *id);
+    const auto allowed = adapter->attributes(request, *id);
     if (!allowed) {
         const nfsstat3 status = to_nfsstat3(allowed.error().code);
         return Reply{reply(status), {}, static_cast<std::uint32_t>(status)};

@@ -87,7 +87,11 @@ Answer nfs3_access(const ExportAdapterPtr& adapter, const Request& request) {
     const auto id = adapter->id_of((*arguments)->object);
     if (!id) return failed<ACCESS3res>(request, id.error().code);
     const auto attributes = adapter->attributes(request, *id);
-    const auto granted = adapter->files.granted(request.caller(), *id);
+    auto granted = adapter->files.granted(request.caller(), *id);
+    if (!granted && granted.error().code == Errno::StaleHandle) {
+        granted = RemovedFiles(adapter->files)
+                      .granted(request.caller(), *id, adapter->usable_if_removed(*id));
+    }
     if (!attributes || !granted) {
         return failed<ACCESS3res>(request,
                                   attributes ? granted.error().code : attributes.error().code);
@@ -130,7 +134,12 @@ namespace {
 /// A virtual file is read from the text whose size the client has seen.
 Result<ReadResult> read(ExportAdapter& adapter, const Request& request, FileId id,
                         std::uint64_t offset, std::size_t count) {
-    if (!to_virtual(id)) return adapter.files.read(request.caller(), id, offset, count);
+    if (!to_virtual(id)) {
+        auto result = adapter.files.read(request.caller(), id, offset, count);
+        if (result || result.error().code != Errno::StaleHandle) return result;
+        return RemovedFiles(adapter.files)
+            .read(request.caller(), id, adapter.usable_if_removed(id), offset, count);
+    }
     ReadResult result;
     result.attributes = CFSGATE_TRY(adapter.attributes(request, id));
     if (result.attributes.kind == FileKind::Symlink) return fail(Errno::Invalid);

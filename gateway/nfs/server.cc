@@ -15,6 +15,7 @@ Result<std::unique_ptr<Server>> Server::start(FileSystem& files, ServerOptions o
     return std::unique_ptr<Server>(new Server(std::move(loop)));
 }
 
+void Server::resume() { loop_->resume(); }
 void Server::stop() { loop_->stop(); }
 std::vector<SocketAddress> Server::addresses() const { return loop_->addresses; }
 const ServerCounters& Server::counters() const { return loop_->counters; }

@@ -37,6 +37,7 @@ struct ServerOptions {
     std::chrono::milliseconds deadline{30000};  ///< then "try again later", where that does no harm
     ServerLimits limits;
     LockManagerOptions locks;
+    bool paused = false;  ///< clients can connect, but their calls wait until resume()
 };
 
 struct ServerCounters : StreamCounters {
@@ -72,6 +73,8 @@ public:
     Server(const Server&) = delete;
     Server& operator=(const Server&) = delete;
 
+    /// Does nothing unless the server is paused. On the owner's thread, and not after stop().
+    void resume();
     /// Closes every connection; changes in work go on, and their replies are kept for the repeat.
     void stop();
 

@@ -57,10 +57,15 @@ Status Server::Loop::start() {
     CFSGATE_TRY(listen_everywhere());
     if (options_.locks.rpcbind) listen_for_datagrams();
     restore_replies();
+    if (!options_.paused) resume();
+    return {};
+}
+
+void Server::Loop::resume() {
+    if (groups_) return;
     groups_ = std::make_unique<UserGroups>();
     adapter_->locks->start(addresses);  // before anybody can ask for a lock
     start_threads(std::make_unique<ChangeWorkers>(files_, "nfs-changes"));
-    return {};
 }
 
 void Server::Loop::stop() {
@@ -207,6 +212,10 @@ void Server::Loop::on_groups(std::uint64_t id, const GroupsPtr& groups) {
 
 void Server::Loop::on_tick() {
     adapter_->virtual_texts.drop_old(now_);
+    if (adapter_->silly_renames.has_deferred_deletions()) {
+        run_change(
+            [adapter = adapter_, now = now_] { adapter->silly_renames.delete_overdue(now); });
+    }
     answer_late();
     for_each([&](Stream& stream) {
         Connection& one = connection(stream);

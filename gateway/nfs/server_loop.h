@@ -20,6 +20,7 @@ public:
     ~Loop() override;
 
     Status start();
+    void resume();
     void stop();
 
     std::vector<SocketAddress> addresses;
@@ -73,7 +74,9 @@ private:
     static void reply(Connection& connection, Reply reply, CallName name);
 
     void on_tick() override;
-    bool needs_ticks() const override { return !pending_.empty(); }
+    bool needs_ticks() const override {
+        return !pending_.empty() || adapter_->silly_renames.has_deferred_deletions();
+    }
     void answer_late();
 
     FileSystem& files_;

@@ -54,6 +54,17 @@ void make_durable(FileSystem& files, const OpenedPtr& opened, bool is_cut, SyncC
     });
 }
 
+/// Linux discards the reply to Tclunk, so close(2) cannot report a failed flush. A change through an
+/// open file is therefore flushed, as a close would do it, before its own reply.
+void give_when_durable(FileSystem& files, const std::shared_ptr<OpenFile>& file,
+                       const OutcomePtr& outcome, Finish finish) {
+    if (file->is_virtual()) return outcome->give(std::move(finish));
+    const auto done = [file, outcome, finish = std::move(finish)](const Status& synced) {
+        synced ? outcome->give(finish) : outcome->give(synced);
+    };
+    files.fsync(*file, done, SyncCall::Close);
+}
+
 void release_locks(FileSystem& files, const Opened& opened) {
     for (const LockOwner& owner : opened.lock_owners) {
         files.locks().release(opened.file->id(), owner);
@@ -103,10 +114,14 @@ Answer do_lcreate(Session& session, const Message& request, ByteReader& in) {
     };
     const auto start = [&files = session.files(), as = directory->user->as, parent = directory->id,
                         name, mode, finish](const OutcomePtr& outcome) {
-        const auto done = [outcome, finish](const Result<ChangeEffect>& effect) {
+        const auto done = [&files, outcome, finish](const Result<ChangeEffect>& effect) {
             if (!effect) return outcome->give(refusal(effect.error()));
-            outcome->give(
-                [finish, effect = *effect](Session& self) { return finish(self, effect); });
+            Finish opened = [finish, effect = *effect](Session& self) {
+                return finish(self, effect);
+            };
+            const bool is_new = effect->version != Version();
+            if (!is_new) return outcome->give(std::move(opened));
+            give_when_durable(files, effect->file, outcome, std::move(opened));
         };
         files.create(order_of(as, done), parent, name, mode);
     };
@@ -140,7 +155,9 @@ Answer do_write(Session& session, const Message& request, ByteReader& in) {
                            outcome](const Result<std::uint32_t>& count) {
             if (count) {
                 outcome->note_truncated();
-                return outcome->give(written(std::min<std::size_t>(*count, size)));
+                const std::size_t taken = std::min<std::size_t>(*count, size);
+                return give_when_durable(files, opened->file, outcome,
+                                         [taken](Session&) { return written(taken); });
             }
             const Reply refused = refusal(count.error());
             // The truncation that travels with a refused write is not refused. One that may still happen is not
@@ -175,7 +192,7 @@ Answer do_fsync(Session& session, const Message& request, ByteReader& in) {
     return session.change(request, start, is_cut ? opened : nullptr);
 }
 
-/// The answer to a clunk promises that the file is durable, as close(2) does. The fid is gone in any case.
+/// Only a truncation without a write is still to be performed and flushed here. The fid is gone in any case.
 Answer do_clunk(Session& session, const Message& request, ByteReader& in) {
     const auto number = in.take<std::uint32_t>();
     if (!in.finish("Tclunk")) return malformed(session);
@@ -222,9 +239,10 @@ Answer set_size_of_open(Session& session, const Message& request, const OpenedPt
     const bool is_cut = session.truncations().take(*opened);
     const auto start = [&files = session.files(), file = opened->file, size,
                         is_cut](const OutcomePtr& outcome) {
-        const auto done = [file, outcome](const auto& result) {
-            if (result) outcome->note_truncated();
-            outcome->give(result ? Reply() : refusal(result.error()));
+        const auto done = [&files, file, outcome](const auto& result) {
+            if (!result) return outcome->give(refusal(result.error()));
+            outcome->note_truncated();
+            give_when_durable(files, file, outcome, [](Session&) { return Reply(); });
         };
         if (!is_cut) return files.truncate(*file, size, done);
         // Both truncations in one step: nothing of the old content may come back.

@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <cerrno>
 
+#include "gateway/file_system/removed_files.h"
 #include "gateway/p9/operations.h"
 #include "gateway/p9/truncation.h"
 #include "store/model/limits.h"
@@ -64,7 +65,8 @@ Result<OpenedPtr> open_directory(Session& session, const Fid& fid, OpenMode mode
 }
 
 Result<OpenedPtr> open_file(Session& session, const Fid& fid, OpenMode mode) {
-    mode.even_removed = true;  // its name led here a moment ago
+    // Its name led here a moment ago. What a writer saved there would be lost, however.
+    mode.even_removed = !mode.write;
     auto opened = std::make_shared<Opened>();
     opened->file = CFSGATE_TRY(session.files().open(fid.caller(), fid.id, mode));
     return opened;
@@ -176,6 +178,11 @@ Answer do_lopen(Session& session, const Message&, ByteReader& in) {
     const std::uint32_t access = flags & kOpenAccess;
     const OpenMode mode{.read = access != kOpenWriteOnly, .write = access != 0};
     if (access == kOpenAccess) return refusal(EINVAL);
+    // While a file is open, Linux never looks its name up again, but clones the old file's fid.
+    if (const auto live = session.files().attributes(fid->caller(), fid->id);
+        !live && live.error().code == Errno::StaleHandle) {
+        fid->id = RemovedFiles(session.files()).successor_of(fid->id).value_or(fid->id);
+    }
     const auto attributes = attributes_of(session, *fid);
     if (!attributes) return refusal(attributes.error());
     if (attributes->kind == FileKind::Symlink) return refusal(ELOOP);

@@ -27,6 +27,7 @@ struct Visitor final : Stream {
           session(host, std::move(client), out) {
         const auto* const local = std::get_if<LocalPeer>(&session.client().peer);
         of_root = local != nullptr && local->owner == 0;
+        account = local != nullptr ? std::to_string(local->owner) : session.client().host;
     }
 
     std::string describe() const override { return name; }

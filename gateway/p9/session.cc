@@ -16,6 +16,8 @@ constexpr std::uint32_t kMessageBytesMax = 1U << 20;
 constexpr std::uint32_t kMessageBytesMin = 4096;
 /// As many as a client needs that keeps every entry of the tree.
 constexpr std::size_t kFidsMax = 1U << 19;
+/// All users of a mount share its session.
+constexpr std::size_t kFidsKeptForRoot = 65536;
 constexpr std::size_t kUsersMax = 16384;
 /// The memory that each takes, about.
 constexpr std::size_t kFidBytes = 96;
@@ -30,8 +32,8 @@ std::size_t memory_of(const LockOwner& owner) { return kLockOwnerBytes + owner.b
 
 std::size_t memory_of(const OpenedPtr& opened) {
     if (!opened) return 0;
-    const bool has_text = opened->file && opened->file->is_virtual();
-    std::size_t bytes = kOpenedBytes + (has_text ? opened->file->opened_size() : 0);
+    // The texts of virtual files are shared, and count against their user's quota.
+    std::size_t bytes = kOpenedBytes;
     for (const LockOwner& owner : opened->lock_owners) bytes += memory_of(owner);
     return bytes;
 }
@@ -358,7 +360,8 @@ Fid* Session::find(std::uint32_t number) {
 }
 
 bool Session::add(std::uint32_t number, Fid fid) {
-    if (fids_.size() >= kFidsMax) return false;
+    const std::size_t kept = fid.caller().uid == 0 ? 0 : kFidsKeptForRoot;
+    if (fids_.size() >= kFidsMax - kept) return false;
     fid_bytes_ += kFidBytes + memory_of(fid.opened);
     fids_.emplace(number, std::move(fid));
     return true;

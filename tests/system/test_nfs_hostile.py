@@ -398,7 +398,7 @@ def test_a_thousand_connections(target):
 
 
 def test_root_finds_room_when_users_take_all_connections(target):
-    """They may have all but the last few."""
+    """One user may have half of them."""
     def take_all(waiting):
         connections = [connect(target) for _ in range(4500)]
         waiting.pause()
@@ -409,6 +409,7 @@ def test_root_finds_room_when_users_take_all_connections(target):
         waiting.start(as_nobody, take_all, waiting)
         waiting.paused()
         cfs.wait_for(lambda: target.counters()["refused"] > refused, "the last are refused")
+        assert target.counters()["connections"] <= 2048
         for _ in range(20):
             with as_root(target.port) as root:
                 assert root.ask("getattr", target.root)["status"] == OK

@@ -376,7 +376,7 @@ def test_changes_by_fuse_are_seen_at_once_without_the_clients_cache(folder, unca
 
 
 def test_a_file_that_is_open_there_can_be_replaced_here(folder):
-    """Who has it open keeps reading what was opened, by FUSE; by NFS it is gone."""
+    """Who has it open keeps reading what was opened."""
     cfs.write(f"{folder.fuse}/f", b"old")
     with open(f"{folder.fuse}/f", "rb") as file:
         cfs.replace(f"{folder.nfs}/f", b"new")
@@ -524,12 +524,12 @@ def test_removing_all_while_reading_the_directory(folder):
 
 
 def test_a_removed_file_stays_open(folder):
-    """The client renames it (`silly rename`) and removes it at the last close."""
+    """The client renames it (`silly rename`), which the server turns into a removal."""
     cfs.write(f"{folder.nfs}/f", b"content")
     with open(f"{folder.nfs}/f", "r+b", buffering=0) as file:
         os.unlink(f"{folder.nfs}/f")
         assert not os.path.exists(f"{folder.nfs}/f") and not os.path.exists(f"{folder.fuse}/f")
-        assert len(hidden(folder.fuse)) == 1
+        assert not hidden(folder.fuse)
         file.write(b"CON")
         os.fsync(file.fileno())
         assert os.pread(file.fileno(), 100, 0) == b"CONtent"
@@ -550,7 +550,7 @@ def test_a_killed_process_leaves_no_hidden_file(folder):
     cfs.write(f"{folder.nfs}/f", b"x")
     with subprocess.Popen(["sleep", "100"], stdin=open(f"{folder.nfs}/f")) as sleeper:
         os.unlink(f"{folder.nfs}/f")
-        assert len(hidden(folder.fuse)) == 1
+        assert not hidden(folder.fuse)
         sleeper.send_signal(signal.SIGKILL)
     cfs.wait_for(lambda: cfs.names(folder.fuse) == [], "nothing is left", 5)
 

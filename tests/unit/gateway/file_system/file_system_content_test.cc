@@ -173,7 +173,7 @@ TEST_F(FileSystemTest, OpenFilesWhileRemovingInThreads) {
     stop = true;
     reader.join();
     EXPECT_EQ(files->counters().open_files, 0U);
-    EXPECT_LE(files->counters().pinned_files, 64U) << "only the latest stay";
+    EXPECT_LE(files->counters().pinned_files, 1024U) << "only the latest stay";
 }
 
 TEST_F(FileSystemTest, AFileRemovedAMomentAgoOpensForOneWhoJustLookedItUp) {

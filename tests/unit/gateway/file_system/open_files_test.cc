@@ -35,7 +35,7 @@ TEST(OpenFilesTest, ARemovedFileLivesWhileItIsOpen) {
     EXPECT_EQ(files.attributes(kFile)->size, 7U);
     EXPECT_EQ(files.totals().pinned_bytes, 7U);
     // As many others are removed as stay of those that nobody has open.
-    for (std::uint64_t i = 0; i < 64; ++i) files.pin(InodeNumber(100 + i), pinned(""));
+    for (std::uint64_t i = 0; i < 1024; ++i) files.pin(InodeNumber(100 + i), pinned(""));
     files.settle();
     files.remove(kFile, false);
     EXPECT_TRUE(files.attributes(kFile));
@@ -43,7 +43,7 @@ TEST(OpenFilesTest, ARemovedFileLivesWhileItIsOpen) {
     EXPECT_FALSE(files.attributes(kFile));
     EXPECT_FALSE(files.read(kFile, 0, 1));
     EXPECT_EQ(files.totals().open, 0U);
-    EXPECT_EQ(files.totals().pinned, 64U);
+    EXPECT_EQ(files.totals().pinned, 1024U);
     EXPECT_EQ(files.totals().pinned_bytes, 0U);
 }
 
@@ -58,7 +58,7 @@ TEST(OpenFilesTest, OfRemovedFilesThatNobodyHasOnlyTheLatestStay) {
     for (std::uint64_t i = 0; i < 500; ++i) {
         files.pin(InodeNumber(2000 + i), pinned(std::string(i % 2 == 0 ? 10 : 100000, 'x')));
         files.settle();
-        EXPECT_LE(files.totals().pinned, 65U);
+        EXPECT_LE(files.totals().pinned, 1025U);
         EXPECT_LE(files.totals().pinned_bytes, (4U << 20) + 4);
     }
     EXPECT_FALSE(files.attributes(kFile));
@@ -108,6 +108,19 @@ TEST(OpenFilesTest, WritesStayInIt) {
     const auto unknown = files.write(InodeNumber(6), write_of(0, "x"), {});
     ASSERT_FALSE(unknown);
     EXPECT_EQ(unknown.error().code, Errno::StaleHandle);
+}
+
+TEST(OpenFilesTest, OtherUsersLeaveRoomForTheRemovedFilesOfRoot) {
+    OpenFiles files;
+    const std::string mebibyte(1 << 20, 'x');
+    for (std::uint64_t i = 100; i < 400; ++i) {
+        files.add(InodeNumber(i), false, OpenFiles::Opener::Restricted);
+        files.pin(InodeNumber(i), pinned(mebibyte));
+    }
+    EXPECT_EQ(files.totals().pinned_bytes, 64ULL << 20);
+    files.add(kFile, false);
+    files.pin(kFile, pinned(mebibyte));
+    EXPECT_EQ(take(files.read(kFile, 0, 1)), "x");
 }
 
 TEST(OpenFilesTest, WhatIsKeptIsBounded) {

@@ -1,0 +1,146 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "gateway/nfs/silly_renames.h"
+
+#include <unistd.h>
+
+#include <algorithm>
+#include <charconv>
+#include <utility>
+
+#include "store/model/path.h"
+
+namespace cfsgate::gateway::nfs {
+namespace {
+
+/// A client that crashes never removes its silly names, so the oldest file makes room.
+constexpr std::size_t kSillyFilesMax = 1024;
+constexpr std::chrono::seconds kReplacementTimeout{2};
+/// An older temporary file is a leftover, not a save in progress.
+constexpr std::int64_t kSaveSecondsMax = 60;
+
+}  // namespace
+
+std::optional<FileId> file_of_silly_name(std::string_view name) {
+    constexpr std::string_view kPrefix = ".nfs";
+    constexpr std::size_t kIdDigits = 16;
+    constexpr std::size_t kCounterDigits = 8;
+    if (!name.starts_with(kPrefix)) return {};
+    name.remove_prefix(kPrefix.size());
+    if (name.size() != kIdDigits + kCounterDigits ||
+        name.find_first_not_of("0123456789abcdef") != std::string_view::npos) {
+        return {};
+    }
+    std::uint64_t id = 0;
+    std::from_chars(name.data(), name.data() + kIdDigits, id, 16);
+    return FileId(id);
+}
+
+bool SillyRenames::is_being_saved(const Caller& caller, FileId directory,
+                                  const std::string& name) const {
+    const std::string prefix = name + ".tmp.";
+    const std::int64_t oldest = std::int64_t{files_.now()} - kSaveSecondsMax;
+    bool found = false;
+    const Status listed =
+        files_.readdir(caller, directory, 0, Listing::WithAttributes, [&](const auto& entry) {
+            found = entry.name.starts_with(prefix) && is_temporary_name(entry.name) &&
+                    entry.attributes && entry.attributes->mtime >= oldest;
+            return !found;
+        });
+    return listed && found;
+}
+
+void SillyRenames::hold(Order order, const ServedAsPtr& as, FileId directory,
+                        const std::string& name, FileId id) {
+    const auto granted = files_.granted(order.caller, id);
+    if (!granted || (*granted & W_OK) == 0) {
+        // Fails with the error that deleting the file has.
+        return files_.remove(std::move(order), directory, name, FileKind::File, id);
+    }
+    const auto file = files_.open(order.caller, id, {.read = true});
+    if (!file) return order.done(tl::unexpected(file.error()));
+    const bool defers = is_being_saved(order.caller, directory, name);
+    const Time now = std::chrono::steady_clock::now();
+    {
+        const MutexLock lock(mutex_);
+        if (held_.size() >= kSillyFilesMax) {
+            held_.erase(std::min_element(held_.begin(), held_.end(), [](auto& one, auto& other) {
+                return one.second.since < other.second.since;
+            }));
+        }
+        held_[id] = {*file, now};
+        if (defers) {
+            deferred_[id] = {as, directory, name, (*file)->opened_version(),
+                             now + kReplacementTimeout};
+        }
+    }
+    if (defers) return order.done(ChangeEffect{});
+    order.done = [this, id, done = std::move(order.done)](Result<ChangeEffect> effect) {
+        if (!effect) {
+            const MutexLock lock(mutex_);
+            held_.erase(id);
+        }
+        done(std::move(effect));
+    };
+    files_.remove(std::move(order), directory, name, FileKind::File, id);
+}
+
+bool SillyRenames::release(const Order& order, FileId id) {
+    if (!files_.may_change(order.caller)) return false;
+    decltype(deferred_)::node_type deletion;
+    {
+        const MutexLock lock(mutex_);
+        if (held_.erase(id) == 0) return false;
+        deletion = deferred_.extract(id);
+    }
+    if (deletion) {
+        delete_unless_changed(order, id, deletion.mapped());
+    } else {
+        order.done(ChangeEffect{});
+    }
+    return true;
+}
+
+bool SillyRenames::holds(FileId id) const {
+    const MutexLock lock(mutex_);
+    return held_.contains(id);
+}
+
+void SillyRenames::cancel_deletion(FileId directory, std::string_view name) {
+    const MutexLock lock(mutex_);
+    std::erase_if(deferred_, [&](const auto& entry) {
+        return entry.second.directory == directory && entry.second.name == name;
+    });
+}
+
+bool SillyRenames::has_deferred_deletions() const {
+    const MutexLock lock(mutex_);
+    return !deferred_.empty();
+}
+
+void SillyRenames::delete_overdue(Time now) {
+    std::map<FileId, Deletion> overdue;
+    {
+        const MutexLock lock(mutex_);
+        for (auto entry = deferred_.begin(); entry != deferred_.end();) {
+            const auto current = entry++;
+            if (current->second.due <= now) overdue.insert(deferred_.extract(current));
+        }
+    }
+    for (const auto& [id, deletion] : overdue) {
+        Order order;
+        order.caller = deletion.as->caller();
+        // The client has had its reply. If the deletion fails, the file stays.
+        order.done = [as = deletion.as](const Result<ChangeEffect>&) {};
+        delete_unless_changed(std::move(order), id, deletion);
+    }
+}
+
+void SillyRenames::delete_unless_changed(Order order, FileId id, const Deletion& deletion) {
+    const auto current = files_.lookup(order.caller, deletion.directory, deletion.name);
+    if (!current || current->id != id || current->version != deletion.version) {
+        return order.done(ChangeEffect{});
+    }
+    files_.remove(std::move(order), deletion.directory, deletion.name, FileKind::File, id);
+}
+
+}  // namespace cfsgate::gateway::nfs

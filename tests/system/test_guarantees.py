@@ -1,0 +1,229 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Durability and consistency as docs/guarantees.md states them, through each kind of mount.
+
+The kernel's clients mount one daemon in a guest. test_power.py cuts the power of a real disk, and
+the cluster tests cover the sentences about other nodes.
+"""
+import errno
+import mmap
+import os
+import pwd
+import types
+
+import pytest
+
+import cfs
+import disks
+import kernel_client
+import p9_client
+from cfs import raises
+
+pytestmark = pytest.mark.guest(memory=1024, modules=p9_client.MODULES)
+
+INTERFACES = ("fuse", "nfs", "9p")
+
+
+class Mounted:
+    """A daemon with all three mounts. Its disk can fail."""
+
+    def __init__(self, directory):
+        self.faults = disks.Faults(directory)
+        self.daemon = kernel_client.Daemon(environment=self.faults.environment)
+        self.mounts = {}
+
+    def __enter__(self):
+        self.daemon.start()
+        self.mounts = {"fuse": self.daemon.mount, "nfs": self.daemon.mount_nfs("nosharecache",
+                                                                               "actimeo=0"),
+                       "9p": p9_client.mount(f"{self.daemon.base}/9p", f"{self.daemon.base}/p9")}
+        return self
+
+    def __exit__(self, *_):
+        self.daemon.abort()
+        cfs.remove_mounts(f"{self.daemon.base}/p9")
+        self.daemon.remove()
+
+
+@pytest.fixture(scope="module")
+def shared(tmp_path_factory):
+    with Mounted(tmp_path_factory.mktemp("faults")) as mounted:
+        yield mounted
+
+
+@pytest.fixture(params=INTERFACES)
+def place(shared, request):
+    """A new directory: `here` through the interface under test, `others` through the rest."""
+    name = request.node.name.replace("[", "-").rstrip("]")
+    os.mkdir(shared.daemon.path(name))
+    paths = {kind: f"{mount}/{name}" for kind, mount in shared.mounts.items()}
+    return types.SimpleNamespace(
+        interface=request.param, name=name, daemon=shared.daemon, root=shared.mounts[request.param],
+        here=paths.pop(request.param), others=list(paths.values()))
+
+
+def read_uncached(descriptor):
+    """The start of a file that is open with O_DIRECT."""
+    memory = mmap.mmap(-1, 4096)
+    return memory[:os.preadv(descriptor, [memory], 0)]
+
+
+def changes_of(place):
+    """The kind and path of each change in the directory, oldest first."""
+    records = place.daemon.request("log", path=place.name, oldest_first=True)["records"]
+    return [(record["what"], os.path.basename(record["path"]), record.get("target"))
+            for record in records]
+
+
+# --- Durability ---
+
+@pytest.mark.parametrize("interface", INTERFACES)
+def test_an_acknowledged_change_survives_a_crash_and_a_failed_flush_is_reported(interface,
+                                                                                tmp_path):
+    with Mounted(tmp_path) as mounted:
+        root, daemon = mounted.mounts[interface], mounted.daemon
+        for name in ("written", "removed", "failing"):
+            cfs.write(f"{root}/{name}", b"old")
+        cfs.replace(f"{root}/written", b"new")
+        os.utime(f"{root}/written", (1000, 1000))
+        os.unlink(f"{root}/removed")
+        os.mkdir(f"{root}/made")
+        os.mkdir(f"{root}/gone")
+        os.rmdir(f"{root}/gone")
+
+        descriptor = os.open(f"{root}/failing", os.O_WRONLY)
+        mounted.faults.begin(f"flush {errno.EIO} /s/journal.")
+        with raises(errno.EIO, errno.EROFS):
+            try:
+                os.write(descriptor, b"new")
+            finally:
+                os.close(descriptor)
+
+        daemon.kill()
+        mounted.faults.end()
+        mounted.faults.boot()
+        daemon.start()
+        assert {"written", "removed", "made", "gone"} & set(os.listdir(daemon.mount)) == {
+            "written", "made"}
+        assert cfs.read(daemon.path("written")) == b"new"
+        assert os.stat(daemon.path("written")).st_mtime == 1000
+
+
+# --- Consistency ---
+
+def test_a_reader_keeps_the_content_of_a_replaced_file(place):
+    for writer in [*place.others, place.here]:
+        cfs.replace(f"{writer}/f", b"old")
+        descriptor = os.open(f"{place.here}/f", os.O_RDONLY | os.O_DIRECT)
+        try:
+            cfs.replace(f"{writer}/f", b"new")
+            assert read_uncached(descriptor) == b"old"
+            assert cfs.read(f"{place.here}/f") == b"new"
+        finally:
+            os.close(descriptor)
+
+
+def test_a_save_is_stored_while_a_reader_still_has_the_replaced_file(place):
+    cfs.write(f"{place.here}/f", b"old")
+    with open(f"{place.here}/f", "rb"):
+        cfs.replace(f"{place.others[0]}/f", b"new")
+        cfs.write(f"{place.here}/f", b"saved")
+        assert place.daemon.get(f"{place.name}/f") == b"saved"
+
+
+def test_replacing_an_open_file_is_one_change(place):
+    cfs.write(f"{place.here}/100.conf", b"old")
+    with open(f"{place.here}/100.conf", "rb") as reader:
+        cfs.write(f"{place.here}/100.conf.tmp.1", b"new")
+        before = changes_of(place)
+        os.rename(f"{place.here}/100.conf.tmp.1", f"{place.here}/100.conf")
+        assert reader.read() == b"old"
+    assert [change[:2] for change in changes_of(place)[len(before):]] == [
+        ("rename", "100.conf.tmp.1")]
+    assert cfs.names(place.here) == ["100.conf"]
+
+
+def test_deleting_an_open_file_is_one_change(place):
+    cfs.write(f"{place.here}/f", b"content")
+    before = changes_of(place)
+    with open(f"{place.here}/f", "r+b", buffering=0) as file:
+        os.unlink(f"{place.here}/f")
+        assert cfs.names(place.daemon.path(place.name)) == []
+        file.write(b"CON")
+        os.fsync(file.fileno())
+        assert os.pread(file.fileno(), 100, 0) == b"CONtent"
+    assert [change[:2] for change in changes_of(place)[len(before):]] == [("delete", "f")]
+
+
+def test_an_open_file_is_deleted_although_a_save_of_it_has_begun(place):
+    for name in ("f", "f.tmp.1"):
+        cfs.write(f"{place.here}/{name}", b"content")
+    with open(f"{place.here}/f", "rb") as file:
+        os.unlink(f"{place.here}/f")
+        cfs.wait_for(lambda: cfs.names(place.daemon.path(place.name)) == ["f.tmp.1"], "deleted")
+        assert file.read() == b"content"
+
+
+def test_an_overwrite_is_atomic_except_over_nfs(place):
+    cfs.write(f"{place.here}/f", b"old")
+    descriptor = os.open(f"{place.here}/f", os.O_WRONLY | os.O_TRUNC)
+    seen = place.daemon.get(f"{place.name}/f")
+    os.write(descriptor, b"new")
+    os.close(descriptor)
+    assert seen == (b"" if place.interface == "nfs" else b"old")
+    assert place.daemon.get(f"{place.name}/f") == b"new"
+
+
+def test_a_read_returns_one_version(place):
+    versions = [bytes([letter]) * 4096 for letter in b"ab"]
+    cfs.write(f"{place.here}/f", versions[0])
+
+    def rewrite():
+        descriptor = os.open(f"{place.others[0]}/f", os.O_WRONLY | os.O_SYNC)
+        for number in range(100):
+            os.pwrite(descriptor, versions[number % 2], 0)
+
+    writer = cfs.Children()
+    writer.start(rewrite)
+    descriptor = os.open(f"{place.here}/f", os.O_RDONLY | os.O_DIRECT)
+    seen = {read_uncached(descriptor)}
+    while not writer.are_done():
+        seen.add(read_uncached(descriptor))
+    os.close(descriptor)
+    writer.results()
+    assert seen <= set(versions)
+
+
+def test_the_next_open_sees_a_change_and_stat_follows_within_half_a_second(place):
+    for size, other in enumerate(place.others * 2, 1):
+        (cfs.write if size < 3 else cfs.replace)(f"{other}/f", b"x" * size)
+        assert cfs.read(f"{place.here}/f") == b"x" * size
+    cfs.write(f"{place.others[0]}/f", b"")
+    cfs.wait_for(lambda: os.stat(f"{place.here}/f").st_size == 0, "stat follows",
+                 2 if place.interface == "fuse" else 0)
+
+
+# --- Permissions ---
+
+@pytest.mark.parametrize("is_deleted", [False, True])
+def test_a_descriptor_does_not_follow_its_file_into_priv(place, is_deleted):
+    user = pwd.getpwnam("www-data")
+    path = f"{place.name}/f"
+    private = f"priv/{place.name}"
+    os.makedirs(place.daemon.path("priv"), exist_ok=True)
+    cfs.write(place.daemon.path(path), b"public")
+
+    def read_later(waiting):
+        descriptor = os.open(f"{place.root}/{path}", os.O_RDONLY | os.O_DIRECT)
+        assert read_uncached(descriptor) == b"public"
+        waiting.pause()
+        return cfs.errno_of(read_uncached, descriptor)
+
+    with cfs.Waiting() as waiting:
+        waiting.start(read_later, waiting, user=(user.pw_uid, user.pw_gid, []))
+        waiting.paused()
+        os.rename(place.daemon.path(path), place.daemon.path(private))
+        cfs.write(place.daemon.path(private), b"secret")
+        if is_deleted:
+            cfs.replace(place.daemon.path(private), b"")
+        waiting.go_on()
+        assert waiting.results() == ["EACCES"]
