@@ -19,6 +19,8 @@ set(generated ${PROJECT_BINARY_DIR}/etc)
 
 # --- Units: one text, two names ---
 
+set(container_runtimes "containerd.service docker.service lxc.service podman.service podman-restart.service")
+
 function(cfsgate_unit name program description)
   cmake_parse_arguments(ARG "" "CONFLICTS;CONDITION;AFTER;WANTS" "" ${ARGN})
   set(unit_other "${ARG_CONFLICTS}")
@@ -48,9 +50,16 @@ install(TARGETS cfsgated cfsgate RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR} COM
 configure_file(etc/cfsgate-backup.service.in ${generated}/cfsgate-backup.service @ONLY)
 configure_file(etc/cfsgate-shadow.service.in ${generated}/cfsgate-shadow.service @ONLY)
 configure_file("etc/cfsgate-mirror@.service.in" "${generated}/cfsgate-mirror@.service" @ONLY)
+configure_file("etc/cfsgate-mount-point@.service.in" "${generated}/cfsgate-mount-point@.service" @ONLY)
+configure_file(etc/cfsgate-refuse-nfs.service.in ${generated}/cfsgate-refuse-nfs.service @ONLY)
+file(MAKE_DIRECTORY ${generated}/shutdown.target.wants)
+file(CREATE_LINK ../cfsgate-refuse-nfs.service ${generated}/shutdown.target.wants/cfsgate-refuse-nfs.service SYMBOLIC)
+install(FILES ${generated}/shutdown.target.wants/cfsgate-refuse-nfs.service
+  DESTINATION ${unit_folder}/shutdown.target.wants COMPONENT cfsgate)
 install(FILES ${generated}/cfsgated.service ${generated}/cfsgate-backup.service
     "${generated}/cfsgate-mirror@.service" ${generated}/cfsgate-shadow.service
     ${generated}/cfsgated/srv-pve.mount ${generated}/cfsgated/srv-pve9p.mount
+    "${generated}/cfsgate-mount-point@.service" ${generated}/cfsgate-refuse-nfs.service
     etc/cfsgate-backup.timer
   DESTINATION ${unit_folder} COMPONENT cfsgate)
 configure_file(etc/corosync.service.conf.in ${generated}/corosync.service.conf @ONLY)
@@ -63,7 +72,8 @@ install(FILES etc/cfsgate.conf DESTINATION ${CMAKE_INSTALL_FULL_SYSCONFDIR}/cfsg
   COMPONENT cfsgate)
 install(DIRECTORY DESTINATION ${CMAKE_INSTALL_FULL_SYSCONFDIR}/cfsgate/mirrors COMPONENT cfsgate)
 install(TARGETS cfsgate-console cfsgate-invite RUNTIME DESTINATION lib/cfsgate COMPONENT cfsgate)
-install(PROGRAMS etc/unit/limit-wait etc/unit/may-serve DESTINATION lib/cfsgate COMPONENT cfsgate)
+install(PROGRAMS etc/unit/limit-wait etc/unit/may-serve etc/unit/mount-point etc/unit/stop-mounts
+  DESTINATION lib/cfsgate COMPONENT cfsgate)
 install(DIRECTORY etc/prometheus DESTINATION ${CMAKE_INSTALL_DOCDIR} COMPONENT cfsgate)
 install(FILES etc/bash-completion/cfsgate DESTINATION share/bash-completion/completions
   COMPONENT cfsgate)

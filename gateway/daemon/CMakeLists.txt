@@ -61,6 +61,7 @@ add_library(cfsgate_daemon STATIC
   daemon/handover/failed_starts.cc
   daemon/handover/handover.cc
   daemon/handover/kept_mount.cc
+  daemon/handover/loopback_mount.cc
   daemon/handover/machine.cc
   daemon/handover/mount_point.cc
   daemon/handover/previous_program.cc

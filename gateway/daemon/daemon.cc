@@ -55,6 +55,8 @@ Daemon::Daemon(Options options, StartReport report, Handover& handover)
             "internal error: {}; the daemon keeps running. This is a bug, please report it", text);
     });
     handover_.configure({.mount_point = options_.mount_point,
+                         .over_nfs = options_.mount_type == MountType::Nfs,
+                         .deadline = options_.deadline,
                          .pid_file = options_.pid_file,
                          .run_directory = options_.run_directory,
                          .take_over = options_.take_over,
@@ -92,7 +94,7 @@ Status Daemon::start() {
     CFSGATE_TRY(start_signals());
     CFSGATE_TRY(
         handover_.begin_start([this](std::chrono::milliseconds time) { return sleep(time); }));
-    if (options_.nfs.on) prepare_for_memory_pressure(log_);
+    if (options_.nfs.on || options_.mount_type == MountType::Nfs) prepare_for_memory_pressure(log_);
     CFSGATE_TRY(find_identity());
     ::umask(027);
     CFSGATE_TRY(make_directories());
@@ -212,9 +214,13 @@ Status Daemon::start_components(Database& database) {
     components_.add<MountComponent>(handover_);
     // Stops before the mount: waiting callers must have their responses, or the unmount would hang.
     components_.on_stop("the sequencer", [this] { core_->sequencer().stop(); });
-    phase_ = "mounting";
-    CFSGATE_TRY(handover_.mount(core_->files(), first_version, prober_));
-    options_.mount_point = handover_.mount_point();
+    const auto mount = [&]() -> Status {
+        phase_ = "mounting";
+        CFSGATE_TRY(handover_.mount(core_->files(), first_version, prober_));
+        options_.mount_point = handover_.mount_point();
+        return {};
+    };
+    if (options_.mount_type == MountType::Fuse) CFSGATE_TRY(mount());
 
     if (core_->cluster() != nullptr) {
         phase_ = "connecting to the cluster";
@@ -228,18 +234,19 @@ Status Daemon::start_components(Database& database) {
             logging_.part("cluster"));
     }
     database.start(core_->sequencer());
+    // Last, because the server has to answer calls as soon as it is mounted.
+    if (options_.mount_type == MountType::Nfs) CFSGATE_TRY(mount());
     watchdog.start(options_.mount_point, logging_);
     return {};
 }
 
 Status Daemon::start_interfaces() {
     phase_ = "starting the NFS export";
-    const NfsService& nfs =
-        components_.add<NfsComponent>(core_->files(), options_, logging_.part("nfs")).service();
+    nfs_ = &components_.add<NfsComponent>(core_->files(), options_, logging_.part("nfs")).service();
     phase_ = "starting 9P";
     components_.add<P9Component>(core_->files(), options_.p9, logging_.part("9p"));
     // Only `cfsgate --instance` and srv-pve.mount need it, so a failure does not prevent the start.
-    if (const Status written = write_instance_file(options_, node_.name, nfs.addresses());
+    if (const Status written = write_instance_file(options_, node_.name, nfs_->addresses());
         !written) {
         log_->warn("{}", written.error().detail);
     }
@@ -247,7 +254,7 @@ Status Daemon::start_interfaces() {
     phase_ = "starting the control socket";
     auto& control = components_.add<ControlComponent>(components_, *core_, options_, node_);
     CFSGATE_TRY(
-        control.start({&nfs, membership_ != nullptr ? membership_->forced_quorum() : nullptr,
+        control.start({nfs_, membership_ != nullptr ? membership_->forced_quorum() : nullptr,
                        membership_ != nullptr ? membership_->forks() : nullptr},
                       logging_));
     // cfsgate-invite and the commands that it runs use only the default control socket.
@@ -277,10 +284,14 @@ int Daemon::serve() {
             return signals_->sleep(time);
         });
     }
+    // Before the sync, a call that has waited through the restart would fail for lack of quorum.
+    nfs_->resume();
     phase_ = "serving the mount";
     const int result = handover_.serve();
     if (result != 0) {
-        log_->error("FUSE session failed on {}: error {}", options_.mount_point, result);
+        log_->error("{} session failed on {}: error {}",
+                    options_.mount_type == MountType::Nfs ? "NFS" : "FUSE", options_.mount_point,
+                    result);
     } else if (!signals_->requested()) {
         log_->warn("mount lost: {} was unmounted or aborted externally; stopping",
                    options_.mount_point);

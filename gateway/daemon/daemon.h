@@ -65,6 +65,7 @@ private:
     std::optional<LockKeeper> lock_;
     ComponentList components_;
     FileSystemComponent* core_ = nullptr;
+    NfsService* nfs_ = nullptr;
     IpcComponent* ipc_ = nullptr;
     Membership* membership_ = nullptr;      ///< null in local mode
     std::unique_ptr<StopSignals> signals_;  ///< last: its thread limits the shutdown of the others

@@ -108,9 +108,13 @@ Status WatchdogComponent::report(responses::Status& status) const {
 void MountComponent::stop() { handover_.close_mount(); }
 
 Status MountComponent::report(responses::Status& status) const {
-    const fuse::MountCounters counters = handover_.session().counters();
+    if (const LoopbackMount* const loopback = handover_.loopback()) {
+        status.mount = {.point = handover_.mount_point(), .requests = loopback->requests()};
+        return {};
+    }
+    const fuse::MountCounters counters = handover_.session()->counters();
     status.mount = {.point = handover_.mount_point(),
-                    .fuse_connection = handover_.session().connection(),
+                    .fuse_connection = handover_.session()->connection(),
                     .requests = counters.requests,
                     .interrupted = counters.interrupted,
                     .notifications = counters.notifications,

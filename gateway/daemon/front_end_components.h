@@ -70,7 +70,7 @@ class NfsComponent final : public Component {
 public:
     NfsComponent(FileSystem& files, const Options& options, Logger log);
 
-    const NfsService& service() const { return *service_; }
+    NfsService& service() const { return *service_; }
 
     const char* name() const override { return "the NFS export"; }
     void stop() override;

@@ -4,6 +4,7 @@
 #include <chrono>
 #include <filesystem>
 
+#include "gateway/daemon/handover/loopback_mount.h"
 #include "gateway/daemon/handover/succession.h"
 #include "gateway/daemon/node.h"
 #include "gateway/daemon/probe.h"
@@ -41,7 +42,7 @@ bool serves_tree_of_no_cluster(const Options& options) {
     constexpr std::chrono::seconds kForAnswer{5};
     const auto table = read_mount_table();
     const MountEntry* const mount = table ? find_mount(*table, options.mount_point) : nullptr;
-    if (mount == nullptr || !mount->is_fuse()) return false;
+    if (mount == nullptr || !(mount->is_fuse() || is_loopback_mount(*mount))) return false;
     const std::string file = options.mount_point + "/" + std::string(kCorosyncConfFile);
     return Prober().run(kProbeDirectory, file, kForAnswer) == Probe::Missing;
 }

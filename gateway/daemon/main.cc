@@ -12,6 +12,7 @@
 
 #include "gateway/daemon/daemon.h"
 #include "gateway/daemon/handover/handover.h"
+#include "gateway/daemon/handover/loopback_mount.h"
 #include "gateway/daemon/handover/mount_point.h"
 #include "gateway/daemon/host_check.h"
 #include "gateway/daemon/logging.h"
@@ -63,6 +64,16 @@ int unmount_dead(const daemon_ns::Options& options) {
     return daemon_ns::kExitStartFailed;
 }
 
+int refuse_nfs(const daemon_ns::Options& options) {
+    daemon_ns::Logging logging(options.identity, true, options.debug);
+    const cfsgate::Logger log = logging.part("nfs");
+    const auto port = options.nfs.on ? std::optional(options.nfs.port) : std::nullopt;
+    const auto done = daemon_ns::refuse_local_nfs_calls(port, log);
+    if (done) return 0;
+    log->error("{}", done.error().detail);
+    return daemon_ns::kExitStartFailed;
+}
+
 int say_whether_it_starts(const daemon_ns::Options& options) {
     const auto checked = daemon_ns::check_start(options);
     cfsgate::EarlyExit exit;
@@ -99,6 +110,7 @@ int run(const daemon_ns::Options& options, daemon_ns::Handover& handover) {
     }
     if (options.check_start) return say_whether_it_starts(options);
     if (options.unmount_dead) return unmount_dead(options);
+    if (options.refuse_nfs) return refuse_nfs(options);
     daemon_ns::StartReport report;
     if (!options.foreground) {
         auto background = daemon_ns::fork_to_background(options.identity);

@@ -68,6 +68,8 @@ po::options_description settings() {
     };
     po::options_description options("Settings, also for the configuration file");
     options.add_options()("mount", path(defaults.mount_point), "mount point")(
+        "mount-type", word("fuse|nfs", "fuse"),
+        "mount through FUSE, or through loopback NFS, which needs no /dev/fuse")(
         "state", path(defaults.state_directory), "state directory")(
         "run", path(defaults.run_directory), "directory of the restart flag")(
         "pid-file", path(defaults.pid_file), "PID file")("control", path(defaults.control),
@@ -174,6 +176,9 @@ po::options_description command_line_only() {
         "gives exit code 255")("shadow", po::value<std::string>()->value_name("DIR"),
                                "serve nothing, and record the history of a running pmxcfs in DIR; "
                                "stays in the foreground")(
+        "refuse-nfs", po::bool_switch(),
+        "serve nothing, and fail the calls of local NFS mounts that are still in use; runs while "
+        "the host shuts down")(
         "check-start", po::bool_switch(),
         "check whether this binary and configuration could replace the running daemon, then exit");
     return options;
@@ -269,6 +274,7 @@ Options to_options(const po::variables_map& values, const CommandLine& line) {
     options.debug = values["debug"].as<bool>();
     const auto path = [&](const char* key) { return absolute(values[key].as<std::string>(), key); };
     options.mount_point = path("mount");
+    if (is_second(values, "mount-type", "fuse", "nfs")) options.mount_type = MountType::Nfs;
     options.state_directory = path("state");
     options.run_directory = path("run");
     options.pid_file = path("pid-file");
@@ -330,6 +336,7 @@ Options to_options(const po::variables_map& values, const CommandLine& line) {
     options.take_over = values.count("take-over") > 0 && values["take-over"].as<bool>();
     options.p9 = p9_options(values, options);
     options.unmount_dead = values.count("unmount-dead") > 0 && values["unmount-dead"].as<bool>();
+    options.refuse_nfs = values.count("refuse-nfs") > 0 && values["refuse-nfs"].as<bool>();
     options.check_start = values.count("check-start") > 0 && values["check-start"].as<bool>();
     if (values.count("shadow") > 0) options.shadow_directory = path("shadow");
     if (values.count("use") > 0) {

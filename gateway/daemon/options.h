@@ -21,6 +21,8 @@
 
 namespace cfsgate::gateway::daemon {
 
+enum class MountType : std::uint8_t { Fuse, Nfs };
+
 struct Options {
     std::string identity = "cfsgated";  ///< in the system log; "pmxcfs" when started by that name
     bool local = false;
@@ -29,6 +31,7 @@ struct Options {
     bool foreground = false;
     bool debug = false;
     std::string mount_point = default_paths::kMountPoint;
+    MountType mount_type = MountType::Fuse;
     std::string state_directory = default_paths::kState;
     std::string run_directory = default_paths::kRun;
     std::string pid_file = default_paths::kPidFile;
@@ -51,6 +54,7 @@ struct Options {
     bool take_over = false;                    ///< the place of the daemon that runs
     std::vector<std::string> arguments;        ///< the command line
     bool unmount_dead = false;                 ///< only take away the mount of a daemon that died
+    bool refuse_nfs = false;                   ///< only fail the calls of local NFS mounts
     bool check_start = false;                  ///< only say whether a start would succeed
     /// Not empty: follow the pmxcfs of `state_directory` into a store there.
     std::string shadow_directory;

@@ -91,6 +91,7 @@ Result<nfs::ServerOptions> to_server_options(const NfsOptions& options,
     out.policy.beyond = options.beyond_proof;
     out.policy.root_from_high_ports = options.root_from_high_ports;
     out.deadline = deadline;
+    out.paused = true;
     out.locks.grace = options.grace;
     out.locks.rpcbind = options.rpcbind;
     if (!options.state_directory.empty()) {
@@ -127,9 +128,16 @@ bool NfsService::start(const nfs::ServerOptions& options) {
             return false;
         }
         server_ = std::move(*started);
+        if (is_resumed_) server_->resume();
     }
     log_->info("serving {} over NFS at {}", "/etc/pve", addresses());
     return true;
+}
+
+void NfsService::resume() {
+    const MutexLock lock(mutex_);
+    is_resumed_ = true;
+    if (server_) server_->resume();
 }
 
 const nfs::Server* NfsService::server() const {

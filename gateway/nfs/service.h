@@ -39,6 +39,9 @@ public:
     NfsService(FileSystem& files, const NfsOptions& options, std::chrono::milliseconds deadline,
                Logger log);
 
+    /// Clients can connect from the start, but their calls wait until this one.
+    void resume() CFSGATE_EXCLUDES(mutex_);
+
     /// Null where it is off.
     const nfs::Server* server() const CFSGATE_EXCLUDES(mutex_);
     /// The reason why there is no server, for display.
@@ -56,6 +59,7 @@ private:
     mutable Mutex mutex_;
     std::unique_ptr<nfs::Server> server_ CFSGATE_GUARDED_BY(mutex_);  ///< stays, once it is there
     std::string why_off_ CFSGATE_GUARDED_BY(mutex_);
+    bool is_resumed_ CFSGATE_GUARDED_BY(mutex_) = false;
     Worker starter_;  ///< while it cannot start
 };
 

@@ -347,7 +347,7 @@ class Node:
     def mounted(self):
         try:
             with open(f"/proc/{self.init.pid}/mounts", encoding="utf-8") as file:
-                return any(line.split()[1] == MOUNT and line.split()[2].startswith("fuse")
+                return any(line.split()[1] == MOUNT and line.split()[2].startswith(("fuse", "nfs"))
                            for line in file)
         except OSError:
             return False

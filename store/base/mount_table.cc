@@ -63,7 +63,8 @@ std::optional<MountEntry> parse_line(std::string_view line) {
                       .device_minor = *minor_number,
                       .mount_point = unescape(fields[4]),
                       .type = unescape(dash[1]),
-                      .source = unescape(dash[2])};
+                      .source = unescape(dash[2]),
+                      .options = fields.end() - dash > 3 ? unescape(dash[3]) : ""};
 }
 
 }  // namespace

@@ -21,6 +21,7 @@ struct MountEntry {
     std::string mount_point;
     std::string type;  ///< such as "ext4" or "fuse.sshfs"
     std::string source;
+    std::string options = {};  ///< of the file system, separated by commas
 
     /// Served by a process over /dev/fuse; not the control file system fusectl.
     bool is_fuse() const { return type == "fuse" || type.starts_with("fuse."); }

@@ -88,6 +88,7 @@ public:
         part::NfsOptions nfs;
         nfs.on = false;
         nfs_ = std::make_unique<part::NfsService>(*files_, nfs, kDeadline, log_);
+        nfs_->resume();
         const auto status = [this](bool) -> Result<json> {
             return json{{"node", "n1"}, {"mount", {{"point", places_.root + "/mount"}}}};
         };

@@ -71,7 +71,8 @@ def host(folder):
     with debian_guest.DebianGuest(debian_guest.disk(packages.find("cfsgate")), folder) as guest:
         yield Host(guest)
         # For whoever reads of a failure.
-        print(guest.run("journalctl -b --no-pager -u cfsgated -u pve-cluster | tail -n 60").stdout)
+        if guest.process.poll() is None:
+            print(guest.run("journalctl -b --no-pager -u cfsgated -u pve-cluster | tail -n 60").stdout)
 
 
 class Host:
@@ -352,13 +353,17 @@ def test_a_night_with_the_backup_timer(host, folder):
     assert host("cat /etc/pve/file") == "kept"
 
 
-def test_the_mount_by_nfs(host):
-    """srv-pve.mount goes and comes with the daemon; open mounts of others outlive an upgrade."""
-    host(f"{APT} /host/cfsgate.deb")
+def install_mount_helper(host):
     # No more than mount.nfs and what it reads, which is of netbase; all that it depends on would
     # install for minutes.
     host("dpkg-deb -x /var/cache/apt/archives/nfs-common_*.deb /root/nfs")
     host("find /root/nfs -name '*mount.nfs' -exec cp -P {} /sbin/ ';'; echo 'tcp 6 TCP' >>/etc/protocols")
+
+
+def test_the_mount_by_nfs(host):
+    """srv-pve.mount is stopped and started with the daemon; open mounts of others outlive an upgrade."""
+    host(f"{APT} /host/cfsgate.deb")
+    install_mount_helper(host)
     host("sed -i '1i nfs-port = 12049' /etc/cfsgate/cfsgate.conf; systemctl restart cfsgated")
     host("echo first >/etc/pve/file; systemctl enable --now srv-pve.mount")
     assert host.mounted("/srv/pve") == "nfs"
@@ -385,6 +390,91 @@ def test_the_mount_by_nfs(host):
 
     host("apt-get remove --yes cfsgate")
     assert host.mounted("/srv/pve") == "" and host.mounted() == ""
+
+
+# Saves numbered files in the directory $1 until /run/enough exists. Stops at the first error.
+SAVER = """for ((n = 1; ; ++n)); do
+    echo $n >$1/$n.tmp.1 && mv $1/$n.tmp.1 $1/$n || exit 9
+    echo $n >>/run/saved
+    [ ! -e /run/enough ] || exit 0
+    sleep 0.05
+done"""
+
+
+def mount_over_nfs(host, place):
+    """Installs the package, and mounts the tree at /srv/pve or, without FUSE, at /etc/pve."""
+    host(f"{APT} /host/cfsgate.deb")
+    if place == "/srv/pve":
+        install_mount_helper(host)
+        host("systemctl enable --now srv-pve.mount")
+    else:
+        host("sed -i '1i mount-type = nfs' /etc/cfsgate/cfsgate.conf; rm /dev/fuse")
+        host("systemctl restart cfsgated")
+        assert host.fails("grep ' - fuse ' /proc/1/mountinfo")
+        assert "@pve2" in host("ss --listening --unix --no-header")
+        host("cfsgate status; cfsgate check")
+    assert host.mounted(place) == "nfs"
+
+
+@pytest.mark.parametrize("place", ["/srv/pve", "/etc/pve"])
+def test_saves_over_nfs_wait_through_restarts_crashes_and_upgrades(host, place):
+    def saved():
+        assert host.state("saver") == "active", host("journalctl -b --no-pager -u saver")
+        return int(host("tail -n 1 /run/saved"))
+
+    mount_over_nfs(host, place)
+    host(f"mkdir {place}/saves; echo 0 >/run/saved; cat >/run/saver <<'END'\n{SAVER}\nEND")
+    host(f"systemd-run --unit saver --remain-after-exit bash /run/saver {place}/saves")
+    mount = host(f"grep ' {place} ' /proc/1/mountinfo")
+    restart, crash = "systemctl restart cfsgated", "systemctl kill -s KILL --kill-whom=main cfsgated"
+    for interruption in ([restart, crash] * 12 + ["dpkg -i /host/cfsgate-next.deb"]) * 2:
+        previous = host.main_pid("cfsgated")
+        host(interruption)
+        cfs.wait_for(lambda: host.main_pid("cfsgated") not in (0, previous), "a new daemon", 60)
+        before = saved()
+        cfs.wait_for(lambda: saved() > before + 1, "saves continue", 60, every=0.5)
+    host("touch /run/enough")
+    cfs.wait_for(lambda: host.property("saver", "SubState") == "exited", "the last save", 60)
+    assert host(f"grep ' {place} ' /proc/1/mountinfo") == mount
+    count = saved()
+    host("systemctl stop cfsgated")
+    assert (host.mounted(place), host(f"ls -A {place}")) == ("", "")
+    host("systemctl start cfsgated")
+    assert host("cat /etc/pve/saves/* | sort -n").split() == [str(n + 1) for n in range(count)]
+
+
+def test_a_write_to_an_unmounted_mount_point_fails(host):
+    places = ("/etc/pve", "/srv/pve", "/srv/pve9p")
+    mount_over_nfs(host, "/srv/pve")
+    host("systemctl enable --now srv-pve9p.mount")
+    for unit in ("cfsgated.service", "srv-pve.mount", "srv-pve9p.mount"):
+        assert "docker.service" in host.property(unit, "Before").split()
+    host("systemctl stop cfsgated")
+    for place in places:
+        assert host.mounted(place) == ""
+        assert "not permitted" in host.refuses(f"touch {place}/lost")
+        assert "not permitted" in host.refuses(f"mkdir {place}/nodes")
+    host("systemctl start cfsgated; apt-get remove --yes cfsgate")
+    for place in places:
+        host(f"touch {place}/free")
+    host("test ! -e /var/lib/cfsgate-mount-points")
+
+
+@pytest.mark.parametrize("place", ["/srv/pve", "/etc/pve"])
+def test_a_late_writer_over_nfs_does_not_delay_the_shutdown(host, place):
+    mount_over_nfs(host, place)
+    # It writes once the daemon has stopped. The guest ends as soon as the shutdown is complete.
+    host(f"""cat >/run/late <<'END'
+trap 'while [ -e /run/pve-cluster.pid ]; do sleep 0.2; done; echo bye >&3; exec 3>&-
+    touch /host/late-{place.split("/")[1]}; exit' TERM
+exec 3>{place}/state
+sleep infinity & wait
+END
+        systemd-run --unit late --property RequiresMountsFor=/host bash /run/late""")
+    cfs.wait_for(lambda: not host.fails(f"test -e {place}/state"), "the file is open", 60)
+    host("systemd-run --on-active=1 --timer-property=AccuracySec=1ms systemctl poweroff")
+    cfs.wait_for(lambda: host.guest.process.poll() is not None, "the host is off", 45, every=0.2)
+    assert os.path.exists(f"{host.guest.folder}/late-{place.split('/')[1]}")
 
 
 def test_in_the_place_of_the_original(host, folder):

@@ -78,6 +78,7 @@ Status Handover::host_checked() { return dispatch(handover::HostChecked{}); }
 void Handover::state_locked() { notify(handover::StateLocked{}); }
 
 Status Handover::mount(FileSystem& files, Version first, Prober& prober) {
+    if (options_.over_nfs) return mount_over_nfs(files, prober);
     const Logger& log = options_.fuse_log;
     if (state().inherits_mount()) {
         const std::string previous = fuse::place_of(inherited_).value_or(options_.mount_point);
@@ -103,13 +104,30 @@ Status Handover::mount(FileSystem& files, Version first, Prober& prober) {
     return dispatch(handover::MountCreated{});
 }
 
+Status Handover::mount_over_nfs(FileSystem& files, Prober& prober) {
+    if (state().inherits_mount()) {
+        options_.log->warn("mount-type has changed; aborting the FUSE mount");
+        notify(handover::ResumeFailed{.permanent = true});
+    }
+    auto opened = CFSGATE_TRY(LoopbackMount::open(files, {options_.mount_point, options_.deadline},
+                                                  prober, options_.log));
+    mount_point_ = opened->mount_point();
+    {
+        const MutexLock lock(stop_mutex_);
+        loopback_ = std::move(opened);
+    }
+    if (!loopback_->is_resumed()) return dispatch(handover::MountCreated{});
+    options_.log->info("mount handover complete on {}", mount_point_);
+    return dispatch(handover::MountResumed{});
+}
+
 void Handover::end_start(bool succeeded) {
     succeeded ? notify(handover::StartSucceeded{}) : notify(handover::StartFailed{});
 }
 
 int Handover::serve() {
     notify(handover::ServingBegan{});
-    return mount_->serve();
+    return loopback_ ? loopback_->serve() : mount_->serve();
 }
 
 void Handover::begin_shutdown() { notify(handover::ShutdownBegan{}); }
@@ -126,7 +144,9 @@ void Handover::request_stop(bool restart) {
         auto copies = mount_->descriptors();
         if (copies && fuse::successor_of(*copies) != 0) for_successor_ = std::move(*copies);
     }
-    notify(handover::StopRequested{.restart = restart, .successor = for_successor_.device.valid()});
+    notify(handover::StopRequested{.restart = restart,
+                                   .successor = for_successor_.device.valid(),
+                                   .over_nfs = options_.over_nfs});
 }
 
 void Handover::exit_by_force(const char* reason) {
@@ -182,11 +202,11 @@ Status Handover::execute(const handover::Effect& effect) {
         case StoreMount: store_mount(); break;
         case StoreBinary: descriptors_.keep(kProgramDescriptor, open_own_program().get()); break;
         case DiscardIpcSocket: descriptors_.drop(kIpcDescriptor); break;
-        case StopSession: mount_->stop(); break;
-        case SuspendSession: mount_->stop_and_leave(); break;
+        case StopSession: loopback_ ? loopback_->stop() : mount_->stop(); break;
+        case SuspendSession: loopback_ ? loopback_->stop() : mount_->stop_and_leave(); break;
         case FinishRequests:
             *options_.phase = "handing the mount over to the next process";
-            mount_->leave();
+            loopback_ ? loopback_->leave() : mount_->leave();
             break;
         case Unmount: close_session(true); break;
         case ReleaseMount: close_session(false); break;
@@ -222,17 +242,23 @@ void Handover::arm(std::optional<Worker>& timer, const char* name, handover::Dur
 }
 
 Status Handover::request_mount() {
-    inherited_ = CFSGATE_TRY(ask_for_place(options_.pid_file));
+    inherited_ = CFSGATE_TRY(
+        ask_for_place(options_.pid_file, options_.over_nfs ? Succession::Nfs : Succession::Fuse));
+    if (options_.over_nfs) return {};
     return dispatch(handover::MountReceived{fuse::unserved_for(inherited_)});
 }
 
 void Handover::close_session(bool unmount) {
     std::unique_ptr<fuse::Mount> session;
+    std::unique_ptr<LoopbackMount> loopback;
     {
         const MutexLock lock(stop_mutex_);
         session = std::move(mount_);
+        loopback = std::move(loopback_);
     }
-    if (unmount) {
+    if (unmount && loopback) loopback->unmount();
+    loopback.reset();
+    if (unmount && session) {
         const std::uint32_t connection = session->connection();
         session->unmount();
         session.reset();
@@ -281,6 +307,7 @@ void Handover::close_inherited_descriptors() {
 }
 
 void Handover::store_mount() {
+    if (loopback_) return;
     const auto copies = mount_->descriptors();
     if (!copies) {
         options_.fuse_log->warn(

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "gateway/daemon/handover/descriptor_store.h"
+#include "gateway/daemon/handover/loopback_mount.h"
 #include "gateway/daemon/handover/machine.h"
 #include "gateway/daemon/handover/previous_program.h"
 #include "gateway/daemon/probe.h"
@@ -25,6 +26,8 @@ namespace cfsgate::gateway::daemon {
 
 struct HandoverOptions {
     std::string mount_point;
+    bool over_nfs = false;
+    std::chrono::milliseconds deadline{};  ///< of a change over NFS
     std::string pid_file;
     std::string run_directory;
     bool take_over = false;
@@ -84,8 +87,9 @@ public:
     /// A copy of the machine, for its queries.
     handover::Machine state() const CFSGATE_EXCLUDES(machine_mutex_);
 
-    /// Between a successful mount() and close_mount().
-    const fuse::Mount& session() const { return *mount_; }
+    /// Between a successful mount() and close_mount(), exactly one of these is not null.
+    const fuse::Mount* session() const { return mount_.get(); }
+    const LoopbackMount* loopback() const { return loopback_.get(); }
     /// With symbolic links resolved; empty before mount().
     const std::string& mount_point() const { return mount_point_; }
     /// For the descriptors of the store and the IPC service.
@@ -101,6 +105,7 @@ private:
              handover::Event timeout);
     Status back_off(handover::Duration time);
     Status request_mount();
+    Status mount_over_nfs(FileSystem& files, Prober& prober) CFSGATE_EXCLUDES(stop_mutex_);
     void fail_waiting_requests();
     void abort_inherited_mount();
     void close_inherited_descriptors();
@@ -127,6 +132,7 @@ private:
     /// Held while a stop request uses mount_ and for_successor_, and while mount_ is set or cleared.
     Mutex stop_mutex_;
     std::unique_ptr<fuse::Mount> mount_;
+    std::unique_ptr<LoopbackMount> loopback_;  ///< instead of mount_, and under the same rules
     std::string mount_point_;
     std::atomic<const char*> exit_reason_{""};
 

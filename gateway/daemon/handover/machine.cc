@@ -152,7 +152,7 @@ Effects Machine::on(SuccessorExited /*event*/) const {
 Effects Machine::on(StopRequested event) {
     if (mount_ == Mount::None || stage_ == Stage::Stopping || stage_ == Stage::Failing) return {};
     has_successor_ = event.restart && event.successor && !supervised_;
-    keeps_mount_ = event.restart && (supervised_ || has_successor_);
+    keeps_mount_ = event.restart && (supervised_ || has_successor_ || event.over_nfs);
     return effect_if(true, keeps_mount_ ? Action::SuspendSession : Action::StopSession);
 }
 

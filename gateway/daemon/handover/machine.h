@@ -84,6 +84,7 @@ struct SuccessorExited {};
 struct StopRequested {
     bool restart = false;    ///< SIGUSR1
     bool successor = false;  ///< a process with --take-over has asked for the mount
+    bool over_nfs = false;   ///< the kernel keeps the mount, so no process has to hold it
 };
 struct StartTimedOut {};
 struct MountTimedOut {};

@@ -6,6 +6,7 @@
 #include <cerrno>
 #include <filesystem>
 
+#include "gateway/daemon/handover/loopback_mount.h"
 #include "store/base/directories.h"
 #include "store/base/mount_table.h"
 
@@ -18,7 +19,9 @@ constexpr std::chrono::milliseconds kLastProbeDeadline{10000};
 constexpr int kStackedMountsMax = 64;
 
 Status detach_dead_mount(const MountEntry& mount, const Logger& log) {
-    if (::umount2(mount.mount_point.c_str(), MNT_DETACH | UMOUNT_NOFOLLOW) != 0) {
+    // Calls on an NFS mount would otherwise keep waiting.
+    const int force = mount.is_fuse() ? 0 : MNT_FORCE;
+    if (::umount2(mount.mount_point.c_str(), force | MNT_DETACH | UMOUNT_NOFOLLOW) != 0) {
         return fail_posix(errno, mount.mount_point + ": cannot unmount the stale mount");
     }
     log->warn("unmounted stale mount {} left by a crashed daemon", mount.mount_point);
@@ -43,8 +46,13 @@ Status check_foreign(const MountEntry& mount, Probe found) {
                     " is mounted there; unmount it, or choose another mount point (--mount)");
 }
 
-/// Succeeds for a dead FUSE mount and for an empty file system of another type.
+/// Succeeds for the mount of a dead daemon and for an empty file system of another type.
 Status check_existing_mount(const MountEntry& mount, Prober& prober) {
+    if (is_loopback_mount(mount)) {
+        if (!has_server(mount)) return {};
+        return fail(Errno::Busy, mount.mount_point +
+                                     ": another daemon serves this mount over NFS; stop it first");
+    }
     const Probe found = prober.run(kProbeDirectory, mount.mount_point, kProbeDeadline);
     if (!mount.is_fuse()) return check_foreign(mount, found);
     return found == Probe::Dead ? Status() : refuse_living_mount(mount, found);
@@ -80,7 +88,7 @@ Result<std::string> prepare_mount_point(const std::string& path, Prober& prober,
             return place;
         }
         CFSGATE_TRY(check_existing_mount(*mount, prober));
-        if (!mount->is_fuse()) return place;
+        if (!mount->is_fuse() && !is_loopback_mount(*mount)) return place;
         CFSGATE_TRY(detach_dead_mount(*mount, log));
     }
     return fail(Errno::Busy, path + ": too many stacked mounts");
@@ -92,6 +100,10 @@ Status take_away_dead_mounts(const std::string& path, bool is_nobodys, Prober& p
     for (int round = 0; round < kStackedMountsMax; ++round) {
         const MountTable table = CFSGATE_TRY(read_mount_table());
         const MountEntry* mount = find_mount(table, place);
+        if (mount != nullptr && is_loopback_mount(*mount) && !has_server(*mount)) {
+            CFSGATE_TRY(detach_dead_mount(*mount, log));
+            continue;
+        }
         if (mount == nullptr || !mount->is_fuse()) return {};
         const Probe found =
             prober.run(kProbeDirectory, place, is_nobodys ? kProbeDeadline : kLastProbeDeadline);

@@ -67,7 +67,7 @@ Status check_mount_of_running(const std::string& pid_file) {
     return fail(place.error().code, place.error().detail + "; cannot hand over the mount");
 }
 
-Result<fuse::MountDescriptors> ask_for_place(const std::string& pid_file) {
+Result<fuse::MountDescriptors> ask_for_place(const std::string& pid_file, Succession succession) {
     RunningDaemon running = CFSGATE_TRY(find_running(pid_file));
     const std::string id = std::to_string(running.id);
     const std::string environment =
@@ -76,11 +76,13 @@ Result<fuse::MountDescriptors> ask_for_place(const std::string& pid_file) {
         return fail(Errno::NotSupported,
                     "the running daemon is managed by systemd; replace it with systemctl restart");
     }
-    if (!running.mount.device.valid() || !running.mount.memory.valid()) {
+    const bool has_fuse = running.mount.device.valid() && running.mount.memory.valid();
+    if (has_fuse != (succession == Succession::Fuse)) {
         return fail(Errno::NotSupported,
-                    "process " + id + " does not support mount handover; stop it first");
+                    "process " + id +
+                        " does not support mount handover with this mount-type; stop it first");
     }
-    CFSGATE_TRY(fuse::name_successor(running.mount, ::getpid()));
+    if (has_fuse) CFSGATE_TRY(fuse::name_successor(running.mount, ::getpid()));
     if (::syscall(SYS_pidfd_send_signal, running.process.get(), SIGUSR1, nullptr, 0) != 0) {
         return fail_posix(errno, "cannot signal process " + id + " to stop");
     }

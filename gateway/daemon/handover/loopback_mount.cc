@@ -1,0 +1,191 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "gateway/daemon/handover/loopback_mount.h"
+
+#include <fcntl.h>
+#include <poll.h>
+#include <sys/eventfd.h>
+#include <sys/mount.h>
+
+#include <algorithm>
+#include <array>
+#include <cerrno>
+#include <charconv>
+#include <fstream>
+#include <set>
+#include <sstream>
+#include <system_error>
+#include <utility>
+
+#include "gateway/daemon/handover/mount_point.h"
+#include "gateway/net/listening_socket.h"
+#include "gateway/nfs/refusal.h"
+
+namespace cfsgate::gateway::daemon {
+namespace {
+
+/// The mount's source is `cfsgate-ID:/etc/pve`, with the file system ID in hexadecimal.
+constexpr std::string_view kLoopbackHostPrefix = "cfsgate-";
+/// Below the source ports of the kernel's NFS client, which begin at 665.
+constexpr std::uint16_t kLoopbackPortFirst = 640;
+constexpr std::uint16_t kLoopbackPortLast = 659;
+
+/// The number at the start of `text`, or 0.
+template <class Number>
+Number leading_number(std::string_view text, int base) {
+    Number number = 0;
+    std::from_chars(text.data(), text.data() + text.size(), number, base);
+    return number;
+}
+
+SocketAddress loopback_address(std::uint16_t port) { return {IpAddress::v4({127, 0, 0, 1}), port}; }
+
+std::uint16_t server_port_of(const MountEntry& mount) {
+    constexpr std::string_view kOption = ",port=";
+    const std::size_t at = mount.options.find(kOption);
+    if (at == std::string::npos) return 0;
+    return leading_number<std::uint16_t>(mount.options.substr(at + kOption.size()), 10);
+}
+
+bool can_resume(const FileSystem& files, const MountEntry& mount) {
+    if (!is_loopback_mount(mount)) return false;
+    const auto id =
+        leading_number<std::uint64_t>(mount.source.substr(kLoopbackHostPrefix.size()), 16);
+    return id == files.id() || files.was_id(id);
+}
+
+/// Starts a paused server on the first free port of a range.
+Result<std::unique_ptr<nfs::Server>> start_loopback_server(FileSystem& files, std::uint16_t first,
+                                                           std::uint16_t last,
+                                                           std::chrono::milliseconds deadline,
+                                                           const Logger& log) {
+    for (std::uint16_t port = first;; ++port) {
+        nfs::ServerOptions options;
+        options.listen = {loopback_address(port)};
+        options.deadline = deadline;
+        options.paused = true;
+        auto server = nfs::Server::start(files, std::move(options), log);
+        if (server || port == last) return server;
+    }
+}
+
+/// Uses the options of srv-pve.mount. The kernel sends the MOUNT call, so mount.nfs is not needed.
+Status mount_loopback(const std::string& place, std::uint64_t file_system, std::uint16_t port) {
+    std::ostringstream source;
+    source << kLoopbackHostPrefix << std::hex << file_system << ":/etc/pve";
+    const std::string options = "addr=127.0.0.1,vers=3,proto=tcp,port=" + std::to_string(port) +
+                                ",mountvers=3,mountproto=tcp,mountport=" + std::to_string(port) +
+                                ",nolock,hard,timeo=600,retrans=2,resvport,sec=sys,actimeo=0";
+    if (::mount(source.str().c_str(), place.c_str(), "nfs", MS_NOSUID | MS_NODEV,
+                options.c_str()) == 0) {
+        return {};
+    }
+    if (errno != ENODEV) return fail_posix(errno, "cannot mount " + place + " over NFS");
+    return fail(Errno::NotSupported, "cannot mount " + place +
+                                         ": this kernel has no NFS client; install the modules nfs "
+                                         "and nfsv3, or set mount-type = fuse");
+}
+
+/// The kernel also lists the servers of mounts that are detached, or in other mount namespaces.
+std::set<SocketAddress> find_awaited_servers(std::optional<std::uint16_t> export_port) {
+    std::set<SocketAddress> found;
+    std::ifstream lines("/proc/fs/nfsfs/servers");
+    for (std::string line; std::getline(lines, line);) {
+        std::string version;
+        std::string address;
+        std::string port_text;
+        std::string users;
+        std::string host;
+        std::istringstream(line) >> version >> address >> port_text >> users >> host;
+        const auto port = leading_number<std::uint16_t>(port_text, 16);
+        if (port != export_port && !host.starts_with(kLoopbackHostPrefix)) continue;
+        if (address == "7f000001") found.insert(loopback_address(port));
+        if (address == std::string(31, '0') + "1") found.insert({*IpAddress::parse("::1"), port});
+    }
+    return found;
+}
+
+}  // namespace
+
+bool is_loopback_mount(const MountEntry& mount) {
+    return mount.type == "nfs" && mount.source.starts_with(kLoopbackHostPrefix) &&
+           mount.options.ends_with(",addr=127.0.0.1");
+}
+
+bool has_server(const MountEntry& mount) {
+    return !listen_at(loopback_address(server_port_of(mount))).has_value();
+}
+
+Status refuse_local_nfs_calls(std::optional<std::uint16_t> export_port, const Logger& log) {
+    std::vector<UniqueFd> listeners;
+    for (const SocketAddress& address : find_awaited_servers(export_port)) {
+        auto listener = listen_at(address);
+        if (!listener) {
+            log->warn("cannot listen on {}: {}", address.to_string(), listener.error().detail);
+            continue;
+        }
+        log->info("NFS mount still in use: failing its calls to {}", address.to_string());
+        listeners.push_back(std::move(*listener));
+    }
+    return listeners.empty() ? Status() : nfs::refuse_calls(listeners);
+}
+
+Result<std::unique_ptr<LoopbackMount>> LoopbackMount::open(FileSystem& files,
+                                                           const Options& options, Prober& prober,
+                                                           const Logger& log) {
+    std::unique_ptr<LoopbackMount> self(new LoopbackMount());
+    self->log_ = log;
+    self->stop_event_ = UniqueFd(::eventfd(0, EFD_CLOEXEC));
+    if (!self->stop_event_.valid()) return fail_posix(errno, "eventfd");
+    const MountTable table = CFSGATE_TRY(read_mount_table());
+    const auto place = to_mount_point(options.mount_point);
+    const MountEntry* const left = place ? find_mount(table, *place) : nullptr;
+    if (left != nullptr && can_resume(files, *left)) {
+        const std::uint16_t port = server_port_of(*left);
+        self->server_ =
+            CFSGATE_TRY(start_loopback_server(files, port, port, options.deadline, log));
+        self->mount_point_ = *place;
+        self->is_resumed_ = true;
+        return self;
+    }
+    self->mount_point_ = CFSGATE_TRY(prepare_mount_point(options.mount_point, prober, log));
+    self->server_ = CFSGATE_TRY(
+        start_loopback_server(files, kLoopbackPortFirst, kLoopbackPortLast, options.deadline, log));
+    self->server_->resume();
+    CFSGATE_TRY(
+        mount_loopback(self->mount_point_, files.id(), self->server_->addresses().front().port));
+    return self;
+}
+
+/// If the mount table cannot be read, the mount counts as present.
+bool LoopbackMount::is_mounted() const {
+    const auto table = read_mount_table();
+    return !table || std::any_of(table->begin(), table->end(), [this](const MountEntry& mount) {
+        return mount.mount_point == mount_point_ && is_loopback_mount(mount);
+    });
+}
+
+int LoopbackMount::serve() {
+    server_->resume();
+    // Raises POLLPRI whenever the mount table changes.
+    const UniqueFd table(::open("/proc/self/mountinfo", O_RDONLY | O_CLOEXEC));
+    if (!table.valid()) return errno;
+    std::array<pollfd, 2> events{{{stop_event_.get(), POLLIN, 0}, {table.get(), POLLPRI, 0}}};
+    while (events[0].revents == 0 && is_mounted()) {
+        if (::poll(events.data(), events.size(), -1) < 0 && errno != EINTR) return errno;
+    }
+    return 0;
+}
+
+void LoopbackMount::stop() { ::eventfd_write(stop_event_.get(), 1); }
+
+void LoopbackMount::unmount() {
+    const auto table = read_mount_table();
+    const MountEntry* const mount = table ? find_mount(*table, mount_point_) : nullptr;
+    if (mount == nullptr || !is_loopback_mount(*mount)) return;
+    if (::umount2(mount_point_.c_str(), MNT_FORCE | MNT_DETACH | UMOUNT_NOFOLLOW) != 0) {
+        log_->warn("cannot unmount {}: {}; run: umount -l {}", mount_point_,
+                   std::generic_category().message(errno), mount_point_);
+    }
+}
+
+}  // namespace cfsgate::gateway::daemon

@@ -1,0 +1,74 @@
+// SPDX-License-Identifier: Apache-2.0
+// With `mount-type = nfs`, the daemon mounts the tree through the kernel's NFS client, not FUSE.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "gateway/daemon/probe.h"
+#include "gateway/nfs/server.h"
+#include "store/base/log.h"
+#include "store/base/mount_table.h"
+#include "store/base/result.h"
+#include "store/base/unique_fd.h"
+
+namespace cfsgate::gateway::daemon {
+
+/// Whether a daemon, this one or another, has created this mount as a LoopbackMount.
+bool is_loopback_mount(const MountEntry& mount);
+/// Whether a process listens on the port of a loopback mount.
+bool has_server(const MountEntry& mount);
+
+/// Fails the calls of this host's NFS mounts until the process is terminated: those of loopback
+/// mounts, and those of the export on `export_port`. Returns at once if there is no such mount.
+Status refuse_local_nfs_calls(std::optional<std::uint16_t> export_port, const Logger& log);
+
+/// The mount, and an NFS server that serves nothing else. The server is independent of the export
+/// and its settings. It listens on a port below 1024, so that no user can take its place while the
+/// daemon restarts, and then feed files to root.
+///
+/// The kernel keeps the mount when the process ends, so a handover passes nothing on. The mount
+/// table tells the next process the port and the file system ID, and calls wait until it serves.
+///
+/// Threads: the main thread, except for stop() and requests().
+class LoopbackMount {
+public:
+    struct Options {
+        std::string mount_point;
+        std::chrono::milliseconds deadline{};
+    };
+
+    /// Resumes the mount of an earlier process, or creates one. A resumed mount gets no replies
+    /// before serve(). Borrows `files`. Errors: those of prepare_mount_point(); NotSupported if the
+    /// kernel has no NFS client; what the system says.
+    static Result<std::unique_ptr<LoopbackMount>> open(FileSystem& files, const Options& options,
+                                                       Prober& prober, const Logger& log);
+
+    bool is_resumed() const { return is_resumed_; }
+    /// With symbolic links resolved.
+    const std::string& mount_point() const { return mount_point_; }
+    std::uint64_t requests() const { return server_->counters().requests; }
+
+    /// Returns 0 after stop() or once the mount has been unmounted, and otherwise a positive errno.
+    int serve();
+    /// Does not block.
+    void stop();
+    /// Closes the connections. Unanswered calls are retransmitted to the next process.
+    void leave() { server_->stop(); }
+    void unmount();
+
+private:
+    LoopbackMount() = default;
+    bool is_mounted() const;
+
+    std::string mount_point_;
+    bool is_resumed_ = false;
+    std::unique_ptr<nfs::Server> server_;
+    UniqueFd stop_event_;
+    Logger log_;
+};
+
+}  // namespace cfsgate::gateway::daemon

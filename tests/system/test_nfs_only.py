@@ -1,0 +1,116 @@
+# SPDX-License-Identifier: Apache-2.0
+"""`mount-type = nfs`: the daemon mounts the tree through the kernel's NFS client, in a guest."""
+import contextlib
+import os
+import signal
+import subprocess
+
+import pytest
+
+import cfs
+import cluster
+from harness import recordings, replay
+
+pytestmark = pytest.mark.guest(memory=1024)
+
+OVER_NFS = ["--mount-type", "nfs"]
+
+
+@contextlib.contextmanager
+def without_fuse():
+    os.rename("/dev/fuse", "/dev/fuse.hidden")
+    try:
+        yield
+    finally:
+        os.rename("/dev/fuse.hidden", "/dev/fuse")
+
+
+def mount_types(daemon):
+    return [kind for _, kind in cfs.mounts_at(daemon.mount)]
+
+
+def test_the_mount_needs_no_fuse_and_outlives_the_process(make_daemon):
+    with without_fuse():
+        daemon = make_daemon(arguments=OVER_NFS).start()
+        assert mount_types(daemon) == ["nfs"]
+        assert daemon.status()["mount"]["point"] == daemon.mount
+        with open(daemon.path("f"), "wb", buffering=0) as file:
+            for how in (signal.SIGUSR1, signal.SIGKILL):
+                # Flushed, or the next daemon would wait for itself as it closes the inherited file.
+                file.write(b"x")
+                os.fsync(file.fileno())
+                daemon.replace(how)
+                os.mkdir(daemon.path(how.name))
+        assert (mount_types(daemon), daemon.get("f")) == (["nfs"], b"xx")
+        daemon.stop()
+
+
+def test_a_second_daemon_is_refused_and_the_mount_type_can_be_changed(make_daemon):
+    daemon = make_daemon(arguments=OVER_NFS).start()
+    cfs.write(daemon.path("f"), b"kept")
+    for arguments in ([], OVER_NFS):
+        other = make_daemon(arguments=arguments)
+        other.mount, own = daemon.mount, other.mount
+        done = cfs.run(*other.command())
+        other.mount = own
+        assert done.returncode != 0 and "another daemon serves this mount" in done.stderr
+    for arguments, kind in (([], "fuse"), (OVER_NFS, "nfs")):
+        daemon.kill(clean=False)
+        daemon.arguments = arguments
+        daemon.spawn()
+        cfs.wait_for(lambda: mount_types(daemon) == [kind], f"mounted over {kind}", 30)
+        assert cfs.read(daemon.path("f")) == b"kept"
+    cfs.run("umount", "-l", daemon.mount, check=True)
+    assert daemon.process.wait(30) == 0 and "mount lost" in daemon.log()
+
+
+@pytest.mark.long
+def test_the_mount_of_another_store_is_replaced(make_daemon, tmp_path):
+    daemon = make_daemon(arguments=OVER_NFS).start()
+    cfs.write(daemon.path("f"), b"")
+    daemon.kill(clean=False)
+    daemon.state = str(tmp_path / "state")
+    daemon.spawn()
+    cfs.wait_for(lambda: "startup complete" in daemon.log(1), "the second start", 30)
+    assert mount_types(daemon) == ["nfs"] and "f" not in os.listdir(daemon.mount)
+
+
+@pytest.mark.long
+def test_scripts_run_starts_replaces_and_stops_it(tmp_path):
+    def run(*arguments):
+        cfs.run(f"{cluster.REPOSITORY}/scripts/run", "--build", cfs.build_directory(), "--state",
+                "/run/only/state", "--mount", tmp_path, *arguments, check=True, timeout=120)
+
+    with without_fuse():
+        run("--mount-type", "nfs")
+        cfs.write(tmp_path / "f", b"kept")
+        with open(tmp_path / "f", "rb") as file:
+            run("--replace")
+            assert file.read() == b"kept"
+        assert [kind for _, kind in cfs.mounts_at(str(tmp_path))] == ["nfs"]
+        run("--stop")
+    assert not cfs.mounts_at(str(tmp_path))
+
+
+def test_calls_fail_once_the_host_shuts_down(make_daemon):
+    daemon = make_daemon(arguments=OVER_NFS).start()
+    with subprocess.Popen(["dd", "of=" + daemon.path("f")], stdin=subprocess.PIPE) as writer:
+        cfs.wait_for(lambda: os.path.exists(daemon.path("f")), "the file is open")
+        daemon.stop()
+        with subprocess.Popen([cfs.program("cfsgated"), "--refuse-nfs"]) as refusal:
+            try:
+                writer.communicate(b"last words", timeout=30)
+            finally:
+                refusal.terminate()
+        assert writer.returncode == 1
+
+
+@pytest.mark.long
+@pytest.mark.seconds(900)
+def test_recordings_have_the_results_that_they_had_on_pmxcfs(make_daemon):
+    daemon = make_daemon(arguments=OVER_NFS).start()
+    with replay.Player(daemon.mount) as player:
+        for recording in map(recordings.load, recordings.names()):
+            replay.prepare(daemon.mount, recording.before)
+            player.play(recording)
+            assert replay.differences(daemon.mount, recording.after) == {}, recording.name
