@@ -56,6 +56,20 @@ LineageOptions lineage_options(const store::StoreOptions& store, const ClusterOp
             .name_of = [values = options.values](NodeId node) { return values->describe(node); }};
 }
 
+void tell_config_version(Values& values, std::uint64_t version, const Logger& log) {
+    const std::string text = std::to_string(version);
+    if (values.get("", kRunningConfigKey).value_or("") == text) return;
+    const Status told = values.set(kRunningConfigKey, text);
+    if (!told) log->error("{}: {}", kRunningConfigKey, told.error().detail);
+}
+
+/// The path of the lock that the operation would take or renew, if it is a lock. Null if it cannot.
+const std::string* lock_path_of(const Operation& operation) {
+    if (const auto* const make = std::get_if<MakeDirectory>(&operation)) return &make->path;
+    const auto* const touch = std::get_if<SetMtime>(&operation);
+    return touch != nullptr ? &touch->path : nullptr;
+}
+
 /// Whether `.members` would read otherwise.
 bool shows_other_members(const ClusterStatus& a, const ClusterStatus& b) {
     const auto same = [](const NodeStatus& x, const NodeStatus& y) {
@@ -103,6 +117,13 @@ public:
             done(std::move(outcome));
         };
         if (stopped_) return done(fail(Errno::NoAccess, "the daemon is stopping"));
+        if (const std::string* const path = lock_path_of(submission.operation)) {
+            const bool is_withheld = [&] {
+                const MutexLock lock(mutex_);
+                return !withheld_lock_.empty() && *path == withheld_lock_;
+            }();
+            if (is_withheld) return done(fail(Errno::NoAccess, "an HA guest may be running twice"));
+        }
         if (conf_observer_ && writes_corosync_conf(submission.operation)) {
             // The reload can cost this node its quorum, so a later close() could not confirm it.
             submission.need = Need::Durable;
@@ -140,6 +161,10 @@ public:
         replication::order_purge(node_, path, std::move(done));
     }
     void observe_purges(PurgeObserver observer) override { purge_observer_ = std::move(observer); }
+    void withhold_lock(std::string path) override CFSGATE_EXCLUDES(mutex_) {
+        const MutexLock lock(mutex_);
+        withheld_lock_ = std::move(path);
+    }
     void give_up_state() override {
         lineage_.give_up_state();
         post([this] { node_.configuration().reset_backoff(); });
@@ -186,7 +211,6 @@ private:
     void connect_nodes();
     void read_nodes();
     void forget_corosync();
-    void tell_config_version(std::uint64_t version);
     void publish() CFSGATE_EXCLUDES(mutex_);
 
     const store::Store& store_;
@@ -226,6 +250,7 @@ private:
 
     mutable Mutex mutex_;
     ClusterStatus published_ CFSGATE_GUARDED_BY(mutex_);
+    std::string withheld_lock_ CFSGATE_GUARDED_BY(mutex_);
     std::thread thread_;
 };
 
@@ -453,15 +478,8 @@ void Cluster::read_nodes() {
         }
         return;
     }
-    tell_config_version(config->config_version);
+    tell_config_version(values_, config->config_version, log_);
     node_.on_config(std::move(*config));
-}
-
-void Cluster::tell_config_version(std::uint64_t version) {
-    const std::string text = std::to_string(version);
-    if (values_.get("", kRunningConfigKey).value_or("") == text) return;
-    const Status told = values_.set(kRunningConfigKey, text);
-    if (!told) log_->error("{}: {}", kRunningConfigKey, told.error().detail);
 }
 
 void Cluster::publish() {

@@ -46,7 +46,8 @@ Membership::Membership(const store::Store& store, replication::ClusterSequencer&
     forks_ = std::make_unique<ForkNotices>(
         options_.state_directory, values, [conf] { return conf->revert(); },
         [this] { return cluster_.cluster_status().stays_out(); }, log_);
-    stray_guests_ = std::make_unique<StrayGuests>(store_, options_.node_name, values, log_);
+    stray_guests_ = std::make_unique<StrayGuests>(store_, options_.state_directory,
+                                                  options_.node_name, cluster_, values, log_);
     cluster_id_ = std::make_unique<ClusterIdMaker>(
         store_, cluster_,
         ClusterIdMaker::Sources{.status = [this] { return cluster_.cluster_status(); },

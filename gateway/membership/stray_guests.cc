@@ -8,9 +8,11 @@
 #include <string_view>
 #include <utility>
 
+#include "replication/lineage/fork_file.h"
 #include "store/base/files.h"
 #include "store/files/file_io.h"
 #include "store/pve/guest_config.h"
+#include "store/pve/ha_config.h"
 #include "store/tree/file_text.h"
 
 namespace cfsgate::gateway::daemon {
@@ -148,15 +150,32 @@ Result<std::vector<responses::StrayGuest>> StrayGuestFinder::find(
     return found;
 }
 
-StrayGuests::StrayGuests(const store::Store& store, std::string node, replication::Values& values,
+StrayGuests::StrayGuests(const store::Store& store, std::string directory, const std::string& node,
+                         replication::ClusterSequencer& cluster, replication::Values& values,
                          Logger log)
-    : store_(store), values_(values), log_(std::move(log)), finder_(store, std::move(node)) {
+    : store_(store),
+      directory_(std::move(directory)),
+      agent_lock_("priv/lock/ha_agent_" + node + "_lock"),
+      cluster_(cluster),
+      values_(values),
+      log_(std::move(log)),
+      finder_(store, node) {
     values_.withdraw(kStrayGuestsKey);
     worker_.repeat("stray guests", "looking for stray guests", [this] {
         const Status scanned = scan();
         if (!std::exchange(has_failed_, !scanned) && !scanned)
             log_->warn("cannot check the running guests: {}", scanned.error().detail);
         return kStrayPollInterval;
+    });
+}
+
+Result<bool> StrayGuests::must_be_fenced(const std::vector<responses::StrayGuest>& found) const {
+    if (found.empty() || CFSGATE_TRY(replication::list_forks(directory_)).empty()) return false;
+    const auto view = CFSGATE_TRY(store_.read());
+    const std::string resources =
+        CFSGATE_TRY(store::file_text(*view, pve::kHaResourcesFile)).value_or("");
+    return std::ranges::any_of(found, [&](const responses::StrayGuest& guest) {
+        return guest.owner && !pve::ha_resource_of(std::to_string(guest.vmid), resources).empty();
     });
 }
 
@@ -168,6 +187,15 @@ Status StrayGuests::scan() {
     {
         const MutexLock lock(mutex_);
         found_ = found;
+    }
+    const bool withholds = CFSGATE_TRY(must_be_fenced(found));
+    if (std::exchange(withholds_lock_, withholds) != withholds) {
+        cluster_.withhold_lock(withholds ? agent_lock_ : "");
+        if (withholds) {
+            log_->error(
+                "withholding the HA agent lock: an HA guest may be running twice; stop it, "
+                "or the watchdog resets this node");
+        }
     }
     if (std::string text = encode_stray_guests(found); text != announced_) {
         for (const responses::StrayGuest& guest : found) {

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "gateway/control/responses.h"
+#include "replication/cluster_sequencer.h"
 #include "replication/values/values.h"
 #include "store/base/log.h"
 #include "store/base/mutex.h"
@@ -55,11 +56,15 @@ private:
 };
 
 /// Watches this node, and tells the others. Owns the thread "stray guests". Threads: any.
+///
+/// HA relies on a node being fenced before its guests start elsewhere. After a split-brain, the winning
+/// state can still hold the loser's old agent lock, so both instances would run indefinitely. A node
+/// that has lost a fork and runs a stray HA guest is therefore denied that lock.
 class StrayGuests {
 public:
-    /// Borrows the store and the values.
-    StrayGuests(const store::Store& store, std::string node, replication::Values& values,
-                Logger log);
+    /// Borrows the store, the cluster and the values. `directory` is the store's.
+    StrayGuests(const store::Store& store, std::string directory, const std::string& node,
+                replication::ClusterSequencer& cluster, replication::Values& values, Logger log);
 
     /// Those of all online nodes.
     std::vector<responses::StrayGuest> list(const responses::Cluster& cluster) const
@@ -67,8 +72,12 @@ public:
 
 private:
     Status scan() CFSGATE_EXCLUDES(mutex_);
+    Result<bool> must_be_fenced(const std::vector<responses::StrayGuest>& found) const;
 
     const store::Store& store_;
+    const std::string directory_;
+    const std::string agent_lock_;
+    replication::ClusterSequencer& cluster_;
     replication::Values& values_;
     const Logger log_;
     mutable Mutex mutex_;
@@ -78,6 +87,7 @@ private:
     StrayGuestFinder::Time next_scan_;
     std::uint32_t scanned_version_ = 0;
     std::string announced_;
+    bool withholds_lock_ = false;
     bool has_failed_ = false;
     Worker worker_;  ///< last: its thread uses the other members
 };

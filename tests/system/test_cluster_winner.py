@@ -42,13 +42,27 @@ def renew_lock(node):
     os.utime(f"{node.tree}/{LOCK(node.name)}", (0, time.time()))
 
 
-def recover_guest_on_survivor(ring):
+def can_renew_lock(node):
+    try:
+        renew_lock(node)
+    except PermissionError:
+        return False
+    return True
+
+
+def start_fake_guest(node):
+    """A process that looks like the QEMU of guest 100."""
+    script = 'mkdir /run/qemu-server; echo $$ >"$2"; while sleep 1; do :; done'
+    return node.spawn("sh", "-c", script, "kvm", "-pidfile", "/var/run/qemu-server/100.pid")
+
+
+def recover_guest_on_survivor(ring, lock=take_lock):
     """Nodes 1 and 2 lose power, and node 3 does what HA does."""
     for number in (1, 2):
         ring[number].kill()
     ring.wait_ring([3], quorate=False)
     force_quorum(ring[3])
-    take_lock(ring[3])
+    lock(ring[3])
     os.rename(f"{ring[3].tree}/{GUEST('n1')}", f"{ring[3].tree}/{GUEST('n3')}")
 
 
@@ -86,7 +100,10 @@ def test_a_survivor_keeps_its_locks_when_the_others_boot_together(ring):
 
 
 def test_of_two_sides_with_locks_real_quorum_wins_and_nothing_is_merged(ring):
-    recover_guest_on_survivor(ring)
+    save(ring[1], "ha/resources.cfg", "vm: 100\n\tstate started\n")
+    take_lock(ring[3])
+    recover_guest_on_survivor(ring, renew_lock)
+    guest = start_fake_guest(ring[3])
     boot_apart_from_survivor(ring)
     take_lock(ring[1])
     ring.heal()
@@ -95,7 +112,10 @@ def test_of_two_sides_with_locks_real_quorum_wins_and_nothing_is_merged(ring):
     assert content(ring[3], GUEST("n1")) and content(ring[3], GUEST("n3")) is None
     await_forks(ring.nodes, 1)
     assert "On n3, review them" in cfsgate(ring[1], "status", code=1)
-    cfsgate(ring[3], "merge", "--discard")
+
+    cfs.wait_for(lambda: not can_renew_lock(ring[3]), "n3 is denied its lock", 30, every=0.2)
+    guest.end()
+    cfs.wait_for(lambda: can_renew_lock(ring[3]), "n3 gets its lock back", 30, every=0.2)
 
 
 def test_nodes_with_acknowledged_changes_stay_out_of_a_running_survivor(ring):
