@@ -65,6 +65,7 @@ struct ClusterStatus {
     NodeId self;
     bool quorate = false;             ///< as Sequencer::shows_quorum()
     bool awaits_sync = false;         ///< corosync has quorum, but the replica is not current yet
+    bool cannot_sync = false;         ///< and it will not be until its store works again
     bool is_other_corosync = false;   ///< corosync runs another cluster's configuration
     std::uint32_t quorate_since = 0;  ///< or not quorate since then; seconds since 1970
     std::string why_not_quorate;

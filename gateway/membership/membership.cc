@@ -45,7 +45,11 @@ Membership::Membership(const store::Store& store, replication::ClusterSequencer&
         system_wall_clock(), log_);
     forks_ = std::make_unique<ForkNotices>(
         options_.state_directory, values, [conf] { return conf->revert(); },
-        [this] { return cluster_.cluster_status().stays_out(); }, log_);
+        [this] {
+            const replication::ClusterStatus status = cluster_.cluster_status();
+            return status.stays_out() || status.cannot_sync;
+        },
+        log_);
     stray_guests_ = std::make_unique<StrayGuests>(store_, options_.state_directory,
                                                   options_.node_name, cluster_, values, log_);
     cluster_id_ = std::make_unique<ClusterIdMaker>(

@@ -250,6 +250,8 @@ void ClusterNode::on_applier_answer(Event event) {
 void ClusterNode::on_applier_ready(const Status& ready) {
     if (!ready) {
         refusal_.set(ready.error());
+        // Its replica falls behind, and Proxmox VE would start guests that have moved away.
+        shown_.on_quorum_lost();
         queue_.refuse_held(ready.error().code, ready.error().detail);
         log_->error("cannot rejoin the group: {}", ready.error().detail);
         return configuration_.not_ready();
@@ -470,6 +472,7 @@ ClusterStatus ClusterNode::describe() const {
         if (!excluded->is_foreign)
             status.excluded_by.assign(excluded->winners.begin(), excluded->winners.end());
     }
+    status.cannot_sync = status.awaits_sync && refusal_.get().has_value();
     status.votes = quorum_.votes();
     status.ack_limit = majority_.limit();
     status.has_new_stores = majority_.has_new_stores();

@@ -183,6 +183,17 @@ def test_a_node_that_has_lost_its_lineage_loses_and_every_difference_is_a_confli
         "local.cfg": "conflict", "cluster.cfg": "conflict"}
 
 
+def test_a_member_whose_files_were_replaced_shows_no_quorum(ring):
+    archive = f"{ring.directory}/state.tar"
+    ring[3].exec("tar", "--warning=none", "-cf", archive, "-C", "/var/lib/pve-cluster", ".")
+    ring[3].exec("tar", "-xf", archive, "-C", "/var/lib/pve-cluster", check=True)
+    os.rename(f"{ring[1].tree}/{GUEST('n1')}", f"{ring[1].tree}/{GUEST('n3')}")
+    cfs.wait_for(lambda: not json.loads(cfs.read(f"{ring[3].tree}/.members"))["cluster"]["quorate"],
+                 "n3 shows no quorum", 30, every=0.1)
+    cfs.wait_for(lambda: "n3 stays out" in cfsgate(ring[1], "status", code=None),
+                 "the others report it", 30, every=0.1)
+
+
 @pytest.mark.long
 @pytest.mark.parametrize("hung", [1, 3])
 def test_a_majority_goes_on_without_a_hung_daemon_after_a_loss_of_quorum(ring, hung):
