@@ -73,6 +73,10 @@ class PveNode(cluster_lab.Node):
         """The text of a file in /etc/pve."""
         return pathlib.Path(self.tree, path).read_text()
 
+    def cluster_status(self):
+        """The `cluster` object of `cfsgate status`."""
+        return json.loads(self.exec("cfsgate", "status", "--json").stdout)["cluster"]
+
     def fenced(self):
         return self.init is not None and not self.on()
 
@@ -105,6 +109,7 @@ class PveCluster(cluster.Cluster):
         self.daemon = daemon
         self.all = {number: PveNode(self, number) for number in self.all}
         self.guests = set()
+        self.may_run_twice = set()  # while the scenario runs, but not at its end
         self.problems = set()
 
     def up(self):
@@ -169,10 +174,13 @@ class PveCluster(cluster.Cluster):
     def hosts_of(self, vmid):
         return [node.name for node in self.online() if vmid in node.running_guests()]
 
+    def doubled_guests(self):
+        return {vmid for vmid in self.guests if len(self.hosts_of(vmid)) > 1}
+
     def wait(self, condition, seconds, what):
         """Also records each guest that runs twice meanwhile, so do not use it in a migration."""
         def check():
-            self.problems.update(f"guest {vmid} ran twice" for vmid in self.guests
-                                 if len(self.hosts_of(vmid)) > 1)
+            self.problems.update(f"guest {vmid} ran twice"
+                                 for vmid in self.doubled_guests() - self.may_run_twice)
             return condition()
         return cluster.wait_for(check, seconds, f"{what} on {self.daemon}", every=0.5)

@@ -12,7 +12,7 @@ SETTLE_SECONDS = 45
 
 
 class EndsWorse(AssertionError):
-    """The only exception that an expected failure of a scenario may raise."""
+    """cfsgate ends a scenario with a problem that pmxcfs does not have."""
 
 
 def guest_problems(pve):
@@ -37,6 +37,11 @@ def service_problems(node):
             yield f"lock {lock.name} is stuck"
 
 
+def reports_doubled_guests(pve, node):
+    reported = {guest["vmid"] for guest in node.cluster_status()["stray_guests"]}
+    return reported == pve.doubled_guests()
+
+
 def status_problems(pve, node):
     """Every scenario ends with the network intact, so a node must show all that are on."""
     actual = ((node.ring() or [None])[0], {one.name for one in pve.online()})
@@ -44,9 +49,11 @@ def status_problems(pve, node):
     shown = {".members": (bool(members.get("cluster", {}).get("quorate")), {
         name for name, member in members.get("nodelist", {}).items() if member["online"]})}
     if pve.daemon == "cfsgate":
-        status = json.loads(node.exec("cfsgate", "status", "--json").stdout)["cluster"]
+        status = node.cluster_status()
         shown["cfsgate status"] = (
             status["quorate"], {one["name"] for one in status["nodes"] if one["online"]})
+        if not reports_doubled_guests(pve, node):
+            yield f"cfsgate status on {node.name} is wrong about the guests that run twice"
     if not actual[0]:
         yield f"{node.name} has no quorum"
     for source, claim in shown.items():
