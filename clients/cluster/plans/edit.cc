@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "clients/cluster/plans/edit.h"
 
+#include <algorithm>
 #include <cstdint>
 #include <set>
 
@@ -30,10 +31,14 @@ Plan plan_edit(const ClusterState& state, const std::string& text) {
     plan.done = "all members have loaded this corosync.conf";
     plan.problems = problems_of_change(state);
     if (!plan.problems.empty()) return plan;
-    const std::uint64_t version = config_version_of(*state.configuration).value_or(0);
+    // After an edit was undone, the local files are newer, and only a higher version replaces them.
+    const std::uint64_t stored = config_version_of(*state.configuration).value_or(0);
+    const std::uint64_t version =
+        std::max(stored, config_version_of(state.local.file.value_or("")).value_or(0));
     const auto next = with_config_version(text, version + 1);
     // After an interrupted run, the cluster already has this text with another version.
-    if (next && *next == with_config_version(*state.configuration, version + 1).value_or("")) {
+    if (version == stored && next &&
+        *next == with_config_version(*state.configuration, version + 1).value_or("")) {
         plan.steps = steps_to_finish_change(state);
         return plan;
     }

@@ -266,6 +266,14 @@ TEST(PlanEdit, GivesTheTextANewVersion) {
               (Texts{wait, "apply corosync.conf version 3 on all members", wait}));
 }
 
+TEST(PlanEdit, ReplacesANewerLocalFileEvenWithTheStoredText) {
+    ClusterState host = member(recorded("after-addnode.conf"));
+    host.local.file = with_config_version(*host.configuration, 20).value();
+    EXPECT_EQ(std::ranges::count(steps(plan_edit(host, *host.configuration)),
+                                 "apply corosync.conf version 21 on all members"),
+              1);
+}
+
 TEST(PlanQdevice, TheListHasItBeforeTheFirstOneStarts) {
     ClusterState host = member(recorded("after-addnode.conf"));
     const Texts made = steps(plan_qdevice_setup(host, "10.0.0.9"));
