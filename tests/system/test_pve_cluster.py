@@ -45,6 +45,12 @@ def test_booting_node_keeps_key_changes_that_it_missed():
 def test_qdevice_setup():
     def scenario(pve):
         first, server = pve[1], pve[cluster_lab.QNETD]
+        # The setup relies on this, but on a busy machine its SSH logins hide a late reload.
+        loaded = first.sh("cd /etc/pve; "
+                          "sed 's/config_version: .*/config_version: 10/' corosync.conf >new; "
+                          "mv new corosync.conf; corosync-cmapctl -g totem.config_version")
+        if not loaded.endswith("= 10\n"):
+            pve.problems.add("the save of corosync.conf returns before the reload")
         server.sh("corosync-qnetd-certutil -i; systemctl start corosync-qnetd")
         pve.authorize(first, server)
         setup = first.exec("pvecm", "qdevice", "setup", server.address, timeout=300)
