@@ -10,6 +10,7 @@
 #include "gateway/shadow/replay.h"
 #include "store/base/clock.h"
 #include "store/change/whole_tree.h"
+#include "store/config_db/deleted_wal.h"
 #include "store/config_db/known_config_db.h"
 #include "store/files/disk_space.h"
 #include "store/files/file_io.h"
@@ -55,6 +56,13 @@ Result<Attachment> attach_at(const Directories& directories,
         if (!database && database.error().code == Errno::Busy && attempt < kAttachAttempts) {
             std::this_thread::sleep_for(kPollInterval);
             continue;
+        }
+        // Checked after the attachment, which notices any later replacement itself.
+        if (store::is_replaced_under_daemon(file)) {
+            return fail(Errno::Invalid,
+                        file + " was replaced or deleted while pmxcfs was running, and pmxcfs " +
+                            "still writes to the previous file; copy the latest changes from " +
+                            "/etc/pve, then run 'systemctl restart pve-cluster'");
         }
         Attachment attachment{CFSGATE_TRY(std::move(database)), {}};
         if (attachment.database->wal_place() == store::WalPlace::Unknown) {

@@ -36,6 +36,8 @@ bool is_open_for_writing(const std::string& link) {
 /// because the process may be in another mount namespace.
 struct DatabaseDescriptors {
     std::vector<std::string> databases;
+    std::string deleted_database;
+    std::string wal;  ///< with or without a name
     std::string deleted_wal;
     bool has_daemon_lock_file = false;
     bool is_denied = false;
@@ -55,9 +57,40 @@ DatabaseDescriptors database_descriptors(const std::string& links, const std::st
         }
         if (target.ends_with(database)) found.databases.push_back(number);
         if (target.ends_with(wal) && is_open_for_writing(link)) found.deleted_wal = number;
-        if (target.ends_with("/.pmxcfs.lockfile")) found.has_daemon_lock_file = true;
+        if (target.ends_with(database + " (deleted)")) found.deleted_database = number;
+        if ((target.ends_with(wal) || target.ends_with(database + "-wal")) &&
+            is_open_for_writing(link)) {
+            found.wal = number;
+        }
+        if (target.ends_with("/.pmxcfs.lockfile") ||
+            target.ends_with("/.pmxcfs.lockfile (deleted)")) {
+            found.has_daemon_lock_file = true;
+        }
     }
     return found;
+}
+
+bool is_unlocked(const std::string& process, const std::string& number) {
+    const auto details = read_small_file(process + "/fdinfo/" + number);
+    return details && details->find("\nlock:") == std::string::npos;
+}
+
+/// False if either path does not exist.
+bool is_one_inode(const std::filesystem::path& left, const std::filesystem::path& right) {
+    std::error_code error;
+    return std::filesystem::equivalent(left, right, error);
+}
+
+/// Resolves the descriptor's path as the process does, which may have other mounts and another root.
+bool was_opened_in(const std::string& process, const std::string& number,
+                   const std::filesystem::path& directory) {
+    std::error_code error;
+    const auto root = std::filesystem::read_symlink(process + "/root", error);
+    if (error) return false;
+    const auto file = std::filesystem::read_symlink(process + "/fd/" + number, error);
+    if (error) return false;
+    const std::string inside = file.parent_path().lexically_relative(root);
+    return is_one_inode(process + "/root/" + inside, directory);
 }
 
 /// An ordinary connection, such as an administrator's sqlite3, holds a lock on the database. If its
@@ -70,9 +103,7 @@ bool is_daemon_of(const std::string& process, const DatabaseDescriptors& open,
             info.st_dev != database.st_dev || info.st_ino != database.st_ino) {
             return false;
         }
-        const auto details = read_small_file(process + "/fdinfo/" + number);
-        return open.has_daemon_lock_file ||
-               (details && details->find("\nlock:") == std::string::npos);
+        return open.has_daemon_lock_file || is_unlocked(process, number);
     });
 }
 
@@ -95,6 +126,28 @@ DeletedWal find_deleted_wal(const std::string& database, int fd) {
         }
     }
     return found;
+}
+
+bool is_replaced_under_daemon(const std::string& database) {
+    std::error_code error;
+    std::filesystem::path file = std::filesystem::weakly_canonical(database, error);
+    if (error) file = database;
+    return std::ranges::any_of(names_in_proc("/proc"), [&](const std::string& pid) {
+        if (!parse_number<pid_t>(pid)) return false;
+        const std::string process = "/proc/" + pid;
+        const std::string links = process + "/fd/";
+        const DatabaseDescriptors open = database_descriptors(links, file.filename());
+        const bool is_daemon =
+            open.has_daemon_lock_file ||
+            (!open.deleted_database.empty() && is_unlocked(process, open.deleted_database));
+        if (open.wal.empty() || !is_daemon) return false;
+        const auto is_current = [&](const std::string& number) {
+            return is_one_inode(links + number, file);
+        };
+        // The WAL comes last, because a daemon that is stopping closes it before the database.
+        return std::ranges::none_of(open.databases, is_current) &&
+               was_opened_in(process, open.wal, file.parent_path());
+    });
 }
 
 }  // namespace cfsgate::store

@@ -307,6 +307,45 @@ def test_a_replaced_database_is_a_gap(pair, put_back):
     assert "later" in shadow.client("history").stdout
 
 
+@pytest.mark.parametrize("is_running", [True, False])
+def test_a_database_that_is_replaced_under_the_writer_stops_the_recording(pair, is_running):
+    shadow, writer = pair
+    archive, backup = f"{shadow.base}/archive.tar", f"{shadow.base}/backup"
+    cfs.run("tar", "-C", shadow.source, "-cf", archive, ".", check=True)
+    writer.save("first", b"2")
+    shadow.counts()
+    if not is_running:
+        shadow.stop()
+    cfs.run("tar", "-C", shadow.source, "-xf", archive, check=True)
+    writer.save("first", b"3")
+    if not is_running:
+        shadow.answers = lambda: "shadow" in shadow.client("status", check=False).stdout
+        shadow.start()
+    cfs.wait_for(lambda: "was replaced or deleted while pmxcfs"
+                 in shadow.client("status", check=False).stdout, "the status reports it", every=0.1)
+    assert shadow.client("status", check=False).returncode != 0
+    assert shadow.client("backup", backup, check=False).returncode == 1
+    assert not os.path.exists(backup)
+    assert shadow.client("cat", "first", check=False).returncode == 5
+    writer.kill()
+    writer.reload()
+    check_history(shadow, writer)
+    shadow.client("backup", backup)
+
+
+def test_a_replaced_database_in_another_directory_is_ignored(pair, tmp_path):
+    shadow, writer = pair
+    shadow.stop()
+    other = SqliteWriter(tmp_path)
+    try:
+        os.unlink(other.path)
+        writer.save("first", b"2")
+        shadow.start()
+        assert shadow.current_state() == writer.state()
+    finally:
+        other.kill()
+
+
 def test_a_state_transfer_is_copied_whole(pair):
     shadow, writer = pair
     writer.rows[0] = dataclasses.replace(writer.rows[0], version=200)

@@ -210,6 +210,25 @@ def test_undo_restore_and_try_write_through_pmxcfs():
         assert shadow.counts()["differences"] == 0
 
 
+@pytest.mark.seconds(300)
+@pytest.mark.parametrize("replace", ["tar -cf /run/state.tar . && tar -xf /run/state.tar",
+                                     "mv config.db old.db && cp old.db config.db"])
+def test_a_database_that_is_replaced_under_pmxcfs_is_reported(replace):
+    with pmxcfs_cluster() as ring:
+        shadow, other = NodeShadow(ring[1]), NodeShadow(ring[2])
+        ring[1].exec("sh", "-c", f"cd /var/lib/pve-cluster && {replace}", check=True)
+        cfs.replace(f"{ring[1].tree}/later", b"1")
+        cfs.wait_for(lambda: "was replaced or deleted while pmxcfs"
+                     in shadow.client("status", check=False).stdout, "it is reported", every=0.2)
+        assert shadow.client("backup", "/run/backup", check=False).returncode == 1
+        other.process.end()
+        NodeShadow(ring[2])  # The same path on another node is another database.
+        stop_or_kill(ring[1])
+        ring[1].start_daemon()
+        await_writable(ring)
+        check_converged(shadow)
+
+
 def stop_shadow(node):
     process = NodeShadow(node).process
     process.send(signal.SIGSTOP)
