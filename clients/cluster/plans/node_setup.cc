@@ -33,8 +33,9 @@ void add_proxmox_ssh(const std::string& node, const NodeSshFiles& files, Plan& p
 
 void add_node_setup(const ClusterState& state, const NodeSshFiles& files, Plan& plan) {
     const LocalHost& local = state.local;
-    if (local.is_proxmox) {
-        add_proxmox_ssh(local.name, files, plan);
+    if (local.is_proxmox) add_proxmox_ssh(local.name, files, plan);
+    // Without a certificate, a reload would break the TLS that pveproxy still serves.
+    if (local.is_proxmox && plan.shortfall.empty()) {
         if (!plan.steps.empty()) plan.steps.insert(plan.steps.begin(), mark_api_reload());
         if (!plan.steps.empty() || local.is_api_reload_pending) {
             append(plan.steps,
