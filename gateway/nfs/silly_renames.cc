@@ -31,7 +31,8 @@ std::optional<FileId> file_of_silly_name(std::string_view name) {
         return {};
     }
     std::uint64_t id = 0;
-    std::from_chars(name.data(), name.data() + kIdDigits, id, 16);
+    name.remove_suffix(kCounterDigits);
+    std::from_chars(name.data(), name.data() + name.size(), id, 16);
     return FileId(id);
 }
 
