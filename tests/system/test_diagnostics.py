@@ -104,6 +104,7 @@ def test_doctor_fix_does_not_wait_in_vain():
         good = local.read_text()
         version = machines.status(second)["config_version"]
         second.exec("systemctl", "stop", "corosync", check=True)
+        cluster.wait_for(lambda: not machines.status(second)["quorate"], 30, "n2 has no quorum")
         local.write_text(good.replace(f"config_version: {version}", "config_version: 1"))
         failed = second.cfsgate("doctor", "--fix", check=False)
         assert failed.returncode == 1
