@@ -695,7 +695,7 @@ protected:
         ConfigDbCopy copy(directory_.path(), 1);
         CFSGATE_TRY(copy.refresh());
         const auto no_rows = [](const RowSink&) { return Status(); };
-        return copy.rewrite(head, no_rows, time);
+        return copy.rewrite(head, no_rows, "", time);
     }
 };
 
