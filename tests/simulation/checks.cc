@@ -68,7 +68,7 @@ void Simulation::check_end() {
     check_forks();
 }
 
-/// Each value of a node is the same on all others. A node that began anew has forgotten its own.
+/// Each value of a node is the same on all others. A restarted node has forgotten its own.
 void Simulation::check_values() {
     for (const Node& owner : nodes_) {
         const auto own = owner.process->values().tables().front();

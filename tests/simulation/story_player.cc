@@ -136,7 +136,7 @@ void StoryPlayer::run(std::uint64_t steps_max) {
     }
 }
 
-/// Nodes that stay out retry for ever, so it ends with a round that changes nothing.
+/// Nodes that stay out retry forever, so it ends with a round that changes nothing.
 void StoryPlayer::run_until_stable() {
     std::vector<std::pair<bool, const Step*>> previous;
     for (int round = 0; round < kRetryRoundsMax; ++round) {
