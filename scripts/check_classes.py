@@ -17,7 +17,7 @@ import sys
 REPOSITORY = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 FOLDERS = ("store", "replication", "gateway", "clients")
 FUNCTIONS_MAX = 40
-LARGER = {"FileSystem": 45, "GroupMachine": 61}
+LARGER = {"FileSystem": 45, "GroupMachine": 58}
 
 CLASS = re.compile(r"\b(?:class|struct)\s+(?:CFSGATE_\w+(?:\([^()]*\))?\s+)?"
                    r"([\w:]+)\s*(?:final\s*)?(?::[^:;{][^;{]*)?\{")

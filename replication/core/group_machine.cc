@@ -10,6 +10,7 @@
 #include "replication/core/packing.h"
 #include "replication/core/state_steps.h"
 #include "replication/core/value_batches.h"
+#include "replication/core/verify_steps.h"
 #include "store/base/bytes.h"
 #include "store/base/check.h"
 
@@ -317,8 +318,8 @@ void GroupMachine::on_sync(Member from, SyncMessage message, std::uint32_t now) 
         case MessageType::Update:
         case MessageType::PackedUpdates: return on_updates(from, message);
         case MessageType::UpdateComplete: return on_update_complete(now);
-        case MessageType::VerifyRequest: return on_verify_request(from, message);
-        case MessageType::Verify: return on_verify(message);
+        case MessageType::VerifyRequest: return VerifySteps{*this, now}.on_request(from, message);
+        case MessageType::Verify: return VerifySteps{*this, now}.on_requesters_checksum(message);
         case MessageType::GoOn: return on_go_on(from, now);
     }
 }
@@ -610,65 +611,10 @@ void GroupMachine::on_go_on(const Member& from, std::uint32_t now) {
     conclude(std::move(*collecting), std::move(decision), now);
 }
 
-// --- Verification ---
-
-void GroupMachine::on(const VerifyDue&, std::uint32_t now) {
-    const bool acts = kind_ == GroupKind::Configuration && is_synced() && is_first() &&
-                      verifications_ == verification_id_;
-    if (!acts) return;
-    ByteWriter body;
-    body.put(++verifications_);
-    send(MessageType::VerifyRequest, body.take(), now);
-}
-
-void GroupMachine::on_verify_request(Member from, const SyncMessage& message) {
-    if (!is_synced() || kind_ == GroupKind::Values) return;
-    ByteReader in(message.body);
-    const auto number = in.take<std::uint64_t>();
-    if (!in.finish("verify request")) return leave("received a malformed verify request");
-    verification_ = Verification{number, message.round, {}, from == self_, {}};
-    verification_id_ = number;
-    effects_.push_back(ComputeChecksum{message.round, number});
-}
+void GroupMachine::on(const VerifyDue&, std::uint32_t now) { VerifySteps{*this, now}.request(); }
 
 void GroupMachine::on(const ChecksumComputed& event, std::uint32_t now) {
-    if (!verification_ || verification_->number != event.number ||
-        verification_->round != event.round || !is_synced()) {
-        return;
-    }
-    verification_->own = event.digest;
-    if (verification_->ours) {
-        ByteWriter body;
-        body.put(event.number);
-        body.put_bytes({reinterpret_cast<const char*>(event.digest.data()), event.digest.size()});
-        send(MessageType::Verify, body.take(), now);
-    }
-    compare_verification();
-}
-
-void GroupMachine::on_verify(const SyncMessage& message) {
-    if (!is_synced() || kind_ == GroupKind::Values) return;
-    ByteReader in(message.body);
-    const auto number = in.take<std::uint64_t>();
-    Digest digest{};
-    const auto bytes = in.take_bytes(digest.size());
-    if (!in.finish("verify")) return leave("received a malformed verify message");
-    if (!verification_ || verification_->number != number ||
-        verification_->round != message.round) {
-        return;
-    }
-    std::copy(bytes.begin(), bytes.end(), digest.begin());
-    verification_->requester = digest;
-    compare_verification();
-}
-
-void GroupMachine::compare_verification() {
-    if (!verification_->own || !verification_->requester) return;
-    const bool equal = *verification_->own == *verification_->requester;
-    effects_.push_back(VerifyFinished{verification_->number, equal});
-    verification_.reset();
-    if (!equal)
-        leave("this node's checksum does not match that of the member with the lowest node ID");
+    VerifySteps{*this, now}.on_own_checksum(event);
 }
 
 }  // namespace cfsgate::replication

@@ -318,6 +318,7 @@ private:
     struct EpochSteps;
     struct StateSteps;
     struct ValueBatches;
+    struct VerifySteps;
     struct Queued {
         Member from;
         NormalMessage message;
@@ -358,8 +359,6 @@ private:
     void on_updates(const Member& from, const SyncMessage& message);
     void on_update_complete(std::uint32_t now);
     void on_go_on(const Member& from, std::uint32_t now);
-    void on_verify_request(Member from, const SyncMessage& message);
-    void on_verify(const SyncMessage& message);
     void start_for_others(std::uint32_t now);
     void ask_to_go_on(CollectingIndexes& collecting, std::uint32_t now);
     void conclude(CollectingIndexes round, std::uint32_t now);
@@ -369,7 +368,6 @@ private:
     void deliver_by_arrival();
     void queue_by_count(Queued queued);
     void apply(const Member& from, NormalMessage message);
-    void compare_verification();
 
     const GroupKind kind_;
     const Member self_;
