@@ -3,10 +3,12 @@
 
 #include <dirent.h>
 #include <fcntl.h>
+#include <poll.h>
 #include <sys/statvfs.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
+#include <array>
 #include <cerrno>
 #include <climits>
 #include <csignal>
@@ -31,6 +33,15 @@ Probe probe_mount(const std::string& mount_point) {
     if (::access(name.c_str(), F_OK) != 0 && errno != ENOENT) return from_errno(errno);
     struct statvfs statistics {};
     return ::statvfs(mount_point.c_str(), &statistics) == 0 ? Probe::Answers : from_errno(errno);
+}
+
+/// On a busy host, loading the program can take longer than the deadline. That says nothing about the
+/// mount, so the parent first waits for the child to close its output.
+void await_start(const UniqueFd& output) {
+    constexpr int kStartMsMax = 30'000;
+    pollfd entry{.fd = output.get(), .events = 0, .revents = 0};
+    while (::poll(&entry, 1, kStartMsMax) < 0 && errno == EINTR) {
+    }
 }
 
 Probe to_probe(int exit_code) {
@@ -61,6 +72,7 @@ std::optional<int> run_as_probe(const std::vector<std::string>& arguments) {
     const std::string& request = arguments[1];
     if (request != kProbeMount && request != kProbeDirectory) return {};
     close_inherited();
+    ::close(STDOUT_FILENO);  // the parent's deadline starts now
     return static_cast<int>(request == kProbeMount ? probe_mount(arguments[2])
                                                    : probe_directory(arguments[2]));
 }
@@ -80,9 +92,16 @@ Probe Prober::run(const char* request, const std::string& path,
                   std::chrono::milliseconds deadline) {
     constexpr std::chrono::milliseconds kKillTime{100};
     if (!reap()) return Probe::NoAnswer;
-    auto child = ChildProcess::start({"cfsgated", request, path},
-                                     {.program = "/proc/self/exe", .reset_signals = true});
+    std::array<int, 2> ends{};
+    if (::pipe2(ends.data(), O_CLOEXEC) != 0) return Probe::NoAnswer;
+    const UniqueFd output(ends[0]);
+    UniqueFd childs_end(ends[1]);
+    auto child = ChildProcess::start(
+        {"cfsgated", request, path},
+        {.program = "/proc/self/exe", .output = childs_end.get(), .reset_signals = true});
+    childs_end.reset();
     if (!child) return Probe::NoAnswer;
+    await_start(output);
     if (const auto code = child->wait_for(deadline)) return to_probe(*code);
     if (!child->kill(SIGKILL, kKillTime)) child_ = std::move(*child);
     return Probe::NoAnswer;

@@ -134,8 +134,9 @@ class Proxy:
         """Ends all connections; what was lost is lost for good. New ones are refused, as they are
         while the daemon is down: a client whose connections end at once changes its port."""
         with self._mutex:
-            self._selector.unregister(self._listener)
-            self._listener.close()
+            if self._listener.fileno() >= 0:
+                self._selector.unregister(self._listener)
+                self._listener.close()
             for flow in list(self._flows.values()):
                 self._close(flow)
 

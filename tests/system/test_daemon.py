@@ -257,6 +257,26 @@ def test_a_dead_mount_is_taken_away_without_a_start(make_daemon):
         os.close(inside)
 
 
+def test_a_probe_that_loads_slowly_does_not_make_a_dead_mount_look_hung(make_daemon, tmp_path):
+    """The loader of the daemon, and then that of its probe, blocks until the FIFO is opened."""
+    daemon = make_daemon().start()
+    daemon.kill(clean=False)
+    fifo = tmp_path / "library"
+    os.mkfifo(fifo)
+    with subprocess.Popen(daemon.command(), stderr=subprocess.DEVNULL,
+                          env={**daemon.full_environment(), "LD_PRELOAD": str(fifo)}) as process:
+        try:
+            os.close(os.open(fifo, os.O_WRONLY))
+            with pytest.raises(subprocess.TimeoutExpired):
+                process.wait(6)  # the probe's deadline is 5 s
+            end = os.open(fifo, os.O_WRONLY | os.O_NONBLOCK)  # fails unless the probe waits
+            os.unlink(fifo)
+            os.close(end)
+            cfs.wait_for(lambda: os.path.exists(daemon.path(".version")), "the mount answers", 30)
+        finally:
+            process.terminate()
+
+
 def test_a_mount_point_in_use_is_refused(make_daemon):
     first = make_daemon().start()
     second = make_daemon()
