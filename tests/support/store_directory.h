@@ -6,6 +6,7 @@
 #include <fcntl.h>
 #include <unistd.h>
 
+#include <atomic>
 #include <filesystem>
 #include <fstream>
 #include <memory>
@@ -49,7 +50,7 @@ public:
         options.durability = store::Durability::Relaxed;
         options.map_bytes = 64ULL << 20;
         options.segment_bytes = 64ULL << 10;
-        options.clock = [this] { return now; };
+        options.clock = [this] { return now.load(); };
         options.keeper.take = [this] { return std::move(kept_); };
         options.keeper.keep = [this](int fd) { kept_.reset(fd < 0 ? -1 : ::dup(fd)); };
         options.boot_clock = [this] { return std::uint64_t{now} - clock_set_by; };
@@ -101,8 +102,8 @@ public:
         return names;
     }
 
-    std::uint32_t now = 1700000000;
-    std::uint32_t clock_set_by = 0;  ///< so far somebody has set the clock forward
+    std::atomic<std::uint32_t> now = 1700000000;  ///< the store's threads read it
+    std::uint32_t clock_set_by = 0;               ///< so far somebody has set the clock forward
     store::StoreOptions options;
 
 private:

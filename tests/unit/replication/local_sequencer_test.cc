@@ -30,7 +30,7 @@ protected:
         directory.options.durability = durability;
         directory.options.map_bytes = map_bytes;
         store = directory.open();
-        sequencer = make_local_sequencer(*store, [this] { return directory.now; });
+        sequencer = make_local_sequencer(*store, [this] { return directory.now.load(); });
     }
     Result<Outcome> submit(Submission submission) {
         std::promise<Result<Outcome>> answer;
@@ -355,7 +355,7 @@ TEST_F(LocalSequencerTest, AFlushBeginsWithoutBeingAskedFor) {
 
 TEST_F(LocalSequencerTest, AReplacedFileCostsOneFlush) {
     open(store::Durability::Durable);
-    const auto clock = [this] { return directory.now; };
+    const auto clock = [this] { return directory.now.load(); };
     sequencer = make_local_sequencer(*store, clock, std::chrono::hours(1));
     for (Submission one : {of(CreateFile{"f.tmp.1"}), of(WriteFile{"f.tmp.1", "new", 0, false})}) {
         one.need = Need::Soon;
@@ -405,7 +405,7 @@ TEST_F(LocalSequencerTest, WhoWaitsAtTheEndIsAnsweredBeforeIt) {
 
 TEST_F(LocalSequencerTest, WhoMustNotWaitLeavesTheFlushToAnotherThread) {
     open(store::Durability::Durable);
-    const auto clock = [this] { return directory.now; };
+    const auto clock = [this] { return directory.now.load(); };
     sequencer = make_local_sequencer(*store, clock, std::chrono::hours(1));
     Submission later = of(CreateFile{"later"});
     later.need = Need::Soon;  // it sleeps until that is due

@@ -312,7 +312,10 @@ private:
                                                      "a/..", "a/.", "b//", "missing/x"};
         if (prng_.one_in(20)) return prng_.pick(odd);
         if (prng_.one_in(2)) return prng_.pick(names);
-        return prng_.one_in(2) ? existing() : join_path(existing(), prng_.pick(names));
+        if (prng_.one_in(2)) return existing();
+        // Compilers evaluate arguments in different orders.
+        const std::string name = prng_.pick(names);
+        return join_path(existing(), name);
     }
     std::string existing() {
         auto at = model_.entries().begin();
@@ -324,7 +327,8 @@ private:
                                                        1024, 1025, 5000, 40000};
         WriteFile op{prng_.one_in(3) ? path() : existing(), {}, 0, prng_.one_in(2)};
         if (!prng_.one_in(4)) {
-            op.data.assign(prng_.pick(sizes), static_cast<char>('a' + prng_.below(26)));
+            const auto letter = static_cast<char>('a' + prng_.below(26));
+            op.data.assign(prng_.pick(sizes), letter);
         }
         if (prng_.one_in(2)) op.offset = static_cast<std::uint32_t>(prng_.pick(sizes));
         if (prng_.one_in(50)) op.offset = limits::kFileBytesMax;

@@ -15,8 +15,8 @@ using std::chrono::milliseconds;
 constexpr std::chrono::hours kLong{1};
 
 TEST(TasksTest, NewsComeAsTheyAreSaidAndTheAnswerLast) {
-    Tasks tasks(kLong);
     std::atomic<bool> go_on = false;
+    Tasks tasks(kLong);
     const std::uint64_t number = tasks.start(
         [&](const Tasks::Say& say) -> json {
             say("one ");
@@ -37,8 +37,8 @@ TEST(TasksTest, NewsComeAsTheyAreSaidAndTheAnswerLast) {
 }
 
 TEST(TasksTest, AQuestionWaitsNoLongerThanItsPatience) {
-    Tasks tasks(milliseconds(1));
     std::atomic<bool> go_on = false;
+    Tasks tasks(milliseconds(1));
     const auto wait = [&](const Tasks::Say&) {
         while (!go_on) std::this_thread::yield();
         return json();
@@ -50,8 +50,8 @@ TEST(TasksTest, AQuestionWaitsNoLongerThanItsPatience) {
 }
 
 TEST(TasksTest, TooManyAreRefusedUntilOneHasEnded) {
-    Tasks tasks(kLong);
     std::atomic<int> may_end = 0;
+    Tasks tasks(kLong);
     const auto wait = [&](const Tasks::Say&) {
         while (may_end == 0) std::this_thread::sleep_for(milliseconds(1));
         return json(1);

@@ -29,8 +29,10 @@ std::atomic<bool> no_thread_is_left{false};
 extern "C" int pthread_create(pthread_t* thread, const pthread_attr_t* attributes,
                               void* (*run)(void*), void* argument) noexcept {
     if (no_thread_is_left) return EAGAIN;
-    static const auto next =
-        reinterpret_cast<decltype(&pthread_create)>(::dlsym(RTLD_NEXT, "pthread_create"));
+    // A sanitizer that is linked into this program has to see each thread.
+    void* const sanitizers = ::dlsym(RTLD_DEFAULT, "__interceptor_pthread_create");
+    const auto next = reinterpret_cast<decltype(&pthread_create)>(
+        sanitizers != nullptr ? sanitizers : ::dlsym(RTLD_NEXT, "pthread_create"));
     return next(thread, attributes, run, argument);
 }
 

@@ -42,7 +42,7 @@ protected:
     FileSystemByNumberTest() {
         options.node_name = "node1";
         options.www_data = kWwwData;
-        options.clock = [this] { return directory.now; };
+        options.clock = [this] { return directory.now.load(); };
         make(MakeDirectory{"d"});
         make_file("d/f", "1234567");
         make(MakeDirectory{"d/e"});

@@ -24,7 +24,7 @@ protected:
         options.node_name = "node1";
         options.www_data = kWwwData;
         options.start_time = 1700000000;
-        options.clock = [this] { return directory.now; };
+        options.clock = [this] { return directory.now.load(); };
         start();
     }
     void start() {

@@ -117,7 +117,7 @@ protected:
 
     test::StoreDirectory directory;
     std::unique_ptr<store::Store> store = directory.open();
-    SlowSequencer sequencer{*store, [this] { return directory.now; }};
+    SlowSequencer sequencer{*store, [this] { return directory.now.load(); }};
     FileSystem files{*store, sequencer, {}, null_logger()};
     PlayedKernel kernel;
     Connection connection{UniqueFd(kernel.device()), std::move(*MountMemory::create())};

@@ -17,7 +17,7 @@ protected:
         options.node_name = "node1";
         options.www_data = 33;
         options.start_time = 1700000000;
-        options.clock = [this] { return directory.now; };
+        options.clock = [this] { return directory.now.load(); };
         options.values = &values;
         files = std::make_unique<FileSystem>(*store, *sequencer, options, null_logger());
         requests = std::make_unique<Requests>(*files, *store, values);
@@ -38,8 +38,8 @@ protected:
     test::StoreDirectory directory;
     std::unique_ptr<store::Store> store = directory.open();
     std::unique_ptr<replication::Sequencer> sequencer =
-        replication::make_local_sequencer(*store, [this] { return directory.now; });
-    replication::Values values{"node1", "", [this] { return directory.now; }};
+        replication::make_local_sequencer(*store, [this] { return directory.now.load(); });
+    replication::Values values{"node1", "", [this] { return directory.now.load(); }};
     FileSystemOptions options;
     std::unique_ptr<FileSystem> files;
     std::unique_ptr<Requests> requests;

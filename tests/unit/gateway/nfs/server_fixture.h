@@ -62,7 +62,7 @@ protected:
     ServerTest() {
         options.node_name = "node1";
         options.www_data = kGroup;
-        options.clock = [this] { return directory.now; };
+        options.clock = [this] { return directory.now.load(); };
         server_options.listen = {take(SocketAddress::parse("127.0.0.1:0"))};
         make_entry(MakeDirectory{"d"});
         make_file("d/f", "1234567");

@@ -57,7 +57,7 @@ protected:
     SessionTest() {
         options.node_name = "node1";
         options.www_data = kGroup;
-        options.clock = [this] { return directory.now; };
+        options.clock = [this] { return directory.now.load(); };
         make(MakeDirectory{"d"});
         make_file("d/f", "1234567");
         make(MakeDirectory{"d/e"});
@@ -165,7 +165,7 @@ protected:
     test::StoreDirectory directory;
     std::unique_ptr<store::Store> store = directory.open();
     nfs::HoldingSequencer sequencer{
-        replication::make_local_sequencer(*store, [this] { return directory.now; })};
+        replication::make_local_sequencer(*store, [this] { return directory.now.load(); })};
     FileSystemOptions options;
     std::unique_ptr<FileSystem> files;
     int attached = -1;  ///< the error of the last connect()

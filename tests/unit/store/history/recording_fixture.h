@@ -66,7 +66,7 @@ private:
         std::uint32_t offset = 0;
     };
 
-    const std::string& with_parents(const std::string& path) {
+    std::string with_parents(const std::string& path) {
         for (auto end = path.find('/'); end != std::string::npos; end = path.find('/', end + 1)) {
             const std::string parent = path.substr(0, end);
             if (!test::exists_in(*store, parent)) change(MakeDirectory{parent});

@@ -324,7 +324,7 @@ TEST_F(SavesTest, AnInterruptionAtAnyFlushLosesNoState) {
 
     for (const auto& image : images) {
         image->options.journal_keep_bytes = kKeepBytes;
-        image->now = directory.now;
+        image->now = directory.now.load();
         take(image->open()->past().write_snapshot());
         const History past = take(History::open(image->path()));
         for (const auto& [wanted, listing] : states) {
