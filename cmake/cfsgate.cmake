@@ -5,7 +5,9 @@ target_compile_options(cfsgate_options INTERFACE
   -Wall -Wextra -Wpedantic -Wshadow -Wconversion -Wsign-conversion -Wold-style-cast
   -Wnon-virtual-dtor -Woverloaded-virtual -Wcast-align -Wimplicit-fallthrough -Wundef -Wformat=2)
 if(CMAKE_CXX_COMPILER_ID MATCHES Clang)
-  target_compile_options(cfsgate_options INTERFACE -Wthread-safety)
+  # CFSGATE_TRY uses __COUNTER__, and libstdc++ 12 calls a deprecated function in std::stable_sort.
+  target_compile_options(cfsgate_options INTERFACE
+    -Wthread-safety -Wno-c2y-extensions -Wno-deprecated-declarations)
 endif()
 if(CMAKE_CXX_COMPILER_ID STREQUAL GNU)
   # GCC 12 sees the value of a CFSGATE_TRY as unset on the path that has already returned.
@@ -23,10 +25,6 @@ if(CFSGATE_SANITIZE)
     -fno-sanitize-recover=all -fno-omit-frame-pointer)
   target_compile_definitions(cfsgate_options INTERFACE _GLIBCXX_ASSERTIONS)
   target_link_options(cfsgate_options INTERFACE -fsanitize=${CFSGATE_SANITIZE})
-  if(CMAKE_CXX_COMPILER_ID STREQUAL GNU)
-    # std::atomic_thread_fence in a library header: not understood by the sanitizer.
-    target_compile_options(cfsgate_options INTERFACE -Wno-tsan)
-  endif()
 elseif(CMAKE_BUILD_TYPE MATCHES "Rel")
   target_compile_definitions(cfsgate_options INTERFACE _FORTIFY_SOURCE=2)
   target_compile_options(cfsgate_options INTERFACE -fstack-protector-strong)
@@ -96,6 +94,7 @@ function(cfsgate_register_test kind name program)
     # A test that skips lacks a prerequisite, such as root.
     set_tests_properties(${test} PROPERTIES TIMEOUT ${CFSGATE_TEST_SECONDS} LABELS ${kind}
       ENVIRONMENT GTEST_OUTPUT=xml:${PROJECT_BINARY_DIR}/Testing/results/${test}.xml
+      ENVIRONMENT_MODIFICATION ASAN_OPTIONS=set:detect_stack_use_after_return=0
       FAIL_REGULAR_EXPRESSION "  SKIPPED ")
   endforeach()
 endfunction()

@@ -13,6 +13,8 @@ packages_to_package="dpkg-dev file git gzip python3"
 packages_to_test="ansible-core btrfs-progs chromium chromium-driver clang-format corosync corosync-qdevice corosync-qnetd curl dropbear-bin e2fsprogs git
     groff-base iproute2 libgmock-dev libgtest-dev libqb-dev mmdebstrap mold nano nfs-common openssh-client openssl procps prometheus
     python3 python3-pytest rrdcached rrdtool rsync sqlite3 strace sudo systemd-container tzdata user-mode-linux util-linux vim"
+# The presets asan, tsan and fuzz. LLVM's symbolizer names the functions in their reports.
+packages_to_sanitize="clang-22 libclang-rt-22-dev llvm-22"
 # scripts/lint; ESLint comes from npm.
 packages_to_lint="clang-tidy-22 flake8 git mypy python3 shellcheck"
 # Only the tiers package and suites.
@@ -30,8 +32,6 @@ packages_for_proxmox_tier="faketime openssh-server qemu-system-x86 qemu-utils rr
     libnetaddr-ip-perl libposix-strptime-perl librrds-perl libstring-shellquote-perl libtemplate-perl
     libterm-readline-gnu-perl libtimedate-perl liburi-perl libuuid-perl libwww-perl libxml-libxml-perl
     libyaml-libyaml-perl"
-# Only scripts/fuzz.
-packages_to_fuzz="clang libclang-rt-dev"
 # Only scripts/bench: the plots of its report.
 packages_to_bench="python3-matplotlib"
 
