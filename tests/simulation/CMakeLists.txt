@@ -33,8 +33,8 @@ cfsgate_simulation(auto --histories 60 --diverge)
 cfsgate_simulation(delivery --histories 60 --from 201 --diverge --ack delivery)
 cfsgate_simulation(upgrade --histories 60 --from 2801 --diverge --old)
 cfsgate_simulation(stories --histories 100 --stories)
-cfsgate_simulation(short --histories 150)
-cfsgate_simulation(mixed --histories 150 --mixed)
-# With --ack delivery some ten are lost in these histories.
-cfsgate_simulation(rotation --histories 150 --ack rotation --lost-max 2)
+cfsgate_simulation(short --histories 300)
+cfsgate_simulation(mixed --histories 300 --mixed)
+# With --ack delivery some twenty are lost in these histories.
+cfsgate_simulation(rotation --histories 300 --ack rotation --lost-max 2)
 cfsgate_simulation(sabotage --histories 300 --all-sabotages)

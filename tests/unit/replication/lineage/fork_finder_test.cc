@@ -60,6 +60,21 @@ TEST_F(ForkFinderTest, OwnChangesAreKeptWithTheirAncestor) {
     EXPECT_EQ(n3.directory.files("named." + fork.snapshot()).size(), 1U);
 }
 
+TEST_F(ForkFinderTest, TheForkOfAFailedTakeoverIsWithdrawnIfTheNextWinnerHasItsChanges) {
+    sync({&n3}, Basis::Forced);
+    save("c", "new");
+    sync({&n2}, Basis::Forced);
+    save("a", "other");
+    n2.serving = {Basis::Forced, true};
+    n3.fails_takeovers = true;
+    EXPECT_EQ(sync({&n2, &n3}), &n2);
+    EXPECT_EQ(n3.forked_paths(), (ChangedPaths{{"c", std::nullopt}}));
+    n3.fails_takeovers = false;
+    n3.start();
+    EXPECT_EQ(sync({&n1, &n3}), &n3);
+    EXPECT_TRUE(n3.forked_paths().empty());
+}
+
 TEST_F(ForkFinderTest, AnUnacknowledgedLastChangeIsAFork) {
     OrderedChange last;
     last.what = {Operation(Delete{"b"}), n3.self, 1700000000, {}, false};

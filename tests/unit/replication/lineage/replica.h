@@ -21,7 +21,7 @@ public:
     void start() {
         ++directory.now;
         const LineageOptions options{.directory = directory.path(),
-                                     .clock = [this] { return directory.now; }};
+                                     .clock = [this] { return directory.now.load(); }};
         keeper.emplace(*store, options, null_logger());
     }
     /// As pmxcfs or an older cfsgate, it sends no claim and records nothing.
@@ -61,6 +61,7 @@ public:
     std::unique_ptr<store::Store> store = directory.open();
     std::optional<LineageKeeper> keeper;
     Serving serving;
+    bool fails_takeovers = false;  ///< after it has kept its fork
 };
 
 /// Three voters in an established epoch, with the files `a` and `b`.
@@ -91,12 +92,17 @@ protected:
         std::erase_if(group_, [&](const Replica* one) { return decision.excludes(one->self); });
         for (Replica* const one : group_) {
             if (!decision.synced.contains(one->self)) {
-                one->perform(Commit{{},
-                                    winner->self,
-                                    states[one->self],
-                                    states[winner->self],
-                                    entries_to_send(*winner, decision),
-                                    one->keeper ? std::optional(begin) : std::nullopt});
+                Commit commit{{},
+                              winner->self,
+                              states[one->self],
+                              states[winner->self],
+                              entries_to_send(*winner, decision),
+                              one->keeper ? std::optional(begin) : std::nullopt};
+                if (one->fails_takeovers) {
+                    test::take(one->keeper.value().before_takeover(commit));
+                    continue;
+                }
+                one->perform(std::move(commit));
             } else if (one->keeper) {
                 one->perform(begin);
             }
