@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "clients/text/divergence.h"
 
+#include <algorithm>
+
 #include "clients/text/cluster.h"
 #include "clients/text/listing.h"
 
@@ -48,17 +50,32 @@ Trouble stray_guest_trouble(const responses::Cluster& cluster, const responses::
 }
 
 Trouble exclusion_trouble(const responses::Cluster& cluster) {
-    std::string running;
+    const std::string impose =
+        "cfsgate backup FILE, stop the daemon, run cfsgate recover --replace --authoritative "
+        "FILE, and start the daemon";
+    const std::string choices =
+        "To adopt the cluster's state and merge this node's changes later: cfsgate merge "
+        "--rejoin. To impose this node's state on all nodes: " +
+        impose;
+    if (cluster.is_foreign) {
+        return {"This node stays out of the cluster, because its state has another cluster ID",
+                choices};
+    }
+    std::string winners;
     for (const std::uint32_t node : cluster.excluded_by)
-        running += (running.empty() ? "" : ", ") + member_text(cluster, node);
-    return {cluster.is_foreign
-                ? "This node stays out of the cluster, because its state has another cluster ID"
-                : "This node stays out of the cluster and is read-only, because it has changes "
-                  "that the running state of " +
-                      running + " lacks",
-            "To adopt the cluster's state and merge this node's changes later: cfsgate merge "
-            "--rejoin. To impose this node's state on all nodes: cfsgate backup FILE, stop the "
-            "daemon, and run cfsgate recover --replace --authoritative FILE"};
+        winners += (winners.empty() ? "" : ", ") + member_text(cluster, node);
+    const std::string problem =
+        "This node stays out of the cluster and is read-only, because it has changes that the "
+        "running state of " +
+        winners + " lacks";
+    const bool can_rejoin = std::ranges::any_of(
+        cluster.nodes, [](const responses::Node& node) { return node.online && !node.stays_out; });
+    if (can_rejoin) return {problem, choices};
+    return {problem + ". That state is unreachable, and its guests may still be running",
+            "Bring back " + winners +
+                ", then run cfsgate merge --rejoin. To go on with this node's state instead, "
+                "power off " +
+                winners + ", then: " + impose};
 }
 
 }  // namespace

@@ -63,12 +63,12 @@ std::vector<OrderedChange> Applier::perform_next(std::deque<Work>& works) {
     }
     Work work = std::move(works.front());
     works.pop_front();
-    if (broken_) {
+    if (broken_ && !std::holds_alternative<StaysOut>(work)) {
         drop_one(work);
         return changes;
     }
     std::visit(
-        [this](auto& one) {
+        [&](auto& one) {
             if constexpr (!std::is_same_v<std::decay_t<decltype(one)>, OrderedChange>) perform(one);
         },
         work);
@@ -127,6 +127,10 @@ void Applier::break_off(const Error& error) {
 
 /// The group orders nothing for a node that has left, so whatever comes later is of a new time.
 void Applier::restart(std::deque<Work> works) {
+    // The node has left because of it.
+    for (Work& work : works) {
+        if (auto* const why = std::get_if<StaysOut>(&work)) perform(*why);
+    }
     drop(std::move(works));
     tree_.stop_reading_updates();
     Status ready;
@@ -163,6 +167,11 @@ void Applier::perform(ReadState& work) {
 void Applier::perform(BeginEpoch& work) { answer_all(lineage_->begin(work)); }
 
 void Applier::perform(Seal& work) { answer_all(lineage_->seal(work)); }
+
+void Applier::perform(StaysOut& work) {
+    const Status noted = lineage_->stay_out(std::move(work.winners));
+    if (!noted) log_->warn("cannot record that this node stays out: {}", noted.error().detail);
+}
 
 void Applier::perform(ReadUpdates& work) { answer(tree_.read_updates(work)); }
 

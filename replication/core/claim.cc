@@ -54,6 +54,8 @@ void put_standing(ByteWriter& out, const Standing& standing) {
     put_lineage(out, standing.lineage);
     out.put(standing.promise.founding);
     out.put(standing.promise.number);
+    out.put(static_cast<std::uint16_t>(standing.waits_for.size()));
+    for (const NodeId node : standing.waits_for) out.put(node.value());
     out.put(static_cast<std::uint8_t>(standing.rank.has_value()));
     if (!standing.rank) return;
     out.put(standing.rank->founding);
@@ -68,6 +70,8 @@ Standing take_standing(ByteReader& in) {
     standing.lineage = take_lineage(in);
     standing.promise.founding = in.take<std::uint64_t>();
     standing.promise.number = in.take<std::uint64_t>();
+    for (auto count = in.take<std::uint16_t>(); count > 0 && !in.failed(); --count)
+        standing.waits_for.emplace(in.take<std::uint32_t>());
     if (in.take<std::uint8_t>() == 0) return standing;
     Rank& rank = standing.rank.emplace();
     rank.founding = in.take<std::uint64_t>();

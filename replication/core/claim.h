@@ -56,6 +56,8 @@ struct Standing {
     Lineage lineage = {};
     std::optional<Rank> rank = {};
     Promise promise = {};
+    /// The winners of the state sync that left this node out, until its next epoch.
+    std::set<NodeId> waits_for = {};
 
     /// Records a change in the lineage's last epoch, which must exist.
     void note_change(Version version, NodeId writer, bool is_configuration);

@@ -24,9 +24,9 @@ bool is_only_behind(const Lineage& one, const Lineage& other) {
 }
 
 /// Emptied stores that form a majority must not keep out the only intact one.
-Serving serving_of(const Claim& claim) {
-    return claim.lineage.is_emptied && !claim.rank ? Serving() : claim.serving;
-}
+bool is_emptied(const Claim& claim) { return claim.lineage.is_emptied && !claim.rank; }
+
+Serving serving_of(const Claim& claim) { return is_emptied(claim) ? Serving() : claim.serving; }
 
 /// A serving group that is only behind this state has no advantage over it, apart from its locks.
 /// Otherwise a stale node that idles with a QDevice's vote would displace all that its peer has saved
@@ -41,11 +41,23 @@ Serving counted_serving(const Claim& claim, const Contenders& contenders) {
     return serving;
 }
 
+/// Whether a member stays out for this state, and still has to.
+bool is_awaited(const Contender& one, const Contenders& contenders) {
+    const Claim& claim = *one.claim;
+    return claim.waits_for.empty() && !is_emptied(claim) &&
+           std::ranges::any_of(contenders, [&](const Contender& other) {
+               return other.claim->waits_for.contains(one.member.node) &&
+                      !may_replace(claim, *other.claim);
+           });
+}
+
 /// The first difference decides:
 /// - Authority is the administrator's choice.
 /// - A side that loses its HA locks is fenced. Nodes that return get quorum two minutes before they
 ///   get locks, so locks count for more than the kind of quorum.
 /// - A side that serves has guests running on its configuration. Real quorum beats forced quorum.
+/// - A side that has won before stops serving when the nodes that stay out reboot, because it needs
+///   their votes. Its guests keep running, so it must win again.
 /// - A state that may replace all others lets every member join.
 /// - Otherwise the version decides, as in pmxcfs, which lets a repair on a single node win.
 auto strength_of(const Contender& one, const Contenders& contenders) {
@@ -53,8 +65,9 @@ auto strength_of(const Contender& one, const Contenders& contenders) {
     const Serving serving = counted_serving(claim, contenders);
     const bool is_safe = std::ranges::all_of(
         contenders, [&](const Contender& other) { return may_replace(claim, *other.claim); });
-    return std::tuple(claim.lineage.authority, serving.holds_locks, serving.basis, is_safe,
-                      one.head.version, one.head.mtime, claim.lineage.epochs.size());
+    return std::tuple(claim.lineage.authority, serving.holds_locks, serving.basis,
+                      is_awaited(one, contenders), is_safe, one.head.version, one.head.mtime,
+                      claim.lineage.epochs.size());
 }
 
 /// A winner with a lower rank takes over the protection of the states that it replaces. Otherwise a

@@ -64,6 +64,7 @@ Status LineageKeeper::load() {
     }
     if (!exists(directory + "/" + store::kAuthoritativeMarker)) return {};
     record_.lineage.authority = options_.clock();
+    record_.waits_for.clear();
     CFSGATE_TRY(save_or_go_on());
     return is_recorded_ ? remove_durably(directory, store::kAuthoritativeMarker) : Status();
 }
@@ -112,9 +113,17 @@ Status LineageKeeper::describe(StateRead& state) {
     return {};
 }
 
+Status LineageKeeper::stay_out(std::set<NodeId> winners) {
+    CFSGATE_TRY(load());
+    if (winners == record_.waits_for && !has_failed_) return {};
+    record_.waits_for = std::move(winners);
+    return save();
+}
+
 LineageRecord LineageKeeper::with_epoch(const BeginEpoch& begin, Version version) const {
     const EpochStart& start = begin.start;
     LineageRecord record = record_;
+    record.waits_for.clear();
     if (start.inherited) {
         record.lineage = *start.inherited;
         record.rank = start.rank;
@@ -320,6 +329,7 @@ Status LineageKeeper::begin_local_epoch() {
     CFSGATE_TRY(forget_fork_without_takeover());
     CFSGATE_TRY(store_.check_files());
     keep_ancestor_if_possible();
+    record_.waits_for.clear();
     append_epoch(record_.lineage, {.id = new_id(),
                                    .start = CFSGATE_TRY(store_.read())->head().version,
                                    .time = options_.clock(),

@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <functional>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -38,6 +39,10 @@ public:
     Status describe(StateRead& state);
     /// The next state sync may replace this node's state, whatever its rank and cluster ID. Threads: any.
     void give_up_state() { has_given_up_ = true; }
+
+    /// Records the winners of a state sync that has left this node out. If the write fails, they are
+    /// kept until the daemon stops.
+    Status stay_out(std::set<NodeId> winners);
 
     /// These return events for the machine.
     Result<std::vector<EpochEvent>> begin(const BeginEpoch& begin);

@@ -163,6 +163,7 @@ void ClusterNode::consider_quorum() {
     const std::vector<NodeId> present = configuration_.members();
     may_apply_ = quorum_.may_write(present);
     exclusion_.on_ring(quorum_.ring());
+    if (exclusion_.is_overruled(quorum_.basis(), quorum_.ring())) configuration_.reset_backoff();
     const bool quorate = may_apply_ && !exclusion_.why();
     if (!quorate) shown_.on_quorum_lost();
     if (quorate_.exchange(quorate) != quorate) {
@@ -240,8 +241,11 @@ void ClusterNode::on_applier_answer(Event event) {
     if (const auto* const used = std::get_if<QuorumUsed>(epoch_event))
         return serving_.on_use(used->serving, ports_.now());
     if (auto* const state = std::get_if<StateRead>(&event); state != nullptr && state->claim) {
-        if (exclusion_.forbids_group_of(configuration_.members()))
+        if (exclusion_.restore(*state->claim) && quorate()) consider_quorum();
+        if (exclusion_.forbids_group_of(configuration_.members(), *state->claim) &&
+            !exclusion_.is_overruled(quorum_.basis(), quorum_.ring())) {
             return configuration_.feed(ApplierFailed{"this node waits for the running nodes"});
+        }
         state->claim->serving = serving_.claim(state->claim->lineage, ports_.now());
     }
     configuration_.feed(event);
@@ -318,6 +322,7 @@ struct ClusterNode::Performer {
     }
     void operator()(StaysOut why) const {
         node.serving_.on_excluded();
+        if (!why.is_foreign) node.works_.emplace_back(why);
         node.exclusion_.begin(std::move(why));
         node.consider_quorum();
     }

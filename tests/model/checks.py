@@ -15,6 +15,7 @@ def check(condition, text):
 def check_replacements(world, present, decision, forks, busy):
     """`world` is the one before the sync, and `present` are the nodes that took part."""
     winner = world.nodes[decision.winner]
+    was_awaited = any(decision.winner in world.nodes[i].waits for i in present)
     for i in present:
         node = world.nodes[i]
         is_replaced = i in decision.group
@@ -26,9 +27,22 @@ def check_replacements(world, present, decision, forks, busy):
         if is_replaced and node.authority == winner.authority:
             check(not any(change in lost & node.acked for change, _ in world.acked),
                   "an acknowledged change is displaced")
-        if not is_replaced and busy == IDLE:
+        if not is_replaced and busy == IDLE and not was_awaited:
             foundings = {world.nodes[j].rank.founding for j in present if world.nodes[j].rank}
             check(len(foundings) > 1, "a node stays out although no side is running")
+
+
+def check_earlier_choice(world, present, decision, busy):
+    """Under pmxcfs, the nodes that stay out would have the survivor's state by now."""
+    winner = world.nodes[decision.winner]
+    if busy != IDLE or not winner.waits:
+        return
+    for node in (world.nodes[i] for i in winner.waits & present):
+        is_intact = node.rank and not node.waits and node.authority == winner.authority
+        is_lacking = any(change in winner.acked and change not in node.data
+                         for change, _ in world.acked)
+        check(not (is_intact and is_lacking),
+              "a node that stayed out displaces the state that it waited for")
 
 
 def continued_service(nodes, winner):

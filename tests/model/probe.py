@@ -3,7 +3,8 @@
 
 A request is a list of members. A list is its length, followed by its entries.
 
-  member    node, version, time, lineage, 0 or 1 and a rank, promise, serving, voters
+  member    node, version, time, lineage, 0 or 1 and a rank, promise, serving, voters,
+            a list of the nodes that it waits for
   lineage   authority, emptied, a list of (epoch ID, basis)
   rank      founding, number, sealed version, protected change, voters
 
@@ -45,7 +46,7 @@ class Encoder:
                 int(bool(claim.rank)), *self.rank(claim.rank, claim.lineage),
                 self.id_of(claim.promise.founding), claim.promise.number,
                 SERVING_BASIS[claim.serving.quorum], int(claim.serving.locks),
-                len(claim.voters), *claim.voters]
+                len(claim.voters), *claim.voters, *listed([[j + 1] for j in claim.waits])]
 
     def response(self, claims, decision):
         lineage, new = claims[decision.winner].lineage, decision.next_rank

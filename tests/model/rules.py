@@ -14,7 +14,8 @@ Rank = namedtuple("Rank", "founding number sealed protected voters")
 Promise = namedtuple("Promise", "founding number", defaults=((), 0))
 Serving = namedtuple("Serving", "locks quorum")  # ordered by strength
 IDLE = Serving(False, NONE)
-Claim = namedtuple("Claim", "lineage voters rank authority version promise serving")
+# `waits` has the winning nodes, if the member stays out.
+Claim = namedtuple("Claim", "lineage voters rank authority version promise serving waits")
 
 # `group` adopts the winner's state, `rank` and `serving`. The other members stay out.
 # `uncontained` are the members whose state is a fork unless its configuration equals the winner's.
@@ -64,7 +65,8 @@ class Rules:
         return [self.follow(winner, claims) for winner in states.values()]
 
     def strongest(self, claims):
-        keys = {i: self.strength(one, claims.values()) for i, one in claims.items()}
+        keys = {i: self.strength(one, claims.values(), self.is_awaited(i, claims))
+                for i, one in claims.items()}
         return [i for i in sorted(claims) if keys[i] == max(keys.values())]
 
     def follow(self, winner, claims):
@@ -116,14 +118,21 @@ class Rules:
                 serving = Serving(serving.locks or has_locks, max(serving.quorum, lent.quorum))
         return serving
 
-    def strength(self, one, claims):
+    def is_awaited(self, i, claims):
+        """Whether a member stays out for node i, and still has to."""
+        one = claims[i]
+        return (self.has("the awaited state wins") and not one.waits and not is_emptied(one)
+                and any(i in other.waits and not self.may_replace(one, other)
+                        for other in claims.values()))
+
+    def strength(self, one, claims, is_awaited):
         is_safe = (not self.has("safe before version")
                    or all(self.may_replace(one, other) for other in claims))
         serving = self.counted_serving(one, claims)
         version = one.version if self.has("version") else 0
         if not self.has("staying out"):
             return one.authority, is_safe, serving, version
-        return one.authority, serving, is_safe, version
+        return one.authority, serving, is_awaited, is_safe, version
 
     def inherited_rank(self, winner, claims):
         if not self.has("inheritance"):

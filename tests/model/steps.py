@@ -7,8 +7,9 @@ from .checks import check
 from .rules import FORCED, IDLE, NONE, REAL, Change, Promise, Serving, is_majority
 from .world import ENDING, ESTABLISHED, NOBODY, WEAK, put
 
-STOPPED = dict(serving=IDLE, busy=IDLE, waits=NOBODY, epoch=WEAK)
-BLANK = dict(STOPPED, rank=None, promise=Promise(), authority=0, acked=NOBODY)
+STOPPED = dict(serving=IDLE, busy=IDLE, epoch=WEAK)
+RELEASED = dict(STOPPED, waits=NOBODY)
+BLANK = dict(RELEASED, rank=None, promise=Promise(), authority=0, acked=NOBODY)
 
 STEPS = {}
 
@@ -168,8 +169,8 @@ def start(cluster, world, i):
 @step(lambda world, node: is_stable(world, node) and (len(node.ring) == 1 or node.down))
 def local(cluster, world, i):
     """A configuration change in local mode."""
-    world = write(cluster, put(world, {i}, **STOPPED), {i}, NONE)
-    return resync(cluster, put(world, {i}, **STOPPED), i)
+    world = write(cluster, put(world, {i}, **RELEASED), {i}, NONE)
+    return resync(cluster, put(world, {i}, **RELEASED), i)
 
 
 @step(is_stable)
@@ -193,7 +194,7 @@ def restore(cluster, world, i, count):
     fields = BLANK
     if not cluster.rules.has("copies lose rank"):
         rank = node.rank and node.rank._replace(protected=node.data[count - 1])
-        fields = dict(STOPPED, acked=NOBODY, rank=rank)
+        fields = dict(RELEASED, acked=NOBODY, rank=rank)
     return fault(cluster, world, i, data=node.data[:count], lineage=node.lineage[:count], **fields)
 
 
@@ -201,7 +202,7 @@ def restore(cluster, world, i, count):
 def choose(cluster, world, i):
     """`recover --authoritative`"""
     authority = max(node.authority for node in world.nodes) + 1
-    return fault(cluster, world, i, authority=authority, **STOPPED)
+    return fault(cluster, world, i, authority=authority, **RELEASED)
 
 
 @step(lambda world, node: is_stable(world, node) and node.waits and not node.down

@@ -42,7 +42,15 @@ STORIES = {
     "stale survivor": Story(3, "plain", f"{STALE}, 123", "3 wins, out 1, out 2"),
     "stale survivor restarts": Story(3, "plain", f"{STALE}, stop 3, start 3", "3 wins, out 1"),
     "stale survivor reboots": Story(
-        3, "plain", f"{STALE}, save 3, beat 3 9, reboot 3", "1 wins, fork 3"),
+        3, "plain", f"{STALE}, save 3, beat 3 9, reboot 3", "3 wins, out 1"),
+    "stale survivor reboots before they meet": Story(
+        3, "plain", "12|3, save 1, 1|2|3, force 3, save 3, beat 3 9, reboot 3, 13|2",
+        "1 wins, fork 3"),
+    "excluded nodes reboot": Story(
+        3, "plain", f"{STALE}, 123, 1|2|3, reboot 1, reboot 2, 123", "3 wins, out 1, out 2"),
+    "excluded nodes are cut off": Story(3, "plain", f"{STALE}, 123, 12|3", "3 wins, out 1, out 2"),
+    "excluded node is forced": Story(3, "plain", f"{STALE}, 123, 1|2|3, force 1", "1 wins, out 2"),
+    "stale survivor is emptied": Story(3, "plain", f"{STALE}, 123, empty 3", "1 wins"),
     "rejoin": Story(3, "plain", f"{STALE}, rejoin 1", "3 wins, fork 1"),
     "rejoin hides voters": Story(
         3, "plain", "1|23, force 1, lock 1, voters 2 010, 1|2|3, 13|2, save 2, rejoin 3",
@@ -110,7 +118,7 @@ STORIES = {
         "1 wins, fork 4, fork 5"),
     "stale side is continued": Story(
         5, "device", "12|345*, save 3, 12*|345, save 1, 1*|2|345, save 1, beat 1 9, 1|2*|345, "
-        "minute 2, 12345, stop 5, start 5", "1 wins, out 3, out 4, out 5"),
+        "minute 2, stop 3, 123*|45, start 3", "1 wins, out 3"),
     "late QDevice vote": Story(
         3, "device", "12|3*, 12*|3, save 1, 1|2|3, local 3, local 3, 123", "1 wins, fork 3"),
     "promise without a seal": Story(3, "device", "12|3*, save 3, 1|2|3, 123", "3 wins"),
@@ -120,7 +128,7 @@ STORIES = {
 
 CLAUSES = {
     "missing evidence is a fork": "emptied majority",
-    "protection": "stale survivor reboots",
+    "protection": "stale survivor reboots before they meet",
     "containment": "repair in local mode",
     "inheritance": "rank passes on",
     "promise needed to vote": "emptied majority",
@@ -137,6 +145,8 @@ CLAUSES = {
     "restart": "survivor restarts",
     "staying out": "stale survivor",
     "waiting": "stale survivor restarts",
+    "waiting lasts": "excluded nodes are cut off",
+    "the awaited state wins": "excluded nodes reboot",
     "safe before version": "local minority",
     "version": "week alone, reboot",
     "sealing needs quorum": "lms, local edit",

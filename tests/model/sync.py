@@ -11,6 +11,15 @@ from .rules import FORCED, IDLE, NONE, REAL, Promise, Rank, Serving, is_majority
 from .world import ENDING, ESTABLISHED, NOBODY, PROMISED, UNSEALED, WEAK, World, claim_of, put
 
 
+def without_waiting(nodes, ring, members):
+    """A node that stays out needs a winning node, unless quorum is forced without any of them."""
+    def must_wait(node):
+        is_released = node.quorum == FORCED and not node.waits & ring
+        return node.waits and not node.waits & members and not is_released
+    rest = {i for i in members if not must_wait(nodes[i])}
+    return rest if rest == members else without_waiting(nodes, ring, rest)
+
+
 class Cluster:
     """`mode` says who has quorum:
 
@@ -78,12 +87,12 @@ class Cluster:
     def sync_ring(self, world, ring):
         nodes, quorum = world.nodes, world.nodes[min(ring)].quorum
         up = {i for i in ring if not nodes[i].down}
-        waiting = {i for i in up if nodes[i].waits & ring and not nodes[i].waits & up}
+        waiting = up - without_waiting(nodes, ring, up)
         present = up - waiting if self.rules.has("waiting") else up
-        check(present or up != ring, "all daemons run, but none serves")
-        parted = world
-        for i in ring:
-            parted = put(parted, {i}, group=NOBODY, epoch=WEAK, waits=nodes[i].waits & ring)
+        if not self.rules.has("waiting lasts"):
+            present |= {i for i in up if not nodes[i].waits & ring}
+        check(present or len(up) < len(nodes), "all daemons run, but none serves")
+        parted = put(world, ring, group=NOBODY, epoch=WEAK)
         if not present:
             return [(parted, [])]
         claims = {i: claim_of(nodes[i] if quorum else nodes[i]._replace(serving=IDLE))
@@ -94,6 +103,7 @@ class Cluster:
             forks = [i for i in decision.uncontained if nodes[i].data != winner.data]
             busy = checks.continued_service([nodes[i] for i in present], winner)
             checks.check_replacements(world, present, decision, forks, busy)
+            checks.check_earlier_choice(world, present, decision, busy)
             checks.check_running_side([nodes[i] for i in present], busy)
             check(not (quorum and decision.group & waiting),
                   "a node that stayed out serves beside the running side")

@@ -53,6 +53,7 @@ Claim read_claim(std::istream& in) {
     claim.promise = {take(in), take(in)};
     claim.serving = {static_cast<Basis>(take(in)), take(in) != 0};
     claim.electorate.voters = read_voters(in);
+    for (std::uint32_t count = take(in); count > 0; --count) claim.waits_for.emplace(take(in));
     return decode_claim(encode_claim(claim)).value();
 }
 

@@ -19,10 +19,8 @@ NOBODY = frozenset()
 #   acked   the changes that it has vouched for
 #   ring    the nodes that corosync lists
 #   group   the members that share its state
-#   waits   the winning nodes, if it stays out
 #   down    its daemon is stopped, but corosync runs
-Node = namedtuple("Node", [*Claim._fields, *"data busy acked ring quorum group epoch waits down"
-                           .split()])
+Node = namedtuple("Node", [*Claim._fields, *"data busy acked ring quorum group epoch down".split()])
 # `acked` has pairs of a change and the (authority, founding) in which a majority acknowledged it.
 World = namedtuple("World", "nodes acked changes faults")
 

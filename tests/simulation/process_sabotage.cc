@@ -17,8 +17,16 @@ void Process::sabotage_answer(replication::Event& event) {
             std::get_if<replication::Flushed>(std::get_if<replication::EpochEvent>(&event))) {
         if (setup_.sabotage == Sabotage::NoSeal) flushed->confirmed = flushed->version;
     }
-    const auto* const state = std::get_if<replication::StateRead>(&event);
-    if (state != nullptr && state->claim && !state->steps_back) claimed_ = *state->claim;
+    auto* const state = std::get_if<replication::StateRead>(&event);
+    if (state == nullptr || !state->claim || state->steps_back) return;
+    claimed_ = *state->claim;
+    auto& winners = state->claim->waits_for;
+    const bool is_cut_off =
+        std::ranges::none_of(ring_, [&](NodeId node) { return winners.contains(node); });
+    if (setup_.sabotage == Sabotage::NoWaiting ||
+        (setup_.sabotage == Sabotage::WaitingEnds && is_cut_off)) {
+        winners.clear();
+    }
 }
 
 void Process::sabotage_claim_in(std::string& message) {
@@ -69,6 +77,7 @@ void Process::sabotage_standing(replication::Standing& claim) const {
             promise.founding = 1;
             if (claim.rank) claim.rank->founding = 1;
             break;
+        case Sabotage::NobodyIsAwaited: claim.waits_for.clear(); break;
         case Sabotage::EmptiedStoresServe: claim.lineage.is_emptied = false; break;
         case Sabotage::NoContinuing:
             for (auto& epoch : epochs) epoch.basis = std::min(epoch.basis, Basis::Forced);
@@ -136,12 +145,6 @@ void Process::sabotage_node() {
         case Sabotage::SealWithoutQuorum:
             if (!has_quorum_ && is_synced())
                 node_.configuration().feed(replication::QuorumChanged{true});
-            break;
-        case Sabotage::NoWaiting:
-            if (node_.configuration().joined() && !excluded_by().empty()) {
-                node_.on_quorum(has_quorum_, {setup_.self.node});
-                node_.on_quorum(has_quorum_, ring_);
-            }
             break;
         default: break;
     }

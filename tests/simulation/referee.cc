@@ -22,12 +22,25 @@ Ring nodes_where(const Ring& nodes, Predicate predicate) {
     return chosen;
 }
 
-/// It stays out, and corosync lists winning nodes, but none of their daemons runs.
-bool must_wait(const NodeView& view, const Ring& ring, const NodeViews& views) {
-    const Ring winners = nodes_where(
-        view.excluded_by, [&](std::size_t node) { return std::ranges::count(ring, node) > 0; });
-    return !winners.empty() &&
-           std::ranges::none_of(winners, [&](std::size_t node) { return views[node].is_up; });
+bool waits_for(const NodeView& view, std::size_t node) {
+    return view.stored.waits_for.contains(NodeId(static_cast<std::uint32_t>(node + 1)));
+}
+
+/// Those among `daemons` that take part in a sync. One that stays out needs a winning node, unless
+/// quorum is forced without any of them.
+template <class Predicate>
+Ring without_waiting(Ring daemons, const Ring& ring, const NodeViews& views, Predicate rejoins) {
+    for (std::size_t count = 0; count != daemons.size();) {
+        count = daemons.size();
+        daemons = nodes_where(daemons, [&](std::size_t node) {
+            const NodeView& view = views[node];
+            const auto is_winner = [&](std::size_t other) { return waits_for(view, other); };
+            return view.stored.waits_for.empty() || rejoins(node) ||
+                   std::ranges::any_of(daemons, is_winner) ||
+                   (view.quorum == Basis::Forced && std::ranges::none_of(ring, is_winner));
+        });
+    }
+    return daemons;
 }
 
 bool has_own_votes(const Ring& ring, const Ring& group, const NodeViews& views) {
@@ -144,6 +157,11 @@ bool Referee::Sync::has_one_founding(const NodeViews& views) const {
     return foundings.size() <= 1;
 }
 
+bool Referee::Sync::is_awaited(std::size_t node) const {
+    return std::ranges::any_of(contenders,
+                               [&](std::size_t other) { return waits_for(before[other], node); });
+}
+
 // --- The checks ---
 
 void Referee::check_takeover(std::size_t node, const Takeover& takeover,
@@ -160,19 +178,22 @@ void Referee::check_takeover(std::size_t node, const Takeover& takeover,
 void Referee::check_ring(const Ring& ring, const NodeViews& before, const NodeViews& after) {
     Sync sync{ring, before, after, group_in(ring, after), {}};
     std::set<std::uint64_t> authorities;
-    for (const std::size_t node : ring) {
-        if (!after[node].is_up) continue;
-        if (after[node].quorum == Basis::None) {
-            facts_[node].serving = {};
-            facts_[node].has_idled = false;
-        }
-        if (facts_[node].rejoins || must_wait(before[node], ring, after)) continue;
+    const Ring daemons = nodes_where(ring, [&](std::size_t node) { return after[node].is_up; });
+    for (const std::size_t node : daemons) {
+        if (after[node].quorum != Basis::None) continue;
+        facts_[node].serving = {};
+        facts_[node].has_idled = false;
+    }
+    const auto rejoins = [this](std::size_t node) { return facts_[node].rejoins; };
+    for (const std::size_t node : without_waiting(daemons, ring, before, rejoins)) {
+        if (rejoins(node)) continue;
         sync.contenders.push_back(node);
         authorities.insert(before[node].stored.lineage.authority);
     }
     check_members(sync);
     if (!sync.group.empty() && authorities.size() == 1) {
         check_running_side(sync);
+        check_earlier_choice(sync);
         check_highest_version(sync);
         check_intact_store(sync);
     }
@@ -183,12 +204,14 @@ void Referee::check_ring(const Ring& ring, const NodeViews& before, const NodeVi
         sync.contenders, [&](std::size_t node) { return !after[node].is_synced; });
     const bool is_running = std::ranges::any_of(
         sync.group, [&](std::size_t node) { return facts_[node].serving != Strength(); });
-    require(!stays_out || is_running || !sync.has_one_founding(after),
+    const bool was_awaited =
+        std::ranges::any_of(sync.group, [&](std::size_t node) { return sync.is_awaited(node); });
+    require(!stays_out || is_running || was_awaited || !sync.has_one_founding(after),
             "a node stays out although no side is running");
 }
 
 void Referee::check_members(const Sync& sync) const {
-    require(!sync.group.empty() ||
+    require(!sync.group.empty() || sync.ring.size() < facts_.size() ||
                 std::ranges::any_of(sync.ring,
                                     [&](std::size_t node) { return !sync.after[node].is_up; }),
             "all daemons run, but none serves");
@@ -199,7 +222,10 @@ void Referee::check_members(const Sync& sync) const {
                 node_name(node) + " must either be in sync or say why not");
         require(view.shows_quorum == (view.is_synced && view.quorum != Basis::None),
                 node_name(node) + " shows the wrong quorum");
-        require(!view.is_synced || !must_wait(sync.before[node], sync.ring, sync.after),
+        require(view.is_synced == view.stored.waits_for.empty(),
+                node_name(node) + " has not recorded whether it stays out");
+        require(!view.is_synced || facts_[node].rejoins ||
+                    std::ranges::count(sync.contenders, node) > 0,
                 node_name(node) + " stayed out, and serves beside the running side");
         require(view.is_synced || !facts_[node].rejoins, "a rejoin does not help");
     }
@@ -223,6 +249,26 @@ void Referee::check_running_side(const Sync& sync) const {
                             : "a serving side loses to a weaker one");
 }
 
+/// Under pmxcfs, the nodes that stay out would have the winner's state by now. Only they know of it, so
+/// another node that is quicker to meet the winner can still displace it.
+void Referee::check_earlier_choice(const Sync& sync) const {
+    const Ring others = nodes_where(sync.contenders, [&](std::size_t node) {
+        return sync.before[node].stored.waits_for.empty();
+    });
+    if (others.size() != 1 || !sync.before[others.front()].stored.rank) return;
+    const NodeView& winner = sync.before[others.front()];
+    const auto has_to_wait = [&](std::size_t node) {
+        const NodeView& view = sync.before[node];
+        return node == others.front() ||
+               (waits_for(view, others.front()) &&
+                std::ranges::any_of(facts_[node].vouched, [&](const std::string& name) {
+                    return !winner.changes.contains(name);
+                }));
+    };
+    require(!std::ranges::all_of(sync.contenders, has_to_wait) || sync.served().tree == winner.tree,
+            "a node that stayed out displaces the state that it waited for");
+}
+
 /// pmxcfs would choose that state. If it has all changes, only a serving side is a reason not to.
 void Referee::check_highest_version(const Sync& sync) const {
     const std::size_t highest = std::ranges::max(
@@ -231,10 +277,11 @@ void Referee::check_highest_version(const Sync& sync) const {
     const auto yields = [&](std::size_t node) {
         const NodeView& view = sync.before[node];
         const Strength strength = strength_of(sync, node);
-        return view.tree == best.tree || (view.tree->version < best.tree->version &&
-                                          std::ranges::includes(best.history, view.history) &&
-                                          (strength <= strength_of(sync, highest) ||
-                                           (!strength.first && continues(best, view))));
+        return view.tree == best.tree ||
+               (view.tree->version < best.tree->version && !sync.is_awaited(node) &&
+                std::ranges::includes(best.history, view.history) &&
+                (strength <= strength_of(sync, highest) ||
+                 (!strength.first && continues(best, view))));
     };
     require(!has_all_lineages_ || !best.stored.rank ||
                 !std::ranges::all_of(sync.contenders, yields) || sync.served().tree == best.tree,

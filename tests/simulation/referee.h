@@ -84,10 +84,13 @@ private:
 
         const NodeView& served() const { return after[group.front()]; }
         bool has_one_founding(const NodeViews& views) const;
+        /// Whether a contender had stayed out for this one.
+        bool is_awaited(std::size_t node) const;
     };
 
     void check_members(const Sync& sync) const;
     void check_running_side(const Sync& sync) const;
+    void check_earlier_choice(const Sync& sync) const;
     void check_highest_version(const Sync& sync) const;
     void check_intact_store(const Sync& sync) const;
     void check_epoch(const Sync& sync) const;

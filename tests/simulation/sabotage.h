@@ -55,6 +55,8 @@ enum class Sabotage : std::uint8_t {
     RestartEndsServing,
     NoStayingOut,
     NoWaiting,
+    WaitingEnds,
+    NobodyIsAwaited,
     VersionBeforeSafe,
     NoVersion,
     SealWithoutQuorum,
@@ -98,7 +100,7 @@ constexpr std::array<std::pair<Sabotage, std::string_view>, 9> kEpochSabotages{{
 }};
 
 /// Each is named after the clause in tests/model/stories.py that it removes.
-constexpr std::array<std::pair<Sabotage, std::string_view>, 27> kClauseSabotages{{
+constexpr std::array<std::pair<Sabotage, std::string_view>, 29> kClauseSabotages{{
     {Sabotage::NoEvidenceNoFork, "without missing evidence is a fork"},
     {Sabotage::NoProtection, "without protection"},
     {Sabotage::NoContainment, "without containment"},
@@ -117,6 +119,8 @@ constexpr std::array<std::pair<Sabotage, std::string_view>, 27> kClauseSabotages
     {Sabotage::RestartEndsServing, "without restart"},
     {Sabotage::NoStayingOut, "without staying out"},
     {Sabotage::NoWaiting, "without waiting"},
+    {Sabotage::WaitingEnds, "without waiting lasts"},
+    {Sabotage::NobodyIsAwaited, "without the awaited state wins"},
     {Sabotage::VersionBeforeSafe, "without safe before version"},
     {Sabotage::NoVersion, "without version"},
     {Sabotage::SealWithoutQuorum, "without sealing needs quorum"},

@@ -158,7 +158,11 @@ void StoryPlayer::run_until_stable() {
 void StoryPlayer::settle() {
     do {
         NodeViews before = look();
-        if (chosen_) before[*std::exchange(chosen_, {})].stored.lineage.authority = UINT64_MAX;
+        if (chosen_) {
+            replication::Standing& stored = before[*std::exchange(chosen_, {})].stored;
+            stored.lineage.authority = UINT64_MAX;
+            stored.waits_for.clear();
+        }
         run_until_stable();
         for (const std::size_t node : all_nodes()) {
             if (is_up(node) && process(node).is_synced()) process(node).pass_time(0);
@@ -250,8 +254,7 @@ bool StoryPlayer::is_possible(const StoryStep& step) const {
             return may_break && (copies_.contains({node, step.count()}) ||
                                  (view.changes.size() + 1 == step.count() && view.stored.rank &&
                                   process(node).has("nodes")));
-        case Verb::Rejoin:
-            return std::ranges::find_first_of(view.excluded_by, group) != view.excluded_by.end();
+        case Verb::Rejoin: return !view.excluded_by.empty() && !group.empty();
     }
     return false;
 }
@@ -467,6 +470,7 @@ void StoryPlayer::restore(const StoryStep& step) {
     replication::LineageRecord& record = current_record(file, Sequence(UINT64_MAX));
     record.rank.reset();
     record.promise = {};
+    record.waits_for.clear();
     record.lineage.authority = 0;
     must(replication::write_lineage_file(at.directory, file));
 }

@@ -118,13 +118,17 @@ def test_of_two_sides_with_locks_real_quorum_wins_and_nothing_is_merged(ring):
     cfs.wait_for(lambda: can_renew_lock(ring[3]), "n3 gets its lock back", 30, every=0.2)
 
 
-def test_nodes_with_acknowledged_changes_stay_out_of_a_running_survivor(ring):
+def exclude_majority(ring):
     recover_guest_on_survivor(ring)
     boot_apart_from_survivor(ring)
     save(ring[1], "acknowledged.cfg", "by a majority")
     ring.heal()
     for number in (1, 2):
         await_exclusion(ring[number], [3])
+
+
+def test_nodes_with_acknowledged_changes_stay_out_of_a_running_survivor(ring):
+    exclude_majority(ring)
     printed = cfsgate(ring[1], "status", code=1)
     assert "cfsgate merge --rejoin" in printed and "--authoritative" in printed
     cfs.wait_for(lambda: "n2 stays out" in cfsgate(ring[3], "status", code=None),
@@ -149,6 +153,45 @@ def test_nodes_with_acknowledged_changes_stay_out_of_a_running_survivor(ring):
     cfsgate(ring[1], "merge")
     assert content(ring[3], "acknowledged.cfg") == "by a majority" and content(ring[1], GUEST("n3"))
     await_forks(ring.nodes, 0)
+
+
+def test_staying_out_outlasts_a_reboot_and_a_partition(ring):
+    """Either ends the survivor's quorum. Its guests keep running, so nobody may start them."""
+    exclude_majority(ring)
+    for number in (1, 2):
+        ring[number].kill()
+    ring.wait_ring([3], quorate=False)
+    ring.partition([1, 2], [3])
+    for number in (1, 2):
+        ring[number].restart()
+    ring.wait_ring([1, 2], quorate=True)
+    for number in (1, 2):
+        await_exclusion(ring[number], [3])
+    assert json.loads(cfs.read(f"{ring[1].tree}/.members"))["cluster"]["quorate"] == 0
+    cfs.wait_for(lambda: "n2 stays out" in cfsgate(ring[1], "status", code=1),
+                 "n1 knows that n2 does not run either", 30, every=0.1)
+    assert "no running node" in cfsgate(ring[1], "merge", "--rejoin", code=1)
+
+    ring.heal()
+    cfs.wait_for(lambda: can_renew_lock(ring[3]), "n3 keeps its lock", 60, every=0.2)
+    for number in (1, 2):
+        cfs.wait_for(lambda: all(node["online"] for node in cluster_status(ring[number])["nodes"]),
+                     "all nodes are online", 60, every=0.1)
+        cfsgate(ring[number], "merge", "--rejoin")
+    await_group(*ring.nodes, ack_limit="none")
+    renew_lock(ring[3])
+    assert content(ring[1], GUEST("n3"))
+    await_forks(ring.nodes, 2)
+
+
+def test_forced_quorum_ends_the_wait_for_a_dead_survivor(ring):
+    exclude_majority(ring)
+    for number in (2, 3):
+        ring[number].kill()
+    ring.wait_ring([1], quorate=False)
+    force_quorum(ring[1])
+    save(ring[1], "after.cfg", "forced")
+    assert content(ring[1], "acknowledged.cfg") == "by a majority"
 
 
 def test_emptied_stores_do_not_displace_the_only_intact_one(ring):

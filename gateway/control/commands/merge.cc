@@ -116,6 +116,12 @@ Result<MergePlan> perform_merge(ControlContext& context, const requests::Merge& 
     return plan;
 }
 
+bool has_running_node(const replication::ClusterStatus& cluster, const ForkNotices& forks) {
+    return std::ranges::any_of(cluster.nodes, [&](const auto& node) {
+        return node.online && node.id != cluster.self && !forks.stays_out(node.name);
+    });
+}
+
 Result<json> answer_merge(ControlContext& context, const requests::Merge& request,
                           const std::stop_token& stop) {
     if (context.cluster == nullptr)
@@ -124,6 +130,11 @@ Result<json> answer_merge(ControlContext& context, const requests::Merge& reques
     if (request.rejoin) {
         if (!cluster.stays_out())
             return fail(Errno::Invalid, "this node does not stay out of the cluster");
+        // Otherwise nodes that have all given up would serve their outdated state.
+        if (!cluster.is_foreign && !has_running_node(cluster, *context.forks)) {
+            return fail(Errno::Busy,
+                        "there is no running node to rejoin; cfsgate status shows what to do");
+        }
         if (!request.dry_run) context.cluster->give_up_state();
         return json::object();
     }

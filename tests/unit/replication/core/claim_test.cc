@@ -25,6 +25,7 @@ Claim sample_claim() {
                             {.id = 12, .is_mixed = true}};
     claim.rank = Rank{13, 14, Version(15), Version(16), {{NodeId(17), 18}}};
     claim.promise = {19, 20};
+    claim.waits_for = {NodeId(25), NodeId(26)};
     claim.serving = {Basis::Quorum, false};
     claim.cluster_id = "id";
     claim.electorate = {21, 22, {{NodeId(23), 24}}};

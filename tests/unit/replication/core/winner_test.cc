@@ -152,6 +152,24 @@ TEST_F(WinnerTest, EachCriterionPrecedesTheNext) {
     EXPECT_EQ(winner(), 7U) << "authority";
 }
 
+TEST_F(WinnerTest, AnAwaitedStateWinsAgainUntilItMayReplaceTheWaitingOne) {
+    node(1).establish(2).save().waits_for = {NodeId(3)};
+    node(2).begin(8, Basis::Forced).save();
+    EXPECT_EQ(winner(), 1U);
+    node(3).begin(9, Basis::Forced).save();
+    EXPECT_EQ(winner(), 3U);
+    EXPECT_EQ(verdict().staying_out, std::set{id(1)});
+    node(3) = RivalState().establish(2).save();
+    node(1).idle_until(99);
+    EXPECT_EQ(winner(), 1U);
+}
+
+TEST_F(WinnerTest, AnEmptiedStoreIsNotAwaited) {
+    node(1).waits_for = {NodeId(2)};
+    node(2).forget_lineage(9).lineage.is_emptied = true;
+    EXPECT_EQ(winner(), 1U);
+}
+
 TEST_F(WinnerTest, EmptiedStoresServeOnlyWithARank) {
     node(1).idle_until(20);
     RivalState& emptied = node(2).forget_lineage(50).idle_until(99);

@@ -35,7 +35,8 @@ TEST(LineageFormat, Version2IsReadAndWritten) {
     LineageFile expected{1, true, {}, LineageRecord{{}, Sequence(23), Version(24)}};
     Standing standing{{2, 3, true, Version(4)},
                       Rank{14, 15, Version(16), Version(17), {{NodeId(18), 1}}},
-                      {19, 20}};
+                      {19, 20},
+                      {NodeId(25)}};
     standing.lineage.epochs = {{.id = 5,
                                 .start = Version(6),
                                 .end = Version(9),

@@ -137,17 +137,30 @@ TEST_F(ServingRecordTest, ItsFileCountsOnlyIfCompleteAndCurrent) {
     EXPECT_FALSE(std::filesystem::exists(run.file("serving")));
 }
 
-TEST(Exclusion, ForbidsAGroupWithoutTheWinnersWhileCorosyncListsOne) {
+TEST(Exclusion, ForbidsAGroupWithoutTheWinnersUnlessQuorumIsForcedWithoutThem) {
     const NodeId n1(1);
     const NodeId n2(2);
     const NodeId n3(3);
     Exclusion exclusion;
-    EXPECT_FALSE(exclusion.forbids_group_of({n3}));
-    exclusion.begin({false, {n1, n2}});
-    EXPECT_FALSE(exclusion.forbids_group_of({n2, n3}));
-    exclusion.on_ring({n2, n3});
-    EXPECT_TRUE(exclusion.forbids_group_of({n3}));
+    Claim claim;
+    EXPECT_FALSE(exclusion.restore(claim));
+    claim.waits_for = {n1, n2};
+    EXPECT_TRUE(exclusion.restore(claim));
+    EXPECT_FALSE(exclusion.forbids_group_of({n2, n3}, claim));
     exclusion.on_ring({n3});
+    EXPECT_TRUE(exclusion.forbids_group_of({n3}, claim));
+    EXPECT_FALSE(exclusion.forbids_group_of({n3}, Claim()));
+    EXPECT_FALSE(exclusion.is_overruled(Basis::Quorum, {n3}));
+    EXPECT_FALSE(exclusion.is_overruled(Basis::Forced, {n2, n3}));
+    EXPECT_TRUE(exclusion.is_overruled(Basis::Forced, {n3}));
+}
+
+TEST(Exclusion, AForeignStateWaitsOnlyWhileCorosyncListsAWinner) {
+    Exclusion exclusion;
+    exclusion.begin({true, {NodeId(1)}});
+    exclusion.on_ring({NodeId(1), NodeId(2)});
+    EXPECT_TRUE(exclusion.forbids_group_of({NodeId(2)}, Claim()));
+    exclusion.on_ring({NodeId(2)});
     EXPECT_FALSE(exclusion.why());
 }
 
