@@ -141,7 +141,7 @@ EpochProtocol::Output EpochProtocol::stay_out(StaysOut why) {
 void EpochProtocol::conclude(EpochStart start) {
     start.inherited.reset();
     current_ = std::move(start);
-    is_active_ = is_renewing_ = awaits_echo_ = false;
+    is_active_ = is_renewing_ = awaits_echo_ = has_reverted_ = false;
     progress_.clear();
     to_seal_ = {};
     sealed_.reset();
@@ -170,6 +170,8 @@ EpochProtocol::Output EpochProtocol::on_event(const EpochEvent& event) {
         return one != nullptr && current_ && current_->id == one->id;
     };
     if (const auto* const changed = std::get_if<ElectorateChanged>(&event)) {
+        has_reverted_ =
+            has_reverted_ || changed->electorate.config_version < electorate_.config_version;
         electorate_ = changed->electorate;
     } else if (const auto* const flushed = std::get_if<Flushed>(&event); is_current(flushed)) {
         payload.put(flushed->version.value());
@@ -260,7 +262,7 @@ EpochProtocol::Output EpochProtocol::renew_if_outdated() {
     Output output;
     if (!is_active_ || is_renewing_ || (current_->is_mixed && !current_->is_legacy) ||
         (current_->is_majority() && !sealed_) ||
-        electorate_.config_version < current_->electorate.config_version ||
+        (electorate_.config_version < current_->electorate.config_version && !has_reverted_) ||
         electorate_.voters == current_->electorate.voters) {
         return output;
     }

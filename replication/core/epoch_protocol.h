@@ -80,6 +80,9 @@ public:
     Output on_aside(const Member& from, const Aside& aside);
     /// For the first member, when all are synced.
     Output renew_if_outdated();
+    /// Whether corosync has gone back to an older configuration in this epoch, as after a discarded
+    /// fork. The epoch may have the discarded voters.
+    bool has_reverted() const { return has_reverted_; }
 
 private:
     struct Progress {
@@ -96,6 +99,7 @@ private:
 
     const Member self_;
     Electorate electorate_;
+    bool has_reverted_ = false;
     bool is_quorate_ = false;
 
     std::optional<EpochStart> current_;

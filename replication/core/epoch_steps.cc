@@ -101,7 +101,14 @@ bool GroupMachine::EpochSteps::has_majority(const CollectingIndexes& round,
 bool GroupMachine::EpochSteps::stays_out(const CollectingIndexes& round,
                                          const SyncDecision& decision) const {
     StaysOut why{decision.foreign.contains(machine.self_), {}};
-    if (!why.is_foreign && !decision.staying_out.contains(machine.self_)) return false;
+    if (!why.is_foreign && !decision.staying_out.contains(machine.self_)) {
+        // The node that it has waited for may be about to leave, which starts this sync again.
+        const auto own = round.claims.find(machine.self_);
+        if (own == round.claims.end() || own->second.waits_for.empty()) return false;
+        for (const Member& member : decision.synced) why.winners.insert(member.node);
+        machine.effects_.emplace_back(EpochEffect(std::move(why)));
+        return false;
+    }
     for (const auto& state : round.received) {
         if (!decision.excludes(state.first)) why.winners.insert(state.first.node);
     }
@@ -110,7 +117,7 @@ bool GroupMachine::EpochSteps::stays_out(const CollectingIndexes& round,
 }
 
 void GroupMachine::EpochSteps::renew_if_outdated() const {
-    if (machine.is_synced() && machine.is_first() &&
+    if (machine.is_synced() && (machine.is_first() || machine.epochs_.has_reverted()) &&
         machine.synced_.size() == machine.view_.size()) {
         carry_out(machine.epochs_.renew_if_outdated());
     }

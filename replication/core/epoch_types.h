@@ -92,7 +92,7 @@ struct Confirmed {
 };
 /// This node's own request to seal has come back, so the ring was intact when it was sent.
 struct SealEchoed {};
-/// This node's state must not be replaced by that of the group, so it leaves.
+/// This node forms no group without one of the winners, until its next epoch begins.
 struct StaysOut {
     bool is_foreign = false;   ///< it belongs to another cluster; otherwise it is protected
     std::set<NodeId> winners;  ///< the nodes that form the group

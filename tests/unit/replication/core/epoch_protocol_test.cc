@@ -55,6 +55,20 @@ TEST_F(EpochProtocolTest, AlsoNeedsAMajorityOfThePreviousVoters) {
     EXPECT_TRUE(seals(report(2, 10)));
 }
 
+TEST_F(EpochProtocolTest, OlderVotersRenewTheEpochOnlyIfCorosyncHasGoneBackToThem) {
+    start.electorate.config_version = 5;
+    begin();
+    report(1, 10);
+    report(2, 10);
+    const auto renews_with = [this](std::uint64_t version, const Voters& voters) {
+        protocol.on_event(ElectorateChanged{{version, 0, voters}});
+        return !protocol.renew_if_outdated().asides.empty();
+    };
+    EXPECT_FALSE(renews_with(4, {{NodeId(1), 1}}));
+    EXPECT_FALSE(renews_with(5, start.electorate.voters));
+    EXPECT_TRUE(renews_with(4, {{NodeId(1), 1}}));
+}
+
 /// Corosync reports the quorum of a larger ring before its view.
 TEST_F(EpochProtocolTest, SealsOnlyWithQuorumThatAnOwnMessageHasConfirmed) {
     protocol.note_quorum(false);
