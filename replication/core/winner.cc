@@ -41,10 +41,10 @@ Serving counted_serving(const Claim& claim, const Contenders& contenders) {
     return serving;
 }
 
-/// Whether a member stays out for this state, and still has to.
+/// Whether a member stays out for this state, and still has to. A state that was given up has version 0.
 bool is_awaited(const Contender& one, const Contenders& contenders) {
     const Claim& claim = *one.claim;
-    return claim.waits_for.empty() && !is_emptied(claim) &&
+    return claim.waits_for.empty() && !is_emptied(claim) && one.head.version != Version() &&
            std::ranges::any_of(contenders, [&](const Contender& other) {
                return other.claim->waits_for.contains(one.member.node) &&
                       !may_replace(claim, *other.claim);

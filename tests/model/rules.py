@@ -119,11 +119,11 @@ class Rules:
         return serving
 
     def is_awaited(self, i, claims):
-        """Whether a member stays out for node i, and still has to."""
+        """Whether a member stays out for node i, and still has to. A rejoin has the version -1."""
         one = claims[i]
         return (self.has("the awaited state wins") and not one.waits and not is_emptied(one)
-                and any(i in other.waits and not self.may_replace(one, other)
-                        for other in claims.values()))
+                and one.version >= 0 and any(i in other.waits and not self.may_replace(one, other)
+                                             for other in claims.values()))
 
     def strength(self, one, claims, is_awaited):
         is_safe = (not self.has("safe before version")

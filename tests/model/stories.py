@@ -20,6 +20,9 @@ STALE = "12|3, save 1, 1|2|3, force 3, lock 3, 13|2"
 WEEK = "1|2, force 2, save 2, beat 2 99"
 # Node 3 has recovered the HA guests. The other nodes are back, but cannot reach it yet.
 BACK = "12|3, 1|2|3, force 3, lock 3, 12|3"
+# Node 2 stays out for node 1, and node 1 for node 3.
+CHAIN = ("1|23, save 2, force 1, voters 1 311, lock 1, 12|3, 1|2|3, reboot 1, force 3, lock 3, "
+         "13|2")
 
 STORIES = {
     "only behind": Story(3, "plain", "12|3, save 1, 123", "1 wins"),
@@ -50,6 +53,7 @@ STORIES = {
         3, "plain", f"{STALE}, 123, 1|2|3, reboot 1, reboot 2, 123", "3 wins, out 1, out 2"),
     "excluded nodes are cut off": Story(3, "plain", f"{STALE}, 123, 12|3", "3 wins, out 1, out 2"),
     "excluded node is forced": Story(3, "plain", f"{STALE}, 123, 1|2|3, force 1", "1 wins, out 2"),
+    "a chain of waiting nodes": Story(3, "plain", f"{CHAIN}, 123", "3 wins, out 1"),
     "stale survivor is emptied": Story(3, "plain", f"{STALE}, 123, empty 3", "1 wins"),
     "rejoin": Story(3, "plain", f"{STALE}, rejoin 1", "3 wins, fork 1"),
     "rejoin hides voters": Story(

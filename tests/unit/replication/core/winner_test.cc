@@ -164,9 +164,12 @@ TEST_F(WinnerTest, AnAwaitedStateWinsAgainUntilItMayReplaceTheWaitingOne) {
     EXPECT_EQ(winner(), 1U);
 }
 
-TEST_F(WinnerTest, AnEmptiedStoreIsNotAwaited) {
+TEST_F(WinnerTest, AStateThatWasEmptiedOrGivenUpIsNotAwaited) {
     node(1).waits_for = {NodeId(2)};
     node(2).forget_lineage(9).lineage.is_emptied = true;
+    EXPECT_EQ(winner(), 1U);
+    node(2).lineage = {};
+    node(2).version = 0;
     EXPECT_EQ(winner(), 1U);
 }
 
