@@ -47,6 +47,8 @@ struct QuorumNotice {
 struct Takeover {
     std::set<std::string> lost;
     std::set<std::string> reported;  ///< all paths of the fork
+    std::string fork = {};           ///< its ID and time
+    bool has_no_ancestor = false;    ///< so every difference is reported
     bool was_only_behind = false;
     bool has_given_up = false;
     bool is_overruled = false;  ///< by a higher authority

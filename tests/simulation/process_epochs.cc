@@ -71,6 +71,10 @@ void Process::check_takeover(const Step* winner, const Replaced& replaced) {
     if (const auto fork = replication::read_fork(directory, fork_id)) {
         say("keeps a fork with " + std::to_string(fork->paths.size()) + " paths");
         for (const auto& change : fork->paths) takeover.reported.insert(change.first);
+        takeover.fork = fork_id + " " + std::to_string(fork->time);
+        takeover.has_no_ancestor = std::ranges::all_of(fork->paths, [](const auto& change) {
+            return change.second == replication::kUnknownAncestor;
+        });
     }
     for (const std::string& name : creations()) takeover.lost.erase(name);
     world_.took_over(setup_.node, takeover);

@@ -164,10 +164,15 @@ bool Referee::Sync::is_awaited(std::size_t node) const {
 
 // --- The checks ---
 
-void Referee::check_takeover(std::size_t node, const Takeover& takeover,
-                             bool is_winner_emptied) const {
+void Referee::check_takeover(std::size_t node, const Takeover& takeover, bool is_winner_emptied) {
+    // A state can return to a node that still has it as a fork.
+    const bool is_new =
+        !takeover.reported.empty() && facts_[node].forks.insert(takeover.fork).second;
     const bool has_lost = !takeover.lost.empty() || is_winner_emptied;
-    require(has_lost || takeover.reported.empty() || !has_all_lineages_,
+    // The winner can have the same changes in another order.
+    const bool lacks_evidence =
+        !has_all_lineages_ || (!takeover.was_only_behind && takeover.has_no_ancestor);
+    require(has_lost || !is_new || lacks_evidence,
             node_name(node) + " was only behind, and reports a fork");
     for (const std::string& name : takeover.lost) {
         require(takeover.is_overruled || !facts_[node].vouched.contains(name),
@@ -307,20 +312,23 @@ void Referee::check_intact_store(const Sync& sync) const {
 
 void Referee::check_epoch(const Sync& sync) const {
     const NodeView& served = sync.served();
-    // The other members have yet to reload corosync.
-    const std::size_t winner = std::ranges::max(
-        sync.group, {}, [&](std::size_t node) { return sync.before[node].tree == served.tree; });
-    const VoteConfig& config = sync.after[winner].config;
-    const bool has_all_voters = config.votes_of(sync.group) == config.all_votes();
+    // Until all have reloaded corosync, the voters of any member may be in effect.
+    const auto suffices = [&](const Ring& counted) {
+        return [&sync, counted](std::size_t node) {
+            const VoteConfig& config = sync.after[node].config;
+            return config.votes_of(sync.group) == config.all_votes() || config.is_majority(counted);
+        };
+    };
     if (!served.is_established()) {
-        const bool is_due = has_all_voters || (is_undisturbed_ && config.is_majority(sync.group));
+        const bool is_due =
+            std::ranges::all_of(sync.group, suffices(is_undisturbed_ ? sync.group : Ring()));
         return require(served.quorum == Basis::None || !is_due,
                        "the group has quorum and a majority, but establishes no epoch");
     }
     require(facts_[sync.group.front()].has_had_quorum, "an epoch is established without quorum");
     const Ring promised = nodes_where(
         sync.group, [&](std::size_t node) { return sync.before[node].stored.promise.number != 0; });
-    require(has_all_voters || config.is_majority(promised),
+    require(std::ranges::any_of(sync.group, suffices(promised)),
             "an epoch is established by stores that have forgotten their promises");
     const Founding founding{served.stored.lineage.authority, served.stored.rank->founding};
     for (const auto& [name, own_founding] : acknowledged_) {

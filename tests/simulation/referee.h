@@ -56,7 +56,7 @@ public:
     void note_rejoin(std::size_t node);
     void note_new_voters() { is_undisturbed_ = false; }
 
-    void check_takeover(std::size_t node, const Takeover& takeover, bool is_winner_emptied) const;
+    void check_takeover(std::size_t node, const Takeover& takeover, bool is_winner_emptied);
     /// Checks what the ring's daemons have made of `before`, once they are quiet.
     void check_ring(const Ring& ring, const NodeViews& before, const NodeViews& after);
 
@@ -74,6 +74,7 @@ private:
         /// That of the epoch's start, or else of its first change.
         replication::Basis basis = replication::Basis::None;
         std::set<std::string> vouched;
+        std::set<std::string> forks;
     };
     struct Sync {
         const Ring& ring;

@@ -45,6 +45,16 @@ replication::LineageRecord& current_record(replication::LineageFile& file, Seque
     return has_taken_over ? *file.after_takeover : file.record;
 }
 
+/// The store's maintenance thread can rename or delete a file meanwhile.
+void copy_live_directory(const std::string& from, const std::string& to) {
+    std::error_code error;
+    do {
+        std::filesystem::remove_all(to);
+        std::filesystem::copy(from, to, std::filesystem::copy_options::recursive, error);
+    } while (error == std::errc::no_such_file_or_directory && std::filesystem::exists(from));
+    if (error) throw std::filesystem::filesystem_error("cannot copy", from, error);
+}
+
 }  // namespace
 
 StoryPlayer::StoryPlayer(Simulation& simulation, Story story)
@@ -451,8 +461,7 @@ void StoryPlayer::keep_copies() {
         const Simulation::Node& at = simulation_.nodes_[*step.node];
         const Copy& copy =
             copies_[key] = {at.directory + "-copy" + step.digits, at.trees, view.config};
-        std::filesystem::copy(at.directory, copy.directory,
-                              std::filesystem::copy_options::recursive);
+        copy_live_directory(at.directory, copy.directory);
     }
 }
 
