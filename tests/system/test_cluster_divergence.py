@@ -125,6 +125,37 @@ def test_guests_are_moved_and_deleted_only_by_name(ring):
     assert [content(ring[1], path) for path in paths] == ["local", None, None]
 
 
+def test_a_guest_in_use_moves_only_with_force(ring):
+    save(ring[1], GUEST("n1", 210), "lock: backup\n")
+    os.makedirs(f"{ring[1].tree}/nodes/n3/qemu-server", exist_ok=True)
+    enter_local_mode(ring)
+    os.rename(f"{ring[3].tree}/{GUEST('n1', 210)}", f"{ring[3].tree}/{GUEST('n3', 210)}")
+    rejoin(ring)
+    take = ("merge", "--take", GUEST("n3", 210))
+    assert "move guest 210 (locked)" in cfsgate(ring[3], *take, code=1)
+    assert content(ring[1], GUEST("n1", 210))
+    cfsgate(ring[3], *take, "--force")
+    assert content(ring[1], GUEST("n3", 210))
+
+
+def test_settings_of_a_new_guest_do_not_reach_another_guest_with_its_vmid(ring):
+    save(ring[1], "user.cfg", "")
+    save(ring[1], GUEST("n1", 221), "ancestor")
+    enter_local_mode(ring)
+    for path in (GUEST("n3", 220), GUEST("n1", 221), "firewall/220.fw", "firewall/221.fw"):
+        save(ring[3], path, "local")
+    save(ring[3], "user.cfg", "acl:1:/vms/220:alice@pve:PVEVMAdmin:\n")
+    for vmid in (220, 221):
+        save(ring[1], GUEST("n1", vmid), "cluster")
+    rejoin(ring)
+    assert "another guest 220" in cfsgate(ring[3], "merge", "--keep", "nodes", code=1)
+    cfsgate(ring[3], "merge", code=1)
+    paths = ("firewall/220.fw", "user.cfg", "firewall/221.fw")
+    assert [content(ring[1], path) for path in paths] == [None, "", "local"]
+    cfsgate(ring[3], "merge", "--keep", "user.cfg", "--take", "firewall/220.fw")
+    assert [content(ring[1], path) for path in paths] == ["local", "", "local"]
+
+
 def make_fork(ring, path):
     enter_local_mode(ring)
     save(ring[3], path, "local")

@@ -156,6 +156,7 @@ Result<json> answer_merge(ControlContext& context, const requests::Merge& reques
         for (const MergedPath& path : plan.paths) {
             if (path.action == MergedPath::Action::Conflict)
                 conflicts.insert(fork.paths.extract(path.path));
+            if (path.is_lasting) conflicts[path.path] = replication::kUnknownAncestor;
             if (path.action == MergedPath::Action::Apply) fork.paths.erase(path.path);
         }
     }

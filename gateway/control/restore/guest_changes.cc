@@ -130,6 +130,7 @@ Result<std::vector<GuestChange>> guest_changes(
         GuestChange change{vmid, placed.node, pve::lock_of(placed.path).local,
                            difference(sides.first, sides.second)};
         if (sides.first) {
+            change.is_moved = sides.second && sides.second->node != placed.node;
             const std::optional<bool> running = is_running(vmid);
             if (running.value_or(false)) change.in_use.emplace_back("running");
             // pvestatd falls silent when a storage hangs.
@@ -150,7 +151,9 @@ std::string override_needed(const std::vector<GuestChange>& changes) {
     for (const GuestChange& change : changes) {
         if (!change.needs_override()) continue;
         text += text.empty() ? "the restore would " : ", and ";
-        text += change.kind == GuestChange::Kind::Deleted ? "delete" : "change the disks of";
+        text += change.is_moved                             ? "move"
+                : change.kind == GuestChange::Kind::Deleted ? "delete"
+                                                            : "change the disks of";
         text += " guest " + std::to_string(change.vmid);
         for (std::size_t i = 0; i < change.in_use.size(); ++i) {
             text += (i == 0 ? " (" : ", ") + change.in_use[i];

@@ -24,11 +24,12 @@ struct GuestChange {
     Kind kind = Kind::Settings;  ///< the most serious difference
     /// Any of "running", "possibly running", "locked" and "HA-managed".
     std::vector<std::string> in_use = {};
+    bool is_moved = false;  ///< to another node
 
     /// Equal for two plans that affect the guest alike.
     std::string key() const;
     bool needs_override() const {
-        return !in_use.empty() && (kind == Kind::Deleted || kind == Kind::Disks);
+        return !in_use.empty() && (is_moved || kind == Kind::Deleted || kind == Kind::Disks);
     }
 };
 std::string_view to_string(GuestChange::Kind kind);

@@ -11,6 +11,9 @@
 #include "store/model/corosync_conf.h"
 #include "store/model/path.h"
 #include "store/model/path_class.h"
+#include "store/pve/firewall.h"
+#include "store/pve/references.h"
+#include "store/tree/file_text.h"
 
 namespace cfsgate::gateway::daemon {
 namespace {
@@ -38,12 +41,21 @@ std::size_t choice_strength(const std::vector<std::string>& choices, const std::
     return strength;
 }
 
+/// A reference whose meaning is unclear counts.
+bool refers_to_guest(const std::string& path, const std::string& text, const std::string& vmid) {
+    if (path == pve::firewall_file_of(vmid)) return true;
+    const auto without = pve::edit_references(path, text, {pve::Object::Guest, {vmid}});
+    return !without || without->text != text || !without->remaining.empty();
+}
+
 class MergePlanner {
 public:
     MergePlanner(PathListing cluster, PathListing fork, const MergeChoices& choices)
         : cluster_(std::move(cluster)), fork_(std::move(fork)), choices_(choices) {}
 
     void add(const std::string& path, const std::optional<Fingerprint>& ancestor, bool is_purged) {
+        if (const auto guest = parse_guest_path(path); guest && ancestor)
+            older_guests_.insert(guest->vmid);
         const auto in_fork = fingerprint_at(fork_, path);
         const auto in_cluster = fingerprint_at(cluster_, path);
         if (!in_fork && !in_cluster) gone_.insert(path);
@@ -70,6 +82,8 @@ public:
     Result<MergePlan> finish(const store::ReadView& fork) {
         MergePlan plan;
         add_deleted_guests();
+        check_guests();
+        CFSGATE_TRY(check_reused_vmids(fork));
         // One refusal can make another change impossible.
         for (std::size_t before = 0; before != applied().size();) {
             before = applied().size();
@@ -154,6 +168,27 @@ private:
         return found;
     }
 
+    /// If each side has created a guest with one VMID, the fork's rules and permissions for it would
+    /// apply to the cluster's guest.
+    Status check_reused_vmids(const store::ReadView& fork) {
+        const auto in_cluster = guest_paths_in(cluster_);
+        for (const auto& [vmid, guest] : guest_paths_in(fork_)) {
+            if (!paths_.contains(guest) || is_applied(guest) || older_guests_.contains(vmid) ||
+                !in_cluster.contains(vmid)) {
+                continue;
+            }
+            const std::string id = std::to_string(vmid);
+            for (const std::string& path : applied()) {
+                if (!is_in_fork(path) || inode_in_fork(path).is_directory()) continue;
+                const std::string text = CFSGATE_TRY(store::file_text(fork, path)).value_or("");
+                if (!refers_to_guest(path, text, id)) continue;
+                refuse_unless_taken(path, "the cluster has another guest " + id);
+                paths_.at(path).is_lasting = !is_applied(path);
+            }
+        }
+        return {};
+    }
+
     void check_surroundings(const std::string& path) {
         for (const std::string& partner : store::key_files_of(path)) {
             if (is_applied(partner) ||
@@ -182,7 +217,8 @@ private:
     const MergeChoices& choices_;
     std::map<std::string, MergedPath> paths_;
     std::set<std::string> displaced_guests_;
-    std::set<std::string> gone_;  ///< changed by the fork, and now on neither side
+    std::set<std::uint32_t> older_guests_;  ///< changed by the fork, and in the ancestor
+    std::set<std::string> gone_;            ///< changed by the fork, and now on neither side
     std::map<std::string, std::string> deleted_guests_;
 };
 

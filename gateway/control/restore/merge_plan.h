@@ -29,6 +29,8 @@ struct MergedPath {
     std::string_view in_cluster;
     Action action = Action::Apply;
     std::string why = {};  ///< of a conflict
+    /// The conflict comes from another path, and has to outlast the choice for that one.
+    bool is_lasting = false;
 };
 std::string_view to_string(MergedPath::Action action);
 
