@@ -16,16 +16,14 @@
 namespace cfsgate::clients {
 namespace {
 
-constexpr Option kTakeFromFork{
-    .name = "take",
-    .value = "PATH",
-    .help = "use this node's version of PATH and all below it (repeatable)",
-    .repeats = true};
-constexpr Option kKeepInCluster{
-    .name = "keep",
-    .value = "PATH",
-    .help = "keep the cluster's version of PATH and all below it (repeatable)",
-    .repeats = true};
+constexpr Option kTakeFromFork{.name = "take",
+                               .value = "PATH",
+                               .help = "use this node's version of PATH and all below it",
+                               .repeats = true};
+constexpr Option kKeepInCluster{.name = "keep",
+                                .value = "PATH",
+                                .help = "keep the cluster's version of PATH and all below it",
+                                .repeats = true};
 constexpr Option kDiscardFork{.name = "discard",
                               .help = "keep the cluster's version of everything"};
 constexpr Option kMergeCredentials{

@@ -100,7 +100,7 @@ def test_local_changes_are_kept_until_they_are_merged(ring):
         "local", None, "local", "cluster", "cluster"]
     save(ring[1], "edited.cfg", "after the merge")
     cfsgate(ring[3], "merge", "--take", "both.cfg", "--take", GUEST("n3", 100), "--credentials",
-            "--keep", GUEST("n3", 101))
+            "--keep", GUEST("n3", 101), "--force")  # guest 100 is possibly running
     paths = ("both.cfg", "edited.cfg", "priv/token.cfg", GUEST("n1", 100), GUEST("n3", 100),
              GUEST("n1", 101))
     assert [content(ring[2], path) for path in paths] == [
@@ -126,14 +126,14 @@ def test_guests_are_moved_and_deleted_only_by_name(ring):
 
 
 def test_a_guest_in_use_moves_only_with_force(ring):
-    save(ring[1], GUEST("n1", 210), "lock: backup\n")
+    save(ring[1], GUEST("n2", 210), "lock: backup\n")
     os.makedirs(f"{ring[1].tree}/nodes/n3/qemu-server", exist_ok=True)
     enter_local_mode(ring)
-    os.rename(f"{ring[3].tree}/{GUEST('n1', 210)}", f"{ring[3].tree}/{GUEST('n3', 210)}")
+    os.rename(f"{ring[3].tree}/{GUEST('n2', 210)}", f"{ring[3].tree}/{GUEST('n3', 210)}")
     rejoin(ring)
     take = ("merge", "--take", GUEST("n3", 210))
     assert "move guest 210 (locked)" in cfsgate(ring[3], *take, code=1)
-    assert content(ring[1], GUEST("n1", 210))
+    assert content(ring[1], GUEST("n2", 210))
     cfsgate(ring[3], *take, "--force")
     assert content(ring[1], GUEST("n3", 210))
 
@@ -154,6 +154,19 @@ def test_settings_of_a_new_guest_do_not_reach_another_guest_with_its_vmid(ring):
     assert [content(ring[1], path) for path in paths] == [None, "", "local"]
     cfsgate(ring[3], "merge", "--keep", "user.cfg", "--take", "firewall/220.fw")
     assert [content(ring[1], path) for path in paths] == ["local", "", "local"]
+
+
+def test_a_guest_that_is_kept_keeps_its_firewall(ring):
+    paths = (GUEST("n2", 230), "firewall/230.fw", GUEST("n2", 231), "firewall/231.fw")
+    for path in paths:
+        save(ring[1], path, "ancestor")
+    enter_local_mode(ring)
+    for path in paths:
+        os.unlink(f"{ring[3].tree}/{path}")
+    rejoin(ring)
+    assert "still has guest 230" in cfsgate(ring[3], "merge", "--keep", paths[0], code=1)
+    assert [content(ring[1], path) for path in paths] == ["ancestor", "ancestor", None, None]
+    cfsgate(ring[3], "merge", "--discard")
 
 
 def make_fork(ring, path):

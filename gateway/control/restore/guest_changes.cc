@@ -150,7 +150,7 @@ std::string override_needed(const std::vector<GuestChange>& changes) {
     std::string text;
     for (const GuestChange& change : changes) {
         if (!change.needs_override()) continue;
-        text += text.empty() ? "the restore would " : ", and ";
+        text += text.empty() ? "this would " : ", and ";
         text += change.is_moved                             ? "move"
                 : change.kind == GuestChange::Kind::Deleted ? "delete"
                                                             : "change the disks of";
@@ -161,7 +161,9 @@ std::string override_needed(const std::vector<GuestChange>& changes) {
         text += ")";
     }
     if (text.empty()) return text;
-    return text + "; nothing was changed; restore a narrower path, or add --force";
+    return text +
+           "; nothing was changed; leave that out with a narrower path (merge: --keep), or add "
+           "--force";
 }
 
 }  // namespace cfsgate::gateway::daemon

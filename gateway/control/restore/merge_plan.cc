@@ -42,8 +42,12 @@ std::size_t choice_strength(const std::vector<std::string>& choices, const std::
 }
 
 /// A reference whose meaning is unclear counts.
-bool refers_to_guest(const std::string& path, const std::string& text, const std::string& vmid) {
+Result<bool> refers_to_guest(const store::ReadView& view, const PathListing& listing,
+                             const std::string& path, const std::string& vmid) {
+    const auto entry = listing.find(path);
+    if (entry == listing.end() || entry->second.inode.is_directory()) return false;
     if (path == pve::firewall_file_of(vmid)) return true;
+    const std::string text = CFSGATE_TRY(store::file_text(view, path)).value_or("");
     const auto without = pve::edit_references(path, text, {pve::Object::Guest, {vmid}});
     return !without || without->text != text || !without->remaining.empty();
 }
@@ -79,11 +83,11 @@ public:
     bool is_in_fork(const std::string& path) const { return fork_.contains(path); }
     const Inode& inode_in_fork(const std::string& path) const { return fork_.at(path).inode; }
 
-    Result<MergePlan> finish(const store::ReadView& fork) {
+    Result<MergePlan> finish(const store::ReadView& cluster, const store::ReadView& fork) {
         MergePlan plan;
         add_deleted_guests();
         check_guests();
-        CFSGATE_TRY(check_reused_vmids(fork));
+        CFSGATE_TRY(check_guest_references(cluster, fork));
         // One refusal can make another change impossible.
         for (std::size_t before = 0; before != applied().size();) {
             before = applied().size();
@@ -168,21 +172,24 @@ private:
         return found;
     }
 
-    /// If each side has created a guest with one VMID, the fork's rules and permissions for it would
-    /// apply to the cluster's guest.
-    Status check_reused_vmids(const store::ReadView& fork) {
+    /// A guest's firewall rules, permissions and jobs must not change without it.
+    Status check_guest_references(const store::ReadView& cluster, const store::ReadView& fork) {
         const auto in_cluster = guest_paths_in(cluster_);
-        for (const auto& [vmid, guest] : guest_paths_in(fork_)) {
-            if (!paths_.contains(guest) || is_applied(guest) || older_guests_.contains(vmid) ||
-                !in_cluster.contains(vmid)) {
+        const auto in_fork = guest_paths_in(fork_);
+        for (const auto& [guest_path, merged] : paths_) {
+            const auto guest = parse_guest_path(guest_path);
+            if (!guest || merged.action == MergeAction::Apply || !in_cluster.contains(guest->vmid))
                 continue;
-            }
-            const std::string id = std::to_string(vmid);
+            const bool is_deleted = !in_fork.contains(guest->vmid);
+            if (!is_deleted && older_guests_.contains(guest->vmid)) continue;
+            const std::string id = std::to_string(guest->vmid);
             for (const std::string& path : applied()) {
-                if (!is_in_fork(path) || inode_in_fork(path).is_directory()) continue;
-                const std::string text = CFSGATE_TRY(store::file_text(fork, path)).value_or("");
-                if (!refers_to_guest(path, text, id)) continue;
-                refuse_unless_taken(path, "the cluster has another guest " + id);
+                const bool fork_refers = CFSGATE_TRY(refers_to_guest(fork, fork_, path, id));
+                const bool cluster_refers =
+                    CFSGATE_TRY(refers_to_guest(cluster, cluster_, path, id));
+                if (is_deleted ? fork_refers || !cluster_refers : !fork_refers) continue;
+                refuse_unless_taken(path, is_deleted ? "the cluster still has guest " + id
+                                                     : "the cluster has another guest " + id);
                 paths_.at(path).is_lasting = !is_applied(path);
             }
         }
@@ -244,7 +251,7 @@ Result<MergePlan> plan_fork_merge(const store::ReadView& cluster, const store::R
         planner.add(path, ancestor,
                     planner.is_in_fork(path) && is_purged(planner.inode_in_fork(path)));
     }
-    return planner.finish(fork);
+    return planner.finish(cluster, fork);
 }
 
 }  // namespace cfsgate::gateway::daemon
