@@ -170,6 +170,7 @@ def test_staying_out_outlasts_a_reboot_and_a_partition(ring):
     assert json.loads(cfs.read(f"{ring[1].tree}/.members"))["cluster"]["quorate"] == 0
     cfs.wait_for(lambda: "n2 stays out" in cfsgate(ring[1], "status", code=1),
                  "n1 knows that n2 does not run either", 30, every=0.1)
+    assert "would not help" in cfsgate(ring[1], "cluster", "force-quorum", code=1)
     assert "no running node" in cfsgate(ring[1], "merge", "--rejoin", code=1)
 
     ring.heal()

@@ -46,6 +46,7 @@ Status read_cluster_files(const TreeFiles& tree, const std::vector<std::string>&
 bool add_daemon_view(Environment& environment, const DaemonStatus& status, ClusterState& state) {
     state.member = status.member;
     state.quorate = status.quorate;
+    state.stays_out = status.stays_out;
     state.in_sync = status.in_sync;
     state.qdevice_votes = status.qdevice_votes;
     const auto online = status.member ? status.online : std::vector{status.node};

@@ -84,9 +84,10 @@ struct ClusterState {
 
     /// corosync.conf in the cluster file system. It has the node list and the votes.
     std::optional<std::string> configuration;
-    bool member = false;   ///< the daemon runs in cluster mode
-    bool quorate = false;  ///< possibly only because quorum is forced
-    bool in_sync = false;  ///< quorate, and the state sync is complete
+    bool member = false;     ///< the daemon runs in cluster mode
+    bool quorate = false;    ///< possibly only because quorum is forced
+    bool in_sync = false;    ///< quorate, and the state sync is complete
+    bool stays_out = false;  ///< although corosync has quorum
     /// Every online member has loaded `configuration`. False after an interrupted change.
     bool config_applied = true;
     bool qdevice_votes = false;  ///< for this node

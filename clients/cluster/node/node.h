@@ -65,6 +65,7 @@ struct DaemonStatus {
     bool in_sync = false;          ///< implies `quorate`
     bool is_disconnected = false;  ///< from corosync
     std::string why_not_quorate;
+    bool stays_out = false;  ///< although corosync has quorum
     RingStatus ring;
     std::vector<std::string> online;     ///< the members whose daemons are online
     std::vector<std::string> connected;  ///< the members that corosync reaches on any link

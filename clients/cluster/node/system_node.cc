@@ -67,6 +67,8 @@ DaemonStatus summarize(const responses::Status& status) {
     summary.quorate = cluster.quorate;
     summary.in_sync = cluster.quorate && cluster.is_in_sync();
     summary.is_disconnected = cluster.configuration.state == responses::GroupState::Disconnected;
+    summary.stays_out =
+        cluster.stays_out() && cluster.votes && cluster.votes->total >= cluster.votes->needed;
     summary.why_not_quorate = cluster.why_not_quorate.value_or("");
     summary.ring.config_version = cluster.config_version;
     std::set<std::uint32_t> connected;

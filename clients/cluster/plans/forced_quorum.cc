@@ -17,6 +17,9 @@ Plan plan_force_quorum(const ClusterState& state, unsigned minutes) {
     Plan plan;
     plan.done = "this node has quorum";
     if (state.quorate) return plan;
+    if (state.stays_out)
+        return refusal("this node stays out of the cluster, so forcing quorum would not help",
+                       "see 'cfsgate status'");
     std::vector<std::string> missing;
     for (const ListedNode& member : state.members()) {
         if (member.name != state.local.name && !state.is_online(member.name))
