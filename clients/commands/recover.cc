@@ -56,6 +56,9 @@ std::vector<std::string> advice(const Arguments& arguments, const store::BackupH
         lines.emplace_back(
             "this state replaces those of the other members when the daemon joins them; "
             "they keep their changes for cfsgate merge");
+        lines.emplace_back(
+            "before you start the daemon, power off each node that runs a guest which this state "
+            "has on another node; that guest would otherwise run twice");
     } else if (!done.cluster.empty()) {
         lines.push_back(
             "the backup is from cluster " + done.cluster +

@@ -49,17 +49,20 @@ Trouble stray_guest_trouble(const responses::Cluster& cluster, const responses::
                 ". If it is the only one, you can instead put its configuration back on " + name};
 }
 
+/// Once this node's state wins, HA starts the guests where that state has them.
+std::string how_to_impose(const std::string& winners) {
+    return "To impose this node's state on all nodes: power off " + winners +
+           ", whose guests could otherwise run twice; then run cfsgate backup FILE, stop the "
+           "daemon, run cfsgate recover --replace --authoritative FILE, and start the daemon";
+}
+
 Trouble exclusion_trouble(const responses::Cluster& cluster) {
-    const std::string impose =
-        "cfsgate backup FILE, stop the daemon, run cfsgate recover --replace --authoritative "
-        "FILE, and start the daemon";
-    const std::string choices =
+    const std::string adopt =
         "To adopt the cluster's state and merge this node's changes later: cfsgate merge "
-        "--rejoin. To impose this node's state on all nodes: " +
-        impose;
+        "--rejoin. ";
     if (cluster.is_foreign) {
         return {"This node stays out of the cluster, because its state has another cluster ID",
-                choices};
+                adopt + how_to_impose("the other nodes")};
     }
     std::string winners;
     for (const std::uint32_t node : cluster.excluded_by)
@@ -70,12 +73,10 @@ Trouble exclusion_trouble(const responses::Cluster& cluster) {
         winners + " lacks";
     const bool can_rejoin = std::ranges::any_of(
         cluster.nodes, [](const responses::Node& node) { return node.online && !node.stays_out; });
-    if (can_rejoin) return {problem, choices};
-    return {problem + ". That state is unreachable, and its guests may still be running",
-            "Bring back " + winners +
-                ", then run cfsgate merge --rejoin. To go on with this node's state instead, "
-                "power off " +
-                winners + ", then: " + impose};
+    if (can_rejoin) return {problem, adopt + how_to_impose(winners)};
+    return {
+        problem + ". That state is unreachable, and its guests may still be running",
+        "Bring back " + winners + ", then run cfsgate merge --rejoin. " + how_to_impose(winners)};
 }
 
 }  // namespace
