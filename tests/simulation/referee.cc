@@ -236,7 +236,7 @@ void Referee::check_members(const Sync& sync) const {
     }
 }
 
-/// A side without HA locks may yield to a state that continues its own with real quorum.
+/// A side may yield to a state that continues its own with real quorum, unless only it holds HA locks.
 void Referee::check_running_side(const Sync& sync) const {
     Strength strongest;
     for (const std::size_t node : sync.contenders) {
@@ -244,10 +244,14 @@ void Referee::check_running_side(const Sync& sync) const {
     }
     if (strongest == Strength()) return;
     const NodeView& served = sync.served();
+    const bool has_locks = std::ranges::any_of(sync.contenders, [&](std::size_t node) {
+        return sync.before[node].tree == served.tree && strength_of(sync, node).first;
+    });
     const auto prevails = [&](std::size_t node) {
         const NodeView& view = sync.before[node];
         if (strength_of(sync, node) != strongest) return false;
-        return view.tree == served.tree || (!strongest.first && continues(served, view));
+        return view.tree == served.tree ||
+               (has_locks == strongest.first && continues(served, view));
     };
     require(std::ranges::any_of(sync.contenders, prevails),
             strongest.first ? "the running side loses its locks"
