@@ -143,7 +143,8 @@ Referee::Strength Referee::strength_of(const Sync& sync, std::size_t node) const
 }
 
 bool Referee::continues(const NodeView& ahead, const NodeView& behind) const {
-    return std::ranges::includes(ahead.history, behind.history) &&
+    return ahead.began_empty == behind.began_empty &&
+           std::ranges::includes(ahead.history, behind.history) &&
            std::ranges::any_of(ahead.changes, [&](const std::string& name) {
                return real_changes_.contains(name) && !behind.changes.contains(name);
            });

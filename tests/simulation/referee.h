@@ -20,7 +20,8 @@ struct NodeView {
     bool is_up = false;  ///< its daemon
     bool is_synced = false;
     bool shows_quorum = false;
-    bool is_emptied = false;
+    bool began_empty = false;  ///< its state has no common past with the original one
+    bool is_emptied = false;   ///< and has no rank yet
     Ring excluded_by;
     replication::Basis quorum = replication::Basis::None;
     VoteConfig config;

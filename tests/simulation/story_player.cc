@@ -228,7 +228,8 @@ NodeViews StoryPlayer::look() const {
         }
         if (auto file = replication::read_lineage_file(daemon.setup().store.directory))
             view.stored = current_record(*file, daemon.store().journal_status().appended);
-        view.is_emptied = !daemon.has("nodes") && !view.stored.rank;
+        view.began_empty = !daemon.has("nodes");
+        view.is_emptied = view.began_empty && !view.stored.rank;
     }
     return views;
 }
