@@ -187,7 +187,7 @@ add_library(cfsgate_clients STATIC
   history/pager.cc
   history/plain_files.cc
   history/position.cc
-  history/restore_flow.cc
+  history/review.cc
   host_names.cc
   https.cc
   instance/reach.cc

@@ -53,7 +53,8 @@ bool can_ask() { return ::isatty(STDIN_FILENO) != 0; }
 
 bool is_confirmed(const std::string& question) {
     std::fprintf(stderr, "%s (yes/no) ", question.c_str());
-    return next_line() == "yes";
+    const auto answer = next_line();
+    return answer == "yes" || answer == "y" || answer == "Y";
 }
 
 Result<std::string> ask_secret(const std::string& question) {

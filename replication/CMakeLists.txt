@@ -54,7 +54,6 @@ add_library(cfsgate_replication STATIC
   lineage/fork_finder.cc
   lineage/lineage_file.cc
   lineage/lineage_keeper.cc
-  lineage/three_way.cc
   local_sequencer.cc
   node/absences.cc
   node/change_queue.cc

@@ -49,6 +49,8 @@ struct Submission {
     /// change (Store::notes). May be called again where a batch is tried again: the last call
     /// counts. May be empty. Must not block.
     store::Store::Annotate annotate;
+    /// The note that the other nodes keep with the change: its origin, without a reply.
+    std::string shared_note;
     Need need = Need::Durable;
 };
 

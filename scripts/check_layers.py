@@ -36,7 +36,10 @@ OURS = {
     "store/recovery/": ["store/base/", "store/model/", "store/lmdb/", "store/tree/",
                         "store/change/", "store/files/"],
     "store/history/": ["store/base/", "store/model/", "store/lmdb/", "store/tree/",
-                       "store/change/", "store/files/", "store/recovery/"],
+                       "store/change/", "store/files/", "store/recovery/",
+                       "store/pve/guest_progress.h"],
+    "store/changeset/": ["store/base/", "store/model/", "store/pve/", "store/tree/read_view.h",
+                         "store/history/saves/edits.h"],
     # The roof and what carries it: the interface, and the store in service.
     "store/": ["store/"],
     "store/live/": ["store/"],
@@ -63,6 +66,7 @@ OURS = {
     "gateway/fuse/": ["store/base/", "store/model/limits.h", *FACADE],
     "gateway/ipc/": ["store/base/", "store/model/limits.h", "store/model/path.h",
                      "gateway/file_system/stored_files.h", "gateway/file_system/kept_texts.h",
+                     "gateway/file_system/origins.h",
                      "replication/values/", *FACADE],
     "gateway/nfs/": ["store/base/", "store/model/limits.h", "store/model/path.h", "gateway/net/",
                      *FACADE],
@@ -74,7 +78,9 @@ OURS = {
                             "gateway/lifecycle/", "gateway/control/responses.h"],
     "gateway/shadow/": ["store/", "replication/sequencer.h", "replication/apply/prepare.h",
                         "gateway/control/responses.h", "gateway/control/responses_shadow.h"],
-    "gateway/control/": ["store/", "replication/", "gateway/file_system/",
+    "gateway/changes/": ["store/", "replication/sequencer.h", "gateway/file_system/await.h",
+                         "gateway/control/responses_history.h"],
+    "gateway/control/": ["store/", "replication/", "gateway/file_system/", "gateway/changes/",
                          "gateway/membership/forced_quorum.h",
                          "gateway/membership/fork_notices.h",
                          "gateway/nfs/service.h", "gateway/net/"],
@@ -87,7 +93,7 @@ OURS = {
                                  "gateway/daemon/handover/machine.h",
                                  "gateway/daemon/handover/loopback_mount.h"],
     "gateway/daemon/startup/": ["store/", "replication/", "gateway/control/responses.h",
-                                "gateway/file_system/await.h"],
+                                "gateway/file_system/await.h", "gateway/changes/config_db_edits.h"],
     "gateway/daemon/": ["store/", "replication/", "gateway/"],
     "clients/": ["store/", "clients/cluster/", "gateway/control/requests.h",
                  "gateway/control/responses.h"],
@@ -113,6 +119,7 @@ for directory in ("formats", "model", "plans"):
 
 # Headers of ours that cost much to compile: who may include them.
 COSTLY = {"store/base/json.h": ["store/base/json.cc", "store/base/json_bytes.", "store/pve/",
+                                "gateway/changes/guest_activity.cc",
                                 "gateway/control/", "gateway/daemon/", "gateway/membership/",
                                 "gateway/nfs/service.h", "clients/", "tests/"]}
 

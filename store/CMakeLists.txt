@@ -42,9 +42,10 @@ add_library(cfsgate_model STATIC
   model/entry_codec.cc
   model/index.cc
   model/name.cc
+  model/operation_text.cc
   model/origin.cc
   model/path.cc
-  model/path_class.cc
+  model/path_rules.cc
   model/tree_shape.cc)
 target_link_libraries(cfsgate_model PUBLIC cfsgate_base PRIVATE PkgConfig::CRYPTO)
 
@@ -77,6 +78,14 @@ add_library(cfsgate_store STATIC
   change/replay.cc
   change/take_over.cc
   change/whole_tree.cc
+  changeset/diff.cc
+  changeset/effects.cc
+  changeset/listing.cc
+  changeset/merge.cc
+  changeset/order.cc
+  changeset/plan.cc
+  changeset/review.cc
+  changeset/undo.cc
   files/catalog.cc
   files/directory_lock.cc
   files/disk_space.cc
@@ -106,12 +115,12 @@ add_library(cfsgate_store STATIC
   history/purged.cc
   history/removal_guard.cc
   history/replaced_file.cc
-  history/restore_plan.cc
-  history/safe_restore.cc
   history/saves/condense.cc
   history/saves/edit_search.cc
   history/saves/edits.cc
+  history/saves/grouping.cc
   history/saves/purge_saves.cc
+  history/saves/reverse_saves.cc
   history/saves/save.cc
   history/saves/save_log.cc
   history/saves/save_tracker.cc
@@ -163,7 +172,7 @@ add_library(cfsgate_store STATIC
   tree/scan.cc
   tree/tables.cc)
 target_link_libraries(cfsgate_store
-  PUBLIC cfsgate_model cfsgate_version PRIVATE PkgConfig::LMDB PkgConfig::ZSTD)
+  PUBLIC cfsgate_model cfsgate_version PRIVATE cfsgate_pve PkgConfig::LMDB PkgConfig::ZSTD)
 
 # Proxmox VE's file formats, guests and storages. No I/O.
 add_library(cfsgate_pve STATIC
@@ -171,8 +180,10 @@ add_library(cfsgate_pve STATIC
   pve/datacenter.cc
   pve/file_table.cc
   pve/firewall.cc
+  pve/guest_comparison.cc
   pve/guest_config.cc
   pve/guest_import.cc
+  pve/guest_progress.cc
   pve/guest_recovery.cc
   pve/guest_resources.cc
   pve/ha_config.cc
@@ -181,9 +192,11 @@ add_library(cfsgate_pve STATIC
   pve/node_removal.cc
   pve/property_string.cc
   pve/references.cc
+  pve/second_factors.cc
   pve/section_config.cc
   pve/storage_config.cc
   pve/text.cc
+  pve/used_guest_ids.cc
   pve/user_config.cc
   pve/vzdump_cron.cc)
 target_link_libraries(cfsgate_pve PUBLIC cfsgate_base PRIVATE nlohmann_json::nlohmann_json)

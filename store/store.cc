@@ -461,7 +461,9 @@ Result<PurgeReport> StoreImpl::purge_history(const std::string& path,
             return tl::unexpected(synced.error());
         }
         last = journal_->appended();
-        CFSGATE_TRY(journal_->go_on_after(last));  // nobody writes to the segments before
+        // Nobody writes to the segments before. The new one is small, because the next purge ends it.
+        constexpr std::uint64_t kSegmentAfterPurgeBytes = 256U << 10U;
+        CFSGATE_TRY(journal_->go_on_after(last, kSegmentAfterPurgeBytes));
         tree = CFSGATE_TRY(tree_.read());
     }
     std::vector<UnmergedFiles> spared;

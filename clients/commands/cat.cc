@@ -61,6 +61,9 @@ int run_cat(const Arguments& arguments) {
     Answer answer;
     if (is_for_files(arguments, encode(requests::Get{path}), answer)) {
         answer = read_offline(arguments, path);
+    } else if (!answer.response && answer.error.name == "NotFound" &&
+               !split_position(arguments.operands[0]).position.empty()) {
+        return kShowCommand.run(arguments);  // no file has that name
     } else if (answer.response && is_truncated(arguments, path, *answer.response)) {
         return report({kFailed, "cannot read " + path +
                                     ": the running daemon truncates it at 1 MiB; read it from " +
@@ -73,11 +76,11 @@ int run_cat(const Arguments& arguments) {
 
 const Command kCatCommand{
     .name = "cat",
-    .operands = "PATH",
+    .operands = "PATH[@POSITION]",
     .summary = "Print a file",
     .description =
         "PATH is relative to /etc/pve. Reads the store directly if the daemon is not running, or "
-        "if --state selects another store.",
+        "if --state selects another store. With a position, it is the same as cfsgate show.",
     .examples = {"cfsgate cat storage.cfg"},
     .run = run_cat,
 };

@@ -13,7 +13,7 @@
 #include "clients/known_path.h"
 #include "clients/text/json_fields.h"
 #include "clients/text/output.h"
-#include "store/model/path_class.h"
+#include "store/model/path_rules.h"
 
 namespace cfsgate::clients {
 namespace {
@@ -37,7 +37,12 @@ constexpr Option kNoPager{.name = "no-pager", .help = "do not use a pager on a t
 std::string edits_as_text(const nlohmann::json::array_t& edits, bool with_patch) {
     std::vector<TableRow> rows;
     rows.reserve(edits.size());
-    for (const nlohmann::json& edit : edits) rows.push_back(edit_row(edit));
+    for (std::size_t i = 0; i < edits.size(); ++i) {
+        rows.push_back(edit_row(edits[i]));
+        // The further files of an edit have only their action and path.
+        if (i > 0 && is_same_edit(edits[i - 1], edits[i]))
+            std::fill(rows.back().begin(), rows.back().end() - 2, "");
+    }
     const std::vector<std::string> lines = table_lines(std::move(rows));
     const bool color = wants_color();
     std::string text;
@@ -67,9 +72,9 @@ struct ListedEdits {
 /// Prints one page at a time, so that memory use does not depend on the count.
 ListedEdits list_edits(const Arguments& arguments, requests::History request, Pager& out) {
     ListedEdits listed;
-    const std::uint64_t wanted = arguments.number(kEditCount);
-    for (bool more = true; more && listed.count < wanted;) {
-        request.count = std::min(wanted - listed.count, requests::History::kCountMax);
+    std::uint64_t wanted = arguments.number(kEditCount);
+    for (bool more = true; more && wanted > 0;) {
+        request.count = std::min(wanted, requests::History::kCountMax);
         const Answer answer = ask(arguments.control, request);
         if (!answer.response) {
             listed.error = answer.error;
@@ -81,7 +86,7 @@ ListedEdits list_edits(const Arguments& arguments, requests::History request, Pa
         nlohmann::json::array_t edits = list_field(*answer.response, {"edits"});
         if (edits.empty()) break;
         request.before = number_field(edits.back(), {"sequence"}).value_or(0);
-        edits.resize(std::min<std::uint64_t>(edits.size(), wanted - listed.count));
+        cut_to_edits(edits, wanted);
         std::string text = arguments.json ? "" : edits_as_text(edits, request.patch);
         for (const nlohmann::json& edit : edits) {
             if (arguments.json) text += (listed.count == 0 ? "\n  " : ",\n  ") + compact_json(edit);
@@ -110,6 +115,7 @@ int explain_no_edits(const Arguments& arguments, const requests::History& reques
 int run_history(const Arguments& arguments) {
     requests::History request{.patch = arguments.has(kWithPatch)};
     if (!arguments.operands.empty()) request.path = tree_path(arguments, arguments.operands[0]);
+    request.hide_credentials = !request.path && !arguments.json;
     if (arguments.has(kOfGuest)) request.guest = arguments.number(kOfGuest);
     Status valid = read_time_option(arguments, kEditsSince, request.since);
     if (valid) valid = read_time_option(arguments, kEditsUntil, request.until);
@@ -138,9 +144,10 @@ const Command kHistoryCommand{
     .operands = "[PATH]",
     .summary = "List edits, newest first",
     .description =
-        "Prints the version, time, node, author, action and path of each edit at or below PATH. "
-        "The "
-        "saves of one operation are one edit. HA status, locks and temporary files are omitted. "
+        "Prints the version, time, node and author of each edit at or below PATH, with a line for "
+        "each file. An edit is everything that one command, task or editor session did. HA status, "
+        "locks and temporary files are omitted. Without PATH, -p hides the contents of "
+        "credentials. "
         "To erase a secret, see cfsgate help history purge.",
     .examples = {"cfsgate history", "cfsgate history -p storage.cfg",
                  "cfsgate history --guest 100 --since yesterday"},

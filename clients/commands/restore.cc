@@ -11,7 +11,7 @@
 #include "clients/control_client.h"
 #include "clients/history/plain_files.h"
 #include "clients/history/position.h"
-#include "clients/history/restore_flow.h"
+#include "clients/history/review.h"
 #include "clients/text/json_fields.h"
 #include "clients/text/listing.h"
 #include "clients/text/moment.h"
@@ -67,7 +67,8 @@ std::optional<requests::Restore> make_request(const Arguments& arguments) {
         if (!wanted) return refuse(wanted.error().detail);
         if (wanted->position.empty())
             return refuse("missing position: specify PATH@POSITION, or use cfsgate undo PATH");
-        request.path = wanted->path;
+        request.all = arguments.operands[0].starts_with('@');
+        if (!request.all) request.path = wanted->path;
         request.at = wanted->position;
         return request;
     }
@@ -142,17 +143,19 @@ int run_restore(const Arguments& arguments) {
 const Command kRestoreCommand{
     .name = "restore",
     .operands = "[PATH@POSITION]",
-    .forms = {"PATH@POSITION", "--all (--at TIME | --version POSITION)", "--from DIR [PATH]"},
+    .forms = {"PATH@POSITION", "@POSITION", "--all (--at TIME | --version POSITION)",
+              "--from DIR [PATH]"},
     .summary = "Restore files to an earlier version",
     .description =
-        std::string("Restoring a directory deletes files created in it after POSITION, but leaves "
+        std::string("@POSITION restores everything. Restoring a directory deletes files created in "
+                    "it after POSITION, but leaves "
                     "runtime state and existing credentials alone. A restore takes Proxmox VE's "
                     "locks, is replicated like any other change and requires quorum. Before "
                     "everything is restored, the previous state is saved as a snapshot. ") +
         kPositionHelp,
     .examples = {"cfsgate restore storage.cfg@17", "cfsgate restore --all --at 2h --dry-run"},
-    .options = {kWholeTree, kAt, kVersion, kFromDirectory, kCredentials, kMoveGuests, kForceRestore,
-                kRestoreWithoutAsking, kDryRun},
+    .options = {kWholeTree, kAt, kVersion, kFromDirectory, kCredentials, kMoveGuests, kForceChange,
+                kWithoutAsking, kDryRun},
     .run = run_restore,
 };
 

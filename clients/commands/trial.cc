@@ -6,6 +6,7 @@
 #include "clients/text/moment.h"
 #include "clients/text/output.h"
 #include "clients/tree_path.h"
+#include "gateway/control/responses.h"
 
 namespace cfsgate::clients {
 namespace {
@@ -15,13 +16,28 @@ constexpr Option kTrialDuration{.name = "for",
                                 .help = "time until the rollback, such as 90s or 1h",
                                 .initial = "5m"};
 
-std::string paths_on_trial(const nlohmann::json& trial) {
-    std::vector<std::string> paths;
-    for (const auto& path : list_field(trial, {"paths"})) paths.push_back(text_field(path, {}));
-    return joined(paths);
+constexpr Option kRollBackNow{.name = "rollback", .help = "roll a pending trial back now"};
+constexpr Option kTrialNode{.name = "node",
+                            .value = "NAME",
+                            .help = "the node that started the trial, if several have one"};
+
+template <class Request>
+int end_trial(const Arguments& arguments, const std::string& outcome) {
+    Request request;
+    if (arguments.has(kTrialNode)) request.node = arguments.text(kTrialNode);
+    int code = kOk;
+    const auto response = ask_and_report(arguments, request, code);
+    if (!response || arguments.json) return code;
+    const responses::Trial trial = responses::decode_trial(*response);
+    for (const std::string& note : trial.notes) print_line(note);
+    print_line(outcome + ": " + joined(trial.paths));
+    return code;
 }
 
 int run_try(const Arguments& arguments) {
+    if (arguments.has(kRollBackNow) != arguments.operands.empty())
+        return report({kUsage, "try: specify either PATH or --rollback; see cfsgate try --help"});
+    if (arguments.has(kRollBackNow)) return end_trial<requests::Rollback>(arguments, "rolled back");
     const auto seconds = parse_duration(arguments.text(kTrialDuration));
     if (!seconds) {
         return report({kUsage, "invalid value '" + arguments.text(kTrialDuration) +
@@ -42,31 +58,30 @@ int run_try(const Arguments& arguments) {
         if (ask(arguments.control, requests::Ls{.path = path, .count = 0}).response) continue;
         print_line("note: '" + path + "' does not exist yet; the rollback deletes it");
     }
-    print_line("Make your changes now. Unless you run 'cfsgate confirm' on this node by " +
+    print_line("Make your changes now. Unless you run 'cfsgate confirm' by " +
                time_text(std::time(nullptr) + *seconds) +
-               ", these are rolled back: " + paths_on_trial(*trial));
+               ", these are rolled back: " + joined(responses::decode_trial(*trial).paths));
     return kOk;
 }
 
 int run_confirm(const Arguments& arguments) {
-    int code = kOk;
-    const auto trial = ask_and_report(arguments, requests::Confirm{}, code);
-    if (trial && !arguments.json) print_line("confirmed: " + paths_on_trial(*trial));
-    return code;
+    return end_trial<requests::Confirm>(arguments, "confirmed");
 }
 
 }  // namespace
 
 const Command kTryCommand{
     .name = "try",
-    .operands = "PATH...",
+    .operands = "[PATH...]",
+    .forms = {"PATH...", "--rollback"},
     .summary = "Roll back changes unless they are confirmed in time",
     .description =
         "Run it before a change that could lock you out. Unless cfsgate confirm follows, this node "
         "restores each PATH and deletes files created in it, also after a reboot. Without quorum "
-        "the rollback waits. Guest configurations, HA files and corosync.conf are refused.",
-    .examples = {"cfsgate try --for 5m firewall"},
-    .options = {kTrialDuration},
+        "the rollback waits. Any node can confirm the trial or roll it back. Guest configurations, "
+        "HA files and corosync.conf are refused.",
+    .examples = {"cfsgate try --for 5m firewall", "cfsgate try --rollback"},
+    .options = {kTrialDuration, kRollBackNow, kTrialNode},
     .run = run_try,
 };
 
@@ -74,6 +89,7 @@ const Command kConfirmCommand{
     .name = "confirm",
     .summary = "Keep the changes made since cfsgate try",
     .examples = {"cfsgate confirm"},
+    .options = {kTrialNode},
     .run = run_confirm,
 };
 

@@ -110,25 +110,31 @@ int watch(const Arguments& arguments, requests::Watch request) {
         const Answer answer = ask_until_there(arguments, request);
         if (!answer.response) return report(answer.error);
         const json::array_t& records = list_field(*answer.response, {"events"});
-        json::array_t complete;
-        while (const auto error =
-                   arguments.has(kWatchSaves) ? edits.advance(records, complete) : std::nullopt) {
-            if (!passes(*error)) return report(*error);
-            std::this_thread::sleep_for(kUntilNextTry);
+        bool is_cut = false;
+        bool is_told = true;
+        const auto pass_on = [&](json::array_t events) {
+            is_cut = arguments.has(kWatchSaves) && cut_to_edits(events, left);
+            if (!arguments.has(kWatchSaves)) left -= std::min<std::uint64_t>(left, events.size());
+            is_told = events.empty() || tell(arguments, events);
+            return is_told && !is_cut;
+        };
+        if (arguments.has(kWatchSaves)) {
+            edits.note(records);
+            const bool is_behind = is_true(*answer.response, {"more"});
+            while (const auto error = is_behind ? std::nullopt : edits.report(pass_on)) {
+                if (!passes(*error)) return report(*error);
+                std::this_thread::sleep_for(kUntilNextTry);
+            }
+        } else {
+            pass_on(records);
         }
-        const bool is_cut = complete.size() > left;
-        if (is_cut) complete.resize(left);
-        const json::array_t& events = arguments.has(kWatchSaves) ? complete : records;
-        if (!events.empty() && !tell(arguments, events)) {
-            return report({kFailed, "cannot write to standard output"});
-        }
+        if (!is_told) return report({kFailed, "cannot write to standard output"});
         request.since = text_field(*answer.response, {"cursor"});
         if (!file.empty() && saved != request.since && edits.is_settled() && !is_cut) {
             saved = *request.since;
             const Status kept = write_file_atomically(file, saved + "\n", 0600, Flush::Yes);
             if (!kept) return report({kFailed, kept.error().detail});
         }
-        left -= std::min<std::uint64_t>(left, events.size());
     }
     return kOk;
 }

@@ -66,7 +66,31 @@ std::string edit_patch(const nlohmann::json& edit) {
         (!before.is_object() || !after.is_object() || before == after)) {
         return "";
     }
-    return difference_text(edit, text_field(edit, {"previous"}), text_field(edit, {"version"}));
+    if (is_true(edit, {"hidden"})) {
+        return printable(text_field(edit, {"path"})) +
+               ": a credential; name its path to see the contents\n";
+    }
+    if (edit.contains("previous_version"))
+        return difference_text(edit, text_field(edit, {"previous_version"}),
+                               text_field(edit, {"version"}));
+    return difference_text(edit, text_field(edit, {"previous"}),
+                           "#" + text_field(edit, {"sequence"}));
+}
+
+bool is_same_edit(const nlohmann::json& one, const nlohmann::json& other) {
+    return field(one, {"sequence"}) == field(other, {"sequence"}) && !is_true(one, {"transferred"});
+}
+
+bool cut_to_edits(nlohmann::json::array_t& entries, std::uint64_t& count) {
+    for (std::size_t i = 0; i < entries.size(); ++i) {
+        if (i > 0 && is_same_edit(entries[i - 1], entries[i])) continue;
+        if (count == 0) {
+            entries.resize(i);
+            return true;
+        }
+        --count;
+    }
+    return false;
 }
 
 TableRow edit_row(const nlohmann::json& edit) {

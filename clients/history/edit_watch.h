@@ -4,6 +4,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
 #include <set>
@@ -16,35 +17,41 @@
 
 namespace cfsgate::clients {
 
-/// Holds an edit back while a further save could still continue it.
+/// Holds an edit back while a further save is likely to continue it. One that continues later all the
+/// same, like an editor's session, is reported again.
 class EditWatch {
 public:
+    /// Gets the entries of whole edits, oldest first. Returns false to stop.
+    using Sink = std::function<bool(const nlohmann::json::array_t& entries)>;
+
     /// `paths`: as in the request `watch`.
     EditWatch(std::string control, std::vector<std::string> paths)
         : control_(std::move(control)), paths_(std::move(paths)) {}
 
-    /// Takes the events of one response. Sets `edits` to those that are complete, oldest first.
-    /// After an error, call it again; no edit is lost.
-    std::optional<AskError> advance(const nlohmann::json::array_t& events,
-                                    nlohmann::json::array_t& edits);
+    /// Takes the events of one response.
+    void note(const nlohmann::json::array_t& events);
+    /// Reports the edits that are complete. It reads all history since the oldest unreported event, so
+    /// call it only after catching up. After an error, call it again; no edit is lost.
+    std::optional<AskError> report(const Sink& sink);
     /// Whether every event so far has been reported, so that a cursor may be saved.
     bool is_settled() const { return !after_; }
 
 private:
     using EditKey = std::pair<std::uint64_t, std::string>;  ///< last record and path
-    struct Held {
-        nlohmann::json edit;
-        std::chrono::steady_clock::time_point complete;
-    };
-    std::optional<AskError> fetch();
+    using Clock = std::chrono::steady_clock;
+    class Spool;
+
+    std::optional<AskError> fetch(Spool& spool);
+    bool must_wait(const EditKey& key, const nlohmann::json& entry,
+                   std::map<EditKey, Clock::time_point>& held) const;
 
     std::string control_;
     std::vector<std::string> paths_;
     std::optional<std::uint64_t> after_;  ///< the record before the first unreported event
     std::uint64_t upto_ = 0;
-    bool stale_ = false;
-    std::map<EditKey, Held> held_;
-    std::set<EditKey> reported_;
+    bool is_stale_ = false;
+    std::map<EditKey, Clock::time_point> held_;  ///< until when
+    std::set<EditKey> reported_;                 ///< those after the oldest held one
 };
 
 }  // namespace cfsgate::clients

@@ -33,8 +33,8 @@ constexpr const char* kTakeGuestLocks =
 constexpr const char* kReleaseGuestLocks =
     "if grep -qa ^cfsgate-guest-lock /proc/$1/cmdline; then kill $1; fi";
 
-tl::unexpected<Error> guest_is_busy(const std::string& vmid, const std::string& node) {
-    return fail(Errno::Busy, "cannot lock guest " + vmid + " on " + node +
+tl::unexpected<Error> guest_is_busy(const std::string& subject, const std::string& node) {
+    return fail(Errno::Busy, "cannot lock " + subject + " on " + node +
                                  ": another task is changing it; nothing was changed; try again "
                                  "when the task has finished");
 }
@@ -54,12 +54,14 @@ GuestLocks::~GuestLocks() {
     }
 }
 
-Status GuestLocks::take(const nlohmann::json::array_t& guests) {
+Status GuestLocks::take(const responses::Changes& changes) {
     std::map<std::string, Wanted> by_node;
-    for (const nlohmann::json& guest : guests) {
-        const std::string file = text_field(guest, {"lock"});
-        if (!file.empty()) by_node[text_field(guest, {"node"})][file] = text_field(guest, {"vmid"});
+    for (const responses::PlannedGuest& guest : changes.guests) {
+        if (!guest.lock.empty())
+            by_node[guest.node][guest.lock] = "guest " + std::to_string(guest.vmid);
     }
+    for (const responses::HostLock& lock : changes.host_locks)
+        by_node[lock.node][lock.file] = lock.path;
     if (by_node.empty()) return {};
     const StatusAnswer answer = ask_status(arguments_.control);
     if (!answer.status) return fail(Errno::InputOutput, answer.error.text);
@@ -81,7 +83,7 @@ Status GuestLocks::take(const nlohmann::json::array_t& guests) {
 }
 
 Status GuestLocks::take_here(const Wanted& wanted) {
-    for (const auto& [file, vmid] : wanted) {
+    for (const auto& [file, subject] : wanted) {
         UniqueFd lock(::open(file.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0644));
         if (lock.get() < 0 && errno == ENOENT) continue;
         if (lock.get() < 0) return fail_posix(errno, file);
@@ -89,7 +91,7 @@ Status GuestLocks::take_here(const Wanted& wanted) {
         while (::flock(lock.get(), LOCK_EX | LOCK_NB) != 0) {
             if (errno != EWOULDBLOCK) return fail_posix(errno, file);
             if (std::chrono::steady_clock::now() >= deadline)
-                return guest_is_busy(vmid, "this node");
+                return guest_is_busy(subject, "this node");
             std::this_thread::sleep_for(kGuestLockRetry);
         }
         local_.push_back(std::move(lock));
@@ -100,7 +102,7 @@ Status GuestLocks::take_here(const Wanted& wanted) {
 Status GuestLocks::take_on(const std::string& node, const Wanted& wanted) {
     if (!ssh_) ssh_ = load_member_ssh(arguments_);
     std::vector<std::string> words{"bash", "-c", shell_quote(kTakeGuestLocks), "-"};
-    for (const auto& [file, vmid] : wanted) words.push_back(shell_quote(file));
+    for (const auto& [file, subject] : wanted) words.push_back(shell_quote(file));
     const auto done = ssh_->run(node, words, kGuestLockSshLimit);
     if (const std::string why = ssh_failure(done); !why.empty()) {
         skip(node, wanted, why);
@@ -119,11 +121,11 @@ Status GuestLocks::take_on(const std::string& node, const Wanted& wanted) {
 }
 
 void GuestLocks::skip(const std::string& node, const Wanted& wanted, const std::string& why) {
-    std::vector<std::string> vmids;
-    for (const auto& [file, vmid] : wanted) vmids.push_back(vmid);
-    not_taken_.push_back((vmids.size() == 1 ? "the lock of guest " : "the locks of guests ") +
-                         joined(vmids) + " on " + node + (vmids.size() == 1 ? " was" : " were") +
-                         " not taken: " + why);
+    std::vector<std::string> subjects;
+    for (const auto& lock : wanted) subjects.push_back(lock.second);
+    not_taken_.push_back((subjects.size() == 1 ? "the lock of " : "the locks of ") +
+                         joined(subjects) + " on " + node +
+                         (subjects.size() == 1 ? " was" : " were") + " not taken: " + why);
 }
 
 }  // namespace cfsgate::clients

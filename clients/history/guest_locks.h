@@ -9,7 +9,7 @@
 
 #include "clients/arguments.h"
 #include "clients/cluster/node/ssh.h"
-#include "store/base/json.h"
+#include "gateway/control/responses.h"
 #include "store/base/result.h"
 #include "store/base/unique_fd.h"
 
@@ -24,13 +24,13 @@ public:
     GuestLocks(const GuestLocks&) = delete;
     GuestLocks& operator=(const GuestLocks&) = delete;
 
-    /// `guests`: of the response to `restore`. Errors: Busy if a lock stays taken for ten seconds.
-    Status take(const nlohmann::json::array_t& guests);
+    /// Errors: Busy if a lock stays taken for ten seconds.
+    Status take(const responses::Changes& changes);
     /// For each node whose locks were not taken: its guests and the reason.
     const std::vector<std::string>& not_taken() const { return not_taken_; }
 
 private:
-    /// VMIDs by lock file.
+    /// What each lock file guards: "guest 100", or a path.
     using Wanted = std::map<std::string, std::string>;
     Status take_here(const Wanted& wanted);
     Status take_on(const std::string& node, const Wanted& wanted);

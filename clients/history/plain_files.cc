@@ -16,7 +16,7 @@
 #include "store/files/file_io.h"
 #include "store/model/limits.h"
 #include "store/model/path.h"
-#include "store/model/path_class.h"
+#include "store/model/path_rules.h"
 
 namespace cfsgate::clients {
 namespace {
@@ -97,15 +97,18 @@ void add_plain_entry(store::SavedTree& tree, Entry entry, InodeNumber parent,
 
 Result<PlainFiles> with_purged_files(store::SavedTree tree, const std::string& directory) {
     PlainFiles files{std::move(tree), {}};
-    const auto list = store::read_file(directory + "/" + kPurgedList);
+    const auto list = store::read_file(directory + "/" + kPurgedList, limits::kTreeBytesMax + 1);
     if (!list && list.error().code == Errno::NotFound) return files;
     if (!list) return tl::unexpected(list.error());
+    if (list->size() > limits::kTreeBytesMax)
+        return fail(Errno::FileTooBig,
+                    directory + "/" + kPurgedList + ": too large for a list of paths");
     std::istringstream paths(*list);
     for (std::string path; std::getline(paths, path, '\0');) {
         const SplitPath split = cfsgate::split_path(path);
         const auto parent =
             split.directory == "." ? kRootInode : store::resolve(files.tree, split.directory);
-        if (!parent || store::resolve(files.tree, path)) continue;
+        if (path.empty() || !parent || store::resolve(files.tree, path)) continue;
         add_plain_entry(files.tree, {}, *parent, split.name);
         files.purged.push_back(path);
     }

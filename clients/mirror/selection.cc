@@ -4,15 +4,10 @@
 #include <algorithm>
 
 #include "store/model/path.h"
+#include "store/model/path_rules.h"
 
 namespace cfsgate::clients::mirror {
 namespace {
-
-/// The temporary file of a save, or an editor's backup or swap file.
-bool is_scratch_name(std::string_view name) {
-    const bool is_swap = name.starts_with('.') && name.substr(0, name.size() - 1).ends_with(".sw");
-    return is_temporary_name(name) || name.ends_with('~') || is_swap;
-}
 
 std::string append_rest(const std::string& directory, std::string_view rest) {
     return rest.empty() ? directory : join_path(directory, rest);
@@ -41,7 +36,8 @@ std::optional<std::string> Selection::source_of(std::string_view copy) const {
     std::string source = append_rest(best->source, rest);
     if (is_private_path(source) && !is_private_path(best->source)) return {};
     const auto names = path_components(rest);
-    if (std::any_of(names.begin(), names.end(), is_scratch_name)) return {};
+    if (std::ranges::any_of(names, [](auto name) { return original_name(name).has_value(); }))
+        return {};
     return source;
 }
 

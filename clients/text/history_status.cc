@@ -13,6 +13,23 @@ std::string configured_days(const responses::History& history) {
     return std::to_string(days) + (days == 1 ? " day" : " days");
 }
 
+Trouble other_trial(const responses::Trial& trial) {
+    const std::string subject = joined(trial.paths) + ", started on " + trial.node + ",";
+    if (trial.rolled_back) {
+        std::string text = "The trial of " + subject + " was rolled back at " +
+                           time_text(static_cast<std::time_t>(*trial.rolled_back));
+        for (const std::string& note : trial.notes) text += "; " + note;
+        return {text, "cfsgate history shows the changes. This note ends after a day", true};
+    }
+    if (trial.seconds_left == 0) {
+        return {"The trial of " + subject + " has expired, but that node has not rolled it back",
+                "Run cfsgate try --rollback, or cfsgate confirm to keep the changes", true};
+    }
+    return {"The trial of " + subject + " will be rolled back in " +
+                std::to_string(trial.seconds_left) + " s",
+            "To keep the changes, run cfsgate confirm", true};
+}
+
 }  // namespace
 
 std::string history_fact(const responses::History& history) {
@@ -33,6 +50,7 @@ std::vector<Trouble> history_troubles(const responses::Status& status) {
                          "files in history-ignore",
                          true});
     }
+    for (const responses::Trial& trial : status.other_trials) found.push_back(other_trial(trial));
     if (!status.trial) return found;
     const std::string paths = status.trial->paths.empty() ? "a trial" : joined(status.trial->paths);
     if (status.trial->failure) {

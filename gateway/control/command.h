@@ -12,16 +12,17 @@
 #include <string>
 #include <vector>
 
+#include "gateway/changes/context.h"
 #include "gateway/control/read_request.h"
 #include "gateway/control/requests.h"
 #include "store/base/json.h"
 #include "store/base/mutex.h"
 #include "store/base/result.h"
-#include "store/model/operation.h"
 
 // Each command includes what it uses of these.
 namespace cfsgate::store {
 class ChangeFeed;
+class EditSearch;
 class Store;
 struct Cursor;
 }  // namespace cfsgate::store
@@ -42,14 +43,6 @@ class PurgeWorker;
 class TreeAccess;
 class Trial;
 
-/// How far a restore is.
-struct RestoreProgress {
-    std::atomic<bool> running{false};
-    std::atomic<bool> ever{false};
-    std::atomic<std::uint64_t> done{0};
-    std::atomic<std::uint64_t> total{0};
-};
-
 /// The feeds of those who watch, between their questions: the next one goes on where the last one ended,
 /// without searching that place. Who asks nothing more costs nothing. Threads: any.
 class KeptFeeds {
@@ -68,13 +61,15 @@ private:
     std::list<std::unique_ptr<store::ChangeFeed>> feeds_ CFSGATE_GUARDED_BY(mutex_);
 };
 
+struct KeptSearch {
+    std::shared_ptr<store::EditSearch> search;
+    std::uint64_t purges = 0;  ///< so far; after another one, it holds erased content
+};
+
 /// The daemon's parts, for the commands. Threads: any, each request on its own.
-struct ControlContext {
-    store::Store& store;
+struct ControlContext : ChangeContext {
     FileSystem& files;
     TreeAccess& tree;
-    std::string state_directory;
-    std::chrono::milliseconds deadline;  ///< for a change
     std::function<Result<nlohmann::json>(bool with_checksum)> status;
     const NfsService* nfs;  ///< none in shadow mode
     PurgeWorker& purges;
@@ -84,10 +79,9 @@ struct ControlContext {
     ForkNotices* forks;                      ///< the same
     /// Empty outside shadow mode. Errors: why the shadow is not recording.
     std::function<Status()> catch_up_shadow = {};
-    /// The same. Errors: the shadow's view of the plan's paths is not that of pmxcfs's mount.
-    std::function<Status(const std::vector<Operation>&)> check_shadow_plan = {};
     Trial* trial = nullptr;  ///< set before the first request
-    RestoreProgress restore = {};
+    /// The long listings of edits, between their pages. Guarded by `past_mutex`.
+    std::list<KeptSearch> searches = {};
     KeptFeeds feeds = {};
     std::atomic<unsigned> target_writes = 0;  ///< in progress; see target_file.h
 };

@@ -5,9 +5,13 @@
 #include <array>
 #include <utility>
 
-#include "gateway/control/restore/trial.h"
+#include "gateway/changes/guest_activity.h"
+#include "gateway/changes/trial.h"
+#include "gateway/control/purge_worker.h"
 #include "gateway/control/shadow_rules.h"
 #include "gateway/file_system/by_path.h"
+#include "replication/cluster_sequencer.h"
+#include "replication/values/values.h"
 #include "store/base/reading.h"
 
 namespace cfsgate::gateway::daemon {
@@ -41,6 +45,7 @@ extern const ControlCommand kHistory;
 extern const ControlCommand kCheckout;
 extern const ControlCommand kTry;
 extern const ControlCommand kConfirm;
+extern const ControlCommand kRollback;
 extern const ControlCommand kSnapshotCreate;
 extern const ControlCommand kSnapshotList;
 extern const ControlCommand kSnapshotDelete;
@@ -69,33 +74,85 @@ const std::array kCommands{
     &kExport,       &kHistory,
     &kCheckout,     &kTry,
     &kConfirm,      &kFetch,
-    &kMerge,
+    &kMerge,        &kRollback,
 };
+
+Status require_in_sync(const replication::ClusterSequencer* cluster) {
+    if (cluster == nullptr) return {};
+    if (!cluster->quorate()) return fail(Errno::NoAccess, "this node has no quorum");
+    if (cluster->cluster_status().configuration.state == replication::GroupState::InSync) return {};
+    return fail(Errno::Busy, "this node is out of sync with the cluster");
+}
+
+/// A guest whose state cannot be read is unknown, and so counts as possibly running.
+store::ClusterFacts collect_facts(const ControlContext& context, const OptionalParts& parts) {
+    const auto read = [&](const std::string& name) {
+        return (parts.read_from_pmxcfs ? parts.read_from_pmxcfs(name) : context.tree.get(name))
+            .value_or("");
+    };
+    // The text of .rrd can be two seconds old.
+    const std::string metrics =
+        parts.read_from_pmxcfs ? read(".rrd") : context.values.current_metrics();
+    return {context.node, GuestActivities(metrics, read(".clusterlog"))};
+}
+
+/// The engine bypasses the file system layer, whose limits must hold all the same.
+Status admit_plan(const ControlContext& context, const OptionalParts& parts,
+                  const store::Plan& plan) {
+    const FileSystemStatistics room = context.files.statfs();
+    const auto view = CFSGATE_TRY(context.store.read());
+    auto entries = static_cast<std::int64_t>(room.files_free);
+    auto bytes = static_cast<std::int64_t>(room.blocks_free * room.block_bytes);
+    std::vector<Operation> operations;
+    for (const store::Step& step : plan.steps) {
+        const std::string& path = std::visit(
+            [](const auto& one) -> const auto& { return one.path; }, step.operation);
+        if (find_virtual(path)) return fail(Errno::Exists, path + " is a virtual entry");
+        if (parts.check_shadow_plan) operations.push_back(step.operation);
+        const auto* const write = std::get_if<WriteFile>(&step.operation);
+        const bool adds = write != nullptr || std::holds_alternative<MakeDirectory>(step.operation);
+        if (!adds && !std::holds_alternative<Delete>(step.operation)) continue;
+        if (const auto number = view->resolve(path); number && step.expected) {
+            entries += 1;
+            bytes += CFSGATE_TRY(view->inode(*number)).size;
+        }
+        entries -= adds ? 1 : 0;
+        bytes -= write != nullptr ? std::ssize(write->data) : 0;
+    }
+    if (entries < 0) return fail(Errno::NoSpace, "it would exceed entries-max");
+    if (bytes < 0) return fail(Errno::NoSpace, "it would exceed tree-bytes-max");
+    return parts.check_shadow_plan ? parts.check_shadow_plan(operations) : Status();
+}
 
 }  // namespace
 
-ControlCommands::ControlCommands(store::Store& store, FileSystem& files,
-                                 std::string state_directory, std::chrono::milliseconds deadline,
-                                 StatusSource status, PurgeWorker& purges,
-                                 const replication::Values& values,
+ControlCommands::ControlCommands(store::Store& store, replication::Sequencer& sequencer,
+                                 FileSystem& files, std::string state_directory, std::string node,
+                                 std::chrono::milliseconds deadline, StatusSource status,
+                                 PurgeWorker& purges, const replication::Values& values,
                                  replication::ClusterSequencer* cluster, OptionalParts parts,
                                  Logger log)
     : tree_(std::make_unique<TreeAccess>(files, deadline)),
-      context_{.store = store,
-               .files = files,
-               .tree = *tree_,
-               .state_directory = std::move(state_directory),
-               .deadline = deadline,
-               .status = std::move(status),
-               .nfs = parts.nfs,
-               .purges = purges,
-               .values = values,
-               .cluster = cluster,
-               .forced_quorum = parts.forced_quorum,
-               .forks = parts.forks,
-               .catch_up_shadow = std::move(parts.catch_up_shadow),
-               .check_shadow_plan = std::move(parts.check_shadow_plan)},
-      trial_(std::make_unique<Trial>(context_, std::move(log))) {
+      context_{{store, sequencer, purges.past_mutex(), std::move(state_directory), std::move(node),
+                deadline},
+               files,
+               *tree_,
+               std::move(status),
+               parts.nfs,
+               purges,
+               values,
+               cluster,
+               parts.forced_quorum,
+               parts.forks,
+               parts.catch_up_shadow} {
+    context_.facts = [this, parts] { return collect_facts(context_, parts); };
+    context_.admit = [this, parts](const store::Plan& plan) {
+        return admit_plan(context_, parts, plan);
+    };
+    context_.require_current_tree = [cluster, catch_up = std::move(parts.catch_up_shadow)] {
+        return catch_up ? catch_up() : require_in_sync(cluster);
+    };
+    trial_ = std::make_unique<Trial>(context_, std::move(log));
     context_.trial = trial_.get();
 }
 

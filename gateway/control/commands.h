@@ -11,6 +11,7 @@
 
 #include "gateway/control/command.h"
 #include "store/base/log.h"
+#include "store/model/operation.h"
 
 namespace cfsgate::gateway::daemon {
 
@@ -21,6 +22,8 @@ struct OptionalParts {
     ForkNotices* forks = nullptr;
     std::function<Status()> catch_up_shadow = {};
     std::function<Status(const std::vector<Operation>&)> check_shadow_plan = {};
+    /// Reads one of pmxcfs's virtual files.
+    std::function<Result<std::string>(const std::string& name)> read_from_pmxcfs = {};
 };
 
 /// Threads: any, each request on its own.
@@ -29,7 +32,8 @@ public:
     using StatusSource = std::function<Result<nlohmann::json>(bool with_checksum)>;
 
     /// Borrows the store, the files, the worker, the values, the cluster (none in local mode) and the parts.
-    ControlCommands(store::Store& store, FileSystem& files, std::string state_directory,
+    ControlCommands(store::Store& store, replication::Sequencer& sequencer, FileSystem& files,
+                    std::string state_directory, std::string node,
                     std::chrono::milliseconds deadline, StatusSource status, PurgeWorker& purges,
                     const replication::Values& values, replication::ClusterSequencer* cluster,
                     OptionalParts parts, Logger log);

@@ -42,6 +42,7 @@ PurgeWorker::~PurgeWorker() {
 
 Result<store::PurgeReport> PurgeWorker::purge(const std::string& path) {
     const MutexLock lock(past_mutex_);
+    ++count_;
     auto report =
         CFSGATE_TRY(store_.purge_history(path, [this] { return list_unmerged_files(directory_); }));
     if (const Status renewed = renew_copy_ ? renew_copy_() : Status(); !renewed) {

@@ -3,6 +3,8 @@
 // has asked all of them to (replication/core/purge_message.h).
 #pragma once
 
+#include <atomic>
+#include <cstdint>
 #include <deque>
 #include <functional>
 #include <string>
@@ -41,6 +43,8 @@ public:
     /// Held while a tree of the past is looked at: one at a time, and none while some of it is
     /// purged.
     Mutex& past_mutex() { return past_mutex_; }
+    /// How many purges have begun.
+    std::uint64_t count() const { return count_; }
 
 private:
     struct Order {
@@ -57,6 +61,7 @@ private:
     Logger log_;
     const RenewCopy renew_copy_;
     Mutex past_mutex_;
+    std::atomic<std::uint64_t> count_{0};
     Mutex mutex_;
     std::deque<Order> waiting_ CFSGATE_GUARDED_BY(mutex_);
     Worker worker_;

@@ -41,6 +41,16 @@ std::string node_name(const ControlContext& context, NodeId id) {
     return "node " + std::to_string(id.value());
 }
 
+json to_json(const Inode& inode) {
+    return {{"name", inode.name},
+            {"kind", inode.is_directory() ? "directory" : "file"},
+            {"size", inode.size},
+            {"mtime", inode.mtime},
+            {"version", inode.version.value()},
+            {"inode", inode.number.value()},
+            {"writer", inode.writer.value()}};
+}
+
 json to_json(const store::Origin& origin) {
     json who = {{"door", std::string(to_string(origin.door))}, {"uid", origin.uid}};
     const auto add = [&](const char* name, const std::string& text) {
@@ -50,6 +60,7 @@ json to_json(const store::Origin& origin) {
     add("login", origin.login);
     add("user", origin.user);
     add("host", origin.host);
+    add("task", origin.mark.task);
     return who;
 }
 

@@ -10,6 +10,7 @@ namespace cfsgate::gateway::daemon {
 
 /// By the cluster's node list. Local mode stamps changes with 0.
 std::string node_name(const ControlContext& context, NodeId id);
+nlohmann::json to_json(const Inode& inode);
 nlohmann::json to_json(const store::Origin& origin);
 nlohmann::json to_json(const ControlContext& context, const store::HistoryRecord& record);
 

@@ -232,8 +232,9 @@ struct History {
     std::uint64_t after = 0;  ///< journal records, both excluded
     std::uint64_t before = std::numeric_limits<std::uint64_t>::max();
     std::uint64_t count = kCountMax;
-    bool patch = false;  ///< with contents
-    bool last = false;   ///< only the edit that an undo of `path` would revert
+    bool patch = false;             ///< with contents
+    bool hide_credentials = false;  ///< omits their contents
+    bool last = false;              ///< only the edit that an undo of `path` would revert
 
     static void fields(auto& self, auto&& field) {
         field("path", self.path);
@@ -244,6 +245,7 @@ struct History {
         field("before", self.before);
         field("count", self.count);
         field("patch", self.patch);
+        field("hide_credentials", self.hide_credentials);
         field("last", self.last);
     }
 };
@@ -263,8 +265,14 @@ struct Try {
         field("seconds", self.seconds);
     }
 };
-struct Confirm : NoFields {
+struct Confirm {
     static constexpr const char* kCommand = "confirm";
+    std::optional<std::string> node = {};  ///< that started the trial
+
+    static void fields(auto& self, auto&& field) { field("node", self.node); }
+};
+struct Rollback : Confirm {
+    static constexpr const char* kCommand = "rollback";
 };
 /// A position, a time, a file or `undo`; a path or all.
 struct Restore {
@@ -282,8 +290,11 @@ struct Restore {
     /// With `reviewed`, the restore may affect only these guests: each `key` from a dry run.
     std::vector<std::string> guests = {};
     bool reviewed = false;
-    bool undo = false;                       ///< the state before the last edit of `path`
-    std::optional<std::uint64_t> edit = {};  ///< refuses the undo unless that edit has this record
+    bool undo = false;                        ///< reverses the last edit at or below `path`
+    std::optional<std::uint64_t> edit = {};   ///< refuses the undo unless that edit has this record
+    std::optional<std::uint32_t> guest = {};  ///< undoes its last edit instead
+    std::optional<std::uint64_t> edit_version = {};  ///< undoes this edit instead
+    std::optional<std::string> plan = {};            ///< refuses unless a dry run has returned this
 
     static void fields(auto& self, auto&& field) {
         field("path", self.path);
@@ -300,6 +311,9 @@ struct Restore {
         field("reviewed", self.reviewed);
         field("undo", self.undo);
         field("edit", self.edit);
+        field("guest", self.guest);
+        field("edit_version", self.edit_version);
+        field("plan", self.plan);
     }
 };
 struct Merge {
@@ -314,6 +328,7 @@ struct Merge {
     std::vector<std::string> keep = {};
     std::vector<std::string> guests = {};  ///< with `reviewed`, as for Restore
     bool reviewed = false;
+    std::optional<std::string> plan = {};
 
     static void fields(auto& self, auto&& field) {
         field("fork", self.fork);
@@ -326,6 +341,7 @@ struct Merge {
         field("keep", self.keep);
         field("guests", self.guests);
         field("reviewed", self.reviewed);
+        field("plan", self.plan);
     }
 };
 struct SnapshotCreate {

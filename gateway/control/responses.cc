@@ -143,6 +143,14 @@ private:
     std::vector<std::string>& malformed_;
 };
 
+template <class Response>
+Response decode_leniently(const json& object) {
+    Response response;
+    std::vector<std::string> malformed;
+    Response::fields(response, FieldReader(object, "", malformed));
+    return response;
+}
+
 }  // namespace
 
 json encode(const Status& status) { return encode_value(status); }
@@ -154,6 +162,18 @@ json encode(const History& history) { return encode_value(history); }
 json encode(const Trial& trial) { return encode_value(trial); }
 
 json encode(const Shadow& shadow) { return encode_value(shadow); }
+
+json encode(const Position& position) { return encode_value(position); }
+
+json encode(const Restored& restored) { return encode_value(restored); }
+
+json encode(const Merged& merged) { return encode_value(merged); }
+
+Restored decode_restored(const json& response) { return decode_leniently<Restored>(response); }
+
+Merged decode_merged(const json& response) { return decode_leniently<Merged>(response); }
+
+Trial decode_trial(const json& response) { return decode_leniently<Trial>(response); }
 
 Status decode_status(const json& response) {
     Status status;

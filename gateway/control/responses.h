@@ -16,6 +16,7 @@
 #include <string_view>
 #include <vector>
 
+#include "gateway/control/responses_changes.h"
 #include "gateway/control/responses_cluster.h"
 #include "gateway/control/responses_frontends.h"
 #include "gateway/control/responses_history.h"
@@ -54,6 +55,7 @@ struct Status {
     static constexpr const char* kRestore = "restore";
     static constexpr const char* kHistory = "history";
     static constexpr const char* kTrial = "trial";
+    static constexpr const char* kOtherTrials = "other_trials";
 
     std::string version;
     DaemonMode mode = DaemonMode::Unknown;
@@ -75,7 +77,8 @@ struct Status {
     std::optional<MassRemoval> mass_removal;
     std::optional<Restore> restore;
     std::optional<History> history;
-    std::optional<Trial> trial;
+    std::optional<Trial> trial;       ///< this node's, while it is pending
+    std::vector<Trial> other_trials;  ///< pending on other nodes, or rolled back within a day
     std::optional<Shadow> shadow;
     Mount mount;
     NfsServer nfs;
@@ -127,6 +130,7 @@ struct Status {
         field(kRestore, self.restore);
         field(kHistory, self.history);
         field(kTrial, self.trial);
+        field(kOtherTrials, self.other_trials);
         field("shadow", self.shadow);
         field("mount", self.mount);
         field("nfs", self.nfs);
@@ -151,10 +155,16 @@ nlohmann::json encode(const std::optional<Restore>& restore);
 nlohmann::json encode(const History& history);
 nlohmann::json encode(const Trial& trial);
 nlohmann::json encode(const Shadow& shadow);
+nlohmann::json encode(const Position& position);
+nlohmann::json encode(const Restored& restored);
+nlohmann::json encode(const Merged& merged);
 
 /// Reads the response of a daemon of any version, and never fails. A key that is missing or
 /// malformed leaves its member at the default, which never claims quorum, sync or a vote. Unknown
 /// keys are ignored, and an unknown identifier reads as Unknown.
 Status decode_status(const nlohmann::json& response);
+Restored decode_restored(const nlohmann::json& response);
+Merged decode_merged(const nlohmann::json& response);
+Trial decode_trial(const nlohmann::json& response);
 
 }  // namespace cfsgate::responses

@@ -30,13 +30,19 @@ struct Trial {
     std::vector<std::string> paths;
     std::string snapshot;
     std::uint64_t seconds_left = 0;
-    std::optional<std::string> failure;  ///< why the rollback is overdue
+    std::optional<std::string> failure = {};        ///< why the rollback is overdue
+    std::string node = {};                          ///< that started it
+    std::optional<std::uint64_t> rolled_back = {};  ///< the time of that
+    std::vector<std::string> notes = {};  ///< for display: what the rollback left alone or caused
 
     static void fields(auto& self, auto&& field) {
         field("paths", self.paths);
         field("snapshot", self.snapshot);
         field("seconds_left", self.seconds_left);
         field("failure", self.failure);
+        field("node", self.node);
+        field("rolled_back", self.rolled_back);
+        field("notes", self.notes);
     }
 };
 

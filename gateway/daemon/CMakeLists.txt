@@ -1,5 +1,16 @@
 # The daemon. Included from gateway/, so paths are relative to it.
 add_library(cfsgate_daemon STATIC
+  changes/config_db_edits.cc
+  changes/executor.cc
+  changes/file_locks.cc
+  changes/guest_activity.cc
+  changes/past_trees.cc
+  changes/sources.cc
+  changes/tree_writer.cc
+  changes/trial.cc
+  changes/trial_file.cc
+  changes/trial_notices.cc
+  control/change_reports.cc
   control/commands.cc
   control/commands/backup.cc
   control/commands/check.cc
@@ -36,16 +47,9 @@ add_library(cfsgate_daemon STATIC
   control/commands/verify.cc
   control/commands/watch.cc
   control/metrics_text.cc
-  control/past.cc
   control/purge_worker.cc
   control/read_request.cc
   control/records.cc
-  control/restore/file_locks.cc
-  control/restore/guest_changes.cc
-  control/restore/merge_plan.cc
-  control/restore/restorer.cc
-  control/restore/trial.cc
-  control/restore/trial_file.cc
   control/server.cc
   control/shadow_rules.cc
   control/target_file.cc
@@ -77,7 +81,6 @@ add_library(cfsgate_daemon STATIC
   daemon/shadow_daemon.cc
   daemon/start_report.cc
   daemon/start_time.cc
-  daemon/startup/apply_edits.cc
   daemon/startup/config_db_keeper.cc
   daemon/startup/database.cc
   daemon/startup/inspection.cc

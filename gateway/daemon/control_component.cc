@@ -39,7 +39,7 @@ ControlComponent::ControlComponent(const ComponentList& components, FileSystemCo
 Status ControlComponent::start(OptionalParts parts, Logging& logging) {
     // The file system layer's deadline expires first; this one applies only if that is missed.
     commands_ = std::make_unique<ControlCommands>(
-        core_.store(), core_.files(), options_.state_directory,
+        core_.store(), core_.sequencer(), core_.files(), options_.state_directory, node_.name,
         options_.deadline + std::chrono::seconds(1),
         [this](bool with_checksum) { return collect_status(with_checksum); }, core_.purges(),
         core_.values(), core_.cluster(), std::move(parts), logging.part("history"));

@@ -294,7 +294,7 @@ Options to_options(const po::variables_map& values, const CommandLine& line) {
     if (values.count("history-ignore") > 0) {
         for (const auto& pattern : values["history-ignore"].as<std::vector<std::string>>()) {
             const std::string prefix = options.mount_point + "/";
-            options.history_ignore.push_back(store::normalized_path(
+            options.history_ignore.push_back(normalized_path(
                 pattern.starts_with(prefix) ? pattern.substr(prefix.size()) : pattern));
         }
     }

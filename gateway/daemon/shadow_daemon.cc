@@ -96,11 +96,14 @@ private:
             shadow::make_mount_writer(options_.mount_point, database.store(), follower);
         const auto check_plan =
             std::bind_front(&shadow::ShadowSequencer::check_plan, sequencer.get());
+        const auto read_virtual =
+            std::bind_front(&shadow::ShadowSequencer::read_virtual, sequencer.get());
         CFSGATE_TRY(core.start(std::move(sequencer)));
         CFSGATE_TRY(follower.start());
         return components_.add<ControlComponent>(components_, core, options_, node_)
             .start({.catch_up_shadow = [&follower] { return follower.catch_up(); },
-                    .check_shadow_plan = check_plan},
+                    .check_shadow_plan = check_plan,
+                    .read_from_pmxcfs = read_virtual},
                    logging_);
     }
 

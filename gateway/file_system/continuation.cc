@@ -15,7 +15,7 @@ std::shared_ptr<OpenFile> Continuation::reopen(const Caller& caller, FileId id,
     // A descriptor cannot be taken away, so one beyond the quota is restored without being counted.
     static_cast<void>(file->charge(files_.quota_));
     if (file->is_virtual()) return file;
-    if (mode.write) file->note_ = store::encode_change_note({files_.origins_->of(caller)});
+    if (mode.write) file->origin_ = files_.origins_->of(caller);
     file->remember(files_.store_.journal_status().appended);
     const auto attributes = files_.attributes(id);
     if (!attributes) return file;  // removed, and its content is lost: its users get ESTALE

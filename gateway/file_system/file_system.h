@@ -80,7 +80,7 @@ private:
     std::optional<std::string> as_opened_;
     std::atomic<bool> written_{false};
     std::atomic<std::uint64_t> last_write_{0};  ///< journal sequence still to be made durable
-    std::string note_;                          ///< of each change: who has opened it
+    store::Origin origin_;                      ///< of each change: who has opened it
 };
 
 /// The call of a program that asks for durability.
@@ -259,6 +259,8 @@ public:
     Result<std::vector<store::Note>> notes(std::uint32_t since, std::size_t most) const {
         return store_.past().notes(since, most);
     }
+    /// Attributes changes to their callers.
+    Origins& origins() const { return *origins_; }
     /// Advisory locks of this node, of all adapters. They hold nothing but each other.
     LockTable& locks() const { return *locks_; }
     std::uint32_t now() const { return options_.clock(); }

@@ -16,7 +16,7 @@
 #include "gateway/file_system/submissions.h"
 #include "store/model/limits.h"
 #include "store/model/path.h"
-#include "store/model/path_class.h"
+#include "store/model/path_rules.h"
 
 namespace cfsgate::gateway {
 
@@ -67,7 +67,10 @@ void FileSystem::submit_write(OpenFile& file, InodeNumber inode, Submission subm
         if (is_wanted && !is_wanted()) return fail(Errno::Interrupted, "the request was canceled");
         return has_room(now, operation);
     };
-    submission.annotate = [note = file.note_, before_commit = mode.before_commit, kept, inode,
+    store::Origin origin = file.origin_;
+    share_origin(submission, origin);
+    submission.annotate = [note = store::encode_change_note({origin}),
+                           before_commit = mode.before_commit, kept, inode,
                            is_silent = file.mode_.silent_close](const store::ReadView& now,
                                                                 const store::Applied& applied) {
         tell_before_commit(before_commit, applied);

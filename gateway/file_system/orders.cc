@@ -3,6 +3,8 @@
 
 #include <utility>
 
+#include "store/model/path_rules.h"
+
 namespace cfsgate::gateway {
 
 using replication::Need;
@@ -34,6 +36,7 @@ Error about_parent(const store::Store& store, FileId parent, Error error) {
 /// Has the tree looked at right before and right after the change.
 std::shared_ptr<Watch> watch(Submission& submission, const MakeNote& note, store::Origin origin,
                              const Entries& entries) {
+    share_origin(submission, origin);
     auto watch = std::make_shared<Watch>();
     const auto about = submission.parent ? submission.parent : submission.entry;
     const auto look = [&entries](const store::ReadView& view,
@@ -65,6 +68,19 @@ std::shared_ptr<Watch> watch(Submission& submission, const MakeNote& note, store
 }
 
 }  // namespace
+
+void share_origin(Submission& submission, store::Origin& origin) {
+    if (changes_configuration(submission.operation)) {
+        submission.shared_note = store::encode_change_note({origin});
+    } else {
+        origin.mark = {};
+    }
+}
+
+store::Origin Orders::origin_of(const Order& order, const Submission& submission) const {
+    const auto* const rename = std::get_if<Rename>(&submission.operation);
+    return origins_.of(order.caller, rename != nullptr ? rename->target : "");
+}
 
 Order Orders::accept(Order order, FileSystem::Done<ChangeEffect> late) const {
     if (order.waits == Waits::Limited) {
@@ -107,7 +123,7 @@ Order Orders::with_entry(Order order) const {
 void Orders::submit_watched(Submission submission, const Order& order) const {
     // Such a reply promises stable storage, also for locks.
     if (submission.need == Need::Agreed) submission.need = Need::Durable;
-    const auto watched = watch(submission, order.note, origins_.of(order.caller), entries_);
+    const auto watched = watch(submission, order.note, origin_of(order, submission), entries_);
     const auto parent = submission.parent;
     auto answer = [this, watched, parent, done = order.done](Result<Outcome> outcome) {
         if (outcome) {
@@ -124,7 +140,9 @@ void Orders::submit_watched(Submission submission, const Order& order) const {
 
 void Orders::submit(Submission submission, const Order& order) const {
     if (order.report == Report::Around) return submit_watched(std::move(submission), order);
-    submission.annotate = [origin = origins_.of(order.caller), before_commit = order.before_commit](
+    store::Origin origin = origin_of(order, submission);
+    share_origin(submission, origin);
+    submission.annotate = [origin = std::move(origin), before_commit = order.before_commit](
                               const store::ReadView&, const store::Applied& applied) {
         tell_before_commit(before_commit, applied);
         return store::encode_change_note({origin});

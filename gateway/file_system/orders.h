@@ -16,6 +16,10 @@ inline void tell_before_commit(const BeforeCommit& observer, const store::Applie
     if (observer) observer({to_file_id(applied.inode), applied.version, applied.bytes});
 }
 
+/// Lets the origin travel with a change of configuration. Runtime state forms no edits, and is written
+/// far more often, so its origin loses the mark instead.
+void share_origin(replication::Submission& submission, store::Origin& origin);
+
 /// Threads: any.
 class Orders {
 public:
@@ -42,6 +46,7 @@ public:
     void submit(replication::Submission submission, const Order& order) const;
 
 private:
+    store::Origin origin_of(const Order& order, const replication::Submission& submission) const;
     void submit_watched(replication::Submission submission, const Order& order) const;
 
     const store::Store& store_;

@@ -2,14 +2,22 @@
 // Finds out who a caller is, beyond its user id, so that the history can tell who has made a change. On
 // these hosts nearly everything runs as root. So the program is told, the user who had logged in, and the user
 // for whom a task of the management stack runs.
+//
+// It also marks which changes form one operation. A task, or a command that exits when it is done, is
+// one operation. Of any other process, such as a shell or a service, only each call and each open file
+// is known to be one.
 #pragma once
 
 #include <sys/types.h>
 
+#include <atomic>
 #include <chrono>
+#include <cstdint>
 #include <list>
+#include <map>
 #include <memory>
 #include <string>
+#include <string_view>
 
 #include "gateway/file_system/process_texts.h"
 #include "gateway/file_system/types.h"
@@ -29,27 +37,52 @@ public:
     explicit Origins(std::string proc = "/proc", std::chrono::milliseconds patience = kPatience);
 
     /// Fields stay empty for a process that has ended, or is in a PID namespace that this one does not see.
-    store::Origin of(const Caller& caller) CFSGATE_EXCLUDES(mutex_);
+    /// `saved`: the target, if the change is a rename.
+    store::Origin of(const Caller& caller, std::string_view saved = {}) CFSGATE_EXCLUDES(mutex_);
+
+    /// An API worker logs "update VM ID:" with the web user before it changes a guest. The saves of
+    /// that guest are then this user's operation, until the worker may have begun another request.
+    void note_log_entry(pid_t pid, std::string_view user, std::string_view message)
+        CFSGATE_EXCLUDES(mutex_);
+    /// The worker asks for the tree's version when a request begins, and once more when it has locked
+    /// the guest. The second question after the log entry can therefore be that of the next request.
+    void note_version_request(pid_t pid) CFSGATE_EXCLUDES(mutex_);
 
 private:
     struct Process {
         pid_t pid = 0;
         /// Open on its /proc/PID/comm, which cannot be read any more once that process has ended.
         UniqueFd name_file;
+        std::string name;  ///< as that file had it
         store::Origin origin;
         bool is_whole = true;  ///< nothing was given up
     };
 
+    struct Announcement {
+        std::uint32_t vmid = 0;
+        std::string user;
+        std::uint64_t operation = 0;
+        std::uint32_t time = 0;
+        bool has_locked = false;
+    };
+
+    void mark_call(pid_t pid, std::string_view saved, store::Origin& origin)
+        CFSGATE_EXCLUDES(mutex_);
     static std::string name_now(const Process& process);
     std::shared_ptr<const Process> known(pid_t pid) CFSGATE_EXCLUDES(mutex_);
     void remember(std::shared_ptr<const Process> process) CFSGATE_EXCLUDES(mutex_);
     Process look_at(pid_t pid);
 
     const std::string proc_;
+    const std::string boot_;
     ProcessTexts texts_;
     Mutex mutex_;
     /// The last one first.
     std::list<std::shared_ptr<const Process>> processes_ CFSGATE_GUARDED_BY(mutex_);
+    std::map<pid_t, Announcement> announcements_ CFSGATE_GUARDED_BY(mutex_);
+    std::atomic<bool> has_announcements_{false};
+    /// Starts at a value that no earlier daemon has used.
+    std::atomic<std::uint64_t> next_operation_;
 };
 
 }  // namespace cfsgate::gateway

@@ -4,6 +4,7 @@
 #include <pthread.h>
 
 #include <algorithm>
+#include <array>
 #include <deque>
 #include <thread>
 #include <utility>
@@ -56,18 +57,22 @@ bool has_login(const std::string& loginuid) {
 
 }  // namespace
 
-std::string user_of_task(std::string_view title) {
-    constexpr std::string_view kBegin = "task UPID:";
-    constexpr int kFieldsBefore = 6;  // node, pid, start, time, type, id
-    if (!title.starts_with(kBegin)) return {};
+std::optional<TaskTitle> parse_task_title(std::string_view title) {
+    constexpr std::string_view kBegin = "task ";
+    if (!title.starts_with("task UPID:")) return {};
     title.remove_prefix(kBegin.size());
-    for (int i = 0; i < kFieldsBefore; ++i) {
-        const std::size_t colon = title.find(':');
+    enum : std::uint8_t { kTime = 4, kType = 5, kUser = 7, kFields = 8 };
+    std::array<std::string_view, kFields> fields;
+    std::size_t end = 0;
+    for (std::string_view& field : fields) {
+        const std::size_t colon = title.find(':', end);
         if (colon == std::string_view::npos) return {};
-        title.remove_prefix(colon + 1);
+        field = title.substr(end, colon - end);
+        end = colon + 1;
     }
-    const std::size_t end = title.find(':');
-    return end == std::string_view::npos ? std::string() : std::string(title.substr(0, end));
+    return TaskTitle{std::string(title.substr(0, end)),
+                     parse_number<std::uint32_t>(fields[kTime], 16).value_or(0),
+                     std::string(fields[kType]), std::string(fields[kUser])};
 }
 
 /// Shared with the thread, which may outlive its owner.
@@ -143,11 +148,18 @@ private:
         Texts texts;
         texts.login =
             variable_in(read_proc(file(pid, "environ"), kEnvironmentBytesMax), "SUDO_USER");
-        if (has_login(read_proc(file(pid, "loginuid")))) return texts;
+        const std::string arguments = read_proc(file(pid, "cmdline"));
+        texts.title = arguments.substr(0, arguments.find('\0'));
+        texts.task = parse_task_title(texts.title);
+        if (has_login(read_proc(file(pid, "loginuid")))) {
+            if (texts.task) texts.task->user.clear();
+            return texts;
+        }
         // A program that a task has called works for the same user.
-        for (int i = 0; i < kAncestorsMax && pid > 1 && texts.user.empty(); ++i) {
-            texts.user = user_of_task(read_proc(file(pid, "cmdline")));
+        for (int i = 1; i < kAncestorsMax && !texts.task; ++i) {
             pid = parent_of_process(read_proc(file(pid, "stat")));
+            if (pid <= 1) break;
+            texts.task = parse_task_title(read_proc(file(pid, "cmdline")));
         }
         return texts;
     }

@@ -7,6 +7,7 @@
 #include <sys/types.h>
 
 #include <chrono>
+#include <cstdint>
 #include <memory>
 #include <optional>
 #include <string>
@@ -14,16 +15,22 @@
 
 namespace cfsgate::gateway {
 
-/// The user in the title of a task of the management stack, "task UPID:NODE:...:USER:". Empty for others.
-std::string user_of_task(std::string_view title);
+/// From the title of a Proxmox VE task, "task UPID:NODE:PID:START:TIME:TYPE:ID:USER:".
+struct TaskTitle {
+    std::string id;  ///< the UPID
+    std::uint32_t began = 0;
+    std::string type;
+    std::string user;
+};
+std::optional<TaskTitle> parse_task_title(std::string_view title);
 
 /// Threads: any.
 class ProcessTexts {
 public:
     struct Texts {
-        std::string login;  ///< who has called sudo
-        std::string
-            user;  ///< for whom a task of the management stack runs that the process belongs to
+        std::string login;              ///< who has called sudo
+        std::string title;              ///< its first argument
+        std::optional<TaskTitle> task;  ///< that the process is, or was started by
     };
 
     ProcessTexts(std::string proc, std::chrono::milliseconds patience);

@@ -19,7 +19,9 @@
 
 #include "gateway/shadow/view_check.h"
 #include "replication/apply/prepare.h"
+#include "store/base/files.h"
 #include "store/files/file_io.h"
+#include "store/model/path.h"
 
 namespace cfsgate::gateway::shadow {
 namespace {
@@ -29,20 +31,23 @@ using replication::Outcome;
 using replication::Submission;
 
 constexpr std::chrono::seconds kViewCheckTimeout{30};
+constexpr std::size_t kVirtualFileBytesMax = 64U << 20U;
 
 /// Performs an operation with system calls, relative to the mount's root.
 class MountCalls {
 public:
     explicit MountCalls(int root) : root_(root) {}
 
-    Status operator()(const CreateFile& op) const { return create(op.path, O_EXCL, {}); }
+    Status operator()(const CreateFile& op) const { return write(op.path, O_CREAT | O_EXCL, {}); }
     /// As Proxmox VE saves: in place, readers would see an empty or partial file.
     Status operator()(const WriteFile& op) const {
+        if (is_temporary_name(split_path(op.path).name))
+            return write(op.path, op.truncate && op.offset == 0 ? O_TRUNC : 0, op.data, op.offset);
         if (op.offset != 0 || !op.truncate) {
             return fail(Errno::NotSupported, "shadow mode writes only whole files");
         }
         const std::string temporary = op.path + ".tmp." + std::to_string(::getpid());
-        Status saved = create(temporary, O_TRUNC, op.data);
+        Status saved = write(temporary, O_CREAT | O_TRUNC, op.data);
         if (saved) saved = (*this)(Rename{temporary, op.path});
         // The first error is the one to report.
         if (!saved) ::unlinkat(root_, temporary.c_str(), 0);
@@ -73,10 +78,11 @@ private:
                                                  : "refused by pmxcfs");
     }
 
-    Status create(const std::string& path, int flag, std::string_view content) const {
-        UniqueFd file(::openat(root_, path.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC | flag, 0640));
+    Status write(const std::string& path, int flags, std::string_view content,
+                 std::uint32_t offset = 0) const {
+        UniqueFd file(::openat(root_, path.c_str(), O_WRONLY | O_CLOEXEC | flags, 0640));
         if (!file.valid()) return check(-1);
-        CFSGATE_TRY(store::write_all(file.get(), content, 0, path));
+        CFSGATE_TRY(store::write_all(file.get(), content, offset, path));
         return check(::close(file.release()));
     }
 
@@ -120,24 +126,29 @@ public:
     }
     Status check_plan(const std::vector<Operation>& operations) override {
         for (const Operation& operation : operations) {
-            const auto checked = std::make_shared<std::promise<Status>>();
-            std::future<Status> result = checked->get_future();
-            post([this, operation, checked] {
-                const auto root = open_checked_mount(operation);
-                checked->set_value(root ? Status() : tl::unexpected(root.error()));
-            });
-            if (result.wait_for(kViewCheckTimeout) != std::future_status::ready) {
-                return fail(Errno::TimedOut, "pmxcfs does not respond on " + mount_point_);
-            }
-            CFSGATE_TRY(result.get());
+            CFSGATE_TRY(on_own_thread<void>([this, operation]() -> Status {
+                CFSGATE_TRY(open_checked_mount(operation));
+                return {};
+            }));
         }
         return {};
+    }
+    Result<std::string> read_virtual(const std::string& name) override {
+        return on_own_thread<std::string>([this, name]() -> Result<std::string> {
+            CFSGATE_TRY(open_pmxcfs_mount(mount_point_));
+            return read_small_file(mount_point_ + "/" + name, kVirtualFileBytesMax);
+        });
     }
     /// pmxcfs offers no durability.
     void sync(Sequence, replication::SyncCompletion done) override { done({}); }
     void catch_up(replication::SyncCompletion done) override { done(follower_.catch_up()); }
-    /// The SetMtime that follows is the request.
-    bool request_unlock(std::string_view, const Digest&) override { return true; }
+    /// pmxcfs fails the call whether or not it removes the lock, and the caller checks which.
+    bool request_unlock(std::string_view path, const Digest& checksum) override {
+        Submission request;
+        request.operation = Unlock{std::string(path), checksum};
+        submit(std::move(request), [](const Result<Outcome>&) {});
+        return true;
+    }
     void observe_changes(replication::ChangeObserver observer) override {
         follower_.observe_changes(std::move(observer));
     }
@@ -160,6 +171,15 @@ private:
             queue_.push_back(std::move(task));
         }
         is_stopped_ ? run() : worker_.wake();
+    }
+
+    template <class T>
+    Result<T> on_own_thread(std::function<Result<T>()> task) {
+        const auto done = std::make_shared<std::promise<Result<T>>>();
+        std::future<Result<T>> result = done->get_future();
+        post([task = std::move(task), done] { done->set_value(task()); });
+        if (result.wait_for(kViewCheckTimeout) == std::future_status::ready) return result.get();
+        return fail(Errno::TimedOut, "pmxcfs does not respond on " + mount_point_);
     }
 
     std::deque<Task> take_queue() CFSGATE_EXCLUDES(mutex_) {

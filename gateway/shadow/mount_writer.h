@@ -18,6 +18,8 @@ public:
     /// Runs check_view() for a whole plan, so that the caller can refuse before its first write.
     /// Errors: those of check_view(); TimedOut if pmxcfs hangs.
     virtual Status check_plan(const std::vector<Operation>& operations) = 0;
+    /// Reads a virtual file of pmxcfs. Errors: system errors; TimedOut.
+    virtual Result<std::string> read_virtual(const std::string& name) = 0;
 };
 
 /// Borrows the store and the follower, which its stop() also stops.

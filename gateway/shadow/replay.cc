@@ -6,7 +6,7 @@
 #include <optional>
 #include <utility>
 
-#include "store/history/restore_plan.h"
+#include "store/model/operation_text.h"
 #include "store/model/path.h"
 
 namespace cfsgate::gateway::shadow {

@@ -12,7 +12,6 @@
 #include <variant>
 
 #include "store/base/unique_fd.h"
-#include "store/history/restore_plan.h"
 #include "store/model/path.h"
 
 namespace cfsgate::gateway::shadow {

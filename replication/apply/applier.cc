@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "replication/lineage/lineage_keeper.h"
+#include "store/model/path_rules.h"
 
 namespace cfsgate::replication {
 namespace {

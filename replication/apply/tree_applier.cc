@@ -10,6 +10,7 @@
 #include "store/base/contain.h"
 #include "store/model/corosync_conf.h"
 #include "store/model/digest.h"
+#include "store/model/origin.h"
 #include "store/model/path.h"
 #include "store/model/tree_shape.h"
 
@@ -43,6 +44,14 @@ bool says(const Index& index, const Entry& entry) {
 
 tl::unexpected<Error> damaged(const std::string& what) {
     return fail(Errno::Corrupt, "cannot send this node's state because it is corrupt: " + what);
+}
+
+/// A note that history could not read is dropped, because it must not affect the change.
+store::Store::Annotate received_note(const std::string& bytes) {
+    if (bytes.empty()) return {};
+    const auto note = store::decode_change_note(bytes);
+    if (!note || !note->reply.empty() || note->origin.door == store::Door::Unknown) return {};
+    return [&bytes](const store::ReadView&, const store::Applied&) { return bytes; };
 }
 
 std::string describe(const Member& member) { return "node " + std::to_string(member.node.value()); }
@@ -88,7 +97,7 @@ Status TreeApplier::apply_at_once(std::span<OrderedChange> changes) {
         change.change_class = classify_change(batch->view(), operation);
         const store::Applied applied =
             batch->apply(operation, Stamp{change.what.from.node, change.what.time},
-                         change.own ? change.own->annotate : store::Store::Annotate());
+                         change.own ? change.own->annotate : received_note(change.what.note));
         if (applied.broken) return fail(applied.error, "cannot store a replicated change");
         if (!applied.ok) {
             change.result = fail(applied.error);
@@ -166,7 +175,8 @@ Result<UpdatesRead> TreeApplier::read_updates(const ReadUpdates& effect) {
 
 /// Nobody could take over a damaged tree, and all would try again and again.
 Result<TreeApplier::Sending> TreeApplier::begin_sending(const ReadUpdates& effect) const {
-    Sending sending{effect, CFSGATE_TRY(store_.read()), {}, 0};
+    auto tree = CFSGATE_TRY(store_.read());
+    Sending sending{effect, std::move(tree), {}, 0};
     TreeShape shape;
     CFSGATE_TRY(sending.tree->for_each_header([&shape](const Inode& inode) -> Status {
         shape.add(inode);
@@ -235,7 +245,8 @@ Result<Committed> TreeApplier::commit(Commit effect) {
 Result<ChecksumComputed> TreeApplier::compute_checksum(const ComputeChecksum& effect) const {
     auto checksum = store_.tree_checksum();
     if (!checksum) condemn_tree(checksum.error());
-    return ChecksumComputed{effect.round, effect.number, CFSGATE_TRY(std::move(checksum))};
+    const auto digest = CFSGATE_TRY(std::move(checksum));
+    return ChecksumComputed{effect.round, effect.number, digest};
 }
 
 }  // namespace cfsgate::replication

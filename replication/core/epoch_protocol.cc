@@ -6,7 +6,6 @@
 
 #include "replication/core/winner.h"
 #include "store/model/digest.h"
-#include "store/model/path_class.h"
 
 namespace cfsgate::replication {
 namespace {
@@ -64,15 +63,6 @@ std::uint64_t hash_to_id(std::string_view bytes) {
 
 std::uint64_t round_id(const SyncRound& round) {
     return hash_to_id(encode_message(SyncMessage{.round = round, .body = {}}, 0));
-}
-
-bool changes_configuration(const Operation& operation) {
-    const auto counts = [](const std::string& path) {
-        return !path.starts_with("../") && classify_path(path) != PathClass::Runtime;
-    };
-    const auto* const rename = std::get_if<Rename>(&operation);
-    return (rename != nullptr && counts(rename->target)) ||
-           std::visit([&](const auto& one) { return counts(one.path); }, operation);
 }
 
 EpochStart plan_epoch(const SyncRound& round, const std::map<Member, std::string>& states,

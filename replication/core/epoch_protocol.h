@@ -41,9 +41,6 @@ Aside decode_aside(std::string_view body);
 std::uint64_t hash_to_id(std::string_view bytes);
 std::uint64_t round_id(const SyncRound& round);
 
-/// False for runtime state, and for the markers that change nothing.
-bool changes_configuration(const Operation& operation);
-
 /// `states`: of all members of the round, including those that `decision` leaves out.
 EpochStart plan_epoch(const SyncRound& round, const std::map<Member, std::string>& states,
                       const Claims& claims, const LegacyClaims& legacy,

@@ -254,6 +254,7 @@ void GroupMachine::apply(const Member& from, NormalMessage message) {
     }
     Apply effect{std::move(*operation), from, message.time, {}, is_first()};
     if (own) effect.own_count = message.count;
+    effect.note = note_of_operation(message.subtype, message.body);
     effects_.push_back(std::move(effect));
 }
 
@@ -285,7 +286,7 @@ void GroupMachine::deliver_by_arrival() {
 
 void GroupMachine::on(const Submit& event, std::uint32_t now) {
     CFSGATE_CHECK(kind_ == GroupKind::Configuration && can_send());
-    EncodedOperation encoded = encode_operation(event.operation);
+    EncodedOperation encoded = encode_operation(event.operation, event.note);
     multicast_normal(encoded.subtype, std::move(encoded.body), now);
 }
 

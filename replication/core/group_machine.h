@@ -83,6 +83,7 @@ struct TimePassed {
 /// A caller's change. It must only be submitted while can_send().
 struct Submit {
     GroupOperation operation;  ///< of the configuration group
+    std::string note = {};
 };
 inline constexpr std::uint16_t kSetValueSubtype = 1;
 /// The same of the values group: a value of this node, or an entry of the cluster log.
@@ -152,7 +153,8 @@ struct Apply {
     Member from;
     std::uint32_t time = 0;  ///< of its stamp
     std::optional<std::uint64_t> own_count;
-    bool lowest = false;  ///< this node has the smallest id: it answers unlock requests
+    bool lowest = false;    ///< this node has the smallest id: it answers unlock requests
+    std::string note = {};  ///< as it came, unchecked
 };
 /// The same in the values group.
 struct ApplyValue {

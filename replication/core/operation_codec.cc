@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // File operation:   u32 data size | u32 offset | u32 path size | u32 target size | u32 flags
 //                   | path with NUL | target with NUL | data
+// Note:             u8 1 | note | NUL, after the NUL of the path and counted in the path size
 // Lock operation:   32 bytes of entry checksum | path with NUL
 #include "replication/core/operation_codec.h"
 
@@ -12,6 +13,7 @@ namespace cfsgate::replication {
 namespace {
 
 constexpr std::uint32_t kTruncate = 1;
+constexpr char kNoteFollows = 1;
 
 struct FileBody {
     std::uint32_t offset = 0;
@@ -19,20 +21,23 @@ struct FileBody {
     std::string_view path{};
     std::string_view target{};
     std::string_view data{};
+    std::string_view note{};
 };
 
 std::uint32_t c_string_bytes(std::string_view text) {
     return static_cast<std::uint32_t>(text.size() + 1);
 }
 
-EncodedOperation encode_file(OperationCode code, const FileBody& body) {
+EncodedOperation encode_file_body(OperationCode code, const FileBody& body) {
+    std::string path(body.path);
+    if (!body.note.empty()) path.append(1, '\0').append(1, kNoteFollows).append(body.note);
     ByteWriter out;
     out.put(static_cast<std::uint32_t>(body.data.size()));
     out.put(body.offset);
-    out.put(c_string_bytes(body.path));
+    out.put(c_string_bytes(path));
     out.put(body.target.empty() ? std::uint32_t{0} : c_string_bytes(body.target));
     out.put(body.flags);
-    out.put_c_string(body.path);
+    out.put_c_string(path);
     if (!body.target.empty()) out.put_c_string(body.target);
     out.put_bytes(body.data);
     return {static_cast<std::uint16_t>(code), out.take()};
@@ -46,6 +51,12 @@ EncodedOperation encode_lock(OperationCode code, std::string_view path, const Di
 }
 
 struct Encode {
+    std::string_view note;
+
+    EncodedOperation encode_file(OperationCode code, FileBody body) const {
+        body.note = note;
+        return encode_file_body(code, body);
+    }
     EncodedOperation operator()(const CreateFile& op) const {
         return encode_file(OperationCode::Create, {.path = op.path});
     }
@@ -84,7 +95,13 @@ Result<FileBody> decode_file(std::string_view bytes) {
     const auto path_size = in.take<std::uint32_t>();
     const auto target_size = in.take<std::uint32_t>();
     body.flags = in.take<std::uint32_t>();
+    const std::string_view path_field = ByteReader(in).take_bytes(path_size);
     body.path = in.take_c_string(path_size);
+    if (!in.failed() && path_field.size() > body.path.size() + 2 &&
+        path_field[body.path.size() + 1] == kNoteFollows) {
+        body.note = path_field.substr(body.path.size() + 2);
+        body.note.remove_suffix(1);
+    }
     body.target = in.take_c_string(target_size);
     body.data = in.take_bytes(data_size);
     CFSGATE_TRY(in.finish("file operation"));
@@ -128,8 +145,14 @@ Result<GroupOperation> decode_file_operation(OperationCode code, std::string_vie
 
 }  // namespace
 
-EncodedOperation encode_operation(const GroupOperation& operation) {
-    return std::visit(Encode(), operation);
+EncodedOperation encode_operation(const GroupOperation& operation, std::string_view note) {
+    return std::visit(Encode{note.size() <= kSentNoteBytesMax ? note : ""}, operation);
+}
+
+std::string_view note_of_operation(std::uint16_t subtype, std::string_view body) {
+    if (subtype > static_cast<std::uint16_t>(OperationCode::SetMtime)) return {};
+    const std::string_view note = decode_file(body).value_or(FileBody()).note;
+    return note.size() <= kSentNoteBytesMax ? note : "";
 }
 
 Result<GroupOperation> decode_operation(std::uint16_t subtype, std::string_view body) {

@@ -36,7 +36,13 @@ struct EncodedOperation {
     std::string body;
 };
 
-EncodedOperation encode_operation(const GroupOperation& operation);
+/// A longer note is dropped.
+inline constexpr std::size_t kSentNoteBytesMax = 2048;
+
+/// `note`: the origin of a file operation. Peers that do not know notes skip it.
+EncodedOperation encode_operation(const GroupOperation& operation, std::string_view note = {});
+/// A view into `body`; empty if it has no note.
+std::string_view note_of_operation(std::uint16_t subtype, std::string_view body);
 
 /// Errors: BadMessage for an unknown subtype and for a body whose lengths disagree; the receiver
 /// leaves the group. No other check is made here, since all nodes must agree on the result.

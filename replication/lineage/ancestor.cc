@@ -42,7 +42,8 @@ Result<Fingerprints> read_past_ancestor(const std::string& directory, Version ve
     const store::PastState state =
         CFSGATE_TRY(history.state_at(CFSGATE_TRY(history.locate(version))));
     if (state.omitted && !state.omitted->patterns.empty()) return fail(Errno::NotFound);
-    PathListing past = list_by_path(CFSGATE_TRY(list_entries(*CFSGATE_TRY(state.tree->read()))));
+    const auto view = CFSGATE_TRY(state.tree->read());
+    PathListing past = CFSGATE_TRY(store::list_tree(*view));
     // History lacks purged content, but an entry that has not changed since is known.
     for (auto& [path, entry] : past) {
         const auto now = present.find(path);
@@ -61,9 +62,9 @@ Status keep_ancestor(const std::string& directory, const store::ReadView& view) 
     if (exists(file)) return {};
     ByteWriter out;
     out.put(view.head().version.value());
-    for (const auto& [path, entry] : list_by_path(CFSGATE_TRY(list_entries(view)))) {
+    for (const auto& [path, fingerprint] : fingerprints_of(CFSGATE_TRY(store::list_tree(view)))) {
         out.put_sized(path);
-        out.put_bytes(std::string(entry.fingerprint.begin(), entry.fingerprint.end()));
+        out.put_bytes(std::string(fingerprint.begin(), fingerprint.end()));
     }
     return write_checked_file(file, kAncestorTitle, out.bytes());
 }

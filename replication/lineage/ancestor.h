@@ -9,7 +9,7 @@
 #include <string>
 
 #include "replication/core/lineage.h"
-#include "replication/lineage/three_way.h"
+#include "replication/lineage/fork_file.h"
 
 namespace cfsgate::replication {
 

@@ -1,19 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "replication/lineage/configuration_change.h"
 
-#include <algorithm>
-#include <array>
 #include <optional>
 #include <string_view>
 
-#include "store/model/cluster_id.h"
-#include "store/model/path_class.h"
+#include "store/model/path_rules.h"
 
 namespace cfsgate::replication {
 namespace {
 
-constexpr std::array<std::string_view, 5> kRoutinePaths{
-    "priv/authkey.key", "authkey.pub", "authkey.pub.old", "priv/lock", kClusterIdFile};
 constexpr std::string_view kHaLockPrefix = "priv/lock/ha_";
 
 /// None unless it is a file that can be read.
@@ -59,11 +54,6 @@ struct ChangeClassifier {
 };
 
 }  // namespace
-
-bool is_routine_path(const std::string& path) {
-    return classify_path(path) == PathClass::Runtime ||
-           std::ranges::find(kRoutinePaths, path) != kRoutinePaths.end();
-}
 
 ChangeClass classify_change(const store::ReadView& tree, const Operation& operation) {
     return std::visit(ChangeClassifier{tree}, operation);

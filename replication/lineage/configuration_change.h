@@ -10,9 +10,6 @@
 
 namespace cfsgate::replication {
 
-/// What services rewrite by themselves: runtime state, the ticket keys and the cluster ID.
-bool is_routine_path(const std::string& path);
-
 enum class ChangeClass : std::uint8_t {
     Routine,
     HaLock,       ///< an HA service takes or renews its lock

@@ -8,9 +8,14 @@
 #include <string_view>
 #include <vector>
 
-#include "replication/lineage/three_way.h"
+#include "store/changeset/diff.h"
 
 namespace cfsgate::replication {
+
+using store::ChangedPaths;
+using store::Fingerprint;
+using store::Fingerprints;
+using store::PathListing;
 
 struct Fork {
     std::string id;  ///< from the losing state's index, so equal on all nodes that had that state

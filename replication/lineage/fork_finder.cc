@@ -9,6 +9,7 @@
 #include "replication/lineage/ancestor.h"
 #include "store/model/cluster_id.h"
 #include "store/model/corosync_conf.h"
+#include "store/model/path_rules.h"
 #include "store/tree/file_text.h"
 
 namespace cfsgate::replication {
@@ -75,12 +76,12 @@ private:
         winner_version_ = index.head.version;
         entries_ = CFSGATE_TRY(list_entries(view_));
         loser_ = list_by_path(entries_);
-        EntriesByInode winner = entries_;
+        store::EntriesByInode winner = entries_;
         std::erase_if(winner, [&](const auto& entry) {
             return !std::ranges::binary_search(index.entries, entry.first, {}, &IndexEntry::inode);
         });
         for (const Entry& entry : commit_.updates) {
-            winner[entry.inode.number] = {entry.inode, fingerprint_of(entry.inode, entry.content)};
+            winner[entry.inode.number] = store::list_entry(entry.inode, entry.content);
         }
         winner_ = list_by_path(winner);
         return {};
@@ -111,8 +112,8 @@ private:
                    const auto here = entries_.find(entry.inode.number);
                    const bool is_same = here != entries_.end() &&
                                         here->second.inode == entry.inode &&
-                                        here->second.fingerprint == entry.fingerprint;
-                   return !is_same && fingerprint_at(loser_, path) != entry.fingerprint;
+                                        here->second.content == entry.content;
+                   return !is_same && !is_same_entry(entry_at(loser_, path), &entry);
                });
     }
 
@@ -121,7 +122,7 @@ private:
                    const auto& [path, entry] = one;
                    const auto was = ancestor.find(path);
                    return entry.inode.version > version || is_routine_path(path) ||
-                          (was != ancestor.end() && was->second == entry.fingerprint);
+                          (was != ancestor.end() && was->second == fingerprint_of(&entry));
                });
     }
 
@@ -135,7 +136,7 @@ private:
         if (is_contradicted()) return changes_since(ancestor_at(common_));
         ChangedPaths paths = suspected;
         std::erase_if(paths, [&](const auto& change) {
-            return fingerprint_at(winner_, change.first) == fingerprint_at(loser_, change.first);
+            return is_same_entry(entry_at(winner_, change.first), entry_at(loser_, change.first));
         });
         return paths;
     }
@@ -148,7 +149,7 @@ private:
     const Lineage winner_lineage_;
     const Version common_;
     Version winner_version_;
-    EntriesByInode entries_;  ///< this node's
+    store::EntriesByInode entries_;  ///< this node's
     PathListing loser_;
     PathListing winner_;
 };

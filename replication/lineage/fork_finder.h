@@ -7,7 +7,7 @@
 #include <string>
 
 #include "replication/core/group_machine.h"
-#include "replication/lineage/three_way.h"
+#include "replication/lineage/fork_file.h"
 #include "store/store.h"
 
 namespace cfsgate::replication {

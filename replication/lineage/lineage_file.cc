@@ -13,6 +13,7 @@
 #include "store/files/state_file.h"
 #include "store/history/history.h"
 #include "store/model/corosync_conf.h"
+#include "store/model/path_rules.h"
 
 namespace cfsgate::replication {
 namespace {

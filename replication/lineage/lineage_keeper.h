@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "replication/core/group_machine.h"
+#include "replication/lineage/configuration_change.h"
 #include "replication/lineage/fork_file.h"
 #include "replication/lineage/lineage_file.h"
 #include "store/base/clock.h"

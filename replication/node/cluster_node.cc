@@ -300,6 +300,7 @@ struct ClusterNode::Performer {
     }
     void expect(BeginEpoch& begin) const {
         begin.basis = node.quorum_.basis();
+        node.has_older_members_ = begin.start.is_mixed;
         node.majority_.expect(begin.start);
         node.serving_.on_concluded(begin.start);
     }
@@ -389,9 +390,11 @@ void ClusterNode::send_held() {
                               "see cfsgate status"));
             continue;
         }
-        const Event submit{Submit{change->raw
-                                      ? std::move(*change->raw)
-                                      : GroupOperation(std::move(change->submission.operation))}};
+        Submission& submission = change->submission;
+        if (has_older_members_) submission.shared_note.clear();
+        const Event submit{Submit{
+            change->raw ? std::move(*change->raw) : GroupOperation(std::move(submission.operation)),
+            std::move(submission.shared_note)}};
         configuration_.feed(submit);
         queue_.sent(configuration_.machine()->last_count(), std::move(*change),
                     std::get<Submit>(submit).operation);

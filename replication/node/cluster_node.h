@@ -153,6 +153,7 @@ private:
     MajorityAnswers majority_;
     ServingRecord serving_;
     Exclusion exclusion_;
+    bool has_older_members_ = true;
     bool may_apply_ = false;  // as quorate_, but also while this node is excluded
     std::vector<Work> works_;
     SteadyTime out_since_{};   // of the configuration group

@@ -3,6 +3,8 @@
 
 #include <utility>
 
+#include "store/model/path_rules.h"
+
 namespace cfsgate::replication {
 
 Completion MajorityAnswers::keep_back(const Submission& submission, Completion done) {

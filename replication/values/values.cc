@@ -131,11 +131,13 @@ Values::Dump Values::metrics() {
     return {dump_, true};
 }
 
-std::string Values::metric(std::string_view key) const {
+std::string Values::current_metrics() const {
     const MutexLock lock(mutex_);
-    const auto found = metrics_.find(key);
-    if (found == metrics_.end() || found->second.time + kMetricSeconds < clock_()) return "";
-    return found->second.value;
+    std::string text;
+    for (const auto& [key, metric] : metrics_) {
+        if (metric.time + kMetricSeconds >= clock_()) text += key + ":" + metric.value + "\n";
+    }
+    return text;
 }
 
 void Values::observe_metrics(MetricObserver observer) {

@@ -82,8 +82,8 @@ public:
         bool fresh = false;
     };
     Dump metrics() CFSGATE_EXCLUDES(mutex_);
-    /// The last report for `rrd/KEY`; empty if there was none in the last five minutes.
-    std::string metric(std::string_view key) const CFSGATE_EXCLUDES(mutex_);
+    /// The same lines, as they are at this moment.
+    std::string current_metrics() const CFSGATE_EXCLUDES(mutex_);
     void observe_metrics(MetricObserver observer) CFSGATE_EXCLUDES(mutex_);
 
     // --- The group ---

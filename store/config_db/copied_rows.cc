@@ -6,7 +6,7 @@
 #include <functional>
 #include <string_view>
 
-#include "store/model/path_class.h"
+#include "store/model/path_rules.h"
 
 namespace cfsgate::store {
 namespace {

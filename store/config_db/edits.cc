@@ -2,7 +2,6 @@
 #include "store/config_db/edits.h"
 
 #include <algorithm>
-#include <map>
 #include <unordered_map>
 #include <utility>
 
@@ -89,30 +88,6 @@ std::set<InodeNumber> edited_inodes(const std::vector<BaseRow>& rows, const Conf
     return edited;
 }
 
-using BaseByPath = std::map<std::string, const BaseRow*>;
-using EntriesByPath = std::map<std::string, const Entry*>;
-
-/// Afterwards `before` has each moved file at its new path. A file that replaces another one, or
-/// whose old path is in use again, is written instead of moved.
-void add_moves(BaseByPath& before, const EntriesByPath& after, std::vector<PathEdit>& edits) {
-    std::unordered_map<InodeNumber, const BaseRow*> vanished;
-    for (const auto& [path, row] : before) {
-        if (!row->inode.is_directory() && !after.contains(path)) {
-            vanished.emplace(row->inode.number, row);
-        }
-    }
-    for (const auto& [path, entry] : after) {
-        const auto moved = vanished.find(entry->inode.number);
-        if (moved == vanished.end() || entry->inode.is_directory() || before.contains(path)) {
-            continue;
-        }
-        edits.push_back(
-            {.kind = PathEdit::Kind::Move, .path = path, .source = moved->second->path});
-        before.erase(moved->second->path);
-        before.emplace(path, moved->second);
-    }
-}
-
 /// Empty if the table is missing or was written for another head.
 Result<std::string> read_lineage_row(sqlite3* database, const std::string& file,
                                      const TreeHead& head) {
@@ -177,48 +152,15 @@ Result<CopyContents> read_own_copy(const std::string& file) {
     return read_copy_tables(database.get(), file);
 }
 
-std::vector<PathEdit> path_edits(const CopyContents& copy) {
-    using Kind = PathEdit::Kind;
-    BaseByPath before;
-    for (const BaseRow& row : copy.base) before.emplace(row.path, &row);
-    EntriesByPath after;
-    const InodeTable table = table_of_inodes(copy.tree.entries);
-    for (const Entry& entry : copy.tree.entries) {
-        after.emplace(path_in_table(table, entry.inode), &entry);
-    }
-    std::vector<PathEdit> edits;
-    add_moves(before, after, edits);
-    for (auto at = before.rbegin(); at != before.rend(); ++at) {  // children before their parents
-        const auto& [path, row] = *at;
-        const auto kept = after.find(path);
-        if (kept != after.end() && kept->second->inode.type == row->inode.type) continue;
-        edits.push_back(
-            {.kind = row->inode.is_directory() ? Kind::RemoveDirectory : Kind::RemoveFile,
-             .path = path,
-             .base = row->digest});
-    }
-    for (const auto& [path, entry] : after) {
-        const auto old = before.find(path);
-        std::optional<std::uint64_t> base;
-        if (old != before.end() && old->second->inode.type == entry->inode.type) {
-            base = old->second->digest;
-        }
-        if (base == short_digest(entry->content)) continue;
-        edits.push_back({.kind = entry->inode.is_directory() ? Kind::MakeDirectory : Kind::Write,
-                         .path = path,
-                         .base = base,
-                         .content = entry->content});
-    }
-    std::ranges::stable_sort(edits, {}, &PathEdit::kind);
-    return edits;
-}
-
 std::uint64_t digest_of_edits(const CopyContents& copy) {
     std::string text =
         std::to_string(copy.generation) + " " + std::to_string(copy.tree.head.version.value());
-    for (const PathEdit& edit : path_edits(copy)) {
-        for (const std::string& field : {std::to_string(static_cast<int>(edit.kind)), edit.path,
-                                         edit.source, std::to_string(short_digest(edit.content))}) {
+    for (const InodeNumber number : copy.edited) text += " " + std::to_string(number.value());
+    for (const auto& [inode, content] : copy.tree.entries) {
+        if (!copy.edited.contains(inode.number)) continue;
+        for (const std::string& field : {std::to_string(inode.parent.value()), inode.name,
+                                         std::to_string(static_cast<int>(inode.type)),
+                                         std::to_string(short_digest(content))}) {
             text.append(1, '\0').append(field);
         }
     }

@@ -37,21 +37,6 @@ Result<CopyContents> read_copy(const std::string& file, Wal wal = Wal::Apply);
 /// The same in place, for the daemon that keeps the copy: see open_own_copy() in copy_writer.h.
 Result<CopyContents> read_own_copy(const std::string& file);
 
-struct PathEdit {
-    /// In the order in which they must be applied.
-    enum class Kind : std::uint8_t { RemoveFile, MakeDirectory, Move, RemoveDirectory, Write };
-
-    Kind kind = Kind::Write;
-    std::string path;
-    std::string source = {};                 ///< Move
-    std::optional<std::uint64_t> base = {};  ///< RemoveFile, Write: the content before the edit
-    std::string content = {};                ///< Write
-};
-
-/// The edits as operations on paths, in a valid order. Only files move; a renamed directory becomes
-/// a new directory, a move of each file, and a removal.
-std::vector<PathEdit> path_edits(const CopyContents& copy);
-
 /// Identifies the generation and its edits, whichever pages hold them. Never 0.
 std::uint64_t digest_of_edits(const CopyContents& copy);
 

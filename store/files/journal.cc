@@ -273,9 +273,11 @@ Result<UniqueFd> Journal::make_file(const std::string& path, std::uint64_t bytes
     return make_reserved(path, bytes);
 }
 
-Status Journal::begin_segment(std::uint64_t number, std::uint64_t bytes_min) {
+Status Journal::begin_segment(std::uint64_t number, std::uint64_t bytes_min,
+                              std::uint64_t bytes_max) {
     const std::string path = segment_path(options_.directory, number);
-    const std::uint64_t bytes = std::max(next_segment_bytes(options_), bytes_min);
+    const std::uint64_t bytes =
+        std::max(std::min(next_segment_bytes(options_), bytes_max), bytes_min);
     // An earlier attempt may have begun to watch a file of this name.
     if (options_.own_files != nullptr) options_.own_files->forget(OwnFiles::Role::Segment);
     UniqueFd fd = CFSGATE_TRY(make_file(path, bytes));
@@ -446,7 +448,7 @@ Status Journal::undo_write() {
     return erase(before_write_.offset, end);
 }
 
-Status Journal::go_on_after(Sequence last) {
+Status Journal::go_on_after(Sequence last, std::uint64_t bytes_max) {
     CFSGATE_CHECK(last >= appended());
     pending_.clear();
     committed_next_ = last.value() + 1;
@@ -456,7 +458,7 @@ Status Journal::go_on_after(Sequence last) {
         MutexLock lock(mutex_);
         ++given_up_;
     }
-    CFSGATE_TRY(begin_segment(number_ + 1, 0));
+    CFSGATE_TRY(begin_segment(number_ + 1, 0, bytes_max));
     MutexLock lock(mutex_);
     appended_ = last.value();
     synced_ = last.value();

@@ -83,7 +83,8 @@ public:
     /// Begins a new segment, whose first record follows `last`, which is not before the last one
     /// that counts. Everything up to there is held by a snapshot, and so is on stable storage;
     /// after a failure this is the way back, and the old segment is never written or flushed again.
-    Status go_on_after(Sequence last) CFSGATE_EXCLUDES(mutex_);
+    Status go_on_after(Sequence last, std::uint64_t bytes_max = UINT64_MAX)
+        CFSGATE_EXCLUDES(mutex_);
 
     /// The segment that is written, and the last record before it.
     JournalMark mark() const CFSGATE_EXCLUDES(mutex_);
@@ -113,7 +114,8 @@ private:
     explicit Journal(JournalOptions options, Logger log)
         : options_(std::move(options)), log_(std::move(log)) {}
     Result<UniqueFd> make_file(const std::string& path, std::uint64_t bytes) const;
-    Status begin_segment(std::uint64_t number, std::uint64_t bytes_min);
+    Status begin_segment(std::uint64_t number, std::uint64_t bytes_min,
+                         std::uint64_t bytes_max = UINT64_MAX);
     Status adopt(std::vector<std::uint64_t> numbers);
     Status adopt_last(const SparseBytes& segment);
     Status check_end(const SegmentInfo& last) const;

@@ -20,6 +20,7 @@
 #include "store/history/purged.h"
 #include "store/history/replaced_file.h"
 #include "store/model/path.h"
+#include "store/model/path_rules.h"
 
 namespace cfsgate::store {
 namespace {
@@ -43,7 +44,12 @@ class Purge {
 public:
     Purge(const PastSource& source, const std::string& path, Sequence upto, const TreeReader& now,
           const NamedInodes& also)
-        : source_(source), path_(path_components(path)), upto_(upto), now_(now), also_(also) {}
+        : source_(source),
+          whole_path_(normalized_path(path)),
+          path_(path_components(path)),
+          upto_(upto),
+          now_(now),
+          also_(also) {}
 
     Result<PurgeReport> run(const std::vector<UnmergedFiles>& unmerged) {
         snapshots_ = CFSGATE_TRY(list_snapshots(source_.directory));
@@ -84,14 +90,25 @@ private:
 
     bool is_inside(std::string_view path) const {
         const auto components = path_components(path);
-        return components.size() >= path_.size() &&
-               std::equal(path_.begin(), path_.end(), components.begin());
+        return (components.size() >= path_.size() &&
+                std::equal(path_.begin(), path_.end(), components.begin())) ||
+               is_copy_of(path, whole_path_);
+    }
+
+    Status take_copies(const ReadView& tree, InodeNumber directory) {
+        if (!CFSGATE_TRY(tree.inode(directory)).is_directory()) return {};
+        return tree.children(directory, kRootInode, [&](const ReadView::Child& child) {
+            if (original_name(child.name) == path_.back())
+                stretches_.back().entries.try_emplace(child.inode);
+            return true;
+        });
     }
 
     /// All that is at the path now in `tree`.
     Status take_subtree(const ReadView& tree) {
         InodeNumber top = kRootInode;
-        for (const std::string_view component : path_) {
+        for (const std::string_view& component : path_) {
+            if (&component == &path_.back()) CFSGATE_TRY(take_copies(tree, top));
             const auto found = tree.lookup(top, component);
             if (!found && found.error().code == Errno::NotFound) return {};
             top = CFSGATE_TRY(Result<InodeNumber>(found));
@@ -393,6 +410,7 @@ private:
     }
 
     const PastSource& source_;
+    std::string whole_path_;
     std::vector<std::string_view> path_;
     Sequence upto_;
     const TreeReader& now_;

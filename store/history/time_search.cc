@@ -10,7 +10,7 @@
 #include "store/history/history.h"
 #include "store/history/saves/save_log.h"
 #include "store/history/time_lookup.h"
-#include "store/model/path_class.h"
+#include "store/model/path_rules.h"
 
 namespace cfsgate::store {
 namespace {

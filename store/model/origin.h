@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-// Who asked for a change. Only the node that has taken the change in knows it, and keeps it in its own
-// journal: the messages between nodes have no place for it.
+// Who asked for a change, and as part of which operation.
+//
+// The node that takes a change in records this in its journal, and sends it along if all members
+// understand it. It is never needed to apply the change, so a replica may lack it.
 #pragma once
 
 #include <cstdint>
@@ -21,13 +23,34 @@ enum class Door : std::uint8_t {
 };
 std::string_view to_string(Door door);
 
+/// The changes of one node with the same `operation` belong to one edit.
+struct OperationMark {
+    /// How much `operation` is known to cover. The values are stored.
+    enum class Extent : std::uint8_t {
+        Unknown = 0,    ///< the other members are not set
+        Save = 1,       ///< one call, or one open file, of a process that may do unrelated things
+        Operation = 2,  ///< a whole command, task, request or editor session
+    };
+
+    Extent extent = Extent::Unknown;
+    std::uint64_t process = 0;
+    std::uint64_t operation = 0;
+    std::uint32_t began = 0;  ///< no change of the operation is older; in seconds since 1970
+    std::string task = {};    ///< the UPID of a Proxmox VE task, or what a cfsgate command does
+
+    bool is_known() const { return extent != Extent::Unknown; }
+    bool is_task() const { return task.starts_with("UPID:"); }
+    friend bool operator==(const OperationMark&, const OperationMark&) = default;
+};
+
 struct Origin {
     Door door = Door::Unknown;
     std::uint32_t uid = 0;
     std::string program = {};  ///< its name as `ps` shows it
     std::string login = {};    ///< who has logged in, as name or number, where that is another user
-    std::string user = {};     ///< for whom a task of the management stack runs: "kim@pve"
+    std::string user = {};     ///< the Proxmox VE user for whom it acts: "kim@pve"
     std::string host = {};     ///< the address of a client of the network
+    OperationMark mark = {};
 
     friend bool operator==(const Origin&, const Origin&) = default;
 };
@@ -35,7 +58,8 @@ struct Origin {
 /// The note that a journal record keeps with a change (JournalRecord::note).
 struct ChangeNote {
     Origin origin;
-    std::string reply = {};  ///< a door's own: what it answered
+    /// A door's own: what it answered. Its first byte is below 0x80.
+    std::string reply = {};
 };
 
 std::string encode_change_note(const ChangeNote& note);

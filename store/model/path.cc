@@ -126,6 +126,22 @@ std::optional<std::uint32_t> parse_guest_file_name(std::string_view name) {
     return parse_vmid(name);
 }
 
+bool is_within(std::string_view path, std::string_view directory) {
+    if (directory.empty() || path == directory) return true;
+    return path.starts_with(directory) && path[directory.size()] == '/';
+}
+
+std::string normalized_path(std::string_view path) {
+    if (path == ".") return "";
+    std::string result;
+    result.reserve(path.size());
+    for (auto name = take_component(path); !name.empty(); name = take_component(path)) {
+        if (!result.empty()) result += '/';
+        result += name;
+    }
+    return result;
+}
+
 bool is_temporary_name(std::string_view name) {
     constexpr std::string_view kMark = ".tmp.";
     const auto mark = name.rfind(kMark);

@@ -27,6 +27,11 @@ std::vector<std::string_view> path_components(std::string_view path);
 /// "" joined with "b" is "b".
 std::string join_path(std::string_view directory, std::string_view name);
 
+/// Whether `path` is `directory` or lies below it. Both are normalized; "" is the root.
+bool is_within(std::string_view path, std::string_view directory);
+/// Without empty components.
+std::string normalized_path(std::string_view path);
+
 /// For root alone: `priv`, `priv/…`, `nodes/X/priv`, `nodes/X/priv/…`, however many slashes there are.
 bool is_private_path(std::string_view path);
 

@@ -22,12 +22,15 @@ VmidRange vmid_range(std::string_view text) {
     VmidRange range;
     range.lower = parse_number(datacenter_setting(text, "next-id", "lower")).value_or(range.lower);
     range.upper = parse_number(datacenter_setting(text, "next-id", "upper")).value_or(range.upper);
+    const std::string unique = to_lower(datacenter_setting(text, "next-id", "unique"));
+    range.is_unique = unique == "1" || unique == "on" || unique == "yes" || unique == "true";
     return range;
 }
 
-std::optional<std::uint64_t> next_free_vmid(const std::set<std::uint64_t>& taken, VmidRange range) {
+std::optional<std::uint64_t> next_free_vmid(const std::set<std::uint64_t>& taken, VmidRange range,
+                                            const UsedGuestIds& used) {
     for (std::uint64_t vmid = range.lower; vmid < range.upper; ++vmid) {
-        if (!taken.contains(vmid)) return vmid;
+        if (!taken.contains(vmid) && !(range.is_unique && used.contains(vmid))) return vmid;
     }
     return {};
 }

@@ -8,6 +8,8 @@
 #include <string>
 #include <string_view>
 
+#include "store/pve/used_guest_ids.h"
+
 namespace cfsgate::pve {
 
 /// The property `name` of the setting `key`. Empty if it is missing, or if the setting is invalid,
@@ -18,9 +20,11 @@ std::string datacenter_setting(std::string_view text, std::string_view key, std:
 struct VmidRange {
     std::uint64_t lower = 100;
     std::uint64_t upper = 1'000'000;
+    bool is_unique = false;  ///< no VMID that was ever used
 };
 /// From the setting `next-id`.
 VmidRange vmid_range(std::string_view text);
-std::optional<std::uint64_t> next_free_vmid(const std::set<std::uint64_t>& taken, VmidRange range);
+std::optional<std::uint64_t> next_free_vmid(const std::set<std::uint64_t>& taken, VmidRange range,
+                                            const UsedGuestIds& used = {});
 
 }  // namespace cfsgate::pve

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// Which files in /etc/pve refer to nodes, guests and storages, and which lock guards each.
+// Which files in /etc/pve refer to nodes, guests and storages.
 #pragma once
 
 #include <cstdint>
@@ -63,7 +63,6 @@ struct Field {
 struct FileRule {
     std::string_view path;  ///< `*` stands for a node name
     Syntax syntax;
-    std::string_view lock;  ///< empty: the lock that is named after the file
     std::vector<Field> fields = {};
 };
 
@@ -72,13 +71,5 @@ const std::vector<FileRule>& file_rules();
 const FileRule* find_file_rule(std::string_view path);
 /// The paths of all rules, with `*` replaced by the node.
 std::vector<std::string> referring_files(std::string_view node);
-
-/// Exactly one member is set.
-struct Lock {
-    std::string cluster;  ///< the name of a directory in priv/lock
-    std::string local;    ///< a file to flock() on the node that owns the guest
-};
-/// The lock that Proxmox VE holds while it changes this file.
-Lock lock_of(std::string_view path);
 
 }  // namespace cfsgate::pve

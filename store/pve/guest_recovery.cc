@@ -61,7 +61,13 @@ private:
         const bool is_disk = resource.is_disk();
         const auto found = storages_.find(resource.storage);
         if (found == storages_.end()) {
-            return report(resource, is_disk, "is on a storage that is not defined");
+            const bool may_be_hidden = std::ranges::any_of(
+                storages_, [](const auto& one) { return one.second.is_unclear; });
+            return report(resource, is_disk,
+                          may_be_hidden
+                              ? "is on a storage that Proxmox VE cannot find, perhaps because a "
+                                "section of storage.cfg does not end with an empty line (CRLF?)"
+                              : "is on a storage that is not defined");
         }
         const Storage& storage = found->second;
         if (storage.is_unclear) {

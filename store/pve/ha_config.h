@@ -2,6 +2,10 @@
 // HA resources and where the HA manager has placed them.
 #pragma once
 
+#include <array>
+#include <cstdint>
+#include <map>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -15,6 +19,20 @@ inline constexpr const char* kHaManagerFile = "ha/manager_status";
 
 /// The HA resource ID of a guest, such as "vm:100". Empty if it has none or its state is `ignored`.
 std::string ha_resource_of(std::string_view vmid, std::string_view resources);
+
+struct HaState {
+    bool is_started = true;
+    std::map<std::string, std::string> settings;  ///< without the state and the comment
+
+    friend bool operator==(const HaState&, const HaState&) = default;
+};
+/// The guests that ha/resources.cfg manages.
+std::map<std::uint32_t, HaState> ha_states(std::string_view resources);
+
+inline constexpr std::array kHaPlacementFiles{"ha/rules.cfg", "ha/groups.cfg"};
+/// The guests whose rule or group differs between two versions of one of these files.
+std::set<std::uint32_t> guests_with_other_placement(std::string_view one, std::string_view other,
+                                                    std::string_view resources);
 
 /// The resource IDs that ha/manager_status places on the node or is migrating to it.
 /// Errors: Invalid, if the text is neither empty nor a JSON object.

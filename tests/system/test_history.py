@@ -293,7 +293,7 @@ def test_a_deleted_directory_comes_back_with_contents_and_times(daemon):
     gone = version(daemon)
 
     plan = ask(daemon, "restore", "--dry-run", f"etc@{then}").stdout.splitlines()
-    assert plan[0] == "mkdir etc " and plan[-1].endswith("nothing was changed")
+    assert plan[0] == "mkdir etc" and plan[-1].endswith("nothing was changed")
     assert version(daemon) == gone, "a dry run changes nothing"
 
     done = ask_json(daemon, "restore", f"etc@{then}")
@@ -336,7 +336,7 @@ def test_point_in_time(daemon):
     expected = dict(before)
     expected["corosync.conf"] = after["corosync.conf"]
     expect_listing(daemon, expected)
-    assert done["left"] == [{"path": "corosync.conf", "why": "restore it explicitly by name"}]
+    assert done["left"] == [{"path": "corosync.conf", "why": "it changes only if it is named"}]
 
     # And back, from the snapshot that was made first.
     assert done["snapshot"].startswith("before-restore-")
@@ -376,7 +376,7 @@ def test_guests_by_their_everyday_names(daemon):
     os.unlink(daemon.path("qemu-server/101.conf"))
     for words in [["local@" + str(then)], ["--all", "--version", str(then)]]:
         plan = ask(daemon, "restore", "--dry-run", *words).stdout
-        assert f"skipped: {old} (virtual machine 100 is on node other now" in plan, plan
+        assert "virtual machine 100 is on node other now and stays there" in plan, plan
         assert "rename" not in plan and "--move-guests" in plan
     ask(daemon, "restore", f"local@{then}")
     assert daemon.get("qemu-server/101.conf") == b"name: deleted by mistake\n"
@@ -397,9 +397,10 @@ def test_a_restore_goes_the_way_of_every_change():
         remove_tree(daemon.path("d"))
         for i in range(8):
             cfs.write(daemon.path(f"other{i}"), b"x")
+        full = version(daemon)
         done = ask(daemon, "restore", f"d@{then}", check=False)
-        assert done.returncode == 1
-        assert re.search(r"restore failed at 'create d/4'.*13 of 32 operations completed", done.stderr)
+        assert done.returncode == 1 and "it would exceed entries-max" in done.stderr
+        assert version(daemon) == full
         for i in range(8):
             os.unlink(daemon.path(f"other{i}"))
         ask(daemon, "restore", f"d@{then}")
@@ -531,6 +532,22 @@ def test_purge_takes_the_bytes_away(daemon):
     daemon.start()
     expect_listing(daemon, before)
     assert not files_with(daemon, SECRET)
+
+
+def test_purge_erases_an_editors_copies_and_takes_little_space(daemon):
+    secret = os.urandom(16).hex().encode()
+    for name in ("token", ".token.swp", "token~"):
+        daemon.request("put", path=name, data=secret)
+        os.unlink(daemon.path(name))
+    assert "swp" not in daemon.client("history").stdout
+    for _ in range(8):
+        daemon.request("put", path="token", data=secret)
+        os.unlink(daemon.path("token"))
+        ask(daemon, "history", "purge", "token")
+    assert not files_with(daemon, secret)
+    used = sum(os.lstat(os.path.join(directory, name)).st_blocks * 512
+               for directory, _, names in os.walk(daemon.state) for name in names)
+    assert used < 48 << 20
 
 
 def in_the_middle(daemon, seconds, *words):

@@ -83,7 +83,7 @@ def test_an_edit_among_heartbeats_is_found_and_undone(daemon):
     assert edits(daemon, "-n", "2") == [("modify", "storage.cfg"), ("create", "storage.cfg")]
     assert "-good\n+bad\n" in run(daemon, "history", "-p", "storage.cfg")
     assert run(daemon, "diff", "storage.cfg").endswith("-good\n+bad\n")
-    assert "would restore storage.cfg" in run(daemon, "undo", "storage.cfg", "--dry-run")
+    assert "would undo edit" in run(daemon, "undo", "storage.cfg", "--dry-run")
     assert text(daemon, "storage.cfg") == "bad\n"
     run(daemon, "undo", "storage.cfg")
     assert text(daemon, "storage.cfg") == "good\n"
@@ -107,8 +107,9 @@ def test_a_guest_is_followed_and_its_two_saves_are_one_edit():
         os.rename(daemon.path(RECORDED_GUEST), daemon.path(moved))
         assert edits(daemon, "--guest", "100") == [("move", moved), ("modify", RECORDED_GUEST),
                                                    ("create", RECORDED_GUEST)]
-        assert "guest 100 on n2 was not taken: it is not a member" in run(daemon, "undo", moved)
-        assert daemon.get(moved) == create.after[RECORDED_GUEST]
+        run(daemon, "undo", moved)
+        assert daemon.get(RECORDED_GUEST) == change.after[RECORDED_GUEST]
+        assert not exists(daemon, moved)
 
 
 @pytest.fixture
@@ -119,9 +120,10 @@ def after_qm_set():
         yield daemon, recording
 
 
-@pytest.mark.xfail(reason="each option is taken for an edit, so undo leaves the others pending")
 def test_undo_reverts_all_options_of_one_qm_set(after_qm_set):
     daemon, recording = after_qm_set
+    step = daemon.status()["tree"]["version"] - 4
+    assert "is only a step of edit" in run(daemon, "undo", "--edit", str(step), code=1)
     run(daemon, "undo", RECORDED_GUEST)
     assert daemon.get(RECORDED_GUEST) == recording.before[RECORDED_GUEST]
 
@@ -131,21 +133,36 @@ def test_undo_reverts_all_options_of_one_qm_set(after_qm_set):
     (("history", "--guest", "7"), "guest 7 has no edit"),
     (("history", "ha/manager_status"), "runtime state"),
     (("undo", "typo.cfg"), "has no edit"),
-    (("undo", "new.cfg"), "to remove it, use cfsgate rm"),
-    (("undo", "ha"), "it is a directory"),
     (("confirm",), "no trial is pending")])
 def test_errors_name_the_cause(daemon, words, said):
-    save(daemon, "new.cfg", "new\n")
     assert said in run(daemon, *words, code=1)
+
+
+def test_a_creation_is_undone_and_that_undo_too(daemon):
+    save(daemon, "new.cfg", "new\n")
+    run(daemon, "undo", "new.cfg")
+    assert not exists(daemon, "new.cfg")
+    run(daemon, "undo", "new.cfg")
+    assert text(daemon, "new.cfg") == "new\n"
 
 
 def test_undo_refuses_what_the_administrator_cannot_have_meant(daemon):
     elsewhere = GUEST.replace("pve1", "pve2")
     for content in ("cores: 1\n", "cores: 2\n", "cores: 2\nlock: backup\n"):
         save(daemon, elsewhere, content)
-    assert "operation in progress" in run(daemon, "undo", elsewhere, code=1)
+    assert "guest 100 (locked)" in run(daemon, "undo", elsewhere, code=1)
     os.unlink(daemon.path(elsewhere))
     assert f"was to {elsewhere}" in run(daemon, "undo", GUEST, code=1)
+
+
+def test_a_scripted_migration_is_one_edit(daemon):
+    moved = GUEST.replace("pve1", "pve2")
+    save(daemon, GUEST, "cores: 1\n")
+    cfs.run("sh", "-ec", r'printf "cores: 1\nlock: migrate\n" >$0.tmp.5; mv $0.tmp.5 $0; mv $0 $1; '
+            'echo "cores: 1" >$1.tmp.6; mv $1.tmp.6 $1', daemon.path(GUEST), daemon.path(moved),
+            check=True)
+    assert edits(daemon, "--guest", "100") == [("move", moved), ("create", GUEST)]
+    assert "qm migrate 100 pve1" in run(daemon, "undo", "--guest", "100", code=1)
 
 
 def test_undo_reverts_a_key_with_the_certificate_written_before_it(daemon):
@@ -261,7 +278,7 @@ def test_a_purged_file_is_not_deleted_by_restoring_a_checkout(daemon, tmp_path):
 def test_a_copy_of_the_mount_restores_and_a_wrong_directory_is_refused(daemon, tmp_path):
     save(daemon, "storage.cfg", "old\n")
     cfs.run("cp", "-a", daemon.mount, tmp_path / "copy", check=True)
-    assert ": 0 operations" in run(daemon, "restore", "--from", str(tmp_path / "copy"))
+    assert "nothing to restore" in run(daemon, "restore", "--from", str(tmp_path / "copy"))
     (tmp_path / "copy/link").symlink_to("/etc/passwd")
     assert "links" in run(daemon, "restore", "--from", str(tmp_path / "copy"), code=1)
     (tmp_path / "empty").mkdir()
@@ -271,7 +288,8 @@ def test_a_copy_of_the_mount_restores_and_a_wrong_directory_is_refused(daemon, t
 
 # --- Safeguards ---
 
-def test_a_restore_waits_for_the_lock_of_the_file(daemon):
+@pytest.mark.parametrize("holder_saves", [False, True])
+def test_a_restore_waits_for_the_lock_and_keeps_what_its_holder_saved(daemon, holder_saves):
     save(daemon, "storage.cfg", "good\n")
     run(daemon, "snapshot", "create", "good")
     save(daemon, "storage.cfg", "bad\n")
@@ -279,10 +297,11 @@ def test_a_restore_waits_for_the_lock_of_the_file(daemon):
     with subprocess.Popen(command(daemon, "restore", "storage.cfg@good")) as restore:
         cfs.wait_for(lambda: daemon.request("status")["restore"], "the restore waits", 30, 0.1)
         assert text(daemon, "storage.cfg") == "bad\n"
-        save(daemon, "storage.cfg", "bad, and saved under the lock\n")
+        if holder_saves:
+            save(daemon, "storage.cfg", "saved under the lock\n")
         os.rmdir(daemon.path("priv/lock/file-storage_cfg"))
-        assert restore.wait(60) == 0
-    assert text(daemon, "storage.cfg") == "good\n"
+        assert restore.wait(60) == (1 if holder_saves else 0)
+    assert text(daemon, "storage.cfg") == ("saved under the lock\n" if holder_saves else "good\n")
     assert daemon.request("ls", path="priv/lock")["entries"] == []
 
 
@@ -369,7 +388,7 @@ def test_an_unconfirmed_trial_is_rolled_back(daemon, interruption):
     assert [exists(daemon, path) for path in ("firewall/100.fw", "new.cfg", "storage.cfg")] == [
         False, False, True]
     assert "try-" not in run(daemon, "snapshot", "list")
-    assert "has expired and was rolled back" in run(daemon, "confirm", code=1)
+    assert "was rolled back" in run(daemon, "confirm", code=1)
 
 
 def test_a_rollback_that_waits_for_a_lock_is_reported_and_can_be_confirmed(daemon):
@@ -389,7 +408,8 @@ def test_a_confirmed_trial_stays(daemon):
     assert "will be rolled back in 3" in run(daemon, "status")
     assert "is pending" in run(daemon, "try", "storage.cfg", code=1)
     daemon.restart()
-    assert run(daemon, "confirm") == "confirmed: firewall, new.cfg\n"
+    assert run(daemon, "confirm") == ("confirmed: firewall, new.cfg, nodes/pve1/host.fw, "
+                                      "nodes/pve2/host.fw, sdn/firewall\n")
     daemon.restart()
     assert not daemon.request("status")["trial"]
     assert text(daemon, "firewall/cluster.fw") == "closed\n"
@@ -416,6 +436,13 @@ def test_a_trial_of_format_1_is_resumed(daemon):
                 os.path.join(daemon.state, "trial"))
     daemon.start()
     cfs.wait_for(lambda: not exists(daemon, "firewall/cluster.fw"), "the rollback", 60, 0.1)
+
+
+def test_a_trial_notice_of_format_1_is_shown(daemon):
+    shutil.copyfile(f"{cfs.DATA}/formats/trial-notice-1", daemon.path("priv/.cfsgate-trial.pve2"))
+    [trial] = daemon.request("status")["other_trials"]
+    assert (trial["node"], trial["paths"], trial["seconds_left"]) == ("pve2", ["storage.cfg"], 0)
+    assert "has not rolled it back" in " ".join(run(daemon, "status").split())
 
 
 @pytest.mark.parametrize("path", ["/", "nodes", "nodes/pve1", "qemu-server/100.conf", "lxc", "ha",

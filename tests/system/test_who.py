@@ -132,15 +132,18 @@ def test_asked_on_another_node():
     with machines.Machines(2) as hosts:
         hosts[1].cfsgate("cluster", "create", "lab")
         hosts[2].cfsgate("cluster", "join", hosts[1].address)
-        hosts[1].exec("cp", "/etc/hostname", "/etc/pve/copied", check=True)
-        hosts[2].cfsgate("sync", "copied")
+        status = "nodes/n1/lrm_status"  # runtime state is sent without its author
+        for path in ("copied", status):
+            hosts[1].exec("cp", "/etc/hostname", f"/etc/pve/{path}", check=True)
+        hosts[2].cfsgate("sync", status)
 
         def log(*words):
-            done = hosts[2].cfsgate("log", "copied", "--json", *words)
+            done = hosts[2].cfsgate("log", "--json", *words)
             return [record for record in json.loads(done.stdout)["records"] if record["what"] != "takeover"]
-        assert [record for record in log() if "by" in record] == []
-        assert {record["by"]["program"] for record in log("--who")} == {"cp"}
+        assert {record["by"]["program"] for record in log("copied")} == {"cp"}
+        assert [record for record in log(status) if "by" in record] == []
+        assert {record["by"]["program"] for record in log(status, "--who")} == {"cp"}
         # A node that cannot be asked is named, and the rest is shown.
         hosts[1].kill()
-        done = hosts[2].cfsgate("log", "copied", "--who")
-        assert "copied" in done.stdout and f"cannot query {hosts[1].name}" in done.stdout
+        done = hosts[2].cfsgate("log", status, "--who")
+        assert status in done.stdout and f"cannot query {hosts[1].name}" in done.stdout

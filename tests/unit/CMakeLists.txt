@@ -23,7 +23,7 @@ cfsgate_test(store_model_test
     store/model/digest_test.cc
     store/model/index_test.cc
     store/model/origin_test.cc
-    store/model/path_class_test.cc
+    store/model/path_rules_test.cc
     store/model/path_test.cc
     store/model/tree_shape_test.cc
   LIBRARIES cfsgate_model cfsgate_test_support)
@@ -150,13 +150,15 @@ cfsgate_test(store_recovery_test
 
 cfsgate_test(store_history_test
   SOURCES
+    store/changeset/credentials_test.cc
+    store/changeset/effects_test.cc
+    store/changeset/interruption_test.cc
+    store/changeset/restore_test.cc
     store/history/change_feed_test.cc
     store/history/edits_test.cc
     store/history/history_test.cc
     store/history/purge_test.cc
     store/history/removal_guard_test.cc
-    store/history/restore_plan_test.cc
-    store/history/safe_restore_test.cc
     store/history/saves_test.cc
     store/history/snapshots_test.cc
     store/history/time_lookup_test.cc

@@ -13,6 +13,7 @@
 #include "store/base/base64.h"
 #include "store/base/json.h"
 #include "store/base/numbers.h"
+#include "store/model/path_rules.h"
 #include "store/pve/datacenter.h"
 
 namespace cfsgate::clients {
@@ -35,7 +36,9 @@ int run_guests_next_id(const Arguments& arguments) {
         if (const auto number = parse_number(id)) taken.insert(*number);
     }
     const pve::VmidRange range = pve::vmid_range(*datacenter);
-    const auto id = pve::next_free_vmid(taken, range);
+    const auto used = TreeFiles(arguments.control).read(kUsedGuestIdsFile);
+    if (!used) return refuse(arguments, used.error().detail, kFailed);
+    const auto id = pve::next_free_vmid(taken, range, pve::UsedGuestIds(*used));
     if (!id) {
         return refuse(arguments,
                       "no VMID from " + std::to_string(range.lower) + " to " +
@@ -56,7 +59,7 @@ int run_guests_next_id(const Arguments& arguments) {
 const Command kGuestsNextIdCommand{
     .name = "guests next-id",
     .summary = "Print the lowest unused VMID",
-    .description = "Respects the next-id range in datacenter.cfg. The VMID is not reserved.",
+    .description = "Respects the setting next-id in datacenter.cfg. The VMID is not reserved.",
     .run = run_guests_next_id,
 };
 

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "clients/cluster/formats/certificates.h"
+#include "store/model/path_rules.h"
 
 namespace cfsgate::clients {
 
@@ -15,7 +16,7 @@ inline constexpr const char* kLoginPublic = "authkey.pub";
 /// Proxmox VE accepts tickets of the previous key for a while.
 inline constexpr const char* kPreviousLoginPublic = "authkey.pub.old";
 inline constexpr const char* kWebSecret = "pve-www.key";
-inline constexpr const char* kAuthorityKey = "priv/pve-root-ca.key";
+inline constexpr const char* kAuthorityKey = kAuthorityKeyFile;
 inline constexpr const char* kAuthority = "pve-root-ca.pem";
 inline constexpr const char* kSerial = "priv/pve-root-ca.srl";
 inline std::string node_key(const std::string& node) { return "nodes/" + node + "/pve-ssl.key"; }

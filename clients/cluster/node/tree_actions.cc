@@ -7,6 +7,7 @@
 #include "clients/cluster/model/root_ssh.h"
 #include "clients/cluster/node/guest_files.h"
 #include "clients/cluster/node/lock.h"
+#include "store/model/path_rules.h"
 #include "store/pve/guest_import.h"
 #include "store/pve/references.h"
 
@@ -60,7 +61,7 @@ Status TreeActions::operator()(const MoveTreeDirectory& move) const {
         const std::string to = move.to + "/" + folder + "/";
         for (const std::string& name :
              CFSGATE_TRY(file_names_in(tree_, move.from + "/" + folder))) {
-            if (pve::lock_of(from + name).local.empty()) continue;
+            if (lock_of(from + name).local.empty()) continue;
             const auto lock = CFSGATE_TRY(lock_for(from + name));
             CFSGATE_TRY(tree_.make_parents(move.to + "/" + folder));
             CFSGATE_TRY(tree_.move(from + name, to + name));
@@ -119,7 +120,7 @@ Status TreeActions::operator()(const SignAuthority&) const { return keys_.sign_a
 Status TreeActions::operator()(const SignNode& sign) const { return keys_.sign_node(sign.names); }
 
 Result<std::unique_ptr<HeldLock>> TreeActions::lock_for(const std::string& path) const {
-    const pve::Lock lock = pve::lock_of(path);
+    const PathLock lock = lock_of(path);
     return take_lock_(lock.local.empty() ? lock.cluster : lock.local);
 }
 

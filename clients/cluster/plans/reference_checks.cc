@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "clients/cluster/plans/checks.h"
+#include "store/model/path_rules.h"
 
 namespace cfsgate::clients {
 
@@ -20,8 +21,7 @@ Problem problem_of_unclear_file(const std::string& error) {
 std::vector<Problem> problems_of_sdn_lock(const pve::Files& files, const std::vector<Step>& steps) {
     const bool edits_sdn = std::ranges::any_of(steps, [](const Step& step) {
         const auto* const edit = step.action.as<EditReferences>();
-        return edit != nullptr &&
-               pve::lock_of(edit->path).cluster == pve::lock_of("sdn/zones.cfg").cluster;
+        return edit != nullptr && lock_of(edit->path).cluster == lock_of("sdn/zones.cfg").cluster;
     });
     if (!edits_sdn || !files.contains(pve::kSdnTokenFile)) return {};
     return {{"sdn-lock", "an API client has locked the SDN configuration",

@@ -6,7 +6,8 @@
 #include <vector>
 
 #include "clients/cluster/formats/guests.h"
-#include "clients/cluster/model/tree_keys.h"
+#include "store/model/path.h"
+#include "store/model/path_rules.h"
 #include "store/pve/node_removal.h"
 
 namespace cfsgate::clients {
@@ -35,11 +36,12 @@ Entry* entry_at(store::SavedTree& tree, const std::string& path) {
     return found == tree.entries.end() ? nullptr : &*found;
 }
 
-std::vector<std::string> node_directories(const store::SavedTree& tree) {
+std::vector<std::string> names_below(const store::SavedTree& tree, const std::string& path) {
     std::vector<std::string> names;
-    const auto nodes = store::resolve(tree, "nodes");
-    if (!nodes) return names;
-    for (const Entry* entry : store::children_of(tree, *nodes)) names.push_back(entry->inode.name);
+    const auto directory = store::resolve(tree, path);
+    if (!directory) return names;
+    for (const Entry* entry : store::children_of(tree, *directory))
+        names.push_back(entry->inode.name);
     return names;
 }
 
@@ -48,7 +50,7 @@ void remove_path(store::SavedTree& tree, const std::string& path) {
 }
 
 void remove_others(store::SavedTree& tree, const std::string& node) {
-    for (const std::string& name : node_directories(tree)) {
+    for (const std::string& name : names_below(tree, "nodes")) {
         if (name != node) remove_path(tree, "nodes/" + name);
     }
 }
@@ -56,7 +58,7 @@ void remove_others(store::SavedTree& tree, const std::string& node) {
 void remove_references(store::SavedTree& tree, const std::string& node) {
     pve::NameSet others;
     pve::GuestsByNode guests;
-    for (const std::string& name : node_directories(tree)) {
+    for (const std::string& name : names_below(tree, "nodes")) {
         guests[name] = guests_in(tree, name);
         if (name != node) others.insert(name);
     }
@@ -78,14 +80,12 @@ void separate_tree(store::SavedTree& tree, const std::string& node) {
     tree.head.version = Version(tree.head.version.value() + 1);
     remove_references(tree, node);
     remove_others(tree, node);
-    for (const std::string& path :
-         {std::string("corosync.conf"), std::string("cluster-id"), std::string("priv/lock"),
-          std::string("ha/manager_status"), std::string("authkey.pub.old"),
-          std::string(tree_keys::kLoginKey), std::string(tree_keys::kLoginPublic),
-          std::string(tree_keys::kWebSecret), std::string(tree_keys::kAuthorityKey),
-          std::string(tree_keys::kAuthority), std::string(tree_keys::kSerial),
-          tree_keys::node_key(node), tree_keys::node_certificate(node)}) {
-        remove_path(tree, path);
+    for (const std::string& directory :
+         {std::string(), std::string("priv"), std::string("ha"), "nodes/" + node}) {
+        for (const std::string& name : names_below(tree, directory)) {
+            const std::string path = join_path(directory, name);
+            if (has_trait(path, PathTrait::OfCluster)) remove_path(tree, path);
+        }
     }
 }
 

@@ -20,8 +20,7 @@ function editRow(edit, isNewest, view) {
   const isFile = edit.before?.kind === "file";
   const revert = async () => [
     isFile && (await differences(edit.path, edit.previous)),
-    // Only an undo finds the files that were deleted with a directory.
-    await restore({ path: edit.path, ...(isFile ? { at: edit.previous } : { undo: true }) }),
+    await restore({ path: edit.path, ...(isNewest ? { undo: true } : { at: edit.previous }) }),
   ];
   const canRevert = edit.before && edit.what !== "move" && (isFile || isNewest) && !edit.locked;
   return [

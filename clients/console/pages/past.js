@@ -194,6 +194,8 @@ export async function restore(what) {
       left,
     ),
     guests.map((guest) => make("p", { class: "state warn" }, guestText(guest))),
+    (plan.effects ?? []).map((effect) => make("p", { class: "state warn" }, effect)),
+    plan.refusal && make("p", { class: "state warn" }, plan.refusal),
     plan.refusal && make("p", {}, make("label", {}, force, ` ${t("restore.force")}`)),
     make("p", {}, t("restore.rules")),
     button,

@@ -126,7 +126,7 @@ export default {
   "edit.records": "Show journal records",
   "edit.gap": "This list is incomplete: {why}",
   "restore.guest.deleted": "Guest {vmid} on {node} is deleted. Its disks stay on the storage.",
-  "restore.guest.recreated": "Guest {vmid} is recreated on {node}. Check that its disks still exist.",
+  "restore.guest.recreated": "Guest {vmid} is recreated on {node}. Its disks are not restored.",
   "restore.guest.disks": "Guest {vmid} on {node} has other disks in this version.",
   "restore.guest.snapshots": "Guest {vmid} on {node} has other snapshots in this version.",
   "restore.in_use.running": "running",

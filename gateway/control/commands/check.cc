@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "gateway/control/command.h"
-#include "gateway/control/purge_worker.h"
 #include "store/history/history.h"
 #include "store/rescue/checker.h"
 #include "store/store.h"
@@ -13,7 +12,7 @@ using nlohmann::json;
 Result<json> answer_check(ControlContext& context, const requests::Check&, const std::stop_token&) {
     store::CheckReport report = CFSGATE_TRY(store::check_tree(*CFSGATE_TRY(context.store.read())));
     {
-        const MutexLock lock(context.purges.past_mutex());
+        const MutexLock lock(context.past_mutex);
         const auto history = CFSGATE_TRY(store::History::open(context.state_directory));
         CFSGATE_TRY(store::check_saves(history.source(), report));
     }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "gateway/control/past.h"
-#include "gateway/control/purge_worker.h"
+#include "gateway/changes/past_trees.h"
+#include "gateway/control/change_reports.h"
+#include "gateway/control/command.h"
 #include "gateway/control/server.h"
 #include "store/rescue/backup.h"
 
@@ -10,7 +11,7 @@ namespace {
 /// An earlier state in the format of a backup, and the inodes in it whose content was purged.
 Result<nlohmann::json> answer_checkout(ControlContext& context, const requests::Checkout& request,
                                        const std::stop_token&) {
-    const MutexLock lock(context.purges.past_mutex());
+    const MutexLock lock(context.past_mutex);
     const TreeThen tree =
         CFSGATE_TRY(tree_at(context, CFSGATE_TRY(store::parse_position(request.at))));
     nlohmann::json purged = nlohmann::json::array();
@@ -20,7 +21,8 @@ Result<nlohmann::json> answer_checkout(ControlContext& context, const requests::
     }));
     store::BackupHeader header;
     const std::string bytes = CFSGATE_TRY(store::encode_backup(header, *tree.view));
-    nlohmann::json answer{{"position", describe_position(tree)}, {"purged", std::move(purged)}};
+    nlohmann::json answer{{"position", responses::encode(describe_position(tree.point()))},
+                          {"purged", std::move(purged)}};
     answer[kBody] = nlohmann::json::binary({bytes.begin(), bytes.end()});
     return answer;
 }

@@ -88,7 +88,7 @@ Result<json> answer_history_purge(ControlContext& context, const requests::Histo
                                   const std::stop_token& stop) {
     const std::string path = context.tree.stored_path(request.path);
     if (!request.all_nodes) return purge_here(context, path);
-    const std::string wanted = store::normalized_path(path);
+    const std::string wanted = normalized_path(path);
     if (const Status good = replication::check_purge_path(wanted); !good) {
         return fail(good.error().code, "--all-nodes: " + good.error().detail);
     }

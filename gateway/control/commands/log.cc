@@ -2,7 +2,8 @@
 #include <utility>
 #include <vector>
 
-#include "gateway/control/past.h"
+#include "gateway/changes/past_trees.h"
+#include "gateway/control/command.h"
 #include "gateway/control/records.h"
 #include "gateway/file_system/by_path.h"
 

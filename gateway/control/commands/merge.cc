@@ -1,12 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
+#include "store/changeset/merge.h"
+
 #include <algorithm>
+#include <memory>
 #include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
-#include "gateway/control/restore/merge_plan.h"
-#include "gateway/control/restore/restorer.h"
+#include "gateway/changes/past_trees.h"
+#include "gateway/control/change_reports.h"
+#include "gateway/control/command.h"
 #include "gateway/file_system/by_path.h"
 #include "gateway/membership/fork_notices.h"
 #include "replication/cluster_sequencer.h"
@@ -36,10 +40,9 @@ Result<std::vector<std::string>> chosen_paths(const ControlContext& context,
     std::vector<std::string> paths;
     for (const std::string& one : typed) {
         const std::string& path =
-            paths.emplace_back(store::normalized_path(context.tree.stored_path(one)));
-        if (std::ranges::none_of(fork.paths, [&](const auto& change) {
-                return store::is_within(change.first, path);
-            })) {
+            paths.emplace_back(normalized_path(context.tree.stored_path(one)));
+        if (std::ranges::none_of(
+                fork.paths, [&](const auto& change) { return is_within(change.first, path); })) {
             return fail(Errno::Invalid,
                         "the fork has no change to '" + one + "'; see cfsgate merge --dry-run");
         }
@@ -57,63 +60,45 @@ Status check_fork_snapshot(const ControlContext& context, const replication::For
                                      ", or end the report with cfsgate merge --discard");
 }
 
-/// Needs no snapshot.
-MergePlan plan_discard(const replication::Fork& fork) {
-    MergePlan plan;
-    for (const auto& [path, ancestor] : fork.paths) {
-        plan.paths.push_back(
-            {path, ancestor ? "changed" : "created", "", MergedPath::Action::Keep});
+void describe_merge(const store::ForkMerge& merge, responses::Merged& response) {
+    for (const store::MergedPath& path : merge.paths) {
+        response.paths.push_back({path.path, std::string(path.in_fork),
+                                  std::string(path.in_cluster), std::string(to_string(path.action)),
+                                  path.why});
     }
-    return plan;
+    for (const store::DoubleGuest& guest : merge.double_guests)
+        response.double_guests.push_back({guest.vmid, guest.fork_node, guest.cluster_node});
 }
 
-void describe_merge(const MergePlan& plan, json& answer) {
-    json& paths = answer["paths"] = json::array();
-    for (const MergedPath& path : plan.paths) {
-        paths.push_back({{"path", path.path},
-                         {"fork", std::string(path.in_fork)},
-                         {"cluster", std::string(path.in_cluster)},
-                         {"action", std::string(to_string(path.action))},
-                         {"why", path.why}});
-    }
-    json& guests = answer["double_guests"] = json::array();
-    for (const DoubleGuest& guest : plan.double_guests) {
-        guests.push_back({{"vmid", guest.vmid},
-                          {"fork_node", guest.fork_node},
-                          {"cluster_node", guest.cluster_node}});
-    }
-}
-
-Result<MergePlan> perform_merge(ControlContext& context, const requests::Merge& request,
-                                const replication::Fork& fork, json& answer,
-                                const std::stop_token& stop) {
-    const MergeChoices choices{CFSGATE_TRY(chosen_paths(context, fork, request.take)),
-                               CFSGATE_TRY(chosen_paths(context, fork, request.keep)),
-                               request.credentials};
-    MergePlan plan;
-    const auto planner = [&](const TreeThen& now,
-                             const TreeThen& then) -> Result<store::RestorePlan> {
-        plan =
-            CFSGATE_TRY(plan_fork_merge(*now.view, *then.view, fork.paths, choices,
-                                        [&](const Inode& inode) { return then.is_purged(inode); }));
-        return store::RestorePlan{plan.operations, {}};
+Result<store::ForkMerge> perform_merge(ControlContext& context, const requests::Merge& request,
+                                       const replication::Fork& fork, responses::Merged& response,
+                                       const std::stop_token& stop) {
+    store::MergeChoices choices{
+        CFSGATE_TRY(chosen_paths(context, fork, request.take)), {}, request.credentials};
+    choices.keep = CFSGATE_TRY(chosen_paths(context, fork, request.keep));
+    store::ForkMerge merge;
+    const auto source = [&]() -> Result<Planner> {
+        std::shared_ptr<const TreeThen> tree;
+        if (!request.discard)
+            tree = std::make_shared<TreeThen>(CFSGATE_TRY(tree_at(context, fork.snapshot())));
+        return Planner([&, tree](const store::PathListing& now,
+                                 const store::ClusterFacts& facts) -> Result<store::Plan> {
+            merge =
+                tree ? store::merge_fork(now, CFSGATE_TRY(tree->list()), fork.paths, choices, facts)
+                     : store::discard_fork(now, fork.paths);
+            return merge.plan;
+        });
     };
-    const RestoreOutcome outcome = CFSGATE_TRY(restore_paths(
-        context,
-        {.source = [&] { return tree_at(context, fork.snapshot()); },
-         .paths = {},
-         .dry_run = request.dry_run,
-         .force = request.force,
-         .keeps_present = true,
-         .reviewed_guests = request.reviewed ? std::optional(request.guests) : std::nullopt,
-         .planner = planner},
-        stop));
-    describe_merge(plan, answer);
-    answer["guests"] = describe_guest_changes(outcome.guests);
-    if (!outcome.snapshot.empty()) answer["previous_state"] = outcome.snapshot;
-    const std::string refusal = request.force ? "" : override_needed(outcome.guests);
-    if (!refusal.empty()) answer["refusal"] = refusal;
-    return plan;
+    ChangeOrder order{.command = "merge",
+                      .source = source,
+                      .keeps_present = true,
+                      .advice = "leave that out with --keep, or "};
+    insist_on_preview(request, order);
+    const ChangeOutcome outcome = CFSGATE_TRY(execute(context, order, stop));
+    describe_changes(outcome, request.dry_run, response);
+    describe_merge(merge, response);
+    response.previous_state = outcome.snapshot;
+    return merge;
 }
 
 bool has_running_node(const replication::ClusterStatus& cluster, const ForkNotices& forks) {
@@ -140,11 +125,10 @@ Result<json> answer_merge(ControlContext& context, const requests::Merge& reques
     }
     CFSGATE_TRY(context.store.check_files());
     replication::Fork fork = CFSGATE_TRY(select_fork(context, request.fork));
-    json answer{{"fork", fork.id}, {"snapshot", fork.snapshot()}, {"dry_run", request.dry_run}};
-    replication::ChangedPaths conflicts;
-    if (request.discard) {
-        describe_merge(plan_discard(fork), answer);
-    } else {
+    responses::Merged response;
+    response.fork = fork.id;
+    response.snapshot = fork.snapshot();
+    if (!request.discard) {
         CFSGATE_TRY(check_fork_snapshot(context, fork));
         // The takeover that made the fork may still be in progress.
         if (cluster.configuration.state != replication::GroupState::InSync) {
@@ -152,21 +136,23 @@ Result<json> answer_merge(ControlContext& context, const requests::Merge& reques
                         "this node is not in sync with the cluster; see cfsgate status");
         }
         fork = CFSGATE_TRY(replication::read_fork(context.state_directory, fork.id));
-        const MergePlan plan = CFSGATE_TRY(perform_merge(context, request, fork, answer, stop));
-        for (const MergedPath& path : plan.paths) {
-            if (path.action == MergedPath::Action::Conflict)
-                conflicts.insert(fork.paths.extract(path.path));
-            if (path.is_lasting) conflicts[path.path] = replication::kUnknownAncestor;
-            if (path.action == MergedPath::Action::Apply) fork.paths.erase(path.path);
-        }
     }
-    answer["conflicts"] = conflicts.size();
-    if (request.dry_run) return answer;
+    const store::ForkMerge merge =
+        CFSGATE_TRY(perform_merge(context, request, fork, response, stop));
+    replication::ChangedPaths conflicts;
+    for (const store::MergedPath& path : merge.paths) {
+        if (path.action == store::MergedPath::Action::Conflict)
+            conflicts.insert(fork.paths.extract(path.path));
+        if (path.is_lasting) conflicts[path.path] = store::kUnknownAncestor;
+        if (path.action == store::MergedPath::Action::Apply) fork.paths.erase(path.path);
+    }
+    response.conflicts = conflicts.size();
+    if (request.dry_run) return responses::encode(response);
     CFSGATE_TRY(context.forks->abandon(fork.paths));
     fork.paths = std::move(conflicts);
     CFSGATE_TRY(fork.paths.empty() ? context.forks->close(fork.id)
                                    : replication::write_fork(context.state_directory, fork));
-    return answer;
+    return responses::encode(response);
 }
 
 }  // namespace

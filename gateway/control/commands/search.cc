@@ -5,8 +5,8 @@
 #include <string_view>
 #include <vector>
 
-#include "gateway/control/past.h"
-#include "gateway/control/purge_worker.h"
+#include "gateway/changes/past_trees.h"
+#include "gateway/control/command.h"
 #include "gateway/file_system/by_path.h"
 #include "store/model/path.h"
 
@@ -62,7 +62,7 @@ Result<json> answer_search(ControlContext& context, const requests::Search& requ
     if (request.text.empty()) return fail(Errno::Invalid, "the search text is empty");
     const std::string below = context.tree.stored_path(request.path.value_or(""));
     const std::uint64_t most = std::min(request.count, requests::Search::kCountMax);
-    const MutexLock lock(context.purges.past_mutex());
+    const MutexLock lock(context.past_mutex);
     const TreeThen tree =
         CFSGATE_TRY(request.at ? tree_at(context, CFSGATE_TRY(store::parse_position(*request.at)))
                                : present_tree(context));
@@ -75,7 +75,7 @@ Result<json> answer_search(ControlContext& context, const requests::Search& requ
             const auto at = tree.is_purged(inode) ? std::nullopt : finder.find(content);
             if (!at && !finder.find(inode.name)) return {};
             const std::string path = CFSGATE_TRY(tree.view->path_of(inode.number));
-            if (path.empty() || is_private_path(path) || !store::is_within(path, below)) return {};
+            if (path.empty() || is_private_path(path) || !is_within(path, below)) return {};
             is_cut = found.size() == most;
             if (is_cut) return fail(Errno::Interrupted);
             found.push_back(to_json(inode));

@@ -3,8 +3,9 @@
 #include <cstdint>
 #include <vector>
 
-#include "gateway/control/past.h"
-#include "gateway/control/purge_worker.h"
+#include "gateway/changes/past_trees.h"
+#include "gateway/control/change_reports.h"
+#include "gateway/control/command.h"
 #include "gateway/control/records.h"
 #include "gateway/file_system/by_path.h"
 #include "store/base/base64.h"
@@ -49,13 +50,13 @@ json last_change(const ControlContext& context, const std::string& path, const I
 Result<json> answer_show(ControlContext& context, const requests::Show& request,
                          const std::stop_token&) {
     const std::string path = context.tree.stored_path(request.path);
-    const MutexLock lock(context.purges.past_mutex());
+    const MutexLock lock(context.past_mutex);
     const TreeThen tree =
         CFSGATE_TRY(tree_at(context, CFSGATE_TRY(store::parse_position(request.at))));
     CFSGATE_TRY(tree.require_kept(path));
     const Inode inode = CFSGATE_TRY(find_entry(*tree.view, path));
     json answer = to_json(inode);
-    answer["position"] = describe_position(tree);
+    answer["position"] = responses::encode(describe_position(tree.point()));
     if (request.change) answer["change"] = last_change(context, path, inode, tree.sequence);
     const bool is_private = is_private_path(path);
     answer["private"] = is_private;

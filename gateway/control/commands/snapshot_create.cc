@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "gateway/control/past.h"
+#include "gateway/changes/past_trees.h"
+#include "gateway/control/command.h"
 #include "store/store.h"
 
 namespace cfsgate::gateway::daemon {

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <ctime>
 
+#include "gateway/changes/trial.h"
 #include "gateway/control/command.h"
 #include "gateway/control/responses.h"
-#include "gateway/control/restore/trial.h"
 #include "store/store.h"
 
 namespace cfsgate::gateway::daemon {
@@ -24,7 +24,7 @@ Result<json> answer_status(ControlContext& context, const requests::Status& requ
                            const std::stop_token&) {
     json status = CFSGATE_TRY(context.status(request.checksum));
     std::optional<responses::Restore> restore;
-    if (const RestoreProgress& progress = context.restore; progress.ever || progress.running) {
+    if (const ChangeProgress& progress = context.progress; progress.ever || progress.running) {
         restore = {.running = progress.running, .done = progress.done, .total = progress.total};
     }
     status[responses::Status::kRestore] = responses::encode(restore);
@@ -32,6 +32,10 @@ Result<json> answer_status(ControlContext& context, const requests::Status& requ
         responses::encode(history_status(context.store.past().reach()));
     if (const auto trial = context.trial->status())
         status[responses::Status::kTrial] = responses::encode(*trial);
+    // The status must be available while the tree is not.
+    for (const responses::Trial& trial :
+         context.trial->others().value_or(std::vector<responses::Trial>()))
+        status[responses::Status::kOtherTrials].push_back(responses::encode(trial));
     return status;
 }
 

@@ -6,11 +6,12 @@
 #include <thread>
 #include <utility>
 
-#include "gateway/control/past.h"
-#include "gateway/control/purge_worker.h"
+#include "gateway/changes/past_trees.h"
+#include "gateway/control/command.h"
 #include "gateway/control/records.h"
 #include "gateway/file_system/activity.h"
 #include "gateway/file_system/by_path.h"
+#include "store/changeset/diff.h"
 #include "store/history/change_feed.h"
 #include "store/store.h"
 
@@ -71,7 +72,7 @@ Result<std::unique_ptr<store::ChangeFeed>> open_feed(ControlContext& context,
 /// record that was told last.
 Result<json> net_differences(ControlContext& context, const HistoryRecord& takeover,
                              Sequence before_it) {
-    const MutexLock lock(context.purges.past_mutex());
+    const MutexLock lock(context.past_mutex);
     const TreeThen before = CFSGATE_TRY(tree_at(context, store::Position(before_it)));
     const TreeThen after = CFSGATE_TRY(tree_at(context, store::Position(takeover.sequence)));
     json changes = json::array();
@@ -82,16 +83,19 @@ Result<json> net_differences(ControlContext& context, const HistoryRecord& takeo
                            {"what", what},
                            {"path", path}});
     };
-    CFSGATE_TRY(compare_trees(before, "", after, "", [&](const Difference& one) -> Status {
-        if (one.after == nullptr) {
-            add("delete", one.path);
-        } else if (one.after->is_directory()) {
-            add("mkdir", one.path);
+    const store::PathListing from = CFSGATE_TRY(before.list());
+    const store::PathListing to = CFSGATE_TRY(after.list());
+    for (const std::string& path : store::differing_paths(from, to)) {
+        if (before.omits(path) || after.omits(path)) continue;
+        const store::ListedEntry* const was = store::entry_at(from, path);
+        if (!to.contains(path)) {
+            add("delete", path);
+        } else if (to.at(path).is_directory()) {
+            add("mkdir", path);
         } else {
-            add(one.before == nullptr || one.before->is_directory() ? "create" : "write", one.path);
+            add(was == nullptr || was->is_directory() ? "create" : "write", path);
         }
-        return {};
-    }));
+    }
     return changes;
 }
 
@@ -146,6 +150,7 @@ Result<json> answer_watch(ControlContext& context, const requests::Watch& reques
     const auto wait = std::min(request.wait_ms, requests::Watch::kWaitMsMax);
     const auto deadline = Clock::now() + std::chrono::milliseconds(request.since ? wait : 0);
     ChangeSignal& changes = Activity(context.files).changes();
+    bool is_behind = false;
     while (true) {
         const std::uint64_t seen = changes.count();
         const auto looked = Clock::now();
@@ -157,14 +162,15 @@ Result<json> answer_watch(ControlContext& context, const requests::Watch& reques
                 events.add(record, before);
             }
         }
+        is_behind = present > feed->cursor().record;
         if (!events.empty() || stop.stop_requested() || Clock::now() >= deadline) break;
-        if (present > feed->cursor().record) continue;
+        if (is_behind) continue;
         changes.wait(seen, std::min(deadline, looked + kSleepMax), stop);
         std::this_thread::sleep_until(looked + kPause);
     }
     const std::string cursor = to_string(feed->cursor());
     context.feeds.keep(std::move(feed));
-    return json{{"events", events.take()}, {"cursor", cursor}};
+    return json{{"events", events.take()}, {"cursor", cursor}, {"more", is_behind}};
 }
 
 }  // namespace

@@ -9,7 +9,7 @@
 #include <utility>
 #include <vector>
 
-#include "gateway/daemon/startup/apply_edits.h"
+#include "gateway/changes/config_db_edits.h"
 #include "gateway/daemon/startup/inspection.h"
 #include "replication/lineage/lineage_keeper.h"
 #include "store/config_db/edits.h"
@@ -28,6 +28,7 @@ constexpr const char* kPendingPrefix = "config.db.pending-";
 constexpr const char* kAwaitingQuorum = "waiting for quorum";
 constexpr std::chrono::milliseconds kQuorumPoll{200};
 constexpr std::chrono::seconds kMergeRetryPause{1};
+constexpr std::chrono::seconds kMergeStepDeadline{30};
 
 Result<std::string> own_pending_prefix(const std::string& directory) {
     const store::StateFile state = CFSGATE_TRY(store::read_state_file(directory));
@@ -65,9 +66,7 @@ std::string conflict_message(const std::vector<std::string>& paths) {
 /// False for a file that cannot be read; merging reports it.
 bool edits_corosync_conf(const std::string& file) {
     const auto copy = store::read_copy(file);
-    return copy && std::ranges::any_of(store::path_edits(*copy), [](const store::PathEdit& edit) {
-               return edit.path == kCorosyncConfFile || edit.source == kCorosyncConfFile;
-           });
+    return copy && edits_path(*copy, kCorosyncConfFile);
 }
 
 }  // namespace
@@ -180,11 +179,14 @@ Status EditMerger::merge_file(const std::string& name, replication::Sequencer& s
                                "Edits of config.db were not applied: " + copy.error().detail, log_);
     }
     if (!copy) return tl::unexpected(copy.error());
-    const auto edits = store::path_edits(*copy);
-    const auto conflicts = CFSGATE_TRY(apply_edits(edits, store_, sequencer, stop_.get_token()));
-    log_->info("merged edits of config.db: {} applied, {} in conflict",
-               edits.size() - conflicts.size(), conflicts.size());
-    const bool is_unreplicated = reach == Reach::ThisNode && conflicts.size() < edits.size() &&
+    Mutex unused;
+    const std::string writer = CFSGATE_TRY(own_pending_prefix(directory_));
+    ChangeContext context{store_, sequencer, unused, directory_, writer, kMergeStepDeadline};
+    // No front end serves yet if the edits are for this node alone.
+    const auto [has_changed, conflicts] = CFSGATE_TRY(
+        merge_config_db_edits(context, *copy, reach == Reach::AllNodes, stop_.get_token()));
+    log_->info("merged edits of config.db: {} in conflict", conflicts.size());
+    const bool is_unreplicated = reach == Reach::ThisNode && (has_changed || conflicts.empty()) &&
                                  CFSGATE_TRY(is_member_store(store_));
     const std::string unreplicated =
         "Edits of config.db were applied on this cluster node only; the state of the other "

@@ -123,8 +123,8 @@ std::vector<std::string> plan_saves_expiry(const std::vector<SavesPart>& parts,
 }
 
 std::uint64_t weight_of(const Save& save) {
-    return sizeof(Save) + save.path.size() + (save.before ? save.before->text().size() : 0) +
-           (save.after ? save.after->text().size() : 0);
+    return sizeof(Save) + save.path.size() + (save.before ? save.before->size : 0) +
+           (save.after ? save.after->size : 0);
 }
 
 }  // namespace cfsgate::store

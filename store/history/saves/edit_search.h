@@ -3,24 +3,18 @@
 #pragma once
 
 #include <cstdint>
-#include <functional>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
 #include "store/base/result.h"
 #include "store/history/saves/edits.h"
-#include "store/history/saves/save_log.h"
+#include "store/history/saves/reverse_saves.h"
 
 namespace cfsgate::store {
 
-/// What a search covers. Hold a HistoryPin while using it.
-struct SaveSource {
-    PastSource files;
-    IgnoredPaths ignored;
-    Sequence current;  ///< the last journal record
-};
-
+/// An edit has only the files that the query selects, and ends with the last save among them.
 struct EditQuery {
     std::string path = {};  ///< with everything below it; "" is everything
     /// Only this guest's configuration and firewall rules, on any node.
@@ -30,32 +24,52 @@ struct EditQuery {
     std::uint32_t until = UINT32_MAX;
     Sequence after = {};
     Sequence before = Sequence(UINT64_MAX);
-    std::function<bool(const Edit&)> accept = {};
-    /// The edits of one record are never split, so the result can exceed it.
-    std::size_t most = 100;
+
+    friend bool operator==(const EditQuery&, const EditQuery&) = default;
 };
 
 struct FoundEdits {
     std::vector<Edit> edits;  ///< newest first
-    bool more = false;        ///< repeat with `before` set to the last edit's record
+    bool more = false;        ///< older ones may follow
     /// Why parts of the searched history could not be read.
     std::vector<std::string> gaps = {};  ///< only those that can hide one of the requested edits
 };
 
-/// Reads only as far back as the result needs, and returns fewer edits if their contents are large.
-Result<FoundEdits> find_edits(const SaveSource& source, const EditQuery& query);
+/// Reads only as far back as the pages so far need, and holds a bounded number of saves. Keeping it
+/// between pages makes a whole listing linear. Threads: one at a time.
+class EditSearch {
+public:
+    /// `near`: no edit of interest ends much later than this record; by default `query.before`.
+    static Result<EditSearch> open(const SaveSource& source, const EditQuery& query,
+                                   std::optional<Sequence> near = {});
 
-/// What reverts the last edit of a path.
-struct UndoTarget {
-    Edit edit;
-    /// The entry as it was before, at the path where it belongs now. For a deleted directory, also
-    /// the entries that were deleted with it. Empty if the edit created the entry.
-    PathTree tree;
-    Sequence position;  ///< the last record before the edit
+    /// Returns fewer edits if their contents are large, and more so as not to split one record.
+    Result<FoundEdits> next(std::size_t most);
+    /// A new search with this query would find the same as next().
+    const EditQuery& remaining() const { return query_; }
+
+private:
+    EditSearch(ReverseSaves reader, EditQuery query)
+        : reader_(std::move(reader)), query_(std::move(query)) {}
+    /// None at the end.
+    Result<std::optional<Edit>> next_edit();
+    Status read_more();
+
+    ReverseSaves reader_;
+    EditQuery query_;
+    std::vector<Save> saves_;        ///< oldest first
+    std::vector<SaveGroup> groups_;  ///< of those saves that were not returned yet
+    std::uint64_t bytes_ = 0;        ///< the weight of these
+    std::set<std::uint64_t> partial_operations_;
 };
 
-/// Skips moves, and follows a guest across nodes. Errors: NotFound if there is no edit; Corrupt if
-/// a later part of the history cannot be read.
-Result<UndoTarget> find_undo_target(const SaveSource& source, const std::string& path);
+/// One page of a new search.
+Result<FoundEdits> find_edits(const SaveSource& source, const EditQuery& query, std::size_t most);
+
+/// The newest edit that the query finds, with only the files that it selects.
+/// Errors: NotFound; Corrupt if a later part of the history cannot be read.
+Result<Edit> find_last_edit(const SaveSource& source, const EditQuery& query);
+/// The edit that this record belongs to, with all of its files. Errors: the same.
+Result<Edit> find_whole_edit(const SaveSource& source, Sequence record, const std::string& path);
 
 }  // namespace cfsgate::store

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// Edits: saves as a person sees them. The saves of one operation form one edit.
+// An edit is the net effect of one operation, such as a command, a task or an editor session.
 #pragma once
 
 #include <cstdint>
@@ -7,40 +7,55 @@
 #include <string>
 #include <vector>
 
-#include "store/history/saves/save.h"
+#include "store/history/saves/grouping.h"
 
 namespace cfsgate::store {
 
 enum class EditKind : std::uint8_t { Create, Modify, Delete, Move };
 std::string_view to_string(EditKind kind);
 
-struct Edit {
+/// What an edit did to one file or directory.
+struct FileEdit {
     std::string path;
     std::string moved_from = {};  ///< `before` was at this path, if it is not empty
-    std::string moved_to = {};    ///< of a Delete whose counterpart was not among the saves
+    std::string moved_to = {};    ///< of a move whose target is listed by itself, or not at all
     std::optional<SavedEntry> before = {};
     std::optional<SavedEntry> after = {};
-    Sequence first = {};  ///< the record of the first save
-    std::uint32_t first_time = 0;
+    /// The state before the first save. After a state transfer, its version is unknown.
+    Sequence previous = {};
+    Version previous_version = {};
     /// Of the last save.
     Sequence sequence = {};
     Version version = {};
-    Stamp stamp = {};
-    Origin origin = {};
+    std::uint32_t time = 0;
     std::uint32_t saves = 0;
-    bool transferred = false;  ///< it arrived in a state transfer, so its author is unknown
+    std::string guest_lock = {};  ///< that the edit set, even if it removed it again
+    bool is_in_place = true;      ///< no save used a temporary file, as Proxmox VE does
 
     EditKind kind() const;
-    /// False if only the location changed.
-    bool changes_content() const;
-    bool leaves_guest_locked() const;
+    bool leaves_guest_locked() const { return !guest_lock_in(path, after).empty(); }
 };
 
-/// For how many seconds a later save can continue the edit that left `entry` at `path`.
-std::uint32_t continuation_seconds(const std::string& path, const std::optional<SavedEntry>& entry);
+struct Edit {
+    /// By their last save. A path occurs twice if another edit changed it in between.
+    std::vector<FileEdit> files;
+    /// Of the last save.
+    Sequence sequence = {};
+    Version version = {};
+    std::uint32_t time = 0;
+    std::uint32_t first_time = 0;
+    /// Of whoever started the operation.
+    NodeId node = {};
+    Origin origin = {};
+    bool transferred = false;  ///< it arrived in a state transfer, and may stand for many edits
+    bool is_partial = false;   ///< the operation is too large to be one edit
+    std::vector<OtherBeginning> other_beginnings = {};
 
-/// `saves` are oldest first, with content. The result is newest first, by the last save, and omits
-/// edits that change nothing, such as a temporary file or a guest's lock during a backup.
-std::vector<Edit> group_into_edits(const std::vector<Save>& saves);
+    /// Whether its boundaries come from Proxmox VE's usual sequences instead of a record.
+    bool is_inferred() const { return !origin.mark.is_known() && origin.door != Door::Command; }
+};
+
+/// It has no files if the operation changed nothing in the end, like the lock of a backup.
+Edit make_edit(const std::vector<Save>& saves, const SaveGroup& group);
 
 }  // namespace cfsgate::store

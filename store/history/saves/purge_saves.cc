@@ -7,6 +7,7 @@
 #include "store/files/file_io.h"
 #include "store/history/replaced_file.h"
 #include "store/history/saves/condense.h"
+#include "store/model/path_rules.h"
 
 namespace cfsgate::store {
 namespace {
@@ -18,7 +19,8 @@ public:
     void add(const Save& save) {
         if (save.kind == SaveKind::Jump) return;
         for (const auto* side : {&save.before, &save.after}) {
-            if (*side && is_within(save.path, path_)) files_.emplace(save.path, (*side)->inode);
+            if (*side && (is_within(save.path, path_) || is_copy_of(save.path, path_)))
+                files_.emplace(save.path, (*side)->inode);
         }
         if (save.after && !save.other_path.empty())
             link(save.path, save.other_path, save.after->inode);

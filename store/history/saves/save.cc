@@ -5,8 +5,7 @@
 
 #include <algorithm>
 
-#include "store/model/path.h"
-#include "store/model/path_class.h"
+#include "store/model/path_rules.h"
 
 namespace cfsgate::store {
 
@@ -15,22 +14,6 @@ bool IgnoredPaths::contains(const std::string& path) const {
     return std::any_of(patterns.begin(), patterns.end(), [&](const std::string& pattern) {
         return ::fnmatch(pattern.c_str(), path.c_str(), FNM_PATHNAME | FNM_LEADING_DIR) == 0;
     });
-}
-
-bool is_within(std::string_view path, std::string_view directory) {
-    if (directory.empty() || path == directory) return true;
-    return path.starts_with(directory) && path[directory.size()] == '/';
-}
-
-std::string normalized_path(std::string_view path) {
-    if (path == ".") return "";
-    std::string result;
-    result.reserve(path.size());
-    for (auto name = take_component(path); !name.empty(); name = take_component(path)) {
-        if (!result.empty()) result += '/';
-        result += name;
-    }
-    return result;
 }
 
 }  // namespace cfsgate::store

@@ -13,6 +13,7 @@
 #include "store/model/inode.h"
 #include "store/model/operation.h"
 #include "store/model/origin.h"
+#include "store/model/path.h"
 
 namespace cfsgate::store {
 
@@ -55,6 +56,20 @@ enum class SaveKind : std::uint8_t {
         3,  ///< no path: a state transfer or a gap in the journal skipped the states after `from`
 };
 
+/// A lock in priv/lock expires unless it is renewed.
+inline constexpr std::uint32_t kLockLeaseSeconds = 120;
+
+/// What the journal shows of how a save was made, even if it has no origin.
+struct SaveHints {
+    /// It renamed NAME.tmp.PID, as Proxmox VE does; 0 otherwise.
+    std::uint32_t writer_pid = 0;
+    /// Such a save was made while its node held the file's lock, taken at this version; 0 otherwise.
+    Version locked_at = {};
+    bool makes_backup = false;  ///< it renamed the file to an editor's backup
+
+    friend bool operator==(const SaveHints&, const SaveHints&) = default;
+};
+
 struct Save {
     SaveKind kind = SaveKind::Whole;
     Sequence sequence;
@@ -62,11 +77,13 @@ struct Save {
     Stamp stamp;
     Origin origin = {};
     std::string path = {};
-    /// A rename is two saves, the source first. Each names the other's path here.
+    /// A rename is two saves, and so is a guest that a state transfer has moved. Each names the
+    /// other's path here.
     std::string other_path = {};
     std::optional<SavedEntry> before = {};
     std::optional<SavedEntry> after = {};
     HistoryPoint from = {};  ///< only for a Jump
+    SaveHints hints = {};
 };
 
 /// The paths that condensed history omits: runtime state, and the administrator's patterns.
@@ -76,10 +93,5 @@ struct IgnoredPaths {
 
     bool contains(const std::string& path) const;
 };
-
-/// Whether `path` is `directory` or lies below it. Both are normalized; "" is the root.
-bool is_within(std::string_view path, std::string_view directory);
-/// Without empty components.
-std::string normalized_path(std::string_view path);
 
 }  // namespace cfsgate::store

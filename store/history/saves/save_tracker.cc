@@ -4,11 +4,13 @@
 #include <algorithm>
 #include <utility>
 
+#include "store/base/numbers.h"
 #include "store/files/file_io.h"
 #include "store/files/journal_reader.h"
 #include "store/files/snapshot.h"
 #include "store/model/limits.h"
 #include "store/model/path.h"
+#include "store/model/path_rules.h"
 
 namespace cfsgate::store {
 namespace {
@@ -80,6 +82,22 @@ Status write_into(SavedEntry& entry, WriteFile& write) {
     entry.size = static_cast<std::uint32_t>(content.size());
     entry.content = std::make_shared<std::string>(std::move(content));
     return {};
+}
+
+/// A VMID exists once, so a guest that has vanished in one place and appeared in another has moved.
+void pair_moved_guests(std::vector<Save>& saves) {
+    std::unordered_map<std::uint32_t, Save*> seen;
+    for (Save& save : saves) {
+        const auto guest = parse_guest_path(save.path);
+        if (!guest || (save.before && save.after)) continue;
+        Save& first = *seen.emplace(guest->vmid, &save).first->second;
+        if (first.after.has_value() == save.after.has_value() ||
+            parse_guest_path(first.path)->type != guest->type) {
+            continue;
+        }
+        first.other_path = save.path;
+        save.other_path = first.path;
+    }
 }
 
 bool is_missing_history(const Error& error) {
@@ -232,6 +250,7 @@ Status SaveTracker::apply_operation(Sequence sequence, JournalRecord record,
         change(path, std::move(entry), save, saves);
     } else if (const auto* rename = std::get_if<Rename>(&operation)) {
         const std::string target = normalized_path(rename->target);
+        save.hints = hints_of_rename(path, target, record.stamp);
         change(path, std::nullopt, save, saves);
         change(target, std::move(entry), save, saves);
         if (saves.size() == 2) {
@@ -247,6 +266,21 @@ Status SaveTracker::apply_operation(Sequence sequence, JournalRecord record,
     if (origin.door == Door::Unknown) origin.door = Door::Nfs;  // as in describe_record()
     for (Save& one : saves) one.origin = origin;
     return {};
+}
+
+SaveHints SaveTracker::hints_of_rename(const std::string& path, const std::string& target,
+                                       const Stamp& stamp) const {
+    if (ignored_.contains(target))
+        return {.makes_backup = original_name(split_path(target).name) == split_path(path).name};
+    if (!is_temporary_name(split_path(path).name)) return {};
+    SaveHints hints{parse_number<std::uint32_t>(path.substr(path.rfind('.') + 1)).value_or(0)};
+    const auto lock = tree_.find(join_path(kLockDirectory, lock_of(target).cluster));
+    // A lock whose holder has died stays until somebody else needs it.
+    if (lock != tree_.end() && lock->second.writer == stamp.node &&
+        std::uint64_t{lock->second.mtime} + kLockLeaseSeconds >= stamp.time) {
+        hints.locked_at = Version(lock->second.inode.value());
+    }
+    return hints;
 }
 
 Status SaveTracker::apply_transfer(Sequence sequence, TakeoverRecord record,
@@ -280,6 +314,7 @@ void SaveTracker::jump(PathTree tree, const HistoryPoint& to, std::vector<Save>&
         auto entry = tree.extract(path);
         change(path, entry ? std::optional(std::move(entry.mapped())) : std::nullopt, save, saves);
     }
+    pair_moved_guests(saves);
     point_ = to;
 }
 

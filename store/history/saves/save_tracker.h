@@ -48,6 +48,8 @@ private:
     /// Without `saves`, it does not compare the snapshot with the previous state.
     Status load(const SnapshotFile& snapshot, std::vector<Save>* saves);
     Status apply_operation(Sequence sequence, JournalRecord record, std::vector<Save>& saves);
+    SaveHints hints_of_rename(const std::string& path, const std::string& target,
+                              const Stamp& stamp) const;
     Status apply_transfer(Sequence sequence, TakeoverRecord record, std::vector<Save>& saves);
     /// Replaces the tree, and appends a Jump and the differences.
     void jump(PathTree tree, const HistoryPoint& to, std::vector<Save>& saves);

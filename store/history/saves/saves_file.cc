@@ -25,6 +25,7 @@ constexpr std::uint32_t kSavesFrameBytesMax = 1U << 28;
 /// A block ends at the next path after this size, so the versions of a file compress together.
 constexpr std::size_t kSavesBlockBytes = 256U << 10;
 constexpr int kSavesCompression = 7;
+constexpr std::uint8_t kHintsFormat = 1;
 enum : std::uint8_t { kTextFrame, kRecordFrame, kFirstContentFrame };
 enum : std::uint8_t { kEntryAbsent, kEntryDirectory, kEntryFile, kEntryPurged };
 
@@ -55,6 +56,24 @@ std::vector<std::string> take_texts(ByteReader& in) {
 void put_texts(ByteWriter& out, const std::vector<std::string>& texts) {
     out.put(static_cast<std::uint32_t>(texts.size()));
     for (const std::string& text : texts) out.put_sized(text);
+}
+
+/// They take the place of the reply in the author's note, which earlier releases skip.
+std::string encode_hints(const SaveHints& hints) {
+    if (hints == SaveHints()) return {};
+    ByteWriter out;
+    out.put(kHintsFormat);
+    out.put(hints.writer_pid);
+    out.put(hints.locked_at.value());
+    out.put(static_cast<std::uint8_t>(hints.makes_backup));
+    return out.take();
+}
+
+SaveHints decode_hints(std::string_view bytes) {
+    ByteReader in(bytes);
+    if (in.take<std::uint8_t>() != kHintsFormat) return {};
+    return {in.take<std::uint32_t>(), Version(in.take<std::uint64_t>()),
+            in.take<std::uint8_t>() != 0};
 }
 
 /// Numbers distinct texts in the order of their first use.
@@ -104,7 +123,8 @@ private:
     void put_save(const Save& save) {
         records_.put(paths_.number_of(save.path));
         records_.put(paths_.number_of(save.other_path));
-        records_.put(origins_.number_of(encode_change_note({save.origin})));
+        records_.put(
+            origins_.number_of(encode_change_note({save.origin, encode_hints(save.hints)})));
         records_.put(static_cast<std::uint8_t>(save.kind));
         records_.put(save.stamp.node.value());
         put_point(records_, {save.sequence, save.version, save.stamp.time});
@@ -318,6 +338,7 @@ Result<std::vector<Save>> SavesFile::read(const SaveFilter& filter) const {
         const auto note = decode_change_note(origins[stored.origin]);
         if (!note) return corrupt("bad author");
         stored.save.origin = note->origin;
+        stored.save.hints = decode_hints(note->reply);
         found.push_back(std::move(stored));
     }
 

@@ -48,13 +48,16 @@ protected:
 };
 
 TEST(UserOfTask, StandsInTheTitle) {
-    EXPECT_EQ(user_of_task("task UPID:n1:00001F2A:00B4C5D6:5F3E2D1C:qmstart:100:kim@pve:"),
+    EXPECT_EQ(parse_task_title("task UPID:n1:00001F2A:00B4C5D6:5F3E2D1C:qmstart:100:kim@pve:")
+                  .value()
+                  .user,
               "kim@pve");
-    EXPECT_EQ(user_of_task("task UPID:n1:1:2:3:srvreload:networking:root@pam!robot:"),
-              "root@pam!robot");
+    EXPECT_EQ(
+        parse_task_title("task UPID:n1:1:2:3:srvreload:networking:root@pam!robot:").value().user,
+        "root@pam!robot");
     for (const char* other :
          {"", "bash", "task", "task UPID:", "task UPID:n1:1:2:3:qmstart:100:kim"}) {
-        EXPECT_EQ(user_of_task(other), "") << other;
+        EXPECT_FALSE(parse_task_title(other)) << other;
     }
 }
 

@@ -249,6 +249,27 @@ TEST(OperationCodecTest, FieldsThatAnOperationDoesNotUseAreNotLookedAt) {
     EXPECT_EQ(say(*operation), Said{.path = "f"});
 }
 
+TEST(OperationCodecTest, ANoteFollowsThePathAndLeavesTheOperationUnchanged) {
+    const std::string note("\2a\0b", 4);
+    for (const Operation& operation :
+         {Operation(WriteFile{"f", "x", 3, true}), Operation(Rename{"f", "g"})}) {
+        const EncodedOperation encoded = encode_operation(operation, note);
+        EXPECT_EQ(encoded.body.substr(kFileHeaderBytes, 8), std::string("f\0\1\2a\0b\0", 8));
+        EXPECT_EQ(note_of_operation(encoded.subtype, encoded.body), note);
+        const auto decoded = decode_operation(encoded.subtype, encoded.body);
+        ASSERT_TRUE(decoded);
+        EXPECT_EQ(say(*decoded), say(operation));
+    }
+}
+
+TEST(OperationCodecTest, ANoteThatIsTooLongIsNotSent) {
+    const Operation operation = Delete{"f"};
+    const EncodedOperation encoded =
+        encode_operation(operation, std::string(kSentNoteBytesMax + 1, 'n'));
+    EXPECT_EQ(encoded.body, encode_operation(operation).body);
+    EXPECT_EQ(note_of_operation(encoded.subtype, encoded.body), "");
+}
+
 TEST(OperationCodecTest, TheFirstFlagSaysTruncate) {
     const EncodedOperation encoded = encode_operation(Operation(WriteFile{"f", "x", 0, false}));
     const auto set = decode_operation(encoded.subtype, with_u32(encoded.body, kFlagsOffset, 1));

@@ -34,9 +34,12 @@ protected:
     static Shown one_edit(const Recording& recording, const std::string& path) {
         return {"modify " + path + ": " + recording.before(path) + " > " + recording.after(path)};
     }
-    UndoTarget undo(const std::string& path) {
+    Edit last_edit(const std::string& path) {
         if (GetParam()) expire_journal();
-        return test::take(find_undo_target(source(), path));
+        return test::take(find_last_edit(source(), {.path = path}));
+    }
+    std::string before_last_edit(const std::string& path) {
+        return std::string(last_edit(path).files.at(0).before.value().text());
     }
 
 private:
@@ -77,7 +80,7 @@ TEST_P(EditsTest, AFileThatIsDeletedAtOnceCanBeBroughtBack) {
     save("f", "short-lived");
     change(Delete{"f"});
     EXPECT_EQ(since_mark(), (Shown{"delete f: short-lived > -", "create f: - > short-lived"}));
-    EXPECT_EQ(undo("f").tree.at("f").text(), "short-lived");
+    EXPECT_EQ(before_last_edit("f"), "short-lived");
 }
 
 TEST_P(EditsTest, PendingChangesThatAreAppliedAreOneEdit) {
@@ -88,15 +91,57 @@ TEST_P(EditsTest, PendingChangesThatAreAppliedAreOneEdit) {
 TEST_P(EditsTest, ChangesThatStayPendingAreSeparateEdits) {
     save(kGuest, "cores: 2\n");
     mark();
-    save(kGuest, "cores: 2\n[PENDING]\nbios: ovmf\n", 1);
-    save(kGuest, "cores: 2\n[PENDING]\nbios: ovmf\nnuma: 1\n", 1);
+    // As in the recording of qm set for a running guest, each request ends with one more save.
+    for (const char* pending : {"bios: ovmf\n", "bios: ovmf\nnuma: 1\n"}) {
+        for (int i = 0; i < 2; ++i) save(kGuest, std::string("cores: 2\n[PENDING]\n") + pending, 1);
+    }
     EXPECT_EQ(since_mark().size(), 2U);
+    EXPECT_TRUE(last_edit(kGuest).other_beginnings.empty());
+}
+
+TEST_P(EditsTest, ASlowWriterIsOneEditWithAnotherReading) {
+    const Recording redirect("50-redirect-slow");
+    EXPECT_EQ(edits_of(redirect), one_edit(redirect, "datacenter.cfg"));
+    const Edit edit = last_edit("datacenter.cfg");
+    ASSERT_EQ(edit.other_beginnings.size(), 1U);
+    EXPECT_EQ(edit.other_beginnings[0].version.value(), edit.version.value() - 1);
+}
+
+TEST_P(EditsTest, AHandEditDuringABackupIsItsOwnEdit) {
+    save(kGuest, "cores: 1\n");
+    mark();
+    save(kGuest, "cores: 1\nlock: backup\n");
+    change(WriteFile{kGuest, "cores: 2\nlock: backup\n", 0, true}, 60);
+    save(kGuest, "cores: 2\n");
+    EXPECT_EQ(since_mark(), Shown{std::string("modify ") + kGuest +
+                                  ": cores: 1\nlock: backup\n > cores: 2\nlock: backup\n"});
+}
+
+TEST_P(EditsTest, TheFilesUnderOneLockAreOneEdit) {
+    change(MakeDirectory{"priv/lock"});
+    const Recording removal("10-web-user-delete");
+    ASSERT_EQ(edits_of(removal).size(), 1U);
+    EXPECT_EQ(last_edit("").files.size(), removal.changes().size());
+}
+
+TEST_P(EditsTest, AGuestThatAStateTransferMovesHasMoved) {
+    save(kGuest, "cores: 1\n");
+    const test::StoreDirectory other;
+    const auto leader = other.open();
+    for (const char* path : {"nodes", "nodes/n2", "nodes/n2/qemu-server"})
+        test::apply_alone(*leader, MakeDirectory{path});
+    test::apply_alone(*leader, CreateFile{kMigratedGuest});
+    test::apply_alone(*leader, MakeDirectory{"ha"});
+    mark();
+    take_over(*leader);
+    EXPECT_EQ(since_mark({.guest = 100}),
+              Shown{std::string("move ") + kMigratedGuest + ": cores: 1\n > "});
 }
 
 TEST_P(EditsTest, ASnapshotIsOneEditHoweverLongItTakes) {
     const Recording snapshot("18-qm-snapshot");
     EXPECT_EQ(edits_of(snapshot, {}, 200), one_edit(snapshot, kGuest));
-    EXPECT_EQ(undo(kGuest).tree.at(kGuest).text(), snapshot.before(kGuest));
+    EXPECT_EQ(before_last_edit(kGuest), snapshot.before(kGuest));
 }
 
 TEST_P(EditsTest, ABackupIsNoEditHoweverLongItTakes) {
@@ -108,7 +153,7 @@ TEST_P(EditsTest, ABackupIsNoEditHoweverLongItTakes) {
     mark();
     play(backup, 50'000);
     EXPECT_EQ(since_mark(), Shown{});
-    EXPECT_EQ(undo(guest).tree.at(guest).text(), "cores: 1\n");
+    EXPECT_EQ(before_last_edit(guest), "cores: 1\n");
 }
 
 TEST_P(EditsTest, AGuestIsFollowedAcrossNodes) {
@@ -123,7 +168,6 @@ TEST_P(EditsTest, AGuestIsFollowedAcrossNodes) {
               (Shown{std::string("move ") + kMigratedGuest + ": " + before + " > " +
                          migration.after(kMigratedGuest),
                      std::string("modify ") + kGuest + ": cores: 1\n > " + before}));
-    EXPECT_EQ(undo(kMigratedGuest).tree.at(kMigratedGuest).text(), "cores: 1\n");
 }
 
 TEST_P(EditsTest, ADestroyedGuestComesBackWithoutItsLock) {
@@ -131,7 +175,7 @@ TEST_P(EditsTest, ADestroyedGuestComesBackWithoutItsLock) {
     const std::string guest = "nodes/n1/qemu-server/101.conf";
     prepare(destroy);
     play(destroy);
-    EXPECT_EQ(undo(guest).tree.at(guest).text(), destroy.before(guest));
+    EXPECT_EQ(before_last_edit(guest), destroy.before(guest));
 }
 
 TEST_P(EditsTest, ADeletedDirectoryComesBackWithWhatWasDeletedWithIt) {
@@ -142,15 +186,17 @@ TEST_P(EditsTest, ADeletedDirectoryComesBackWithWhatWasDeletedWithIt) {
     change(Delete{"d/a"}, 60);
     for (const char* path : {"d/e/b", "d/e", "d"}) change(Delete{path}, 1);
     std::set<std::string> paths;
-    for (const auto& [path, entry] : undo("d").tree) paths.insert(path);
+    for (const FileEdit& file : last_edit("d").files) paths.insert(file.path);
     EXPECT_EQ(paths, (std::set<std::string>{"d", "d/a", "d/e", "d/e/b"}));
 }
 
 TEST_P(EditsTest, AnUndoOfRuntimeStateOrAnUnknownPathSaysWhy) {
     save("ha/manager_status", "beat");
-    EXPECT_NE(find_undo_target(source(), "ha/manager_status").error().detail.find("runtime state"),
+    EXPECT_NE(find_last_edit(source(), {.path = "ha/manager_status"})
+                  .error()
+                  .detail.find("runtime state"),
               std::string::npos);
-    EXPECT_EQ(find_undo_target(source(), "typo.cfg").error().code, Errno::NotFound);
+    EXPECT_EQ(find_last_edit(source(), {.path = "typo.cfg"}).error().code, Errno::NotFound);
 }
 
 INSTANTIATE_TEST_SUITE_P(Condensed, EditsTest, testing::Bool());
@@ -165,18 +211,37 @@ TEST_F(SavesTest, PagesOfAnySizeListTheSameEdits) {
         if (i < 130 && random.one_in(10)) test::take(store->past().write_snapshot());
     }
     ASSERT_GT(directory.files("saves.").size(), 4U);
-    const Shown all = edits({.most = 1000});
+    const Shown all = edits({}, 1000);
     ASSERT_GT(all.size(), 100U);
     for (const std::size_t most : {1U, 7U}) {
         Shown paged;
-        for (EditQuery query{.most = most};;) {
-            const FoundEdits found = test::take(find_edits(source(), query));
-            for (std::string& line : edits(query)) paged.push_back(std::move(line));
+        EditSearch kept = test::take(EditSearch::open(source(), {}));
+        for (EditQuery query;; query = kept.remaining()) {
+            const FoundEdits found = test::take(find_edits(source(), query, most));
+            EXPECT_EQ(lines_of(test::take(kept.next(most))), lines_of(found));
+            for (std::string& line : lines_of(found)) paged.push_back(std::move(line));
             if (!found.more) break;
-            query.before = found.edits.back().sequence;
         }
         EXPECT_EQ(paged, all) << most;
     }
+}
+
+TEST_F(SavesTest, AJournalThatExceedsOneSliceIsListedWhole) {
+    begin_anew(16U << 20U, UINT32_MAX, 256U << 20U);
+    constexpr std::size_t kEdits = 60;
+    for (std::size_t i = 0; i < kEdits; ++i)
+        save("large", std::to_string(i) + std::string(200'000, 'x'), 0);
+    EditSearch search = test::take(EditSearch::open(source(), {}));
+    std::size_t left = kEdits;
+    for (bool more = true; more;) {
+        const FoundEdits found = test::take(search.next(7));
+        EXPECT_EQ(found.gaps, Shown{});
+        for (const Edit& edit : found.edits)
+            EXPECT_TRUE(
+                edit.files.at(0).after.value().text().starts_with(std::to_string(--left) + "x"));
+        more = found.more;
+    }
+    EXPECT_EQ(left, 0U);
 }
 
 }  // namespace

@@ -57,14 +57,21 @@ protected:
 
     SaveSource source() const { return {history().source(), directory.options.ignored, last()}; }
     /// "modify storage.cfg: old > new", newest first.
-    std::vector<std::string> edits(const EditQuery& query) const {
+    std::vector<std::string> edits(const EditQuery& query, std::size_t most = 100) const {
+        return lines_of(test::take(find_edits(source(), query, most)));
+    }
+    /// The files of one edit are joined by " + ".
+    static std::vector<std::string> lines_of(const FoundEdits& found) {
+        const auto text = [](const std::optional<SavedEntry>& side) {
+            return side ? std::string(side->purged ? "purged" : side->text()) : "-";
+        };
         std::vector<std::string> lines;
-        for (const Edit& edit : test::take(find_edits(source(), query)).edits) {
-            const auto text = [](const std::optional<SavedEntry>& side) {
-                return side ? std::string(side->purged ? "purged" : side->text()) : "-";
-            };
-            lines.push_back(std::string(to_string(edit.kind())) + " " + edit.path + ": " +
-                            text(edit.before) + " > " + text(edit.after));
+        for (const Edit& edit : found.edits) {
+            std::string& line = lines.emplace_back();
+            for (const FileEdit& file : edit.files) {
+                line += (line.empty() ? "" : " + ") + std::string(to_string(file.kind())) + " " +
+                        file.path + ": " + text(file.before) + " > " + text(file.after);
+            }
         }
         return lines;
     }

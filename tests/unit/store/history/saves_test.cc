@@ -197,7 +197,7 @@ TEST_F(SavesTest, PurgeFollowsRenamesThroughBothForms) {
     const PastState state = take(history().state_at(take(history().locate(both))));
     EXPECT_TRUE(
         state.purged.has(take(take(state.tree->read())->resolve("priv/key")), state.tree->at()));
-    EXPECT_EQ(edits({.path = "notes", .most = 1}), EditLines{"delete notes: purged > -"});
+    EXPECT_EQ(edits({.path = "notes"}, 1), EditLines{"delete notes: purged > -"});
 }
 
 TEST_F(SavesTest, ACorruptFileIsReportedAndCostsOnlyOlderStates) {
@@ -225,8 +225,9 @@ TEST_F(SavesTest, ACorruptFileIsReportedAndCostsOnlyOlderStates) {
     }
     test::write_file(directory.file(name), intact.substr(0, intact.size() - 1));
     EXPECT_TRUE(saved_at(newer).at("storage.cfg").starts_with("file newer"));
-    EXPECT_EQ(take(find_edits(source(), {})).gaps.size(), 1U);
-    EXPECT_EQ(take(find_undo_target(source(), "storage.cfg")).edit.before->text(), "oldest");
+    EXPECT_EQ(take(find_edits(source(), {}, 100)).gaps.size(), 1U);
+    EXPECT_EQ(take(find_last_edit(source(), {.path = "storage.cfg"})).files.at(0).before->text(),
+              "oldest");
     EXPECT_EQ(take(store->purge_history("priv")).unreadable, EditLines{name});
     take(store->close());
     store.reset();
@@ -241,8 +242,8 @@ TEST_F(SavesTest, AnUndoDoesNotReachAcrossMissingSaves) {
     save("other.cfg", "later", 2 * 24 * 3600);
     expire_journal();
     std::filesystem::remove(directory.file(directory.files(kSavesPrefix).at(2)));
-    EXPECT_EQ(find_undo_target(source(), "storage.cfg").error().code, Errno::Corrupt);
-    EXPECT_TRUE(find_undo_target(source(), "other.cfg"));
+    EXPECT_EQ(find_last_edit(source(), {.path = "storage.cfg"}).error().code, Errno::Corrupt);
+    EXPECT_TRUE(find_last_edit(source(), {.path = "other.cfg"}));
 }
 
 TEST_F(SavesTest, SavesThatAreAheadOfTheJournalAreSetAside) {
@@ -285,8 +286,7 @@ TEST_F(SavesTest, AFailureKeepsTheJournalOnceAndIsReported) {
     expire_journal();
     EXPECT_FALSE(store->past().reach().failure);
     EXPECT_TRUE(saved_at(kept).at("storage.cfg").starts_with("file kept"));
-    EXPECT_EQ(edits({.path = "storage.cfg", .most = 1}),
-              EditLines{"modify storage.cfg: kept > at risk"});
+    EXPECT_EQ(edits({.path = "storage.cfg"}, 1), EditLines{"modify storage.cfg: kept > at risk"});
 }
 
 /// The directory is copied at each flush of a run that condenses and expires. A kill leaves that
@@ -345,6 +345,15 @@ TEST(SavesFormat, TheFixtureOfFormat1IsReadable) {
                         save.origin.program);
     }
     EXPECT_EQ(lines, (EditLines{"->one python3", "one>two python3", "two>- python3"}));
+}
+
+TEST(SavesFormat, TheFixtureWithMarksAndHintsIsReadable) {
+    const auto saves = take(take(SavesFile::open(test::data_path("formats/saves-1-marks"))).read());
+    const auto save = std::ranges::find(saves, "storage.cfg", &Save::path);
+    ASSERT_NE(save, saves.end());
+    EXPECT_TRUE(save->origin.mark.is_known());
+    EXPECT_EQ(save->hints.writer_pid, 4711U);
+    EXPECT_NE(save->hints.locked_at, Version());
 }
 
 }  // namespace

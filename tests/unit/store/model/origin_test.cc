@@ -23,6 +23,18 @@ TEST(ChangeNoteTest, ComesBack) {
     }
 }
 
+TEST(ChangeNoteTest, AMarkOfFormat1PrecedesTheReply) {
+    using std::literals::operator""s;
+    const std::string stored = "\x80\2\7\0\0\0\0\0\0\0\x09\0\0\0\0\0\0\0\5\0\0\0\2\0\0\0qmreply"s;
+    const ChangeNote marked{{.mark = {OperationMark::Extent::Operation, 7, 9, 5, "qm"}}, "reply"};
+    EXPECT_EQ(encode_change_note(marked), encode_change_note({{}, stored}));
+    const auto read = decode_change_note(encode_change_note({{}, stored}));
+    ASSERT_TRUE(read);
+    EXPECT_EQ(read->origin, marked.origin);
+    EXPECT_EQ(read->reply, "reply");
+    EXPECT_FALSE(decode_change_note(encode_change_note({{}, stored.substr(0, 12)})));
+}
+
 TEST(ChangeNoteTest, AnEarlierVersionsNoteIsAReply) {
     const std::string reply("\1what NFS answered", 18);
     const auto read = decode_change_note(reply);

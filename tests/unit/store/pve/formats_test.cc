@@ -127,21 +127,11 @@ TEST(Storages, AreComparedByMeaning) {
         ElementsAre("content images", "path", "shared"));
 }
 
-TEST(FileTable, NamesTheLockThatProxmoxTakes) {
-    for (const auto& [path, lock] : Files{{"storage.cfg", "file-storage_cfg"},
-                                          {"mapping/pci.cfg", "file-mapping_pci_cfg"},
-                                          {"ha/rules.cfg", "domain-ha"},
-                                          {"ha/crm_commands", "domain-ha"},
-                                          {"sdn/.running-config", "domain-sdn"},
-                                          {"sdn/vnets.cfg", "domain-sdn"},
-                                          {"firewall/100.fw", "firewall-vm-100"},
-                                          {"firewall/cluster.fw", "firewall-cluster"},
-                                          {"nodes/n1/host.fw", "firewall-host-n1"}}) {
-        EXPECT_EQ(lock_of(path).cluster, lock);
-    }
-    EXPECT_EQ(lock_of("nodes/n1/qemu-server/100.conf").local,
-              "/var/lock/qemu-server/lock-100.conf");
-    EXPECT_EQ(lock_of("nodes/n1/lxc/101.conf").local, "/run/lock/lxc/pve-config-101.lock");
+TEST(UsedGuestIds, JoinsRangesAndSkipsOtherLines) {
+    const UsedGuestIds used("105\n100-102\n\nx\n9-3\n103\r\n4294967295");
+    EXPECT_EQ(used.text(), "100-103\n105\n4294967295\n");
+    EXPECT_EQ(next_free_vmid({104}, vmid_range("next-id: unique=1\n"), used), 106U);
+    EXPECT_EQ(next_free_vmid({104}, vmid_range(""), used), 100U);
 }
 
 }  // namespace

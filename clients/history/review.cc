@@ -1,0 +1,178 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "clients/history/review.h"
+
+#include <unistd.h>
+
+#include <algorithm>
+#include <chrono>
+#include <cstdio>
+#include <future>
+
+#include "clients/history/guest_locks.h"
+#include "clients/question.h"
+#include "clients/status_client.h"
+#include "clients/text/json_fields.h"
+#include "clients/text/listing.h"
+#include "clients/text/output.h"
+#include "clients/tree_path.h"
+#include "store/base/numbers.h"
+
+namespace cfsgate::clients {
+namespace {
+
+constexpr std::chrono::seconds kProgressInterval{1};
+/// A longer list of operations is printed only by a dry run.
+constexpr std::size_t kOperationsShownMax = 20;
+
+/// Shows the progress on a terminal.
+Answer wait_with_progress(const Arguments& arguments, std::future<Answer> answer) {
+    const bool visible = ::isatty(STDERR_FILENO) != 0;
+    bool drawn = false;
+    while (answer.wait_for(kProgressInterval) != std::future_status::ready) {
+        if (!visible) continue;
+        const auto status = ask_status(arguments.control).status;
+        if (!status || !status->restore || !status->restore->running) continue;
+        std::fprintf(stderr, "\r\033[Krestoring: %s of %s operations",
+                     std::to_string(status->restore->done).c_str(),
+                     std::to_string(status->restore->total).c_str());
+        drawn = true;
+    }
+    if (drawn) std::fputs("\r\033[K", stderr);
+    return answer.get();
+}
+
+std::string guest_line(const responses::PlannedGuest& guest) {
+    std::string line = "guest " + std::to_string(guest.vmid) + " on " + guest.node +
+                       (guest.in_use.empty() ? "" : " (" + joined(guest.in_use) + ")") + ": ";
+    if (guest.change == "deleted")
+        return line + "configuration deleted; its disks stay on the storage";
+    if (guest.change == "recreated")
+        return line + "configuration recreated; its disks are not restored";
+    std::vector<std::string> parts;
+    if (guest.new_node) parts.push_back("moves to " + *guest.new_node);
+    if (guest.change != "settings")
+        parts.push_back("its " + guest.change + " differ; the storage is not changed");
+    if (!guest.settings.empty()) parts.push_back("changes " + joined(guest.settings));
+    if (parts.empty()) parts.emplace_back("its current settings stay the same");
+    for (const std::string& part : parts) line += (&part == parts.data() ? "" : "; ") + part;
+    return line;
+}
+
+void print_preview(const Preview& preview) {
+    for (const std::string& line : preview.lines) print_line(line);
+    for (const responses::PlannedGuest& guest : preview.changes.guests)
+        print_line(guest_line(guest));
+    for (const std::string& effect : preview.changes.effects) print_line(effect);
+}
+
+int print_result(const Arguments& arguments, const Preview& preview,
+                 const nlohmann::json& response) {
+    if (arguments.json) {
+        print_json(response);
+    } else {
+        for (const std::string& line : preview.result) print_line(line);
+    }
+    return preview.code;
+}
+
+std::string operation_line(const responses::PlannedOperation& operation) {
+    const std::string detail =
+        operation.what == "mtime"
+            ? "= " + time_text(parse_number<std::time_t>(operation.detail).value_or(0))
+            : operation.detail;
+    return operation.what + " " + operation.path + (detail.empty() ? "" : " " + detail);
+}
+
+std::string restore_result(const responses::Restored& done, const requests::Restore& request) {
+    const responses::Position& position = done.position;
+    const std::string time = " (" + time_text(position.time) + ")";
+    const std::string unchanged = done.dry_run ? "; nothing was changed" : "";
+    if (request.undo) {
+        return (done.dry_run ? "would undo edit " : "undid edit ") +
+               std::to_string(position.edit_version.value_or(0)) + time + unchanged;
+    }
+    const std::string source =
+        request.file ? "the directory" : "version " + std::to_string(position.version) + time;
+    if (done.total == 0) return "nothing to restore from " + source + "; nothing was changed";
+    return (done.dry_run ? "would restore " : "restored ") + source + ": " +
+           std::to_string(done.total) + (done.total == 1 ? " operation" : " operations") +
+           unchanged;
+}
+
+Preview preview_restore(const Arguments& arguments, const requests::Restore& request,
+                        const responses::Restored& done) {
+    Preview preview{done};
+    auto operations = done.operations.value_or(std::vector<responses::PlannedOperation>());
+    const auto deletions =
+        std::ranges::count(operations, "delete", &responses::PlannedOperation::what);
+    if (!arguments.has(kDryRun)) {
+        std::erase_if(operations, [](const auto& one) { return one.what == "mtime"; });
+        if (operations.size() > kOperationsShownMax) operations.clear();
+    }
+    for (const auto& operation : operations) preview.lines.push_back(operation_line(operation));
+    for (const responses::SkippedPath& left : done.left)
+        preview.lines.push_back("skipped: " + left.path + " (" + left.why + ")");
+    const bool affects_guests = std::ranges::any_of(done.guests, [](const auto& guest) {
+        return guest.new_node || (guest.change != "settings" && guest.change != "recreated");
+    });
+    if (deletions > 0 || affects_guests || (!done.effects.empty() && !done.guests.empty()) ||
+        std::ranges::any_of(done.effects,
+                            [](const auto& line) { return line.starts_with("guest"); })) {
+        preview.question = "This makes " + std::to_string(done.total) + " changes and deletes " +
+                           std::to_string(deletions) + " entries; --dry-run lists them. Continue?";
+    }
+    if (done.snapshot)
+        preview.result.push_back("saved the previous state as snapshot " + *done.snapshot);
+    preview.result.push_back(restore_result(done, request));
+    return preview;
+}
+
+}  // namespace
+
+int run_reviewed(const Arguments& arguments, const ReviewedCommand& command) {
+    const Answer planned = command.ask({});
+    if (!planned.response) return report(planned.error);
+    const Preview preview = command.read(*planned.response);
+    const std::optional<std::string>& refusal = preview.changes.refusal;
+    if (!arguments.json) print_preview(preview);
+    if (arguments.has(kDryRun)) {
+        if (refusal && !arguments.json) print_line("would refuse: " + *refusal);
+        return print_result(arguments, preview, *planned.response);
+    }
+    std::fflush(stdout);
+    if (refusal) return report({kFailed, *refusal});
+    const bool asks =
+        !preview.question.empty() && !arguments.has(kWithoutAsking) && !arguments.json && can_ask();
+    if (asks && !is_confirmed(preview.question)) return report({kFailed, "nothing was changed"});
+
+    GuestLocks locks(arguments);
+    if (const Status locked = locks.take(preview.changes); !locked)
+        return report({kFailed, locked.error().detail});
+    Answer answer = wait_with_progress(
+        arguments, std::async(std::launch::async, [&] { return command.ask(planned.response); }));
+    if (!answer.response) return report(answer.error);
+    (*answer.response)["locks_not_taken"] = locks.not_taken();
+    for (const std::string& line : locks.not_taken()) {
+        if (!arguments.json) std::fprintf(stderr, "warning: %s\n", printable(line).c_str());
+    }
+    return print_result(arguments, command.read(*answer.response), *answer.response);
+}
+
+int run_restore_request(const Arguments& arguments, const requests::Restore& request,
+                        const std::string& operand) {
+    const auto ask_daemon = [&](const std::optional<nlohmann::json>& response) {
+        const auto preview =
+            response ? std::optional(responses::decode_restored(*response)) : std::nullopt;
+        requests::Restore next = request;
+        set_review_fields(next, arguments, preview ? &*preview : nullptr);
+        if (preview) next.edit = preview->position.edit;
+        return with_path_hint(arguments, operand, ask(arguments.control, next));
+    };
+    return run_reviewed(arguments, {ask_daemon, [&](const nlohmann::json& response) {
+                                        return preview_restore(
+                                            arguments, request,
+                                            responses::decode_restored(response));
+                                    }});
+}
+
+}  // namespace cfsgate::clients

@@ -1,0 +1,68 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "gateway/changes/guest_activity.h"
+
+#include <string>
+
+#include "store/base/json.h"
+#include "store/base/numbers.h"
+#include "store/pve/text.h"
+
+namespace cfsgate::gateway::daemon {
+
+using ActivityState = store::GuestActivity::State;
+
+GuestActivities::GuestActivities(std::string_view metrics, std::string_view cluster_log) {
+    for (const std::string_view line : pve::split_lines(metrics)) read_report(line);
+    const auto log = nlohmann::json::parse(cluster_log, nullptr, false);
+    const auto entries = log.find("data");
+    if (entries == log.end()) return;
+    for (const nlohmann::json& entry : *entries) {
+        const auto message = entry.find("msg");
+        const auto time = entry.find("time");
+        if (message == entry.end() || time == entry.end() || !message->is_string() ||
+            !time->is_number_unsigned()) {
+            continue;
+        }
+        read_task(message->get_ref<const std::string&>(), time->get<std::uint32_t>());
+    }
+}
+
+/// "FORMAT/VMID:UPTIME:NAME:STATUS:TEMPLATE:TIME:…"
+void GuestActivities::read_report(std::string_view line) {
+    constexpr std::size_t kTimeField = 5;
+    const auto fields = pve::split_fields(pve::trim(line), ':');
+    const auto key = pve::split_fields(fields.front(), '/');
+    const bool is_of_guest =
+        key.front() == "pve-vm-9.0" || key.front() == "pve2.3-vm" || key.front() == "pve2-vm";
+    const auto vmid = parse_number<std::uint32_t>(key.back());
+    if (!is_of_guest || !vmid || fields.size() < 2) return;
+    const std::uint32_t uptime = parse_number<std::uint32_t>(fields[1]).value_or(0);
+    const std::uint32_t time = fields.size() > kTimeField
+                                   ? parse_number<std::uint32_t>(fields[kTimeField]).value_or(0)
+                                   : 0;
+    Report& report = reports_[*vmid];
+    if (report.activity.state == ActivityState::Running) return;
+    report = {{uptime > 0 ? ActivityState::Running : ActivityState::Stopped,
+               time > uptime ? time - uptime : UINT32_MAX},
+              time};
+}
+
+/// "starting task UPID:NODE:PID:START:TIME:TYPE:VMID:USER:", or "end task …"
+void GuestActivities::read_task(std::string_view id, std::uint32_t time) {
+    constexpr std::size_t kTypeField = 5;
+    const auto fields = pve::split_fields(id, ':');
+    if (fields.size() <= kTypeField + 1 || !fields.front().ends_with("task UPID")) return;
+    const std::string_view type = fields[kTypeField];
+    const auto report =
+        reports_.find(parse_number<std::uint32_t>(fields[kTypeField + 1]).value_or(0));
+    if ((type != "qmstart" && type != "vzstart") || report == reports_.end()) return;
+    // An uptime of less than a second is reported as 0.
+    if (time + 1 >= report->second.time) report->second.activity.state = ActivityState::Starting;
+}
+
+store::GuestActivity GuestActivities::operator()(std::uint32_t vmid) const {
+    const auto found = reports_.find(vmid);
+    return found == reports_.end() ? store::GuestActivity() : found->second.activity;
+}
+
+}  // namespace cfsgate::gateway::daemon

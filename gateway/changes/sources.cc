@@ -1,0 +1,138 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "gateway/changes/sources.h"
+
+#include <algorithm>
+#include <memory>
+#include <string_view>
+#include <utility>
+
+#include "store/base/numbers.h"
+#include "store/changeset/undo.h"
+#include "store/model/path.h"
+#include "store/model/path_rules.h"
+
+namespace cfsgate::gateway::daemon {
+namespace {
+
+constexpr std::string_view kUndoTaskPrefix = "undo ";
+
+Status require_restorable(const store::PathListing& now, const store::PathListing& then,
+                          const std::string& path, bool may_be_absent) {
+    if (is_below_lock_directory(path))
+        return fail(Errno::Invalid, path + ": locks are not restored");
+    if (has_trait(path, PathTrait::Fixed))
+        return fail(Errno::NoAccess, path + " is managed by the daemon and is read-only");
+    for (auto slash = path.find('/'); slash != std::string::npos;
+         slash = path.find('/', slash + 1)) {
+        const store::ListedEntry* const above = store::entry_at(now, path.substr(0, slash));
+        if (above == nullptr || above->is_directory() || !then.contains(path)) continue;
+        return fail(Errno::NotDirectory,
+                    path.substr(0, slash) + ": was a directory but is now a file");
+    }
+    if (path.empty() || may_be_absent || then.contains(path)) return {};
+    // A guest may have been on another node.
+    const auto earlier = store::guest_paths_in(then);
+    for (const auto& [vmid, present] : store::guest_paths_in(now)) {
+        if (is_within(present, path) && earlier.contains(vmid)) return {};
+    }
+    return fail(Errno::NotFound, path + ": did not exist at that time");
+}
+
+Result<store::Plan> plan_restore(const RestoreScope& scope, const TreeThen& tree,
+                                 const store::PathListing& now, const store::ClusterFacts& facts) {
+    const store::PathListing then = CFSGATE_TRY(tree.list());
+    store::Proposal proposal = scope.options;
+    proposal.may_extend = true;
+    proposal.omits = [&](const std::string& path) {
+        return tree.omits(path) || (scope.options.omits && scope.options.omits(path));
+    };
+    for (const std::string& path : scope.paths) {
+        CFSGATE_TRY(tree.require_kept(path));
+        CFSGATE_TRY(require_restorable(now, then, path, scope.removes_absent));
+        proposal.paths.merge(store::paths_within(now, then, path));
+        if (!path.empty()) proposal.named.insert(path);
+    }
+    store::Plan plan = store::make_plan(now, then, proposal, facts);
+    // Skipping the only file that was asked for is no success.
+    if (!scope.removes_absent && !plan.changes_content() && plan.left.size() == 1 &&
+        proposal.paths.size() == 1 && proposal.named.contains(plan.left.front().path)) {
+        return fail(Errno::Invalid,
+                    "cannot restore " + plan.left.front().path + ": " + plan.left.front().why);
+    }
+    return plan;
+}
+
+Result<store::Edit> edit_with_version(const store::History& history,
+                                      const store::SaveSource& source, Version version) {
+    const Sequence sequence = CFSGATE_TRY(history.locate(version));
+    store::Edit edit = CFSGATE_TRY(store::find_whole_edit(source, sequence, ""));
+    if (edit.version == version ||
+        std::ranges::count(edit.files, sequence, &store::FileEdit::sequence) > 0) {
+        return edit;
+    }
+    return fail(Errno::Invalid, "version " + std::to_string(version.value()) +
+                                    " is only a step of edit " +
+                                    std::to_string(edit.version.value()) + "; nothing was changed");
+}
+
+Result<store::Edit> last_whole_edit(const store::SaveSource& source,
+                                    const store::EditQuery& query) {
+    const store::FileEdit last = CFSGATE_TRY(store::find_last_edit(source, query)).files.back();
+    return store::find_whole_edit(source, last.sequence, last.path);
+}
+
+/// None unless `edit` is an undo whose own edit the history still has.
+std::optional<store::Edit> edit_undone_by(const store::Edit& edit, const store::History& history,
+                                          const store::SaveSource& source) {
+    const std::string_view task = edit.origin.mark.task;
+    if (!task.starts_with(kUndoTaskPrefix)) return {};
+    const auto version = parse_number(task.substr(kUndoTaskPrefix.size()));
+    auto undone = edit_with_version(history, source, Version(version.value_or(0)));
+    return undone ? std::optional(std::move(*undone)) : std::nullopt;
+}
+
+}  // namespace
+
+ChangeSource restore_source(RestoreScope scope, store::HistoryPoint& position) {
+    return [scope = std::move(scope), &position]() -> Result<Planner> {
+        const auto tree = std::make_shared<const TreeThen>(CFSGATE_TRY(scope.tree()));
+        position = tree->point();
+        return Planner(
+            [scope, tree](const store::PathListing& now, const store::ClusterFacts& facts) {
+                return plan_restore(scope, *tree, now, facts);
+            });
+    };
+}
+
+ChangeSource undo_source(const ChangeContext& context, UndoChoice choice, store::Edit& undone) {
+    return [&context, choice = std::move(choice), &undone]() -> Result<Planner> {
+        const auto history = CFSGATE_TRY(store::History::open(context.state_directory));
+        const store::SaveSource source = save_source(context, history);
+        const store::Edit edit =
+            CFSGATE_TRY(choice.version ? edit_with_version(history, source, *choice.version)
+                                       : last_whole_edit(source, choice.query));
+        const auto earlier = choice.version ? std::nullopt : edit_undone_by(edit, history, source);
+        return Planner([choice, edit, earlier, &undone](
+                           const store::PathListing& now,
+                           const store::ClusterFacts& facts) -> Result<store::Plan> {
+            // After a complete undo, nothing is left to plan.
+            auto rest =
+                earlier ? store::plan_undo(now, *earlier, true, facts) : fail(Errno::Invalid);
+            undone = rest ? *earlier : edit;
+            if (choice.expected && *choice.expected != undone.sequence) {
+                return fail(Errno::Busy,
+                            "it was edited again just now; nothing was changed; check it with "
+                            "cfsgate history -p");
+            }
+            if (!rest) return store::plan_undo(now, edit, choice.version.has_value(), facts);
+            rest->effects.emplace_back("this finishes an undo that was interrupted");
+            return rest;
+        });
+    };
+}
+
+std::string undo_task(const store::Edit& undone) {
+    return std::string(kUndoTaskPrefix) + std::to_string(undone.version.value());
+}
+
+}  // namespace cfsgate::gateway::daemon

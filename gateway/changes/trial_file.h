@@ -1,0 +1,53 @@
+// SPDX-License-Identifier: Apache-2.0
+// The file `trial` in the state directory: a pending `cfsgate try`.
+//
+// Format 1 is a list of fields, each ended by a NUL: "cfsgate trial 1", the snapshot, the duration,
+// the deadline, and one or more paths.
+//
+// A notice in the tree has the fields "cfsgate trial notice 1", the state, the version, the number of
+// notes, the notes, and then those of the file.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "store/base/ids.h"
+#include "store/base/result.h"
+
+namespace cfsgate::gateway::daemon {
+
+struct TrialRecord {
+    std::string snapshot = {};  ///< the state to return to
+    std::uint32_t seconds = 0;
+    std::uint64_t deadline = 0;  ///< in seconds since 1970
+    std::vector<std::string> paths;
+
+    friend bool operator==(const TrialRecord&, const TrialRecord&) = default;
+};
+
+std::string encode_trial(const TrialRecord& trial);
+/// Errors: Corrupt.
+Result<TrialRecord> decode_trial(std::string_view bytes);
+
+struct TrialNotice {
+    enum class State : std::uint8_t { Pending, Confirmed, RolledBack };
+
+    TrialRecord record;  ///< after a rollback, its deadline is the time of that
+    Version version;     ///< at which the trial began; 0 if that is unknown
+    State state = State::Pending;
+    std::vector<std::string> notes = {};  ///< what the rollback left alone, or did to guests
+
+    friend bool operator==(const TrialNotice&, const TrialNotice&) = default;
+};
+
+std::string encode_trial_notice(const TrialNotice& notice);
+/// Errors: Corrupt.
+Result<TrialNotice> decode_trial_notice(std::string_view bytes);
+
+/// Normalizes the paths and drops those below another. Errors: Invalid for a path that is or can
+/// contain a guest configuration, an HA file, corosync.conf or runtime state.
+Result<std::vector<std::string>> trial_paths(const std::vector<std::string>& paths);
+
+}  // namespace cfsgate::gateway::daemon

@@ -1,0 +1,285 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "store/changeset/effects.h"
+
+#include <algorithm>
+#include <array>
+#include <map>
+#include <optional>
+#include <set>
+#include <utility>
+#include <vector>
+
+#include "store/changeset/diff.h"
+#include "store/model/corosync_conf.h"
+#include "store/model/path.h"
+#include "store/model/path_rules.h"
+#include "store/pve/firewall.h"
+#include "store/pve/guest_comparison.h"
+#include "store/pve/guest_progress.h"
+#include "store/pve/guest_resources.h"
+#include "store/pve/ha_config.h"
+#include "store/pve/references.h"
+#include "store/pve/storage_config.h"
+#include "store/pve/text.h"
+#include "store/pve/user_config.h"
+#include "store/pve/vzdump_cron.h"
+
+namespace cfsgate::store {
+namespace {
+
+using GuestPaths = std::map<std::uint32_t, std::string>;
+
+std::string comma_list(const std::vector<std::string>& items) {
+    std::string text;
+    for (const std::string& item : items) text += (text.empty() ? "" : ", ") + item;
+    return text;
+}
+
+std::optional<pve::Guest> guest_in(const PathListing& tree, const GuestPaths& paths,
+                                   std::uint32_t vmid) {
+    const auto found = paths.find(vmid);
+    if (found == paths.end()) return {};
+    return pve::Guest{std::to_string(vmid),
+                      std::string(guest_directory(parse_guest_path(found->second).value().type)),
+                      std::string(content_at(tree, found->second))};
+}
+
+GuestChange::Kind kind_of_change(const std::optional<pve::Guest>& is,
+                                 const std::optional<pve::Guest>& will_be) {
+    if (!is) return GuestChange::Kind::Recreated;
+    if (!will_be) return GuestChange::Kind::Deleted;
+    if (!pve::has_same_disks(*is, *will_be)) return GuestChange::Kind::Disks;
+    return pve::has_same_snapshots(*is, *will_be) ? GuestChange::Kind::Settings
+                                                  : GuestChange::Kind::Snapshots;
+}
+
+class EffectFinder {
+public:
+    EffectFinder(const ChangeSet& changes, const PathListing& source, const Proposal& proposal,
+                 const ClusterFacts& facts, Plan& plan)
+        : changes_(changes),
+          now_(changes.now),
+          after_(changes.tree_after()),
+          source_(source),
+          proposal_(proposal),
+          facts_(facts),
+          plan_(plan),
+          guests_now_(guest_paths_in(now_)),
+          guests_after_(guest_paths_in(after_)),
+          ha_now_(pve::ha_states(content_at(now_, pve::kHaResourcesFile))) {}
+
+    void run() {
+        std::set<std::uint32_t> guests;
+        for (const auto& target : changes_.targets) {
+            const std::string& path = target.first;
+            if (const auto guest = parse_guest_path(path)) {
+                guests.insert(guest->vmid);
+            } else {
+                check_file(path);
+            }
+        }
+        for (const std::uint32_t vmid : guests) check_guest(vmid);
+    }
+
+private:
+    GuestActivity activity_of(std::uint32_t vmid) const {
+        return facts_.activity ? facts_.activity(vmid) : GuestActivity();
+    }
+
+    /// "running", "possibly running" or nothing.
+    std::string running_state(std::uint32_t vmid) const {
+        const auto path = guests_now_.find(vmid);
+        if (path == guests_now_.end()) return "";
+        const std::string node(parse_guest_path(path->second).value().node);
+        switch (activity_of(vmid).state) {
+            case GuestActivity::State::Running: return "running";
+            case GuestActivity::State::Stopped: return "";
+            case GuestActivity::State::Starting: break;
+            case GuestActivity::State::Unknown:
+                // pvestatd falls silent when a storage hangs.
+                if (!now_.contains("nodes/" + node + "/lrm_status")) return "";
+        }
+        return "possibly running";
+    }
+
+    void add_effect(std::uint32_t vmid, const std::string& text) {
+        plan_.effects.push_back("guest " + std::to_string(vmid) + ": " + text);
+    }
+
+    // --- A guest's own file ---
+
+    void check_guest(std::uint32_t vmid) {
+        const auto is = guest_in(now_, guests_now_, vmid);
+        const auto will_be = guest_in(after_, guests_after_, vmid);
+        if (!is && !will_be) return;
+        const std::string& path = (is ? guests_now_ : guests_after_).at(vmid);
+        GuestChange change{vmid, std::string(parse_guest_path(path).value().node),
+                           lock_of(path).local, kind_of_change(is, will_be)};
+        change.has_volumes = !pve::owned_volumes(is ? *is : *will_be).empty();
+        if (is && will_be) {
+            change.settings = pve::differing_settings(*is, *will_be);
+            const std::string_view node = parse_guest_path(guests_after_.at(vmid)).value().node;
+            if (node != change.node) change.new_node = node;
+        }
+        if (is) {
+            if (std::string state = running_state(vmid); !state.empty())
+                change.in_use.push_back(std::move(state));
+            if (!pve::guest_lock(is->configuration).empty()) change.in_use.emplace_back("locked");
+            if (ha_now_.contains(vmid)) change.in_use.emplace_back("HA-managed");
+            check_danger(change, *is, will_be);
+        } else {
+            check_missing_references(vmid);
+        }
+        plan_.guests.push_back(std::move(change));
+    }
+
+    void check_danger(const GuestChange& change, const pve::Guest& is,
+                      const std::optional<pve::Guest>& will_be) {
+        const auto refuse = [&](const std::string& action, const std::string& detail = {}) {
+            plan_.refusals.push_back(
+                "this would " + action + " guest " + is.id +
+                (change.in_use.empty() ? "" : " (" + comma_list(change.in_use) + ")") + detail);
+        };
+        if (will_be && !pve::may_be_same_guest(is, *will_be))
+            return refuse("replace", " with another guest that had its VMID");
+        if (change.in_use.empty()) return;
+        if (!will_be) return refuse("delete");
+        if (!change.new_node.empty()) return refuse("move");
+        if (change.kind == GuestChange::Kind::Disks) return refuse("change the disks of");
+        if (!pve::guest_lock(is.configuration).empty()) return refuse("change");
+        std::vector<std::string> hardware = change.settings;
+        std::erase_if(hardware, [&](const std::string& key) { return !pve::is_hardware(is, key); });
+        const GuestActivity activity = activity_of(change.vmid);
+        const bool never_had_it = activity.state == GuestActivity::State::Running &&
+                                  activity.since < proposal_.hand_edit_time.value_or(0);
+        if (hardware.empty() || never_had_it || running_state(change.vmid).empty()) return;
+        refuse("change " + comma_list(hardware) + " of",
+               " only in its file, which breaks live migration; stop the guest first, or use " +
+                   std::string(is.is_container() ? "pct" : "qm") + " set");
+    }
+
+    void check_missing_references(std::uint32_t vmid) {
+        for (const char* const path : kReferringFiles) {
+            if (refers_to_guest(source_, path, vmid) && !refers_to_guest(after_, path, vmid))
+                add_effect(vmid, "its entries in " + std::string(path) + " do not come back");
+        }
+    }
+
+    // --- Other files ---
+
+    void check_file(const std::string& path) {
+        const std::string_view before = content_at(now_, path);
+        const std::string_view after = content_at(after_, path);
+        if (const auto vmid = guest_of(path); vmid && guests_after_.contains(*vmid))
+            add_effect(*vmid, after_.contains(path) ? "its firewall rules change"
+                                                    : "its firewall rules are deleted");
+        const auto partner = partner_of(path);
+        if (partner && now_.contains(*partner) && !changes_.targets.contains(*partner) &&
+            classify_path(path) == PathClass::Credentials) {
+            plan_.effects.push_back(path + " changes without " + *partner +
+                                    "; check that they match");
+        }
+        if (path == kCorosyncConfFile && config_version_of(after) < config_version_of(before)) {
+            plan_.effects.emplace_back(
+                "the nodes ignore corosync.conf while its config_version is lower than theirs; use "
+                "cfsgate cluster edit");
+        }
+        if (path == pve::kHaResourcesFile) return check_ha_states(pve::ha_states(after));
+        if (path == pve::kStorageFile) return check_storages(before, after);
+        if (std::ranges::count(pve::kHaPlacementFiles, path) > 0) return check_ha_placement(path);
+        if (std::ranges::count(kReferringFiles, path) == 0) return;
+        for (const std::uint32_t vmid : pve::vmids_in_difference(before, after)) {
+            if (guests_after_.contains(vmid) &&
+                (refers_to_guest(now_, path, vmid) || refers_to_guest(after_, path, vmid))) {
+                add_effect(vmid, "its entries in " + path + " change");
+            }
+        }
+    }
+
+    void check_ha_states(const std::map<std::uint32_t, pve::HaState>& wanted) {
+        for (const auto& [vmid, state] : ha_now_) {
+            if (!wanted.contains(vmid)) add_effect(vmid, "HA stops managing it");
+        }
+        for (const auto& [vmid, state] : wanted) {
+            const auto is = ha_now_.find(vmid);
+            if (is != ha_now_.end() && is->second == state) continue;
+            const std::string running = running_state(vmid);
+            if (is != ha_now_.end() && is->second.is_started == state.is_started) {
+                add_effect(vmid, "its HA settings change, so HA may migrate it");
+            } else if (state.is_started) {
+                add_effect(vmid, running == "running" ? "HA manages it" : "HA starts it");
+            } else if (running.empty()) {
+                add_effect(vmid, "HA keeps it stopped");
+            } else {
+                add_effect(vmid, "HA shuts it down");
+                plan_.refusals.push_back("this would make HA shut down guest " +
+                                         std::to_string(vmid) + " (" + running + ")");
+            }
+        }
+    }
+
+    void check_ha_placement(const std::string& path) {
+        for (const std::uint32_t vmid :
+             pve::guests_with_other_placement(content_at(now_, path), content_at(after_, path),
+                                              content_at(after_, pve::kHaResourcesFile))) {
+            add_effect(vmid, "its entry in " + path + " changes, so HA may migrate it");
+        }
+    }
+
+    void check_storages(std::string_view before, std::string_view after) {
+        const pve::Storages present = pve::parse_storages(before);
+        const pve::Storages wanted = pve::parse_storages(after);
+        for (const auto& entry : guests_after_) {
+            std::map<std::string, std::set<std::string>> contents;
+            for (const pve::Resource& resource :
+                 pve::resources_of(guest_in(after_, guests_after_, entry.first).value())) {
+                if (resource.is_disk() && present.contains(resource.storage))
+                    contents[resource.storage].insert(resource.content);
+            }
+            for (const auto& [name, content] : contents) {
+                const pve::Storage& is = present.at(name);
+                const auto will_be = wanted.find(name);
+                if (will_be == wanted.end() || (will_be->second.is_disabled && !is.is_disabled)) {
+                    plan_.refusals.push_back("this would take storage " + name + " from guest " +
+                                             std::to_string(entry.first) +
+                                             ", which has disks on it");
+                } else if (will_be->second.nodes != is.nodes ||
+                           !pve::storage_differences(is, will_be->second, content).empty()) {
+                    add_effect(entry.first, "its storage " + name + " is defined differently");
+                }
+            }
+        }
+    }
+
+    static constexpr std::array kReferringFiles{pve::kUserFile, pve::kJobsFile, pve::kCronFile,
+                                                pve::kReplicationFile};
+
+    const ChangeSet& changes_;
+    const PathListing& now_;
+    const PathListing after_;
+    const PathListing& source_;
+    const Proposal& proposal_;
+    const ClusterFacts& facts_;
+    Plan& plan_;
+    const GuestPaths guests_now_;
+    const GuestPaths guests_after_;
+    const std::map<std::uint32_t, pve::HaState> ha_now_;
+};
+
+}  // namespace
+
+void name_effects(const ChangeSet& changes, const PathListing& source, const Proposal& proposal,
+                  const ClusterFacts& facts, Plan& plan) {
+    EffectFinder(changes, source, proposal, facts, plan).run();
+}
+
+bool refers_to_guest(const PathListing& tree, const std::string& path, std::uint32_t vmid) {
+    const ListedEntry* const entry = entry_at(tree, path);
+    if (entry == nullptr || entry->is_directory()) return false;
+    const std::string id = std::to_string(vmid);
+    if (path == pve::firewall_file_of(id)) return true;
+    const auto without = pve::edit_references(path, entry->content, {pve::Object::Guest, {id}});
+    return !without || without->text != entry->content || !without->remaining.empty();
+}
+
+}  // namespace cfsgate::store

@@ -1,0 +1,22 @@
+// SPDX-License-Identifier: Apache-2.0
+// What a change set does to guests, whose disks and processes no file can roll back.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "store/changeset/change_set.h"
+#include "store/changeset/plan.h"
+
+namespace cfsgate::store {
+
+/// Sets `plan.guests`, and adds to its effects and refusals.
+void name_effects(const ChangeSet& changes, const PathListing& source, const Proposal& proposal,
+                  const ClusterFacts& facts, Plan& plan);
+
+/// Whether the file has firewall rules, permissions or jobs for the guest. A reference whose meaning
+/// is unclear counts.
+bool refers_to_guest(const PathListing& tree, const std::string& path, std::uint32_t vmid);
+
+}  // namespace cfsgate::store

@@ -1,0 +1,114 @@
+// SPDX-License-Identifier: Apache-2.0
+// The change-set engine: the one way in which cfsgate makes live configuration match another tree.
+//
+// undo, restore, try, merge and edits of config.db each supply a Proposal. make_plan() is pure, and
+// has three stages:
+//
+// 1. review.h decides which paths change and which are left alone.
+// 2. effects.h names what that does to guests, and what needs --force.
+// 3. order.h turns it into steps.
+//
+// Each step is atomic and leaves a tree that Proxmox VE can use: no file is partly written, no guest
+// that moves is absent, and no file arrives before one that protects it. A step applies only to the
+// content that the plan saw. Planning again after any number of steps yields the remaining ones, so
+// a command that was killed can be repeated. gateway/changes/executor.h performs the steps.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "store/changeset/listing.h"
+
+namespace cfsgate::store {
+
+struct Proposal {
+    /// Each of them is to get the state that it has in the source.
+    std::set<std::string> paths = {};
+    /// Those that the administrator has named, which protects neither credentials nor state.
+    std::set<std::string> named = {};
+    /// Whether the source says nothing about a path. May be empty.
+    std::function<bool(const std::string& path)> omits = {};
+    /// Other paths may change with them: the other half of a pair, or a guest at its current path.
+    bool may_extend = false;
+    bool credentials = false;  ///< also overwrite and delete existing ones
+    /// Guests go to the nodes on which the source has them. Only the administrator can know that they
+    /// do not run where they are.
+    bool move_guests = false;
+    bool restores_times = false;
+    /// Changes exactly what it is given, provided that the result is a valid tree.
+    bool is_verbatim = false;
+    /// It reverts an edit that was made at this time without Proxmox VE. A guest that has been running
+    /// since before has never had that hardware.
+    std::optional<std::uint32_t> hand_edit_time = {};
+};
+
+struct GuestActivity {
+    enum class State : std::uint8_t { Unknown, Stopped, Starting, Running };
+    State state = State::Unknown;
+    std::uint32_t since = 0;  ///< of a running one
+};
+
+/// What the tree itself does not show.
+struct ClusterFacts {
+    std::string node = {};  ///< this one
+    /// May be empty. On a node that runs Proxmox VE, an unknown state counts as possibly running.
+    std::function<GuestActivity(std::uint32_t vmid)> activity = {};
+};
+
+struct GuestChange {
+    enum class Kind : std::uint8_t { Settings, Snapshots, Disks, Recreated, Deleted };
+
+    std::uint32_t vmid = 0;
+    std::string node;            ///< that owns it now; for a recreated guest, afterwards
+    std::string lock;            ///< the file that Proxmox VE locks on that node
+    Kind kind = Kind::Settings;  ///< the most serious difference
+    /// Any of "running", "possibly running", "locked" and "HA-managed".
+    std::vector<std::string> in_use = {};
+    std::vector<std::string> settings = {};  ///< the keys that differ in the current configuration
+    std::string new_node = {};               ///< if it moves
+    bool has_volumes = false;                ///< before or afterwards
+
+    /// Equal for two plans that affect the guest alike.
+    std::string key() const;
+};
+std::string_view to_string(GuestChange::Kind kind);
+
+struct Step {
+    /// A WriteFile is an atomic save of the whole file, which may be new.
+    Operation operation;
+    /// What the operation's path must hold; none if it must be absent. Not for SetMtime.
+    std::optional<Fingerprint> expected = {};
+};
+
+struct LeftPath {
+    std::string path;
+    std::string why;
+};
+
+struct Plan {
+    std::vector<Step> steps = {};
+    std::vector<LeftPath> left = {};  ///< proposed paths that do not get the source's state
+    std::vector<GuestChange> guests = {};
+    /// Sentences on consequences that the lists of steps and guests do not show.
+    std::vector<std::string> effects = {};
+    std::vector<std::string> refusals = {};  ///< why it needs --force
+
+    /// Equal for two plans that replace the same contents with the same.
+    std::string digest() const;
+    /// Whether it does more than set times.
+    bool changes_content() const;
+};
+
+Plan make_plan(const PathListing& now, const PathListing& source, const Proposal& proposal,
+               const ClusterFacts& facts);
+
+/// All paths at or below `top` in either tree.
+std::set<std::string> paths_within(const PathListing& one, const PathListing& other,
+                                   const std::string& top);
+
+}  // namespace cfsgate::store

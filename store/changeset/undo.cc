@@ -1,0 +1,215 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "store/changeset/undo.h"
+
+#include <algorithm>
+#include <set>
+#include <string>
+#include <utility>
+
+#include "store/base/quoting.h"
+#include "store/model/corosync_conf.h"
+#include "store/model/path.h"
+#include "store/model/path_rules.h"
+#include "store/pve/guest_progress.h"
+#include "store/pve/ha_config.h"
+
+namespace cfsgate::store {
+namespace {
+
+const std::string& earlier_path(const FileEdit& file) {
+    return file.moved_from.empty() ? file.path : file.moved_from;
+}
+
+std::string restore_command(const std::string& path, Version version) {
+    return "cfsgate restore " + shell_quote(path + "@" + std::to_string(version.value()));
+}
+
+std::string restore_command(const FileEdit& file) {
+    if (file.previous_version != Version())
+        return restore_command(earlier_path(file), file.previous_version);
+    return "cfsgate restore " +
+           shell_quote(earlier_path(file) + "@#" + std::to_string(file.previous.value()));
+}
+
+/// A guest's lock belongs to another operation, which may have begun or ended since.
+bool holds(const PathListing& tree, const std::string& path,
+           const std::optional<SavedEntry>& state) {
+    const ListedEntry* const entry = entry_at(tree, path);
+    if (entry == nullptr || !state) return entry == nullptr && !state;
+    if (entry->inode.type != state->type) return false;
+    if (state->purged) return entry->inode.version == state->version;
+    if (!parse_guest_path(path)) return entry->content == state->text();
+    return pve::without_guest_lock(entry->content) == pve::without_guest_lock(state->text());
+}
+
+class UndoPlanner {
+public:
+    UndoPlanner(const PathListing& now, const Edit& edit) : now_(now), edit_(edit), source_(now) {
+        proposal_.move_guests = true;
+        proposal_.restores_times = true;
+        if (!edit.transferred && std::ranges::all_of(edit.files, &FileEdit::is_in_place))
+            proposal_.hand_edit_time = edit.first_time;
+    }
+
+    Result<Plan> run(bool is_chosen, const ClusterFacts& facts) {
+        for (const FileEdit& file : edit_.files) CFSGATE_TRY(check_is_reversible(file));
+        CFSGATE_TRY(check_boundaries(is_chosen));
+        for (const FileEdit& file : edit_.files) CFSGATE_TRY(reverse(file));
+        proposal_.named = proposal_.paths;
+        Plan plan = make_plan(now_, source_, proposal_, facts);
+        if (!plan.left.empty())
+            return refuse(Errno::Invalid, plan.left.front().path + ": " + plan.left.front().why);
+        if (!plan.changes_content()) {
+            return refuse(Errno::Invalid,
+                          "nothing would change: its files are as they were, apart from locks and "
+                          "used VMIDs, which never go back");
+        }
+        for (const GuestChange& guest : plan.guests) check_storage_operation(guest, plan);
+        if (std::ranges::all_of(edit_.files, [](const FileEdit& file) {
+                return !file.is_in_place && classify_path(file.path) == PathClass::State;
+            })) {
+            plan.refusals.push_back(edit_.files.front().path +
+                                    " records the running system, which an undo does not change");
+        }
+        return plan;
+    }
+
+private:
+    tl::unexpected<Error> refuse(Errno code, const std::string& why) const {
+        return fail(code, "cannot undo edit " + std::to_string(edit_.version.value()) + ": " + why);
+    }
+
+    Status check_boundaries(bool is_chosen) const {
+        if (edit_.is_partial) {
+            return refuse(Errno::Invalid,
+                          "it is only a part of a very large operation; restore the version before "
+                          "that with cfsgate restore");
+        }
+        if (edit_.transferred) {
+            return refuse(
+                Errno::Invalid,
+                "it arrived in a state transfer, and may stand for several edits; undo it "
+                "on a node that was online, or return to what this node had before: " +
+                    restore_command(edit_.files.front()));
+        }
+        if (edit_.other_beginnings.empty() || is_chosen) return {};
+        std::string text =
+            "its beginning was not recorded; choose one:\n  as history shows it: "
+            "cfsgate undo --edit " +
+            std::to_string(edit_.version.value());
+        for (const OtherBeginning& other : edit_.other_beginnings)
+            text += "\n  another reading:     " + restore_command(other.path, other.version);
+        return refuse(Errno::Invalid, text);
+    }
+
+    Status check_is_reversible(const FileEdit& file) const {
+        if (file.before && file.before->purged)
+            return refuse(Errno::NotFound,
+                          "the earlier content of " + file.path + " has been purged");
+        if (file.path == kCorosyncConfFile && file.before && file.after &&
+            config_version_of(file.before->text()) < config_version_of(file.after->text())) {
+            return refuse(
+                Errno::Invalid,
+                "the nodes ignore a corosync.conf with a lower config_version; revert the "
+                "change with cfsgate cluster edit");
+        }
+        const auto from = parse_guest_path(file.moved_from);
+        const auto to = parse_guest_path(file.path);
+        if (!from || !to || from->vmid != to->vmid || from->node == to->node) return {};
+        const std::string vmid = std::to_string(to->vmid);
+        const std::string resource =
+            pve::ha_resource_of(vmid, content_at(now_, pve::kHaResourcesFile));
+        const bool is_by_hand = file.guest_lock != pve::kMigrateLock && !edit_.transferred &&
+                                (resource.empty() || edit_.origin.program == "mv" ||
+                                 edit_.origin.door == Door::Command);
+        if (is_by_hand) return {};
+        const std::string tool = to->type == GuestType::Qemu ? "qm" : "pct";
+        const std::string back = " " + std::string(from->node);
+        return refuse(
+            Errno::Invalid,
+            "it is a migration of guest " + vmid + "; to migrate it back, run " +
+                (resource.empty() ? "on " + std::string(to->node) + ": " + tool + " migrate " +
+                                        vmid + back + (tool == "qm" ? " --online" : " --restart")
+                                  : "ha-manager relocate " + resource + back));
+    }
+
+    Status reverse(const FileEdit& file) {
+        const std::string& from = earlier_path(file);
+        if (has_trait(file.path, PathTrait::OnlyGrows)) return {};
+        if (!proposal_.paths.insert(file.path).second) {
+            return refuse(Errno::Busy, "another edit changed " + file.path +
+                                           " while it was in progress; to revert only the part "
+                                           "after that, run " +
+                                           restore_command(file));
+        }
+        const auto is_either = [&](const std::string& path) {
+            return holds(now_, path, file.after) || holds(now_, path, file.before);
+        };
+        // A move is undone by a write and then a rename.
+        const bool is_unchanged = from == file.path
+                                      ? is_either(from)
+                                      : now_.contains(from) != now_.contains(file.path) &&
+                                            (is_either(from) || is_either(file.path));
+        if (!is_unchanged) return refuse_changed(file);
+        const ListedEntry* const present = entry_at(now_, file.path);
+        source_.erase(file.path);
+        proposal_.paths.insert(from);
+        if (!file.before) return {};
+        ListedEntry& entry = source_[from] = {{}, file.before->text()};
+        entry.inode.number =
+            present != nullptr && from != file.path ? present->inode.number : file.before->inode;
+        entry.inode.type = file.before->type;
+        entry.inode.mtime = file.before->mtime;
+        return {};
+    }
+
+    tl::unexpected<Error> refuse_changed(const FileEdit& file) const {
+        std::string advice = "undo the later edits first";
+        if (const auto guest = parse_guest_path(file.path))
+            advice = "see cfsgate history --guest " + std::to_string(guest->vmid);
+        if (file.before) advice += ", or overwrite them with " + restore_command(file);
+        return refuse(Errno::Busy, file.path + " has changed since; " + advice);
+    }
+
+    /// Proxmox VE changes the storage together with these files. An editor does not.
+    void check_storage_operation(const GuestChange& guest, Plan& plan) const {
+        const auto file = std::ranges::find_if(edit_.files, [&](const FileEdit& one) {
+            return parse_guest_path(one.path) && guest_of(one.path) == guest.vmid;
+        });
+        if (file == edit_.files.end() || !guest.has_volumes) return;
+        const bool is_of_proxmox = edit_.origin.mark.is_task() || !file->guest_lock.empty() ||
+                                   (!file->is_in_place && guest.kind == GuestChange::Kind::Disks &&
+                                    edit_.origin.door != Door::Command);
+        if (!is_of_proxmox) return;
+        const std::string name = "guest " + std::to_string(guest.vmid);
+        const std::string tool =
+            parse_guest_path(file->path).value().type == GuestType::Qemu ? "qm" : "pct";
+        if (guest.kind == GuestChange::Kind::Recreated) {
+            plan.refusals.push_back("the disks of " + name +
+                                    " were deleted with it; restore it from a backup");
+        } else if (guest.kind == GuestChange::Kind::Deleted) {
+            plan.refusals.push_back("the disks of " + name + " would stay behind; use " + tool +
+                                    " destroy " + std::to_string(guest.vmid));
+        } else if (file->guest_lock == "rollback") {
+            plan.refusals.push_back("the disks of " + name + " were rolled back too, and stay so");
+        } else if (guest.kind != GuestChange::Kind::Settings) {
+            plan.refusals.push_back("the edit changed the " + std::string(to_string(guest.kind)) +
+                                    " of " + name + " on the storage, which only " + tool +
+                                    " can revert");
+        }
+    }
+
+    const PathListing& now_;
+    const Edit& edit_;
+    PathListing source_;  ///< the present tree with the edit reversed
+    Proposal proposal_;
+};
+
+}  // namespace
+
+Result<Plan> plan_undo(const PathListing& now, const Edit& edit, bool is_chosen,
+                       const ClusterFacts& facts) {
+    return UndoPlanner(now, edit).run(is_chosen, facts);
+}
+
+}  // namespace cfsgate::store

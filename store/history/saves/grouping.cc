@@ -1,0 +1,399 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "store/history/saves/grouping.h"
+
+#include <algorithm>
+#include <cstdlib>
+#include <map>
+#include <numeric>
+#include <optional>
+#include <string_view>
+#include <unordered_map>
+#include <utility>
+
+#include "store/model/path_rules.h"
+#include "store/pve/guest_progress.h"
+
+namespace cfsgate::store {
+namespace {
+
+using MarkExtent = OperationMark::Extent;
+
+/// Between two calls of one program. Timestamps have a resolution of one second.
+constexpr std::int64_t kNextCallSeconds = 2;
+/// Between two steps of Proxmox VE, and the longest pause that is not suspicious in a recursive deletion.
+constexpr std::int64_t kNextStepSeconds = 30;
+/// Between two pending changes of one command, which may allocate a disk.
+constexpr std::int64_t kPendingSeconds = 600;
+/// Between the truncation of a file and its first write.
+constexpr std::int64_t kSlowWriterSeconds = 3600;
+/// A guest's lock lasts for a whole backup or migration.
+constexpr std::int64_t kGuestLockSeconds = 24LL * 3600;
+/// Buffered output reaches a file in multiples of this size.
+constexpr std::uint32_t kBufferBytes = 4096;
+
+std::int64_t seconds_between(const Save& one, const Save& other) {
+    return std::abs(std::int64_t{other.stamp.time} - one.stamp.time);
+}
+
+bool is_blank(const std::optional<SavedEntry>& entry) {
+    return entry && !entry->is_directory() && entry->size == 0;
+}
+
+bool is_marked(const Save& save) { return save.origin.mark.is_known(); }
+bool is_deletion(const Save& save) { return !save.after && save.other_path.empty(); }
+
+/// Whether it renamed a temporary file that history omits. Earlier releases stored no hints.
+bool is_replacement(const Save& save) {
+    if (!save.after || !save.other_path.empty()) return false;
+    return save.hints.writer_pid != 0 ||
+           (save.after->size > 0 && (!save.before || save.before->inode != save.after->inode));
+}
+
+bool is_in_place(const Save& save) {
+    return save.after && save.other_path.empty() && !is_replacement(save);
+}
+
+/// Whether one process has made both, or nothing speaks against that.
+bool may_be_one_writer(const Save& one, const Save& other) {
+    const Origin& first = one.origin;
+    const Origin& second = other.origin;
+    if (one.stamp.node != other.stamp.node) return false;
+    if (is_marked(one) && is_marked(other)) return first.mark.process == second.mark.process;
+    if (one.hints.writer_pid != 0 && other.hints.writer_pid != 0)
+        return one.hints.writer_pid == other.hints.writer_pid;
+    return first.door == Door::Unknown || second.door == Door::Unknown ||
+           (first.uid == second.uid && first.login == second.login && first.host == second.host &&
+            first.program == second.program);
+}
+
+/// A script can write the temporary file itself, and leave the rename to `mv`.
+bool is_same_saver(const Save& one, const Save& other) {
+    return one.stamp.node == other.stamp.node && is_replacement(one) && is_replacement(other) &&
+           one.hints.writer_pid == other.hints.writer_pid;
+}
+
+bool are_two_requests(const OperationMark& one, const OperationMark& other) {
+    return other.extent == MarkExtent::Operation && one.process == other.process &&
+           one.operation != other.operation;
+}
+
+pve::GuestLines guest_lines(const std::optional<SavedEntry>& entry) {
+    return pve::split_pending(entry ? entry->text() : "");
+}
+
+class SaveGrouper {
+public:
+    explicit SaveGrouper(const std::vector<Save>& saves)
+        : saves_(saves), leader_(saves.size()), earliest_(saves.size()) {
+        std::iota(leader_.begin(), leader_.end(), 0);
+    }
+
+    std::vector<SaveGroup> run() {
+        for (at_ = 0; at_ < saves_.size(); ++at_) {
+            const Save& save = saves_[at_];
+            earliest_[at_] = std::int64_t{save.stamp.time} - kLockLeaseSeconds;
+            const auto other_half = latest_at(save.other_path);
+            if (other_half && saves_[*other_half].sequence == save.sequence) join(*other_half);
+            if (save.kind != SaveKind::Transferred) place(save);
+            latest_[save.path] = at_;
+        }
+        return collect();
+    }
+
+private:
+    using Writer = std::pair<NodeId, std::uint64_t>;
+    struct InferredTask {
+        std::size_t save = 0;
+        bool holds_lock = false;
+    };
+
+    void place(const Save& save) {
+        follow_mark(save);
+        follow_file(save);
+        follow_guest_lock(save);
+        follow_inferred_task(save);
+        follow_file_lock(save);
+        follow_partner(save);
+        follow_deleted_contents(save);
+    }
+
+    void follow_mark(const Save& save) {
+        if (!is_marked(save)) return;
+        const OperationMark& mark = save.origin.mark;
+        join(operations_.try_emplace({save.stamp.node, mark.operation}, at_).first->second);
+        reach_back_to(mark.began);
+    }
+
+    // --- One file ---
+
+    void follow_file(const Save& save) {
+        const bool is_renamed = !save.after && !save.other_path.empty();
+        if (is_blank(save.before) || (is_renamed && save.origin.mark.extent == MarkExtent::Save)) {
+            reach_back_to(
+                std::max<std::int64_t>(save.before->mtime, save.stamp.time - kSlowWriterSeconds));
+        }
+        const bool is_guest = parse_guest_path(save.path).has_value();
+        if (is_guest && !guest_lines(save.before).pending.empty())
+            reach_back_to(save.stamp.time - kPendingSeconds);
+        const auto index = latest_at(save.path);
+        const bool is_continued = index && saves_[*index].kind != SaveKind::Transferred &&
+                                  (continues_write(saves_[*index], save) ||
+                                   (is_guest && continues_pending(saves_[*index], save)));
+        if (is_continued) join(*index);
+        if (!save.before && is_in_place(save)) {
+            created_[save.path] = at_;
+            return;
+        }
+        const auto created = created_.find(save.path);
+        if (created == created_.end()) return;
+        const bool is_own = may_be_one_writer(saves_[created->second], save);
+        // It was a temporary file, or a probe of the directory.
+        if (is_own && (is_renamed || (is_deletion(save) && is_blank(save.before))) &&
+            (is_marked(save) || seconds_between(saves_[*index], save) <= kNextCallSeconds)) {
+            join(created->second);
+            join(*index);
+        }
+        if (!is_own || !is_in_place(save)) created_.erase(created);
+    }
+
+    bool continues_write(const Save& previous, const Save& save) {
+        if (!may_be_one_writer(previous, save) || !is_in_place(save)) return false;
+        const std::int64_t seconds = seconds_between(previous, save);
+        if (previous.hints.makes_backup) return seconds <= kNextStepSeconds;
+        if (!is_in_place(previous)) return false;
+        if (is_marked(save))
+            return is_blank(previous.after) && save.origin.mark.began <= previous.stamp.time + 1;
+        if (is_blank(previous.after)) {
+            if (seconds > kSlowWriterSeconds) return false;
+            if (seconds > kNextCallSeconds) doubt(previous.version);
+            return true;
+        }
+        if (save.kind != SaveKind::Partial || seconds > kNextCallSeconds) return false;
+        if (previous.after->size % kBufferBytes != 0) doubt(previous.version);
+        return true;
+    }
+
+    /// Proxmox VE saves a guest once for each option, under [PENDING]. It then applies what it can, and
+    /// ends with one more save, even if that changes nothing.
+    bool continues_pending(const Save& previous, const Save& save) {
+        if (!is_same_saver(previous, save) || is_same_content(previous.before, previous.after) ||
+            are_two_requests(previous.origin.mark, save.origin.mark) || is_joined_with(previous)) {
+            return false;
+        }
+        const pve::GuestLines before = guest_lines(previous.before);
+        const pve::GuestLines between = guest_lines(previous.after);
+        const pve::GuestLines after = guest_lines(save.after);
+        const std::int64_t seconds = seconds_between(previous, save);
+        // An option can bring a line of its own, such as the unused disk that it replaces.
+        const bool was_unfinished =
+            before.pending != between.pending &&
+            (before.others == between.others || between.pending.size() > before.pending.size() ||
+             after.pending.size() < between.pending.size());
+        if (was_unfinished && seconds <= kPendingSeconds) {
+            if (seconds > kNextStepSeconds && !is_marked(save)) doubt(previous.version);
+            return true;
+        }
+        if (!is_marked(save) && save.hints.writer_pid != 0 && seconds <= kNextCallSeconds)
+            possible_joins_.emplace_back(index_of(previous), at_);
+        return false;
+    }
+
+    /// A key and its certificate are replaced one after the other, without a lock.
+    void follow_partner(const Save& save) {
+        const auto partner = partner_of(save.path);
+        if (!partner || !is_replacement(save)) return;
+        const auto first = unpaired_.extract(*partner);
+        if (first && is_same_saver(saves_[first.mapped()], save) &&
+            seconds_between(saves_[first.mapped()], save) <= kNextStepSeconds) {
+            return join(first.mapped());
+        }
+        unpaired_[save.path] = at_;
+    }
+
+    // --- Locks ---
+
+    void follow_guest_lock(const Save& save) {
+        const auto vmid = guest_of(save.path);
+        if (!vmid) return;
+        const std::string_view held = guest_lock_in(save.path, save.before);
+        const std::string_view left = guest_lock_in(save.path, save.after);
+        const auto setter = guest_locks_.find(*vmid);
+        if (setter != guest_locks_.end()) {
+            if (finishes(saves_[setter->second], save)) join(setter->second);
+        } else if (!held.empty() && (!is_marked(save) || pve::is_handed_over(held))) {
+            reach_back_to(save.stamp.time - kGuestLockSeconds);
+        }
+        const bool arrives = !save.before && !save.other_path.empty();
+        if (!left.empty() && left != held && !arrives) guest_locks_[*vmid] = at_;
+        if (!held.empty() && left.empty() && save.other_path.empty()) guest_locks_.erase(*vmid);
+    }
+
+    /// Whether `save` is part of the operation for which `setter` has locked a guest.
+    static bool finishes(const Save& setter, const Save& save) {
+        const std::string_view lock = guest_lock_in(setter.path, setter.after);
+        if (seconds_between(setter, save) > kGuestLockSeconds) return false;
+        const bool is_guest = parse_guest_path(save.path).has_value();
+        // `qm unlock` on the target node ends a migration.
+        if (lock == pve::kMigrateLock && is_guest && is_replacement(save) &&
+            guest_lock_in(save.path, save.after).empty()) {
+            return true;
+        }
+        if (setter.stamp.node != save.stamp.node) return false;
+        if (is_guest && !save.after && !save.other_path.empty()) return lock == pve::kMigrateLock;
+        if (is_marked(save) && is_marked(setter)) {
+            return pve::is_handed_over(lock) && is_guest && save.origin.mark.is_task() &&
+                   !setter.origin.mark.is_task();
+        }
+        if (!is_guest) return lock == pve::kDestroyedLock && is_deletion(save);
+        if (is_replacement(save)) return pve::is_handed_over(lock) || is_same_saver(setter, save);
+        return !save.after && lock == pve::kDestroyedLock;
+    }
+
+    /// Only tasks and commands remove a guest's lock or keep it themselves, so all saves with their PID
+    /// are one operation.
+    void follow_inferred_task(const Save& save) {
+        if (is_marked(save) || save.hints.writer_pid == 0) return;
+        const Writer writer{save.stamp.node, save.hints.writer_pid};
+        auto task = tasks_.find(writer);
+        if (task != tasks_.end() &&
+            seconds_between(saves_[task->second.save], save) >
+                (task->second.holds_lock ? kGuestLockSeconds : kNextStepSeconds)) {
+            tasks_.erase(std::exchange(task, tasks_.end()));
+        }
+        if (task != tasks_.end()) join(std::exchange(task->second.save, at_));
+        const std::string_view held = guest_lock_in(save.path, save.before);
+        const std::string_view left = guest_lock_in(save.path, save.after);
+        if (held != left && !pve::is_handed_over(left)) tasks_[writer] = {at_, !left.empty()};
+    }
+
+    /// A save under its file's lock ends what the same writer has done since it took the lock.
+    void follow_file_lock(const Save& save) {
+        if (save.hints.locked_at == Version() || save.origin.mark.extent == MarkExtent::Operation)
+            return;
+        std::size_t index = at_;
+        while (index > 0 && saves_[index - 1].version > save.hints.locked_at &&
+               saves_[index - 1].kind != SaveKind::Transferred) {
+            const Save& earlier = saves_[--index];
+            const bool is_identified =
+                (is_marked(earlier) && is_marked(save)) || earlier.hints.writer_pid != 0;
+            if (!may_be_one_writer(earlier, save) ||
+                (!is_identified && owner_of(earlier.path) != save.path)) {
+                continue;
+            }
+            join(index);
+            if (const auto searched = searched_from_.find(index); searched != searched_from_.end())
+                index = searched->second;
+        }
+        searched_from_[at_] = index;
+    }
+
+    /// A program deletes the contents of a directory directly before the directory.
+    void follow_deleted_contents(const Save& save) {
+        if (!is_deletion(save) || !save.before || !save.before->is_directory()) return;
+        std::size_t index = at_;
+        for (; index > 0; --index) {
+            const Save& earlier = saves_[index - 1];
+            if (!is_deletion(earlier) || earlier.kind == SaveKind::Transferred ||
+                !is_within(earlier.path, save.path) || !may_be_one_writer(earlier, save) ||
+                seconds_between(earlier, saves_[index]) > kNextStepSeconds) {
+                return;
+            }
+            join(index - 1);
+        }
+    }
+
+    // --- Bookkeeping ---
+
+    std::optional<std::size_t> latest_at(const std::string& path) const {
+        const auto found = latest_.find(path);
+        return found == latest_.end() ? std::nullopt : std::optional(found->second);
+    }
+    std::size_t index_of(const Save& save) const {
+        return static_cast<std::size_t>(&save - saves_.data());
+    }
+    /// The last save of the group.
+    std::size_t leader_of(std::size_t index) {
+        while (leader_[index] != index) index = leader_[index] = leader_[leader_[index]];
+        return index;
+    }
+    bool is_joined_with(const Save& save) { return leader_of(index_of(save)) == at_; }
+    void join(std::size_t index) { leader_[leader_of(index)] = at_; }
+    void reach_back_to(std::int64_t time) { earliest_[at_] = std::min(earliest_[at_], time); }
+    void doubt(Version version) { doubts_.emplace_back(at_, version); }
+
+    /// The version before the first save of that path in the save's group.
+    Version beginning_of(std::size_t index, const SaveGroup& group) const {
+        const auto first = std::ranges::find(group.saves, saves_[index].path,
+                                             [this](std::size_t one) { return saves_[one].path; });
+        return Version(saves_[*first].version.value() - 1);
+    }
+
+    std::vector<SaveGroup> collect() {
+        std::map<std::size_t, SaveGroup> groups;
+        for (std::size_t index = 0; index < saves_.size(); ++index) {
+            const Save& save = saves_[index];
+            SaveGroup& group =
+                groups.try_emplace(leader_of(index), SaveGroup{{}, INT64_MAX, INT64_MAX})
+                    .first->second;
+            group.saves.push_back(index);
+            group.earliest = std::min(group.earliest, earliest_[index]);
+            if (save.origin.mark.extent == MarkExtent::Operation)
+                group.began = std::min<std::int64_t>(group.began, save.origin.mark.began);
+        }
+        for (const auto& [index, version] : doubts_)
+            groups.at(leader_of(index)).other_beginnings.push_back({saves_[index].path, version});
+        for (const auto& [earlier, later] : possible_joins_) {
+            if (leader_of(earlier) == leader_of(later)) continue;
+            groups.at(leader_of(later))
+                .other_beginnings.push_back(
+                    {saves_[later].path, beginning_of(earlier, groups.at(leader_of(earlier)))});
+        }
+        std::vector<SaveGroup> ordered;
+        ordered.reserve(groups.size());
+        for (auto& entry : groups) ordered.push_back(std::move(entry.second));
+        return ordered;
+    }
+
+    const std::vector<Save>& saves_;
+    std::size_t at_ = 0;               ///< the save that is being placed
+    std::vector<std::size_t> leader_;  ///< a later save of the same group, or the save itself
+    std::vector<std::int64_t> earliest_;
+    std::unordered_map<std::string_view, std::size_t> latest_;
+    /// Files that only their creator has written so far.
+    std::unordered_map<std::string_view, std::size_t> created_;
+    std::map<std::string, std::size_t> unpaired_;
+    std::map<Writer, std::size_t> operations_;
+    std::map<Writer, InferredTask> tasks_;
+    std::map<std::uint32_t, std::size_t> guest_locks_;  ///< the saves that set them, by VMID
+    std::unordered_map<std::size_t, std::size_t> searched_from_;
+    std::vector<std::pair<std::size_t, Version>> doubts_;
+    std::vector<std::pair<std::size_t, std::size_t>> possible_joins_;
+};
+
+}  // namespace
+
+std::vector<SaveGroup> group_saves(const std::vector<Save>& saves) {
+    return SaveGrouper(saves).run();
+}
+
+std::string_view guest_lock_in(const std::string& path, const std::optional<SavedEntry>& entry) {
+    return entry && parse_guest_path(path) ? pve::guest_lock(entry->text()) : "";
+}
+
+bool is_same_content(const std::optional<SavedEntry>& one, const std::optional<SavedEntry>& other) {
+    if (!one || !other) return !one && !other;
+    if (one->type != other->type) return false;
+    if (one->purged || other->purged)
+        return one->inode == other->inode && one->version == other->version;
+    return one->text() == other->text();
+}
+
+std::uint32_t continuation_seconds(const std::string& path,
+                                   const std::optional<SavedEntry>& entry) {
+    const std::string_view lock = guest_lock_in(path, entry);
+    if (!lock.empty() && lock != pve::kSuspendedLock) return kGuestLockSeconds;
+    const bool is_pending = parse_guest_path(path) && !guest_lines(entry).pending.empty();
+    return is_pending || is_blank(entry) ? kNextStepSeconds : 1;
+}
+
+}  // namespace cfsgate::store

@@ -1,0 +1,48 @@
+// SPDX-License-Identifier: Apache-2.0
+// Decides which saves belong to one operation.
+//
+// A save with an operation mark belongs to that operation. Two marks are joined only on evidence in
+// the journal: a lock, a temporary file, or a pending change that the next save applies. A save
+// without a mark (from pmxcfs, NFS or an earlier release) is placed by the sequences that Proxmox VE
+// and the editors are recorded to write. Where those allow two readings, the group names the other
+// one, and `undo` asks. docs/internals/history.md lists the rules.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "store/history/saves/save.h"
+
+namespace cfsgate::store {
+
+/// Another state of a file at which an edit could be said to begin.
+struct OtherBeginning {
+    std::string path;
+    Version version;
+};
+
+struct SaveGroup {
+    std::vector<std::size_t> saves;  ///< their indexes, ascending
+    /// No save before this time can belong to the group.
+    std::int64_t earliest = 0;
+    /// The operation itself is known to have been running since this time.
+    std::int64_t began = 0;
+    std::vector<OtherBeginning> other_beginnings = {};
+};
+
+/// `saves` are oldest first, with content and without jumps. Each is in one group. The groups are
+/// ordered by their last save.
+std::vector<SaveGroup> group_saves(const std::vector<Save>& saves);
+
+/// For how many seconds after the save that left `entry` at `path` the next one is likely to follow,
+/// if the operation has not ended.
+std::uint32_t continuation_seconds(const std::string& path, const std::optional<SavedEntry>& entry);
+
+/// Empty unless `entry` is the configuration of a locked guest.
+std::string_view guest_lock_in(const std::string& path, const std::optional<SavedEntry>& entry);
+/// False if either content is purged, unless both are the same version of a file.
+bool is_same_content(const std::optional<SavedEntry>& one, const std::optional<SavedEntry>& other);
+
+}  // namespace cfsgate::store

@@ -1,0 +1,114 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "store/pve/guest_comparison.h"
+
+#include <algorithm>
+#include <array>
+#include <iterator>
+#include <map>
+
+#include "store/base/numbers.h"
+#include "store/pve/guest_resources.h"
+#include "store/pve/text.h"
+
+namespace cfsgate::pve {
+namespace {
+
+/// Without their indexes. Proxmox VE changes these in the file alone, also for a running guest.
+constexpr auto kSoftSettings = std::to_array<std::string_view>(
+    {"cicustom",   "cipassword", "citype",   "ciupgrade", "ciuser",           "description",
+     "hookscript", "hostname",   "ipconfig", "meta",      "migrate_downtime", "migrate_speed",
+     "name",       "nameserver", "onboot",   "parent",    "protection",       "searchdomain",
+     "shares",     "sshkeys",    "startup",  "tags",      "unused",           "vmstatestorage"});
+
+/// "scsi0=local-lvm:vm-100-disk-0"
+std::set<std::string> current_disks(const Guest& guest) {
+    Guest current = guest;
+    current.configuration.resize(
+        std::min(("\n" + guest.configuration).find("\n["), guest.configuration.size()));
+    std::set<std::string> disks{guest.folder};
+    for (const Resource& resource : resources_of(current)) {
+        if (resource.content == "iso") continue;
+        if (resource.is_disk() || resource.kind == Resource::Kind::HostPath)
+            disks.insert(resource.key + "=" + resource.name);
+    }
+    return disks;
+}
+
+std::set<std::string_view> snapshot_names(const Guest& guest) {
+    std::set<std::string_view> names;
+    for (const GuestSection& section : parse_guest_config(guest).sections) {
+        if (section.kind == GuestSection::Kind::Snapshot) names.insert(section.name);
+    }
+    return names;
+}
+
+/// A container's raw `lxc.` keys can repeat.
+std::map<std::string_view, std::vector<std::string_view>> current_settings(const Guest& guest) {
+    std::map<std::string_view, std::vector<std::string_view>> settings;
+    const GuestConfig config = parse_guest_config(guest);
+    for (const GuestSection::Setting& setting : config.sections.front().settings)
+        settings[setting.key].push_back(setting.value);
+    settings.erase("lock");
+    return settings;
+}
+
+/// Each number with the line that it is in, if that is a permission, or else with that line's key.
+std::multiset<std::pair<std::uint32_t, std::string_view>> numbers_in(std::string_view text) {
+    std::multiset<std::pair<std::uint32_t, std::string_view>> numbers;
+    for (const std::string_view line : split_lines(text)) {
+        const std::size_t name_end = line.find(':', line.find(':') + 1);
+        const std::string_view context = line.starts_with("pool:")  ? line.substr(0, name_end)
+                                         : line.starts_with("acl:") ? line
+                                                                    : "";
+        for (const std::string_view word : split_words(line, " \t\r\n:,;/-")) {
+            if (const auto number = parse_number<std::uint32_t>(word))
+                numbers.emplace(*number, context);
+        }
+    }
+    return numbers;
+}
+
+}  // namespace
+
+bool has_same_disks(const Guest& one, const Guest& other) {
+    return current_disks(one) == current_disks(other);
+}
+
+bool has_same_snapshots(const Guest& one, const Guest& other) {
+    return snapshot_names(one) == snapshot_names(other);
+}
+
+bool may_be_same_guest(const Guest& one, const Guest& other) {
+    const auto first = current_settings(one)["meta"];
+    const auto second = current_settings(other)["meta"];
+    return first.empty() || second.empty() || first == second;
+}
+
+std::vector<std::string> differing_settings(const Guest& one, const Guest& other) {
+    auto first = current_settings(one);
+    auto second = current_settings(other);
+    for (const auto& setting : second) first.try_emplace(setting.first);
+    std::vector<std::string> keys;
+    for (const auto& [key, values] : first) {
+        if (values != second[key]) keys.emplace_back(key);
+    }
+    return keys;
+}
+
+bool is_hardware(const Guest& guest, std::string_view key) {
+    // pvestatd applies a container's cores by itself, and raw keys are read only at a start.
+    if (guest.is_container() && (key == "cores" || key.starts_with("lxc."))) return false;
+    return std::ranges::count(kSoftSettings,
+                              key.substr(0, key.find_last_not_of("0123456789") + 1)) == 0;
+}
+
+std::set<std::uint32_t> vmids_in_difference(std::string_view one, std::string_view other) {
+    std::vector<std::pair<std::uint32_t, std::string_view>> different;
+    std::ranges::set_symmetric_difference(numbers_in(one), numbers_in(other),
+                                          std::back_inserter(different));
+    std::set<std::uint32_t> vmids;
+    for (const auto& number : different) vmids.insert(number.first);
+    return vmids;
+}
+
+}  // namespace cfsgate::pve

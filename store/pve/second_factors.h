@@ -1,0 +1,23 @@
+// SPDX-License-Identifier: Apache-2.0
+// Which users can log in, and which of them need a second factor.
+#pragma once
+
+#include <set>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace cfsgate::pve {
+
+/// A line "user:NAME:ENABLED:EXPIRES:FIRST:LAST:MAIL:COMMENT:KEYS:" of user.cfg.
+struct EnabledUser {
+    std::string name;
+    std::string_view flag;     ///< the field that enables the user, within the text
+    bool has_factors = false;  ///< the line says that priv/tfa.cfg has some
+};
+std::vector<EnabledUser> enabled_users(std::string_view user_config);
+
+/// From priv/tfa.cfg. Empty if that is no JSON object.
+std::set<std::string> users_with_factors(std::string_view factor_config);
+
+}  // namespace cfsgate::pve

@@ -1,0 +1,140 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Each recorded operation is one edit, which undo reverses or refuses: on the writing node, on
+another node, and in shadow mode."""
+import contextlib
+import dataclasses
+import os
+import time
+
+import pytest
+
+import cfs
+import cluster
+import machines
+from harness import prerequisites, recorded_undo, recordings, replay
+from harness.forks import await_group
+from harness.shadows import NodeShadow, Shadow
+from harness.sqlite_writer import SqliteWriter
+from ipc_client import Client
+
+pytestmark = pytest.mark.seconds(400)
+
+GUEST = "nodes/n1/qemu-server/100.conf"
+GET_FS_VERSION = 1
+
+
+@pytest.fixture(autouse=True)
+def without_login():
+    """The user in a task's title counts only for a process without a login."""
+    if cfs.read("/proc/self/loginuid") != b"4294967295":
+        with open("/proc/self/loginuid", "wb") as file:
+            file.write(b"4294967295")
+
+
+def authors(edits, *names):
+    return [(by.get("user"), by["program"]) for by in (edits[name][0]["by"] for name in names)]
+
+
+def check_authors(edits):
+    assert not [name for name, entries in edits.items() if entries and entries[0]["inferred"]]
+    assert authors(edits, "qm-set-stopped", "web-guest-create", "web-guest-migrate-offline",
+                   "web-pool-add", "vim") == [
+        (None, "qm"), ("kim@pve", "task qmcreate"), ("kim@pve", "task qmigrate"),
+        (None, "pvedaemon worker"), (None, "vim")]
+
+
+def test_on_the_writing_node():
+    with cfs.Daemon(node_name="n1") as daemon:
+        check_authors(recorded_undo.check_all(
+            daemon.mount, lambda *words: daemon.client(*words, check=False)))
+
+
+@pytest.mark.needs(cluster.why_not)
+def test_on_another_node():
+    with cluster.Cluster(2, agents=False) as ring:
+        ring.start_daemons()
+        await_group(*ring.nodes, ack_limit="none")
+
+        def settle():
+            for node in ring.nodes:
+                node.exec(cfs.program("cfsgate"), "sync", check=True)
+        check_authors(recorded_undo.check_all(
+            ring[1].tree, lambda *words: ring[2].exec(cfs.program("cfsgate"), *words), settle))
+
+
+def test_in_shadow_mode():
+    """Without pmxcfs nothing can be written, so the undo is a dry run."""
+    shadow = Shadow()
+    writer = SqliteWriter(shadow.source)
+
+    def run(*words):
+        return shadow.client(*words, check=False)
+
+    def become(state):
+        present = {path: recordings.DIRECTORY if value is None else value
+                   for path, value in writer.state()}
+        changes = recordings.differences(present, state)
+        for path in sorted((path for path in changes if changes[path] is None), reverse=True):
+            writer.delete(path)
+        writer.prepare({path: value for path, value in changes.items() if value is not None})
+        writer.rows[0] = dataclasses.replace(writer.rows[0], mtime=writer.rows[0].mtime + 7200)
+        shadow.counts()
+    try:
+        shadow.start()
+        for recording in map(recordings.load, recordings.names()):
+            become(recording.before)
+            before = recorded_undo.listed_edits(run)
+            writer.play(recording.calls)
+            shadow.counts()
+            entries = recorded_undo.check_is_one_edit(recording, before,
+                                                      recorded_undo.listed_edits(run))
+            if entries:
+                recorded_undo.check_undo(recording, entries, run, "--dry-run")
+    finally:
+        writer.kill()
+        shadow.remove()
+
+
+@pytest.mark.pmxcfs
+@pytest.mark.needs(machines.why_not, prerequisites.pmxcfs)
+def test_beside_pmxcfs():
+    with cluster.Cluster(1, daemon_command=cluster.forking(os.environ["CFSGATE_PEER"]),
+                         agents=False) as ring:
+        ring.start_daemons()
+
+        def is_writable():
+            with contextlib.suppress(OSError):
+                os.makedirs(f"{ring[1].tree}/priv/lock", exist_ok=True)
+                return True
+            return False
+        cfs.wait_for(is_writable, "pmxcfs has quorum", 60, every=0.2)
+        shadow = NodeShadow(ring[1])
+
+        def settle():
+            shadow.await_recording()
+            # Without recorded boundaries, writes in place are told apart by their times.
+            time.sleep(1.1)
+        recorded_undo.check_all(ring[1].tree, lambda *words: shadow.client(*words, check=False),
+                                settle)
+
+
+def test_the_cluster_log_names_the_web_user_of_one_request():
+    service = f"cfsgate-edits-{os.getpid()}"
+    with cfs.Daemon(node_name="n1", arguments=["--ipc", service]) as daemon, \
+            Client(service) as worker:
+        os.makedirs(daemon.path(os.path.dirname(GUEST)), exist_ok=True)
+
+        def request(*contents, user=None):
+            worker.text(GET_FS_VERSION)
+            if user:
+                worker.log("update VM 100: -cores 2", user=user, tag="pvedaemon")
+            worker.text(GET_FS_VERSION)  # under the guest's lock
+            for content in contents:
+                cfs.replace(daemon.path(GUEST), content)
+        request(b"cores: 1\n")
+        request(b"cores: 2\n", b"cores: 2\nnuma: 1\n", user="kim@pve")
+        request(user="lee@pve")  # fails before it saves
+        request(b"cores: 3\n")
+        assert [(edit["saves"], edit["by"].get("user"))
+                for edit in daemon.request("history", path=GUEST)["edits"]] == [
+            (1, None), (2, "kim@pve"), (1, None)]

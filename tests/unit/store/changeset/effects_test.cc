@@ -1,0 +1,148 @@
+// SPDX-License-Identifier: Apache-2.0
+// What a plan does to guests and users, and when it needs --force.
+#include "store/changeset/effects.h"
+
+#include <utility>
+
+#include "tests/unit/store/changeset/plan_fixture.h"
+
+namespace cfsgate::store {
+namespace {
+
+constexpr const char* kWeb = "nodes/n1/qemu-server/100.conf";
+
+class EffectsTest : public PlanTest {
+protected:
+    EffectsTest() {
+        make_nodes();
+        for (const char* path : {"ha", "priv", "priv/storage", "sdn", "firewall", "virtual-guest"})
+            apply(MakeDirectory{path});
+    }
+    /// The plan for everything after the file has gone from one content to the other.
+    Plan reverting(const std::string& path, const std::string& before, const std::string& after,
+                   Proposal proposal = {}) {
+        put(path, before);
+        const Sequence then = last();
+        put(path, after);
+        return plan("", then, std::move(proposal));
+    }
+    void run_guests_since(std::uint32_t time) {
+        facts.activity = [time](std::uint32_t) {
+            return GuestActivity{GuestActivity::State::Running, time};
+        };
+    }
+    std::string text(const std::string& path) const { return test::content_of(*store, path); }
+};
+
+TEST_F(EffectsTest, TheHardwareOfARunningGuestNeedsForce) {
+    EXPECT_EQ(reverting(kWeb, "memory: 32\n", "memory: 48\n").refusals, Lines{});
+    run_guests_since(1000);
+    const Plan hardware = reverting(kWeb, "memory: 32\nname: a\n", "memory: 48\nname: b\n");
+    ASSERT_EQ(hardware.refusals.size(), 1U);
+    EXPECT_TRUE(
+        hardware.refusals[0].starts_with("this would change memory of guest 100 (running)"));
+    EXPECT_EQ(hardware.guests.at(0).settings, (Lines{"memory", "name"}));
+    EXPECT_EQ(reverting(kWeb, "tags: a\n", "onboot: 1\n[PENDING]\nmemory: 48\n").refusals, Lines{});
+}
+
+TEST_F(EffectsTest, AHandEditThatTheGuestHasNeverSeenNeedsNone) {
+    run_guests_since(1000);
+    EXPECT_EQ(reverting(kWeb, "memory: 32\n", "memory: 3\n", {.hand_edit_time = 1001}).refusals,
+              Lines{});
+    EXPECT_NE(reverting(kWeb, "memory: 32\n", "memory: 3\n", {.hand_edit_time = 999}).refusals,
+              Lines{});
+}
+
+TEST_F(EffectsTest, NoOperationIsRevivedOrInterrupted) {
+    perform(reverting(kWeb, "lock: backup\nmemory: 32\n", "memory: 1\n"));
+    EXPECT_EQ(text(kWeb), "memory: 32\n");
+    EXPECT_EQ(left_by(reverting(kWeb, "lock: create\n", "memory: 1\n")), Lines{kWeb});
+    EXPECT_FALSE(reverting(kWeb, "memory: 1\n", "lock: backup\nmemory: 1\n").changes_content());
+    EXPECT_EQ(reverting(kWeb, "name: a\n", "lock: backup\nname: b\n").refusals,
+              Lines{"this would change guest 100 (locked)"});
+}
+
+TEST_F(EffectsTest, AReusedVmidIsAnotherGuest) {
+    EXPECT_EQ(reverting(kWeb, "meta: ctime=1\n", "meta: ctime=2\n").refusals,
+              Lines{"this would replace guest 100 with another guest that had its VMID"});
+}
+
+TEST_F(EffectsTest, StateIsNotRewoundAndNoVmidIsFreed) {
+    for (const char* path : {"sdn/.lock", "sdn/.running-config", "sdn/pve-ipam-state.json"}) {
+        const Plan planned = reverting(path, "old", "new");
+        EXPECT_EQ(left_by(planned), Lines{path});
+        EXPECT_FALSE(planned.changes_content());
+    }
+    perform(reverting("virtual-guest/used-guest-ids", "100-102\n200\n", "100\n103-110\n"));
+    EXPECT_EQ(text("virtual-guest/used-guest-ids"), "100-110\n200\n");
+}
+
+TEST_F(EffectsTest, WhatHaWillDoIsNamed) {
+    put(kWeb, "memory: 32\n");
+    const char* const resources = "ha/resources.cfg";
+    EXPECT_EQ(reverting(resources, "vm: 100\n", "").effects, Lines{"guest 100: HA starts it"});
+    run_guests_since(1000);
+    EXPECT_EQ(reverting(resources, "vm: 100\n\tstate stopped\n", "vm: 100\n").refusals,
+              Lines{"this would make HA shut down guest 100 (running)"});
+    EXPECT_EQ(
+        reverting("ha/rules.cfg", "node-affinity: a\n\tnodes n2\n\tresources vm:100\n", "").effects,
+        Lines{"guest 100: its entry in ha/rules.cfg changes, so HA may migrate it"});
+}
+
+TEST_F(EffectsTest, AStorageStaysWithItsGuestsAndReturnsWithItsPassword) {
+    const std::string storage = "cifs: nas\n\tserver s\n\tshare x\n\tcontent images\n";
+    put(kWeb, "scsi0: nas:100/vm-100-disk-0.raw\n");
+    EXPECT_EQ(reverting("storage.cfg", "", storage).refusals,
+              Lines{"this would take storage nas from guest 100, which has disks on it"});
+    put("priv/storage/nas.pw", "secret");
+    const Sequence then = last();
+    apply(Delete{"priv/storage/nas.pw"});
+    put("storage.cfg", "");
+    EXPECT_EQ(restore("storage.cfg", then).front(), "write priv/storage/nas.pw 6 bytes");
+}
+
+TEST_F(EffectsTest, AGuestReturnsBehindItsFirewall) {
+    put(kWeb, "memory: 32\n");
+    put("firewall/100.fw", "rules");
+    put("user.cfg", "pool:test::100::\n");
+    const Sequence then = last();
+    for (const char* path : {kWeb, "firewall/100.fw"}) apply(Delete{path});
+    put("user.cfg", "pool:test::::\n");
+    EXPECT_EQ(left_by(plan("firewall", then)), Lines{"firewall/100.fw"});
+    const Plan guest = plan(kWeb, then);
+    EXPECT_EQ(guest.effects.back(), "guest 100: its entries in user.cfg do not come back");
+    EXPECT_EQ(perform(guest).front(), "write firewall/100.fw 5 bytes");
+}
+
+TEST_F(EffectsTest, ALaterGuestKeepsItsFirewall) {
+    const Sequence then = last();
+    put(kWeb, "memory: 32\n");
+    put("firewall/100.fw", "rules");
+    const Plan firewall = plan("firewall", then);
+    ASSERT_EQ(left_by(firewall), Lines{"firewall/100.fw"});
+    EXPECT_EQ(firewall.left[0].why, "guest 100 was created later");
+}
+
+TEST_F(EffectsTest, AUserNeverReturnsWithoutTheirSecondFactor) {
+    put("user.cfg", "user:alice@pam:1:0:::::x:\nuser:bob@pam:1:0::::::\n");
+    put("priv/tfa.cfg", R"({"users":{"alice@pam":{"totp":[{"id":"a"}]}}})");
+    const Sequence then = last();
+    put("user.cfg", "");
+    put("priv/tfa.cfg", R"({"users":{}})");
+    restore("user.cfg", then);
+    EXPECT_EQ(text("user.cfg"), "user:alice@pam:0:0:::::x:\nuser:bob@pam:1:0::::::\n");
+    EXPECT_TRUE(
+        perform(plan("", then, {.credentials = true})).front().starts_with("write priv/tfa.cfg"));
+    EXPECT_EQ(now(), at(then));
+}
+
+TEST_F(EffectsTest, AMemberKeepsItsDirectories) {
+    const Sequence then = last();
+    put("corosync.conf", "nodelist {\n  node {\n    name: n3\n  }\n}\n");
+    for (const char* path : {"nodes/n3", "nodes/n3/lxc", "nodes/gone", "nodes/gone/lxc"})
+        apply(MakeDirectory{path});
+    EXPECT_EQ(restore("nodes", then), (Lines{"delete nodes/gone/lxc", "delete nodes/gone"}));
+}
+
+}  // namespace
+}  // namespace cfsgate::store
