@@ -16,6 +16,9 @@ add_test(NAME check.layers_self_test
 add_test(NAME check.classes COMMAND ${PROJECT_SOURCE_DIR}/scripts/check_classes.py)
 add_test(NAME check.classes_self_test
   COMMAND ${PROJECT_SOURCE_DIR}/scripts/check_classes.py --self-test)
+add_test(NAME check.try COMMAND python3 -B ${PROJECT_SOURCE_DIR}/scripts/check_try.py)
+add_test(NAME check.try_self_test
+  COMMAND python3 -B ${PROJECT_SOURCE_DIR}/scripts/check_try.py --self-test)
 add_test(NAME check.docs COMMAND ${PROJECT_SOURCE_DIR}/scripts/check_docs.py)
 add_test(NAME check.docs_self_test
   COMMAND ${PROJECT_SOURCE_DIR}/scripts/check_docs.py --self-test)

@@ -230,7 +230,8 @@ Result<NfsConnection::Node> NfsConnection::walk(const std::string& path, Follow 
     const auto words = split_path(path);
     if (!words) return named(path, words.error());
     std::deque<std::string> rest(words->begin(), words->end());
-    std::vector<Node> trail{{root_, CFSGATE_TRY(attributes_of(path, root_))}};
+    const auto root_attributes = CFSGATE_TRY(attributes_of(path, root_));
+    std::vector<Node> trail{{root_, root_attributes}};
     int links = 0;
     while (!rest.empty()) {
         const std::string name = rest.front();

@@ -330,10 +330,9 @@ Status LineageKeeper::begin_local_epoch() {
     CFSGATE_TRY(store_.check_files());
     keep_ancestor_if_possible();
     record_.waits_for.clear();
-    append_epoch(record_.lineage, {.id = new_id(),
-                                   .start = CFSGATE_TRY(store_.read())->head().version,
-                                   .time = options_.clock(),
-                                   .basis = Basis::Local});
+    const auto start = CFSGATE_TRY(store_.read())->head().version;
+    append_epoch(record_.lineage,
+                 {.id = new_id(), .start = start, .time = options_.clock(), .basis = Basis::Local});
     return save();
 }
 

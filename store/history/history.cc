@@ -318,7 +318,10 @@ Result<Sequence> History::locate_time(const At& at) const {
 
 Result<PastState> History::state_at(Sequence at) const {
     auto tree = tree_at(at);
-    if (tree) return PastState{std::move(*tree), CFSGATE_TRY(purged())};
+    if (tree) {
+        auto purges = CFSGATE_TRY(purged());
+        return PastState{std::move(*tree), std::move(purges)};
+    }
     if (tree.error().code != Errno::NotFound && !is_damage(tree.error()))
         return tl::unexpected(tree.error());
     const SaveLog log = CFSGATE_TRY(SaveLog::open(source_));

@@ -16,7 +16,8 @@ Status update_index(Index& index, const TreeReader& tree,
                     const std::vector<DigestCache::NewDigest>& changed) {
     std::vector<IndexEntry> entries;
     entries.reserve(index.entries.size() + changed.size());
-    entries.push_back({kRootInode, index_digest(CFSGATE_TRY(tree.inode(kRootInode)), {})});
+    const Inode root = CFSGATE_TRY(tree.inode(kRootInode));
+    entries.push_back({kRootInode, index_digest(root, {})});
     auto old = index.entries.begin();
     if (old != index.entries.end()) ++old;
     for (const auto& [number, digest] : changed) {

@@ -9,7 +9,8 @@ using nlohmann::json;
 
 Result<json> answer_metrics(ControlContext& context, const requests::Metrics&,
                             const std::stop_token&) {
-    return json{{"text", metrics_text(CFSGATE_TRY(context.status(false)))}};
+    const std::string text = metrics_text(CFSGATE_TRY(context.status(false)));
+    return json{{"text", text}};
 }
 
 }  // namespace
