@@ -33,6 +33,7 @@ cfsgate_simulation(auto --histories 60 --diverge)
 cfsgate_simulation(delivery --histories 60 --from 201 --diverge --ack delivery)
 cfsgate_simulation(upgrade --histories 60 --from 2801 --diverge --old)
 cfsgate_simulation(stories --histories 100 --stories)
+cfsgate_simulation(late_receiver --histories 1 --from 96512 --stories)
 cfsgate_simulation(short --histories 300)
 cfsgate_simulation(mixed --histories 300 --mixed)
 # With --ack delivery some twenty are lost in these histories.

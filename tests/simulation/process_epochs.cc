@@ -73,7 +73,7 @@ void Process::check_takeover(const Step* winner, const Replaced& replaced) {
         for (const auto& change : fork->paths) takeover.reported.insert(change.first);
         takeover.fork = fork_id + " " + std::to_string(fork->time);
         takeover.has_no_ancestor = std::ranges::all_of(fork->paths, [](const auto& change) {
-            return change.second == replication::kUnknownAncestor;
+            return change.second == store::kUnknownAncestor;
         });
     }
     for (const std::string& name : creations()) takeover.lost.erase(name);

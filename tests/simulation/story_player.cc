@@ -373,8 +373,12 @@ void StoryPlayer::save_before_outage(std::size_t node, bool is_only_receiver) {
     run();
     process(writer).pass_time(kUntilSealMs);
     run();
+    // A deaf node can still get the change with the next ring, but has no part in its majority.
+    Ring receivers = group;
+    std::erase_if(receivers,
+                  [&](std::size_t member) { return simulation_.nodes_[member].is_deaf; });
     if (caller.acknowledged)
-        referee_.note_acknowledgement(caller.unique_path, group, views_[writer]);
+        referee_.note_acknowledgement(caller.unique_path, receivers, views_[writer]);
     // Its own change takes the place of the one that it has missed.
     if (!is_only_receiver && prng_.one_in(2)) create(node, "");
     run();
