@@ -181,6 +181,7 @@ add_library(cfsgate_clients STATIC
   doctor_checks.cc
   encryption.cc
   help.cc
+  hidden_files.cc
   history/edit_text.cc
   history/edit_watch.cc
   history/guest_locks.cc

@@ -20,6 +20,7 @@
 #include "clients/control_client.h"
 #include "clients/corosync_settings.h"
 #include "clients/doctor_checks.h"
+#include "clients/hidden_files.h"
 #include "clients/host_names.h"
 #include "clients/nfs/port_conflict.h"
 #include "clients/ssh_record.h"
@@ -68,6 +69,7 @@ public:
     std::vector<Diagnosis> run() {
         look_at_daemon();
         found_.push_back(check_space(arguments_.state, free_bytes(arguments_.state)));
+        look_under_mounts();
         if (is_in_cluster()) {
             found_.push_back(check_node_name(name_, resolve(name_)));
             look_at_corosync();
@@ -90,6 +92,12 @@ private:
     /// Null in local mode, or if no daemon answers.
     const responses::Cluster* cluster() const {
         return status_ && status_->cluster ? &*status_->cluster : nullptr;
+    }
+
+    void look_under_mounts() {
+        const bool is_mounted = status_ && !status_->mount.point.empty();
+        add(check_hidden_files(is_mounted ? status_->mount.point : arguments_.mount,
+                               status_ ? status_->p9.socket : ""));
     }
 
     void look_at_operation_logs() {
@@ -309,7 +317,8 @@ const Command kDoctorCommand{
     .name = "doctor",
     .summary = "Diagnose problems with the daemon and corosync",
     .description =
-        "Checks the daemon, free disk space and, on a cluster member, name resolution, "
+        "Checks the daemon, free disk space, files hidden under a mount and, on a cluster member, "
+        "name resolution, "
         "corosync.conf, the authkey, the clock, quorum, links, the QDevice and SSH to the other "
         "members. Exits with 1 if it finds a problem. "
         "With --fix, it selects the newest corosync.conf with which corosync can start, starts "

@@ -6,6 +6,7 @@ packages/ in the build directory.
 """
 import json
 import os
+import re
 import shutil
 import sqlite3
 import subprocess
@@ -71,7 +72,7 @@ def host(folder):
     with debian_guest.DebianGuest(debian_guest.disk(packages.find("cfsgate")), folder) as guest:
         yield Host(guest)
         # For whoever reads of a failure.
-        if guest.process.poll() is None:
+        if guest.process and guest.process.poll() is None:
             print(guest.run("journalctl -b --no-pager -u cfsgated -u pve-cluster | tail -n 60").stdout)
 
 
@@ -430,7 +431,8 @@ def test_saves_over_nfs_wait_through_restarts_crashes_and_upgrades(host, place):
     for interruption in ([restart, crash] * 12 + ["dpkg -i /host/cfsgate-next.deb"]) * 2:
         previous = host.main_pid("cfsgated")
         host(interruption)
-        cfs.wait_for(lambda: host.main_pid("cfsgated") not in (0, previous), "a new daemon", 60)
+        cfs.wait_for(lambda: host.main_pid("cfsgated") not in (0, previous), "a new daemon", 60,
+                     every=0.5)
         before = saved()
         cfs.wait_for(lambda: saved() > before + 1, "saves continue", 60, every=0.5)
     host("touch /run/enough")
@@ -443,10 +445,16 @@ def test_saves_over_nfs_wait_through_restarts_crashes_and_upgrades(host, place):
     assert host("cat /etc/pve/saves/* | sort -n").split() == [str(n + 1) for n in range(count)]
 
 
-def test_a_write_to_an_unmounted_mount_point_fails(host):
+def test_a_write_to_an_unmounted_mount_point_fails_and_doctor_reports_earlier_ones(host):
     places = ("/etc/pve", "/srv/pve", "/srv/pve9p")
+    for place in places:
+        host(f"mkdir {place}; touch {place}/earlier")
     mount_over_nfs(host, "/srv/pve")
     host("systemctl enable --now srv-pve9p.mount")
+    hidden = re.findall(r"the mount at (\S+) hides earlier;.* run: (.*)", host("cfsgate doctor"))
+    assert tuple(place for place, _ in hidden) == places
+    for _, command in hidden:
+        assert host(command).endswith(" earlier")
     for unit in ("cfsgated.service", "srv-pve.mount", "srv-pve9p.mount"):
         assert "docker.service" in host.property(unit, "Before").split()
     host("systemctl stop cfsgated")
