@@ -73,8 +73,16 @@ Result<Attributes> ExportAdapter::attributes(const Request& request, FileId id) 
     const auto found = files.attributes(request.caller(), id);
     if (found) return as_seen(request, *found);
     if (found.error().code != Errno::StaleHandle) return found;
-    // Its link count is 0, so a client that has cached its name looks the name up again.
-    return RemovedFiles(files).attributes(request.caller(), id, usable_if_removed(id));
+    return as_removed(request, CFSGATE_TRY(RemovedFiles(files).attributes(request.caller(), id,
+                                                                          usable_if_removed(id))));
+}
+
+Attributes ExportAdapter::as_removed(const Request& request, Attributes attributes) const {
+    // A link count of 0 makes Linux look a cached name up again, but also fails fstat with ESTALE.
+    const bool may_have_old_name =
+        clients_cache_names && !silly_renames.holds_for(request.address, attributes.id);
+    attributes.nlink = may_have_old_name ? 0 : 1;
+    return attributes;
 }
 
 post_op_attr ExportAdapter::post_op(const Request& request, FileId id) {

@@ -103,6 +103,7 @@ struct ExportAdapter {
     std::shared_ptr<LockManager> locks;
     VirtualTexts virtual_texts;
     SillyRenames silly_renames;
+    bool clients_cache_names = true;  ///< see ServerOptions
     /// Another one in each process: all that was answered UNSTABLE might be gone. Nothing ever is.
     std::array<char, NFS3_WRITEVERFSIZE> write_verifier{};
     std::vector<std::string> networks;  ///< of the export rules, for EXPORT
@@ -120,6 +121,8 @@ struct ExportAdapter {
     Attributes as_seen(const Request& request, const Attributes& attributes);
     /// Also for a removed file that is still usable.
     Result<Attributes> attributes(const Request& request, FileId id);
+    /// A removed file's attributes, with the link count that this client needs.
+    Attributes as_removed(const Request& request, Attributes attributes) const;
     RemovedFiles::Which usable_if_removed(FileId id) const {
         return silly_renames.holds(id) ? RemovedFiles::Which::Any : RemovedFiles::Which::Replaced;
     }

@@ -95,7 +95,12 @@ Order or_in_memory(const ExportAdapterPtr& adapter, Order order, FileId id,
     order.done = [adapter, id, caller = order.caller, change = std::move(change),
                   done = std::move(order.done)](Result<ChangeEffect> effect) {
         const bool is_removed = !effect && effect.error().code == Errno::StaleHandle;
-        done(is_removed && adapter->silly_renames.holds(id) ? change(caller) : std::move(effect));
+        if (is_removed && adapter->silly_renames.holds(id)) {
+            effect = change(caller);
+            // To the client, the silly name is a link.
+            if (effect && effect->directory.after) effect->directory.after->nlink = 1;
+        }
+        done(std::move(effect));
     };
     return order;
 }
@@ -359,13 +364,13 @@ Answer nfs3_rename(const ExportAdapterPtr& adapter, const Request& request) {
     const auto to = adapter->id_of((*arguments)->to.dir);
     if (!from || !to) return refuse<RENAME3res>(request, from ? to.error() : from.error());
     Parts parts;
-    parts.start = [adapter, as = request.as, from = *from, to = *to,
-                   name = std::string((*arguments)->from.name),
+    parts.start = [adapter, as = request.as, client = std::string(request.address), from = *from,
+                   to = *to, name = std::string((*arguments)->from.name),
                    new_name = std::string((*arguments)->to.name)](Order order) {
         if (const auto id = from == to ? file_of_silly_name(new_name) : std::nullopt) {
             const auto source = adapter->files.lookup(order.caller, from, name);
             if (source && source->id == *id && source->kind == FileKind::File) {
-                return adapter->silly_renames.hold(std::move(order), as, from, name, *id);
+                return adapter->silly_renames.hold(std::move(order), as, client, from, name, *id);
             }
         }
         if (adapter->files.may_change(order.caller))

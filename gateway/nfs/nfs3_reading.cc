@@ -137,8 +137,10 @@ Result<ReadResult> read(ExportAdapter& adapter, const Request& request, FileId i
     if (!to_virtual(id)) {
         auto result = adapter.files.read(request.caller(), id, offset, count);
         if (result || result.error().code != Errno::StaleHandle) return result;
-        return RemovedFiles(adapter.files)
-            .read(request.caller(), id, adapter.usable_if_removed(id), offset, count);
+        result = RemovedFiles(adapter.files)
+                     .read(request.caller(), id, adapter.usable_if_removed(id), offset, count);
+        if (result) result->attributes = adapter.as_removed(request, result->attributes);
+        return result;
     }
     ReadResult result;
     result.attributes = CFSGATE_TRY(adapter.attributes(request, id));

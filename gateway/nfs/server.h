@@ -37,6 +37,8 @@ struct ServerOptions {
     std::chrono::milliseconds deadline{30000};  ///< then "try again later", where that does no harm
     ServerLimits limits;
     LockManagerOptions locks;
+    /// False only if every client mounts with actimeo=0, and so checks a name at each use.
+    bool clients_cache_names = true;
     bool paused = false;  ///< clients can connect, but their calls wait until resume()
 };
 

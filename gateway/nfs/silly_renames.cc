@@ -50,8 +50,8 @@ bool SillyRenames::is_being_saved(const Caller& caller, FileId directory,
     return listed && found;
 }
 
-void SillyRenames::hold(Order order, const ServedAsPtr& as, FileId directory,
-                        const std::string& name, FileId id) {
+void SillyRenames::hold(Order order, const ServedAsPtr& as, const std::string& client,
+                        FileId directory, const std::string& name, FileId id) {
     const auto granted = files_.granted(order.caller, id);
     if (!granted || (*granted & W_OK) == 0) {
         // Fails with the error that deleting the file has.
@@ -68,7 +68,7 @@ void SillyRenames::hold(Order order, const ServedAsPtr& as, FileId directory,
                 return one.second.since < other.second.since;
             }));
         }
-        held_[id] = {*file, now};
+        held_[id] = {*file, client, now};
         if (defers) {
             deferred_[id] = {as, directory, name, (*file)->opened_version(),
                              now + kReplacementTimeout};
@@ -104,6 +104,12 @@ bool SillyRenames::release(const Order& order, FileId id) {
 bool SillyRenames::holds(FileId id) const {
     const MutexLock lock(mutex_);
     return held_.contains(id);
+}
+
+bool SillyRenames::holds_for(std::string_view client, FileId id) const {
+    const MutexLock lock(mutex_);
+    const auto found = held_.find(id);
+    return found != held_.end() && found->second.client == client;
 }
 
 void SillyRenames::cancel_deletion(FileId directory, std::string_view name) {

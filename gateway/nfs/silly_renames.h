@@ -33,12 +33,14 @@ public:
     /// Borrows the file system.
     explicit SillyRenames(FileSystem& files) : files_(files) {}
 
-    /// Handles the rename of `name`, which is the file `id`, to a silly name.
-    void hold(Order order, const ServedAsPtr& as, FileId directory, const std::string& name,
-              FileId id) CFSGATE_EXCLUDES(mutex_);
+    /// Handles the rename of `name`, which is the file `id`, to a silly name. `client` is the
+    /// address that sent it.
+    void hold(Order order, const ServedAsPtr& as, const std::string& client, FileId directory,
+              const std::string& name, FileId id) CFSGATE_EXCLUDES(mutex_);
     /// Handles the removal of a silly name. Returns false, without a reply, if `id` is not held.
     bool release(const Order& order, FileId id) CFSGATE_EXCLUDES(mutex_);
     bool holds(FileId id) const CFSGATE_EXCLUDES(mutex_);
+    bool holds_for(std::string_view client, FileId id) const CFSGATE_EXCLUDES(mutex_);
 
     /// A rename onto this name has arrived. If it fails, the old file stays.
     void cancel_deletion(FileId directory, std::string_view name) CFSGATE_EXCLUDES(mutex_);
@@ -49,6 +51,7 @@ public:
 private:
     struct Held {
         std::shared_ptr<OpenFile> file;
+        std::string client;
         Time since;
     };
     struct Deletion {

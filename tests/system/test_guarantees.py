@@ -2,9 +2,10 @@
 """Durability and consistency as docs/guarantees.md states them, through each kind of mount.
 
 The kernel's clients mount one daemon in a guest. test_power.py cuts the power of a real disk, and
-the cluster tests cover the sentences about other nodes.
+test_guarantees_cluster.py covers the sentences about other nodes.
 """
 import errno
+import itertools
 import mmap
 import os
 import pwd
@@ -24,11 +25,15 @@ INTERFACES = ("fuse", "nfs", "9p")
 
 
 class Mounted:
-    """A daemon with all three mounts. Its disk can fail."""
+    """A daemon with all three mounts. Its disk can fail, or with `stall` does not flush while that
+    file exists."""
 
-    def __init__(self, directory):
+    def __init__(self, directory, *arguments, stall=None):
         self.faults = disks.Faults(directory)
-        self.daemon = kernel_client.Daemon(environment=self.faults.environment)
+        environment = self.faults.environment
+        if stall:
+            environment = {"LD_PRELOAD": cfs.program("stall_shim.so"), "STALL_FILE": str(stall)}
+        self.daemon = kernel_client.Daemon(arguments=arguments, environment=environment)
         self.mounts = {}
 
     def __enter__(self):
@@ -108,6 +113,91 @@ def test_an_acknowledged_change_survives_a_crash_and_a_failed_flush_is_reported(
         assert os.stat(daemon.path("written")).st_mtime == 1000
 
 
+def write_and_fsync(path):
+    with open(path, "wb", buffering=0) as file:
+        file.write(b"new")
+        os.fsync(file.fileno())
+
+
+# Each call starts in a directory that has the file `f`, the directory `d` and `priv/lock`.
+ACKNOWLEDGING = {
+    "close": lambda root: cfs.write(f"{root}/f", b"new"),
+    "truncation": lambda root: os.truncate(f"{root}/f", 0),
+    "fsync": lambda root: write_and_fsync(f"{root}/f"),
+    "fsync of a temporary file": lambda root: write_and_fsync(f"{root}/f.tmp.1"),
+    "save": lambda root: cfs.replace(f"{root}/f", b"new"),
+    "mkdir": lambda root: os.mkdir(f"{root}/new"),
+    "rename": lambda root: os.rename(f"{root}/f", f"{root}/new"),
+    "unlink": lambda root: os.unlink(f"{root}/f"),
+    "rmdir": lambda root: os.rmdir(f"{root}/d"),
+    "utime": lambda root: os.utime(f"{root}/f", (1000, 1000)),
+}
+FLUSHED_LATER = {
+    "lock": lambda root: os.mkdir(f"{root}/priv/lock/held"),
+    "temporary file": lambda root: cfs.write(f"{root}/f.tmp.1", b"new"),
+}
+
+
+def is_flushed(daemon):
+    journal = daemon.status()["store"]["journal"]
+    return journal["synced"] == journal["appended"]
+
+
+def prepare_calls(daemon):
+    os.makedirs(daemon.path("priv/lock"))
+    os.mkdir(daemon.path("d"))
+    cfs.write(daemon.path("f"), b"old")
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("interface, call", [
+    *itertools.product(INTERFACES, ACKNOWLEDGING), *itertools.product(["nfs"], FLUSHED_LATER)])
+def test_a_call_does_not_succeed_without_its_flush(interface, call, tmp_path):
+    with Mounted(tmp_path) as mounted:
+        prepare_calls(mounted.daemon)
+        mounted.faults.begin(f"flush {errno.EIO} /s/journal.")
+        with raises(errno.EIO, errno.EROFS):
+            (ACKNOWLEDGING | FLUSHED_LATER)[call](mounted.mounts[interface])
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("interface, durability, call", [
+    *itertools.product(["fuse", "9p"], ["durable"], FLUSHED_LATER),
+    *itertools.product(INTERFACES, ["relaxed"], ["save"])])
+def test_a_call_returns_before_its_flush(interface, durability, call, tmp_path):
+    stall = tmp_path / "stall"
+    with Mounted(tmp_path, "--durability", durability, stall=stall) as mounted:
+        prepare_calls(mounted.daemon)
+        stall.touch()
+        (ACKNOWLEDGING | FLUSHED_LATER)[call](mounted.mounts[interface])
+        assert not is_flushed(mounted.daemon)
+        stall.unlink()
+        if call == "temporary file":
+            cfs.wait_for(lambda: is_flushed(mounted.daemon), "it is flushed without a rename")
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("durability", ["durable", "relaxed"])
+@pytest.mark.parametrize("interface", INTERFACES)
+def test_a_completed_write_survives_a_crash(interface, durability, tmp_path):
+    def write_and_close(waiting, path):
+        descriptor = os.open(path, os.O_WRONLY | os.O_TRUNC)
+        os.write(descriptor, b"new")
+        waiting.pause()
+        return cfs.errno_of(os.close, descriptor)
+
+    with Mounted(tmp_path, "--durability", durability) as mounted, cfs.Waiting() as waiting:
+        cfs.write(mounted.daemon.path("f"), b"longer than the new content")
+        waiting.start(write_and_close, waiting, f"{mounted.mounts[interface]}/f")
+        waiting.paused()
+        mounted.daemon.kill()
+        mounted.daemon.start()
+        waiting.go_on()
+        closed, = waiting.results()
+        assert closed == 0 or interface != "nfs", "only the NFS mount outlives this crash"
+        assert mounted.daemon.get("f") == b"new"
+
+
 # --- Consistency ---
 
 def test_a_reader_keeps_the_content_of_a_replaced_file(place):
@@ -117,6 +207,8 @@ def test_a_reader_keeps_the_content_of_a_replaced_file(place):
         try:
             cfs.replace(f"{writer}/f", b"new")
             assert read_uncached(descriptor) == b"old"
+            if place.interface != "nfs" or writer == place.here:
+                assert os.fstat(descriptor).st_size == 3
             assert cfs.read(f"{place.here}/f") == b"new"
         finally:
             os.close(descriptor)
@@ -150,6 +242,7 @@ def test_deleting_an_open_file_is_one_change(place):
         assert cfs.names(place.daemon.path(place.name)) == []
         file.write(b"CON")
         os.fsync(file.fileno())
+        assert os.fstat(file.fileno()).st_size == 7
         assert os.pread(file.fileno(), 100, 0) == b"CONtent"
     assert [change[:2] for change in changes_of(place)[len(before):]] == [("delete", "f")]
 

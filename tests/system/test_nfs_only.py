@@ -9,7 +9,7 @@ import pytest
 
 import cfs
 import cluster
-from harness import recordings, replay
+import nfs_tree
 
 pytestmark = pytest.mark.guest(memory=1024)
 
@@ -43,6 +43,17 @@ def test_the_mount_needs_no_fuse_and_outlives_the_process(make_daemon):
                 os.mkdir(daemon.path(how.name))
         assert (mount_types(daemon), daemon.get("f")) == (["nfs"], b"xx")
         daemon.stop()
+
+
+def test_a_reader_can_stat_a_file_that_was_replaced_from_elsewhere(make_daemon):
+    daemon = make_daemon(arguments=OVER_NFS, nfs=True).start()
+    cfs.write(daemon.path("f"), b"old")
+    with open(daemon.path("f"), "rb") as file:
+        cfs.cfsgate("nfs", "put", "--port", nfs_tree.nfs_port(daemon), "f", data=b"longer",
+                    check=True)
+        assert file.read() == b"old"
+        assert os.fstat(file.fileno()).st_size == 3
+        assert cfs.read(daemon.path("f")) == b"longer"
 
 
 def test_a_second_daemon_is_refused_and_the_mount_type_can_be_changed(make_daemon):
@@ -103,14 +114,3 @@ def test_calls_fail_once_the_host_shuts_down(make_daemon):
             finally:
                 refusal.terminate()
         assert writer.returncode == 1
-
-
-@pytest.mark.long
-@pytest.mark.seconds(900)
-def test_recordings_have_the_results_that_they_had_on_pmxcfs(make_daemon):
-    daemon = make_daemon(arguments=OVER_NFS).start()
-    with replay.Player(daemon.mount) as player:
-        for recording in map(recordings.load, recordings.names()):
-            replay.prepare(daemon.mount, recording.before)
-            player.play(recording)
-            assert replay.differences(daemon.mount, recording.after) == {}, recording.name

@@ -62,6 +62,7 @@ Result<std::unique_ptr<nfs::Server>> start_loopback_server(FileSystem& files, st
         nfs::ServerOptions options;
         options.listen = {loopback_address(port)};
         options.deadline = deadline;
+        options.clients_cache_names = false;
         options.paused = true;
         auto server = nfs::Server::start(files, std::move(options), log);
         if (server || port == last) return server;
