@@ -18,7 +18,7 @@ packages_to_sanitize="clang-22 libclang-rt-22-dev llvm-22"
 # scripts/lint; ESLint comes from npm.
 packages_to_lint="clang-tidy-22 flake8 git mypy python3 shellcheck"
 # Only the tiers package and suites.
-packages_for_package_tier="crun lintian podman"
+packages_for_package_tier="crun libnfs-utils lintian podman"
 packages_for_suites_tier="dbench stress-ng"
 # Only the tier proxmox: what the Proxmox VE services run and load.
 packages_for_proxmox_tier="faketime openssh-server qemu-system-x86 qemu-utils rrdcached socat zstd
