@@ -588,9 +588,9 @@ def test_the_group_reads_everything_that_is_not_private(mount, folder, file, use
     assert cfs.in_child(os.access, file, os.W_OK, user=user) is False
 
 
-def test_others_list_and_follow_links_but_open_nothing(mount, folder, file):
+def test_others_list_and_follow_links_but_open_nothing(daemon, mount, folder, file):
     assert "file" in cfs.in_child(os.listdir, folder, user=NOBODY)
-    assert cfs.in_child(os.readlink, f"{mount}/local", user=NOBODY) == "nodes/pve1"
+    assert cfs.in_child(os.readlink, f"{mount}/local", user=NOBODY) == f"nodes/{daemon.node_name}"
     assert cfs.in_child(lambda: os.stat(file).st_size, user=NOBODY) == 7
     for path in [file] + [f"{mount}/{name}" for name in cfs.VIRTUAL_FILES]:
         assert cfs.in_child(cfs.errno_of, os.open, path, os.O_RDONLY, user=NOBODY) == "EACCES"

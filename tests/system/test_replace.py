@@ -7,6 +7,7 @@ import time
 import pytest
 
 import cfs
+import guest_tests
 from cfs import MIB
 
 pytestmark = pytest.mark.sanitizers("asan")
@@ -52,7 +53,7 @@ def test_difference_a_file_that_is_replaced_is_never_missing(folder, tmp_path):
     writers.start(replacer, path, stop)
     readers = cfs.Children()
     for _ in range(2):
-        readers.start(opener, path, 10_000)
+        readers.start(opener, path, 3000 if guest_tests.inside() else 10_000)
     try:
         found = readers.results(90)
     finally:
