@@ -126,7 +126,7 @@ def test_guests_are_moved_and_deleted_only_by_name(ring):
 
 
 def test_a_guest_in_use_moves_only_with_force(ring):
-    save(ring[1], GUEST("n2", 210), "lock: backup\n")
+    save(ring[1], GUEST("n2", 210), "cores: 1\nlock: backup\n")
     os.makedirs(f"{ring[1].tree}/nodes/n3/qemu-server", exist_ok=True)
     enter_local_mode(ring)
     os.rename(f"{ring[3].tree}/{GUEST('n2', 210)}", f"{ring[3].tree}/{GUEST('n3', 210)}")

@@ -59,7 +59,8 @@ def test_on_another_node():
             for node in ring.nodes:
                 node.exec(cfs.program("cfsgate"), "sync", check=True)
         check_authors(recorded_undo.check_all(
-            ring[1].tree, lambda *words: ring[2].exec(cfs.program("cfsgate"), *words), settle))
+            ring[1].tree, lambda *words: ring[2].exec(cfs.program("cfsgate"), *words), settle,
+            pid_namespace=ring[1].init.pid))
 
 
 def test_in_shadow_mode():
@@ -70,14 +71,19 @@ def test_in_shadow_mode():
     def run(*words):
         return shadow.client(*words, check=False)
 
+    def set_clock(seconds_ago):
+        """The shadow stamps a change of an mtime with its own clock, so the two must agree."""
+        writer.rows[0] = dataclasses.replace(writer.rows[0], mtime=int(time.time()) - seconds_ago)
+
     def become(state):
+        set_clock(7200)
         present = {path: recordings.DIRECTORY if value is None else value
                    for path, value in writer.state()}
         changes = recordings.differences(present, state)
         for path in sorted((path for path in changes if changes[path] is None), reverse=True):
             writer.delete(path)
         writer.prepare({path: value for path, value in changes.items() if value is not None})
-        writer.rows[0] = dataclasses.replace(writer.rows[0], mtime=writer.rows[0].mtime + 7200)
+        set_clock(0)
         shadow.counts()
     try:
         shadow.start()
@@ -115,7 +121,7 @@ def test_beside_pmxcfs():
             # Without recorded boundaries, writes in place are told apart by their times.
             time.sleep(1.1)
         recorded_undo.check_all(ring[1].tree, lambda *words: shadow.client(*words, check=False),
-                                settle)
+                                settle, pid_namespace=ring[1].init.pid)
 
 
 def test_the_cluster_log_names_the_web_user_of_one_request():

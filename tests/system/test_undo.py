@@ -122,7 +122,8 @@ def after_qm_set():
 
 def test_undo_reverts_all_options_of_one_qm_set(after_qm_set):
     daemon, recording = after_qm_set
-    step = daemon.status()["tree"]["version"] - 4
+    step = [record["version"] for record in daemon.request("log", path=RECORDED_GUEST)["records"]
+            if record["what"] == "rename"][1]
     assert "is only a step of edit" in run(daemon, "undo", "--edit", str(step), code=1)
     run(daemon, "undo", RECORDED_GUEST)
     assert daemon.get(RECORDED_GUEST) == recording.before[RECORDED_GUEST]
@@ -152,7 +153,7 @@ def test_undo_refuses_what_the_administrator_cannot_have_meant(daemon):
         save(daemon, elsewhere, content)
     assert "guest 100 (locked)" in run(daemon, "undo", elsewhere, code=1)
     os.unlink(daemon.path(elsewhere))
-    assert f"was to {elsewhere}" in run(daemon, "undo", GUEST, code=1)
+    assert "cfsgate undo --guest 100" in run(daemon, "undo", GUEST, code=1)
 
 
 def test_a_scripted_migration_is_one_edit(daemon):

@@ -135,10 +135,13 @@ Result<Edit> find_last_edit(const SaveSource& source, const EditQuery& query) {
     if (!found.edits.empty()) return std::move(found.edits.front());
     const std::string subject =
         query.guest ? "guest " + std::to_string(*query.guest) : "'" + query.path + "'";
+    const auto guest = query.guest ? std::nullopt : parse_guest_path(query.path);
+    const std::string hint =
+        guest ? "; for any node, use cfsgate undo --guest " + std::to_string(guest->vmid) : "";
     return fail(Errno::NotFound,
                 subject + (source.ignored.contains(query.path)
                                ? " is runtime state, for which no edits are kept; see cfsgate log"
-                               : " has no edit in this node's history"));
+                               : " has no edit in this node's history" + hint));
 }
 
 Result<Edit> find_whole_edit(const SaveSource& source, Sequence record, const std::string& path) {

@@ -56,11 +56,13 @@ def daemon_before(recording, **options):
 class Player:
     """Replays the calls of all nodes on one mount, without the recorded pauses."""
 
-    def __init__(self, mount):
+    def __init__(self, mount, pid_namespace=None):
+        """A daemon sees only the processes of its PID namespace, which a PID can name."""
         self.connection, theirs = _socket_pair()
+        enter = ["nsenter", "-t", str(pid_namespace), "-p"] if pid_namespace else []
         with theirs:
-            self.process = subprocess.Popen([sys.executable, "-ESB", replay_process.__file__, mount,
-                                             " " * TITLE_BYTES_MAX], stdin=theirs)
+            self.process = subprocess.Popen([*enter, sys.executable, "-ESB", replay_process.__file__,
+                                             mount, " " * TITLE_BYTES_MAX], stdin=theirs)
 
     def __enter__(self):
         return self
