@@ -64,15 +64,7 @@ Result<store::Plan> plan_restore(const RestoreScope& scope, const TreeThen& tree
 
 Result<store::Edit> edit_with_version(const store::History& history,
                                       const store::SaveSource& source, Version version) {
-    const Sequence sequence = CFSGATE_TRY(history.locate(version));
-    store::Edit edit = CFSGATE_TRY(store::find_whole_edit(source, sequence, ""));
-    if (edit.version == version ||
-        std::ranges::count(edit.files, sequence, &store::FileEdit::sequence) > 0) {
-        return edit;
-    }
-    return fail(Errno::Invalid, "version " + std::to_string(version.value()) +
-                                    " is only a step of edit " +
-                                    std::to_string(edit.version.value()) + "; nothing was changed");
+    return store::find_whole_edit(source, CFSGATE_TRY(history.locate(version)), "");
 }
 
 Result<store::Edit> last_whole_edit(const store::SaveSource& source,

@@ -124,7 +124,7 @@ def test_undo_reverts_all_options_of_one_qm_set(after_qm_set):
     daemon, recording = after_qm_set
     step = [record["version"] for record in daemon.request("log", path=RECORDED_GUEST)["records"]
             if record["what"] == "rename"][1]
-    assert "is only a step of edit" in run(daemon, "undo", "--edit", str(step), code=1)
+    assert "no edit ends with that change" in run(daemon, "undo", "--edit", str(step), code=1)
     run(daemon, "undo", RECORDED_GUEST)
     assert daemon.get(RECORDED_GUEST) == recording.before[RECORDED_GUEST]
 

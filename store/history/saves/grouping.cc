@@ -29,7 +29,7 @@ constexpr std::int64_t kSlowWriterSeconds = 3600;
 /// A guest's lock lasts for a whole backup or migration.
 constexpr std::int64_t kGuestLockSeconds = 24LL * 3600;
 /// Buffered output reaches a file in multiples of this size.
-constexpr std::uint32_t kBufferBytes = 4096;
+constexpr std::uint32_t kStdioBufferBytes = 4096;
 
 std::int64_t seconds_between(const Save& one, const Save& other) {
     return std::abs(std::int64_t{other.stamp.time} - one.stamp.time);
@@ -169,7 +169,7 @@ private:
             return true;
         }
         if (save.kind != SaveKind::Partial || seconds > kNextCallSeconds) return false;
-        if (previous.after->size % kBufferBytes != 0) doubt(previous.version);
+        if (previous.after->size % kStdioBufferBytes != 0) doubt(previous.version);
         return true;
     }
 
