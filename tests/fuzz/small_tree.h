@@ -78,6 +78,7 @@ public:
     /// These hold until the next reset().
     store::Store& store() const { return *store_; }
     gateway::FileSystem& files() const { return *files_; }
+    replication::Sequencer& sequencer() { return *sequencer_; }
     const std::string& directory() const { return directory_.path(); }
     Version version() const { return test::take(store_->read())->head().version; }
 

@@ -93,7 +93,7 @@ public:
             return json{{"node", "n1"}, {"mount", {{"point", places_.root + "/mount"}}}};
         };
         commands_ = std::make_unique<part::ControlCommands>(
-            *store_, *files_, places_.state, kDeadline, status, *purges_, values_, nullptr,
+            *store_, *sequencer_, *files_, places_.state, "n1", kDeadline, status, *purges_, values_, nullptr,
             part::OptionalParts{.nfs = nfs_.get()}, null_logger());
         control_ = CFSGATE_TRY(part::ControlServer::start(
             places_.control,
