@@ -16,8 +16,10 @@
 #include "store/live/start.h"
 #include "store/live/store_impl.h"
 #include "store/lmdb/scrub.h"
+#include "store/model/cluster_id.h"
 #include "store/model/digest.h"
 #include "store/model/path.h"
+#include "store/tree/file_text.h"
 
 namespace cfsgate::store {
 namespace {
@@ -265,6 +267,10 @@ Result<TakeoverReport> StoreImpl::perform(const Takeover& takeover) {
     TakeoverReport report = CFSGATE_TRY(report_takeover(*before, plan));
     report.sequence = journal_->appended();
     RemovalGuard::Published published = removals_of_takeover(*before, *tree, report);
+    // On a join, the snapshot would have none of the cluster's guests, so restoring it undoes nothing.
+    const std::string id_file(kClusterIdFile);
+    const FileText cluster = CFSGATE_TRY(file_text(*tree, id_file));
+    if (cluster && cluster != CFSGATE_TRY(file_text(*before, id_file))) published.removals.clear();
     if (plan.head != before->head() || !inodes.empty()) {
         if (record.size() > kTakeoverRecordBytesMax) {
             return fail(Errno::NoSpace,

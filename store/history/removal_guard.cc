@@ -45,19 +45,22 @@ void RemovalGuard::remember(const Published& published) {
         seconds_.push_back(std::move(second));
     }
     Second& second = seconds_.back();
-    if (published.entries_before >= second.peak) {
-        second.peak = published.entries_before;
+    if (published.entries_before + ignored_ >= second.peak) {
+        second.peak = published.entries_before + ignored_;
         second.peak_before = published.before;
     }
+    std::uint64_t accounted = published.entries_after;
     // An entry that was made in the window is no loss when it goes.
     const Version known = seconds_.front().version_before;
     for (const auto& removal : published.removals) {
         if (is_below_lock_directory(removal.path)) continue;
+        accounted += 1;
         widen(second.path, directory_of(removal.path));
         if (removal.inode.value() > known.value()) continue;
         second.removed += 1;
         if (!second.before) second.before = published.before;
     }
+    ignored_ += published.entries_before - std::min(accounted, published.entries_before);
 }
 
 /// More of a burst that is known already; it is over when nothing has gone for a window's length.
@@ -89,8 +92,8 @@ bool RemovalGuard::begins(const Published& published) {
         if (second.path) widen(path, *second.path);
     }
     const std::uint64_t shrunk =
-        peak->peak > published.entries_after ? peak->peak - published.entries_after : 0;
-    if (!is_too_much(std::max(removed, shrunk), peak->peak)) return false;
+        peak->peak - std::min(peak->peak, published.entries_after + ignored_);
+    if (!is_too_much(std::max(removed, shrunk), published.entries_after + shrunk)) return false;
     RemovalBurst burst;
     burst.time = published.now;
     burst.removed = std::max(removed, shrunk);

@@ -62,6 +62,8 @@ private:
     std::deque<Second> seconds_ CFSGATE_GUARDED_BY(mutex_);
     std::optional<RemovalBurst> last_ CFSGATE_GUARDED_BY(mutex_);
     std::uint32_t last_removal_ CFSGATE_GUARDED_BY(mutex_) = 0;
+    /// Locks and replaced files that have gone. Added to the tree's size, so that they do not shrink it.
+    std::uint64_t ignored_ CFSGATE_GUARDED_BY(mutex_) = 0;
     bool active_ CFSGATE_GUARDED_BY(mutex_) = false;
 };
 

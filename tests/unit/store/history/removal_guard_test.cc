@@ -49,6 +49,22 @@ TEST_F(GuardTest, AHundredEntriesInSeconds) {
     EXPECT_EQ(directory.files("named.guard-").size(), 1U);
 }
 
+TEST_F(GuardTest, NeitherLocksNorReplacedFilesShrinkTheTree) {
+    make(60);
+    apply(MakeDirectory{"priv"});
+    apply(MakeDirectory{"priv/lock"});
+    directory.now += 3600;
+    for (int i = 0; i < 40; ++i) apply(MakeDirectory{"priv/lock/" + std::to_string(i)});
+    remove(0, 40, "priv/lock");
+    put("d/0.tmp.5", "saved just before");
+    apply(Rename{"d/0.tmp.5", "d/0"});
+    const Listing before = now();
+    remove(1, 2);
+    EXPECT_FALSE(store->past().last_removal_burst());
+    remove(2, 30);
+    EXPECT_EQ(at(burst().snapshot), before);
+}
+
 TEST_F(GuardTest, MoreThanAQuarterOfASmallTree) {
     make(47);
     directory.now += 3600;
