@@ -41,6 +41,7 @@ constexpr Option kChangesMax{
 constexpr Option kWatchSaves{
     .name = "saves",
     .help = "report edits as cfsgate history lists them, instead of journal records"};
+constexpr std::uint64_t kRecordsPerEditPage = 1000;
 constexpr std::uint64_t kHeldEditWaitMs = 250;
 constexpr std::chrono::seconds kUntilNextTry{1};
 constexpr std::size_t kCursorBytesMax = 100;
@@ -105,7 +106,7 @@ int watch(const Arguments& arguments, requests::Watch request) {
     std::string saved = request.since.value_or("");
     while (left > 0) {
         request.count =
-            std::min(arguments.has(kWatchSaves) ? UINT64_MAX : left, requests::Watch::kCountMax);
+            std::min(arguments.has(kWatchSaves) ? kRecordsPerEditPage : left, requests::Watch::kCountMax);
         request.wait_ms = edits.is_settled() ? requests::Watch::kWaitMsMax : kHeldEditWaitMs;
         const Answer answer = ask_until_there(arguments, request);
         if (!answer.response) return report(answer.error);

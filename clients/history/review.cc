@@ -136,8 +136,9 @@ int run_reviewed(const Arguments& arguments, const ReviewedCommand& command) {
     const std::optional<std::string>& refusal = preview.changes.refusal;
     if (!arguments.json) print_preview(preview);
     if (arguments.has(kDryRun)) {
-        if (refusal && !arguments.json) print_line("would refuse: " + *refusal);
-        return print_result(arguments, preview, *planned.response);
+        if (!refusal || arguments.json) return print_result(arguments, preview, *planned.response);
+        print_line("would refuse: " + *refusal);
+        return preview.code;
     }
     std::fflush(stdout);
     if (refusal) return report({kFailed, *refusal});

@@ -40,11 +40,10 @@ void GuestActivities::read_report(std::string_view line) {
     const std::uint32_t time = fields.size() > kTimeField
                                    ? parse_number<std::uint32_t>(fields[kTimeField]).value_or(0)
                                    : 0;
-    Report& report = reports_[*vmid];
-    if (report.activity.state == ActivityState::Running) return;
-    report = {{uptime > 0 ? ActivityState::Running : ActivityState::Stopped,
-               time > uptime ? time - uptime : UINT32_MAX},
-              time};
+    store::GuestActivity& report = reports_[*vmid];
+    if (report.state == ActivityState::Running) return;
+    report = {uptime > 0 ? ActivityState::Running : ActivityState::Stopped,
+              time > uptime ? time - uptime : UINT32_MAX, time};
 }
 
 /// "starting task UPID:NODE:PID:START:TIME:TYPE:VMID:USER:", or "end task …"
@@ -57,12 +56,12 @@ void GuestActivities::read_task(std::string_view id, std::uint32_t time) {
         reports_.find(parse_number<std::uint32_t>(fields[kTypeField + 1]).value_or(0));
     if ((type != "qmstart" && type != "vzstart") || report == reports_.end()) return;
     // An uptime of less than a second is reported as 0.
-    if (time + 1 >= report->second.time) report->second.activity.state = ActivityState::Starting;
+    if (time + 1 >= report->second.reported) report->second.state = ActivityState::Starting;
 }
 
 store::GuestActivity GuestActivities::operator()(std::uint32_t vmid) const {
     const auto found = reports_.find(vmid);
-    return found == reports_.end() ? store::GuestActivity() : found->second.activity;
+    return found == reports_.end() ? store::GuestActivity() : found->second;
 }
 
 }  // namespace cfsgate::gateway::daemon

@@ -19,14 +19,10 @@ public:
     store::GuestActivity operator()(std::uint32_t vmid) const;
 
 private:
-    struct Report {
-        store::GuestActivity activity;
-        std::uint32_t time = 0;
-    };
     void read_report(std::string_view line);
     void read_task(std::string_view id, std::uint32_t time);
 
-    std::map<std::uint32_t, Report> reports_;
+    std::map<std::uint32_t, store::GuestActivity> reports_;
 };
 
 }  // namespace cfsgate::gateway::daemon

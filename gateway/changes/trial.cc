@@ -247,8 +247,9 @@ Status Trial::roll_back(TrialNotice& notice, bool is_own) {
     notice.record.deadline = seconds_since_1970();
     for (const store::LeftPath& left : plan.left)
         notice.notes.push_back("skipped: " + left.path + " (" + left.why + ")");
-    for (const auto* const lines : {&plan.refusals, &plan.effects})
-        notice.notes.insert(notice.notes.end(), lines->begin(), lines->end());
+    for (const std::string& refusal : plan.refusals)
+        notice.notes.push_back("done despite a warning: " + refusal);
+    notice.notes.insert(notice.notes.end(), plan.effects.begin(), plan.effects.end());
     log_->warn("trial rolled back: {}", listed_paths(notice.record));
     for (const std::string& note : notice.notes) log_->warn("trial rollback: {}", note);
     if (notice.notes.size() > kRollbackNotesMax) {

@@ -53,6 +53,12 @@ GuestChange::Kind kind_of_change(const std::optional<pve::Guest>& is,
                                                   : GuestChange::Kind::Snapshots;
 }
 
+bool can_hold(const pve::Storage& storage, const std::string& node,
+              const std::set<std::string>& content) {
+    return !storage.is_disabled && storage.is_available_on(node) &&
+           std::ranges::includes(storage.content, content);
+}
+
 class EffectFinder {
 public:
     EffectFinder(const ChangeSet& changes, const PathListing& source, const Proposal& proposal,
@@ -91,9 +97,12 @@ private:
         const auto path = guests_now_.find(vmid);
         if (path == guests_now_.end()) return "";
         const std::string node(parse_guest_path(path->second).value().node);
-        switch (activity_of(vmid).state) {
+        const GuestActivity activity = activity_of(vmid);
+        switch (activity.state) {
             case GuestActivity::State::Running: return "running";
-            case GuestActivity::State::Stopped: return "";
+            case GuestActivity::State::Stopped:
+                if (!proposal_.move_time || activity.reported > *proposal_.move_time + 1) return "";
+                break;
             case GuestActivity::State::Starting: break;
             case GuestActivity::State::Unknown:
                 // pvestatd falls silent when a storage hangs.
@@ -118,6 +127,8 @@ private:
         change.has_volumes = !pve::owned_volumes(is ? *is : *will_be).empty();
         if (is && will_be) {
             change.settings = pve::differing_settings(*is, *will_be);
+            change.needs_other_storage =
+                !pve::has_same_volumes(*is, *will_be) || !pve::has_same_snapshots(*is, *will_be);
             const std::string_view node = parse_guest_path(guests_after_.at(vmid)).value().node;
             if (node != change.node) change.new_node = node;
         }
@@ -239,7 +250,9 @@ private:
             for (const auto& [name, content] : contents) {
                 const pve::Storage& is = present.at(name);
                 const auto will_be = wanted.find(name);
-                if (will_be == wanted.end() || (will_be->second.is_disabled && !is.is_disabled)) {
+                const std::string node(parse_guest_path(entry.second).value().node);
+                if (will_be == wanted.end() ||
+                    (can_hold(is, node, content) && !can_hold(will_be->second, node, content))) {
                     plan_.refusals.push_back("this would take storage " + name + " from guest " +
                                              std::to_string(entry.first) +
                                              ", which has disks on it");

@@ -45,12 +45,16 @@ struct Proposal {
     /// It reverts an edit that was made at this time without Proxmox VE. A guest that has been running
     /// since before has never had that hardware.
     std::optional<std::uint32_t> hand_edit_time = {};
+    /// It reverts a move that was made at this time. Until then, pvestatd of another node reported on
+    /// the guest, and called it stopped even if it was running here.
+    std::optional<std::uint32_t> move_time = {};
 };
 
 struct GuestActivity {
     enum class State : std::uint8_t { Unknown, Stopped, Starting, Running };
     State state = State::Unknown;
-    std::uint32_t since = 0;  ///< of a running one
+    std::uint32_t since = 0;     ///< of a running one
+    std::uint32_t reported = 0;  ///< the time of pvestatd's report
 };
 
 /// What the tree itself does not show.
@@ -72,6 +76,7 @@ struct GuestChange {
     std::vector<std::string> settings = {};  ///< the keys that differ in the current configuration
     std::string new_node = {};               ///< if it moves
     bool has_volumes = false;                ///< before or afterwards
+    bool needs_other_storage = false;        ///< other volumes, sizes or snapshots
 
     /// Equal for two plans that affect the guest alike.
     std::string key() const;

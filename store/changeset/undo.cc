@@ -49,6 +49,8 @@ public:
         proposal_.restores_times = true;
         if (!edit.transferred && std::ranges::all_of(edit.files, &FileEdit::is_in_place))
             proposal_.hand_edit_time = edit.first_time;
+        if (std::ranges::any_of(edit.files, [](const auto& file) { return !file.moved_from.empty(); }))
+            proposal_.move_time = edit.time;
     }
 
     Result<Plan> run(bool is_chosen, const ClusterFacts& facts) {
@@ -192,7 +194,7 @@ private:
                                     " destroy " + std::to_string(guest.vmid));
         } else if (file->guest_lock == "rollback") {
             plan.refusals.push_back("the disks of " + name + " were rolled back too, and stay so");
-        } else if (guest.kind != GuestChange::Kind::Settings) {
+        } else if (guest.needs_other_storage) {
             plan.refusals.push_back("the edit changed the " + std::string(to_string(guest.kind)) +
                                     " of " + name + " on the storage, which only " + tool +
                                     " can revert");

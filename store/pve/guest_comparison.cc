@@ -20,18 +20,23 @@ constexpr auto kSoftSettings = std::to_array<std::string_view>(
      "name",       "nameserver", "onboot",   "parent",    "protection",       "searchdomain",
      "shares",     "sshkeys",    "startup",  "tags",      "unused",           "vmstatestorage"});
 
-/// "scsi0=local-lvm:vm-100-disk-0"
-std::set<std::string> current_disks(const Guest& guest) {
+std::vector<Resource> current_disks(const Guest& guest) {
     Guest current = guest;
     current.configuration.resize(
         std::min(("\n" + guest.configuration).find("\n["), guest.configuration.size()));
-    std::set<std::string> disks{guest.folder};
-    for (const Resource& resource : resources_of(current)) {
-        if (resource.content == "iso") continue;
-        if (resource.is_disk() || resource.kind == Resource::Kind::HostPath)
-            disks.insert(resource.key + "=" + resource.name);
-    }
+    std::vector<Resource> disks = resources_of(current);
+    std::erase_if(disks, [](const Resource& resource) {
+        return resource.content == "iso" ||
+               (!resource.is_disk() && resource.kind != Resource::Kind::HostPath);
+    });
     return disks;
+}
+
+/// "scsi0=local-lvm:vm-100-disk-0"
+std::set<std::string> disk_slots(const Guest& guest) {
+    std::set<std::string> slots{guest.folder};
+    for (const Resource& disk : current_disks(guest)) slots.insert(disk.key + "=" + disk.name);
+    return slots;
 }
 
 std::set<std::string_view> snapshot_names(const Guest& guest) {
@@ -50,6 +55,20 @@ std::map<std::string_view, std::vector<std::string_view>> current_settings(const
         settings[setting.key].push_back(setting.value);
     settings.erase("lock");
     return settings;
+}
+
+/// By volume. An unused one has no size.
+std::map<std::string, std::string_view> volume_sizes(const Guest& guest) {
+    auto settings = current_settings(guest);
+    std::map<std::string, std::string_view> sizes;
+    for (const Resource& disk : current_disks(guest)) {
+        std::string_view& size = sizes[disk.name];
+        for (const std::string_view value : settings[disk.key]) {
+            for (const std::string_view option : split_fields(value, ','))
+                if (option.starts_with("size=")) size = option;
+        }
+    }
+    return sizes;
 }
 
 /// Each number with the line that it is in, if that is a permission, or else with that line's key.
@@ -71,7 +90,15 @@ std::multiset<std::pair<std::uint32_t, std::string_view>> numbers_in(std::string
 }  // namespace
 
 bool has_same_disks(const Guest& one, const Guest& other) {
-    return current_disks(one) == current_disks(other);
+    return disk_slots(one) == disk_slots(other) && has_same_volumes(one, other);
+}
+
+bool has_same_volumes(const Guest& one, const Guest& other) {
+    return std::ranges::equal(
+        volume_sizes(one), volume_sizes(other), [](const auto& left, const auto& right) {
+            return left.first == right.first &&
+                   (left.second.empty() || right.second.empty() || left.second == right.second);
+        });
 }
 
 bool has_same_snapshots(const Guest& one, const Guest& other) {

@@ -14,6 +14,8 @@ namespace cfsgate::pve {
 
 /// Those of the current configuration, including unused ones.
 bool has_same_disks(const Guest& one, const Guest& other);
+/// Whether the storage holds the same for both: attached or not, and of the same size where stated.
+bool has_same_volumes(const Guest& one, const Guest& other);
 bool has_same_snapshots(const Guest& one, const Guest& other);
 /// False if their creation records show that the VMID was used twice.
 bool may_be_same_guest(const Guest& one, const Guest& other);

@@ -53,6 +53,30 @@ TEST_F(EffectsTest, AHandEditThatTheGuestHasNeverSeenNeedsNone) {
               Lines{});
 }
 
+TEST_F(EffectsTest, AReportFromBeforeAMoveDoesNotShowThatAGuestIsStopped) {
+    put(kWeb, "memory: 32\n");
+    const Sequence then = last();
+    apply(Rename{kWeb, "nodes/n2/qemu-server/100.conf"});
+    facts.activity = [](std::uint32_t) {
+        return GuestActivity{GuestActivity::State::Stopped, 0, 1000};
+    };
+    EXPECT_EQ(plan("", then, {.move_guests = true, .move_time = 1000}).refusals,
+              Lines{"this would move guest 100 (possibly running)"});
+    EXPECT_EQ(plan("", then, {.move_guests = true, .move_time = 990}).refusals, Lines{});
+}
+
+TEST_F(EffectsTest, AResizeConcernsTheStorageAndADetachDoesNot) {
+    const std::string disk = "scsi0: local:100/vm-100-disk-0.raw,size=1G\n";
+    const auto change_to = [&](const std::string& line) {
+        return reverting(kWeb, disk, line).guests.at(0);
+    };
+    const GuestChange resize = change_to("scsi0: local:100/vm-100-disk-0.raw,size=8G\n");
+    EXPECT_EQ(resize.kind, GuestChange::Kind::Disks);
+    EXPECT_TRUE(resize.needs_other_storage);
+    EXPECT_FALSE(change_to("unused0: local:100/vm-100-disk-0.raw\n").needs_other_storage);
+    EXPECT_TRUE(change_to("").needs_other_storage);
+}
+
 TEST_F(EffectsTest, NoOperationIsRevivedOrInterrupted) {
     perform(reverting(kWeb, "lock: backup\nmemory: 32\n", "memory: 1\n"));
     EXPECT_EQ(text(kWeb), "memory: 32\n");
@@ -92,8 +116,11 @@ TEST_F(EffectsTest, WhatHaWillDoIsNamed) {
 TEST_F(EffectsTest, AStorageStaysWithItsGuestsAndReturnsWithItsPassword) {
     const std::string storage = "cifs: nas\n\tserver s\n\tshare x\n\tcontent images\n";
     put(kWeb, "scsi0: nas:100/vm-100-disk-0.raw\n");
-    EXPECT_EQ(reverting("storage.cfg", "", storage).refusals,
-              Lines{"this would take storage nas from guest 100, which has disks on it"});
+    for (const std::string& before : {std::string(), storage + "\tnodes n2\n",
+                                      std::string("cifs: nas\n\tcontent backup\n")}) {
+        EXPECT_EQ(reverting("storage.cfg", before, storage).refusals,
+                  Lines{"this would take storage nas from guest 100, which has disks on it"});
+    }
     put("priv/storage/nas.pw", "secret");
     const Sequence then = last();
     apply(Delete{"priv/storage/nas.pw"});
