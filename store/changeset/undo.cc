@@ -49,7 +49,8 @@ public:
         proposal_.restores_times = true;
         if (!edit.transferred && std::ranges::all_of(edit.files, &FileEdit::is_in_place))
             proposal_.hand_edit_time = edit.first_time;
-        if (std::ranges::any_of(edit.files, [](const auto& file) { return !file.moved_from.empty(); }))
+        if (std::ranges::any_of(edit.files,
+                                [](const auto& file) { return !file.moved_from.empty(); }))
             proposal_.move_time = edit.time;
     }
 

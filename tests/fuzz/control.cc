@@ -55,8 +55,9 @@ public:
             return json{{"node", "node1"}, {"mount", {{"point", "/nowhere"}}}};
         };
         commands_ = std::make_unique<daemon_part::ControlCommands>(
-            tree_.store(), tree_.sequencer(), tree_.files(), tree_.directory(), "node1", std::chrono::seconds(5), status,
-            purges, values_, nullptr, daemon_part::OptionalParts{.nfs = &nfs}, null_logger());
+            tree_.store(), tree_.sequencer(), tree_.files(), tree_.directory(), "node1",
+            std::chrono::seconds(5), status, purges, values_, nullptr,
+            daemon_part::OptionalParts{.nfs = &nfs}, null_logger());
         check(input, exchange(input));
         commands_.reset();
         const auto view = test::take(tree_.store().read());

@@ -93,8 +93,8 @@ public:
             return json{{"node", "n1"}, {"mount", {{"point", places_.root + "/mount"}}}};
         };
         commands_ = std::make_unique<part::ControlCommands>(
-            *store_, *sequencer_, *files_, places_.state, "n1", kDeadline, status, *purges_, values_, nullptr,
-            part::OptionalParts{.nfs = nfs_.get()}, null_logger());
+            *store_, *sequencer_, *files_, places_.state, "n1", kDeadline, status, *purges_,
+            values_, nullptr, part::OptionalParts{.nfs = nfs_.get()}, null_logger());
         control_ = CFSGATE_TRY(part::ControlServer::start(
             places_.control,
             [this](const json& request, const std::stop_token& stop) {

@@ -541,8 +541,7 @@ def test_a_cluster_is_made_joined_and_left_in_the_page(page):
                          "n2 tells its version", 60, browser.LOOK_EVERY)
             second.exec("sh", "-c", "echo keyboard: de >/etc/pve/datacenter.cfg", check=True)
             page.run('location.hash = "#/tree?path=datacenter.cfg"')
-            page.press("Fetch authors from other nodes")
-            page.sees("uid 0, sh")
+            page.sees("uid 0, sh")  # the author travels with the change
 
             witness.exec("mkdir", "-p", "/etc/corosync/qnetd", check=True)
             page.press("Membership")

@@ -88,7 +88,8 @@ TEST_F(ForkFinderTest, WithoutAnAncestorEveryDifferenceIsAConflict) {
     sync({&n3}, Basis::Forced);
     save("c", "new");
     continue_without_node_3();
-    EXPECT_EQ(rejoin(), (ChangedPaths{{"a", kUnknownAncestor}, {"c", kUnknownAncestor}}));
+    EXPECT_EQ(rejoin(),
+              (ChangedPaths{{"a", store::kUnknownAncestor}, {"c", store::kUnknownAncestor}}));
 }
 
 TEST_F(ForkFinderTest, ALostLineageWithEqualConfigurationReportsNothing) {

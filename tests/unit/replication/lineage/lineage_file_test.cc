@@ -116,9 +116,9 @@ TEST(LineageFormat, AFailedWriteKeepsThePreviousFile) {
 }
 
 TEST(AncestorFormat, Version1IsReadAndWritten) {
-    EXPECT_EQ(
-        find_ancestor(format_sample("ancestor-1"), {}, Version(4), {}),
-        (Fingerprints{{"sdn", kDirectoryFingerprint}, {"sdn/zones.cfg", Sha256::of("zone")}}));
+    EXPECT_EQ(find_ancestor(format_sample("ancestor-1"), {}, Version(4), {}),
+              (Fingerprints{{"sdn", store::kDirectoryFingerprint},
+                            {"sdn/zones.cfg", Sha256::of("zone")}}));
 
     const test::StoreDirectory directory;
     const auto store = directory.open();

@@ -23,16 +23,15 @@ protected:
     }
 
     std::string some_path() {
-        static const Lines kNames{"nodes", "n1", "qemu-server", "lxc", "priv", "lock", "x"};
-        static const Lines kFiles{
-            "user.cfg", "firewall",  "firewall/100.fw",      "pve-root-ca.pem",
-            "priv",     "priv/lock", "priv/pve-root-ca.key", "priv/tfa.cfg"};
+        static const Lines names{"nodes", "n1", "qemu-server", "lxc", "priv", "lock", "x"};
+        static const Lines files{"user.cfg", "firewall",  "firewall/100.fw",      "pve-root-ca.pem",
+                                 "priv",     "priv/lock", "priv/pve-root-ca.key", "priv/tfa.cfg"};
         std::string node = prng.one_in(2) ? "nodes/n1" : "nodes/n2";
         switch (prng.below(6)) {
-            case 0: return prng.pick(kFiles);
+            case 0: return prng.pick(files);
             case 1: return node + (prng.one_in(2) ? "/pve-ssl.key" : "/pve-ssl.pem");
-            case 2: return prng.one_in(2) ? node : node + "/" + prng.pick(kNames);
-            case 3: return prng.pick(kNames) + (prng.one_in(2) ? "" : "/" + prng.pick(kNames));
+            case 2: return prng.one_in(2) ? node : node + "/" + prng.pick(names);
+            case 3: return prng.pick(names) + (prng.one_in(2) ? "" : "/" + prng.pick(names));
             default:
                 return node + (prng.one_in(3) ? "/lxc/10" : "/qemu-server/10") +
                        std::to_string(prng.below(3)) + ".conf";
@@ -42,8 +41,8 @@ protected:
     void change_at_random() {
         const Stamp stamp{NodeId(1), ++time};
         const std::string path = some_path();
-        static const Lines kContents{"", "a: 1\n", "a: 2\n", "a: 1\nlock: backup\n",
-                                     "lock: create\n"};
+        static const Lines contents{"", "a: 1\n", "a: 2\n", "a: 1\nlock: backup\n",
+                                    "lock: create\n"};
         switch (prng.below(7)) {
             case 0:
             case 1:
@@ -54,7 +53,7 @@ protected:
             case 3:
                 if (path.find('.') == std::string::npos && !prng.one_in(4)) break;
                 test::apply_alone(*store, CreateFile{path}, stamp);
-                test::apply_alone(*store, WriteFile{path, prng.pick(kContents), 0, true}, stamp);
+                test::apply_alone(*store, WriteFile{path, prng.pick(contents), 0, true}, stamp);
                 break;
             case 4:
             case 5: test::apply_alone(*store, Rename{path, some_path()}, stamp); break;
