@@ -18,6 +18,8 @@ public:
     ChangeSignal& changes() const { return *files_.change_signal_; }
     /// Whether a client of this node has the file open for writing. NFS clients open nothing.
     bool has_writer(InodeNumber file) const { return files_.open_files_->has_writer(file); }
+    /// Which operation each calling process is in.
+    Origins& origins() const { return *files_.origins_; }
 
 private:
     const FileSystem& files_;

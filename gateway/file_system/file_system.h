@@ -259,8 +259,6 @@ public:
     Result<std::vector<store::Note>> notes(std::uint32_t since, std::size_t most) const {
         return store_.past().notes(since, most);
     }
-    /// Attributes changes to their callers.
-    Origins& origins() const { return *origins_; }
     /// Advisory locks of this node, of all adapters. They hold nothing but each other.
     LockTable& locks() const { return *locks_; }
     std::uint32_t now() const { return options_.clock(); }

@@ -5,6 +5,7 @@
 #include <cerrno>
 #include <vector>
 
+#include "gateway/file_system/activity.h"
 #include "gateway/file_system/origins.h"
 #include "gateway/ipc/guest_properties.h"
 #include "store/base/bytes.h"
@@ -71,7 +72,7 @@ void add_guest(std::string& text, std::uint32_t vmid, std::string_view propertie
 Answer Requests::answer(const Client& client, std::int32_t id, std::string_view body) const {
     switch (id) {
         case kGetVersion:
-            files_.origins().note_version_request(client.pid);
+            Activity(files_).origins().note_version_request(client.pid);
             return text(VirtualEntry::Version, body);
         case kGetMembers: return text(VirtualEntry::Members, body);
         case kGetGuests: return text(VirtualEntry::VmList, body);
@@ -139,7 +140,7 @@ Answer Requests::log_message(const Client& client, std::string_view body) const 
     const std::string_view message = in.take_rest();
     if (in.failed() || message.empty()) return failed(EINVAL);
     if (priority > kPriorityMax) return {};
-    files_.origins().note_log_entry(client.pid, user, message);
+    Activity(files_).origins().note_log_entry(client.pid, user, message);
     values_.report({priority, std::string(user), std::string(tag),
                     std::string(message.substr(0, message.find('\0'))), client.pid});
     return {};
