@@ -105,8 +105,8 @@ int watch(const Arguments& arguments, requests::Watch request) {
     EditWatch edits(arguments.control, request.paths);
     std::string saved = request.since.value_or("");
     while (left > 0) {
-        request.count =
-            std::min(arguments.has(kWatchSaves) ? kRecordsPerEditPage : left, requests::Watch::kCountMax);
+        request.count = std::min(arguments.has(kWatchSaves) ? kRecordsPerEditPage : left,
+                                 requests::Watch::kCountMax);
         request.wait_ms = edits.is_settled() ? requests::Watch::kWaitMsMax : kHeldEditWaitMs;
         const Answer answer = ask_until_there(arguments, request);
         if (!answer.response) return report(answer.error);
