@@ -178,7 +178,7 @@ po::options_description command_line_only() {
                                "stays in the foreground")(
         "refuse-nfs", po::bool_switch(),
         "serve nothing, and fail the calls of local NFS mounts that are still in use; runs while "
-        "the host shuts down")(
+        "the host shuts down, and after the package is removed")(
         "check-start", po::bool_switch(),
         "check whether this binary and configuration could replace the running daemon, then exit");
     return options;
@@ -535,8 +535,16 @@ std::variant<Options, EarlyExit> parse(const std::vector<std::string>& arguments
         return EarlyExit{kExitStartFailed, {}, "unexpected argument '" + first + "'; see --help"};
     }
     const bool named = values.count("config") > 0;
-    return load_options(named ? values["config"].as<std::string>() : default_config, named, values,
-                        line);
+    try {
+        return load_options(named ? values["config"].as<std::string>() : default_config, named,
+                            values, line);
+    } catch (const BadValue& error) {
+        // These two release the users of a daemon that cannot start, often for this very error.
+        Options options = to_options(values, line);
+        if (!options.unmount_dead && !options.refuse_nfs) throw;
+        options.warnings.push_back(error.text + "; using the defaults");
+        return options;
+    }
 }
 
 }  // namespace

@@ -43,14 +43,16 @@ bool refuse_pending_calls(RefusedClient& client) {
 
 }  // namespace
 
-Status refuse_calls(const std::vector<UniqueFd>& listeners) {
+Status refuse_calls(const std::vector<UniqueFd>& listeners,
+                    const std::function<bool()>& is_needed) {
+    constexpr int kPollMilliseconds = 200;
     std::list<RefusedClient> clients;
-    while (true) {
+    while (is_needed()) {
         std::vector<pollfd> watched;
         watched.reserve(listeners.size() + clients.size());
         for (const UniqueFd& listener : listeners) watched.push_back({listener.get(), POLLIN, 0});
         for (const auto& client : clients) watched.push_back({client.socket.get(), POLLIN, 0});
-        if (::poll(watched.data(), watched.size(), -1) < 0 && errno != EINTR) {
+        if (::poll(watched.data(), watched.size(), kPollMilliseconds) < 0 && errno != EINTR) {
             return fail_posix(errno, "poll");
         }
         clients.remove_if([](RefusedClient& client) { return !refuse_pending_calls(client); });
@@ -60,6 +62,7 @@ Status refuse_calls(const std::vector<UniqueFd>& listeners) {
             if (socket.valid()) clients.push_back({std::move(socket), RecordReader()});
         }
     }
+    return {};
 }
 
 }  // namespace cfsgate::gateway::nfs

@@ -75,6 +75,19 @@ def test_a_second_daemon_is_refused_and_the_mount_type_can_be_changed(make_daemo
     assert daemon.process.wait(30) == 0 and "mount lost" in daemon.log()
 
 
+def test_open_files_fail_after_a_change_to_fuse(make_daemon):
+    daemon = make_daemon(arguments=OVER_NFS).start()
+    with subprocess.Popen(["dd", "of=" + daemon.path("f")], stdin=subprocess.PIPE) as writer:
+        cfs.wait_for(lambda: os.path.exists(daemon.path("f")), "the file is open")
+        daemon.stop()
+        daemon.arguments = []
+        daemon.start()
+        cfs.write(daemon.path("f"), b"newer")
+        writer.communicate(b"too late", timeout=30)
+    assert (writer.returncode, daemon.get("f")) == (1, b"newer")
+    daemon.stop()
+
+
 @pytest.mark.long
 def test_the_mount_of_another_store_is_replaced(make_daemon, tmp_path):
     daemon = make_daemon(arguments=OVER_NFS).start()
@@ -111,6 +124,7 @@ def test_calls_fail_once_the_host_shuts_down(make_daemon):
         with subprocess.Popen([cfs.program("cfsgated"), "--refuse-nfs"]) as refusal:
             try:
                 writer.communicate(b"last words", timeout=30)
+                assert refusal.wait(timeout=30) == 0, "it ends with the mount's last user"
             finally:
                 refusal.terminate()
         assert writer.returncode == 1

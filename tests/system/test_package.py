@@ -469,6 +469,22 @@ def test_a_write_to_an_unmounted_mount_point_fails_and_doctor_reports_earlier_on
 
 
 @pytest.mark.parametrize("place", ["/srv/pve", "/etc/pve"])
+def test_a_writer_over_nfs_does_not_hang_after_the_package_is_removed(host, place):
+    mount_over_nfs(host, place)
+    host(f"""cat >/run/late <<'END'
+exec 3>{place}/state
+until [ -e /run/removed ]; do sleep 0.2; done
+echo bye >&3; exec 3>&-; sync; touch /run/closed
+END
+        systemd-run --unit late bash /run/late""")
+    cfs.wait_for(lambda: not host.fails(f"test -e {place}/state"), "the file is open", 60)
+    host("apt-get purge --yes cfsgate; touch /run/removed")
+    cfs.wait_for(lambda: not host.fails("test -e /run/closed"), "the writer has ended", 60)
+    cfs.wait_for(lambda: "cfsgate" not in host("systemctl list-units --state=active,failed"),
+                 "no unit is left", 60)
+
+
+@pytest.mark.parametrize("place", ["/srv/pve", "/etc/pve"])
 def test_a_late_writer_over_nfs_does_not_delay_the_shutdown(host, place):
     mount_over_nfs(host, place)
     # It writes once the daemon has stopped. The guest ends as soon as the shutdown is complete.

@@ -79,6 +79,12 @@ void Handover::state_locked() { notify(handover::StateLocked{}); }
 
 Status Handover::mount(FileSystem& files, Version first, Prober& prober) {
     if (options_.over_nfs) return mount_over_nfs(files, prober);
+    CFSGATE_TRY(mount_over_fuse(files, first, prober));
+    former_loopbacks_ = refuse_former_loopback_mounts(files, options_.log);
+    return {};
+}
+
+Status Handover::mount_over_fuse(FileSystem& files, Version first, Prober& prober) {
     const Logger& log = options_.fuse_log;
     if (state().inherits_mount()) {
         const std::string previous = fuse::place_of(inherited_).value_or(options_.mount_point);
@@ -258,6 +264,7 @@ void Handover::close_session(bool unmount) {
     }
     if (unmount && loopback) loopback->unmount();
     loopback.reset();
+    former_loopbacks_ = {};
     if (unmount && session) {
         const std::uint32_t connection = session->connection();
         session->unmount();

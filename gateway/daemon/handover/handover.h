@@ -105,6 +105,7 @@ private:
              handover::Event timeout);
     Status back_off(handover::Duration time);
     Status request_mount();
+    Status mount_over_fuse(FileSystem& files, Version first, Prober& prober);
     Status mount_over_nfs(FileSystem& files, Prober& prober) CFSGATE_EXCLUDES(stop_mutex_);
     void fail_waiting_requests();
     void abort_inherited_mount();
@@ -133,6 +134,7 @@ private:
     Mutex stop_mutex_;
     std::unique_ptr<fuse::Mount> mount_;
     std::unique_ptr<LoopbackMount> loopback_;  ///< instead of mount_, and under the same rules
+    std::jthread former_loopbacks_;            ///< fails their calls, beside mount_
     std::string mount_point_;
     std::atomic<const char*> exit_reason_{""};
 

@@ -11,14 +11,17 @@
 #include <cerrno>
 #include <charconv>
 #include <fstream>
+#include <functional>
 #include <set>
 #include <sstream>
 #include <system_error>
 #include <utility>
+#include <vector>
 
 #include "gateway/daemon/handover/mount_point.h"
 #include "gateway/net/listening_socket.h"
 #include "gateway/nfs/refusal.h"
+#include "store/base/contain.h"
 
 namespace cfsgate::gateway::daemon {
 namespace {
@@ -46,11 +49,14 @@ std::uint16_t server_port_of(const MountEntry& mount) {
     return leading_number<std::uint16_t>(mount.options.substr(at + kOption.size()), 10);
 }
 
-bool can_resume(const FileSystem& files, const MountEntry& mount) {
-    if (!is_loopback_mount(mount)) return false;
-    const auto id =
-        leading_number<std::uint64_t>(mount.source.substr(kLoopbackHostPrefix.size()), 16);
+bool is_host_of(const FileSystem& files, std::string_view host) {
+    if (!host.starts_with(kLoopbackHostPrefix)) return false;
+    const auto id = leading_number<std::uint64_t>(host.substr(kLoopbackHostPrefix.size()), 16);
     return id == files.id() || files.was_id(id);
+}
+
+bool can_resume(const FileSystem& files, const MountEntry& mount) {
+    return is_loopback_mount(mount) && is_host_of(files, mount.source);
 }
 
 /// Starts a paused server on the first free port of a range.
@@ -86,8 +92,10 @@ Status mount_loopback(const std::string& place, std::uint64_t file_system, std::
                                          "and nfsv3, or set mount-type = fuse");
 }
 
+using ServerFilter = std::function<bool(std::string_view host, std::uint16_t port)>;
+
 /// The kernel also lists the servers of mounts that are detached, or in other mount namespaces.
-std::set<SocketAddress> find_awaited_servers(std::optional<std::uint16_t> export_port) {
+std::set<SocketAddress> find_awaited_servers(const ServerFilter& is_wanted) {
     std::set<SocketAddress> found;
     std::ifstream lines("/proc/fs/nfsfs/servers");
     for (std::string line; std::getline(lines, line);) {
@@ -98,11 +106,25 @@ std::set<SocketAddress> find_awaited_servers(std::optional<std::uint16_t> export
         std::string host;
         std::istringstream(line) >> version >> address >> port_text >> users >> host;
         const auto port = leading_number<std::uint16_t>(port_text, 16);
-        if (port != export_port && !host.starts_with(kLoopbackHostPrefix)) continue;
+        if (!is_wanted(host, port)) continue;
         if (address == "7f000001") found.insert(loopback_address(port));
         if (address == std::string(31, '0') + "1") found.insert({*IpAddress::parse("::1"), port});
     }
     return found;
+}
+
+std::vector<UniqueFd> listen_as_servers(const ServerFilter& is_wanted, const Logger& log) {
+    std::vector<UniqueFd> listeners;
+    for (const SocketAddress& address : find_awaited_servers(is_wanted)) {
+        auto listener = listen_at(address);
+        if (!listener) {
+            log->warn("cannot listen on {}: {}", address.to_string(), listener.error().detail);
+            continue;
+        }
+        log->info("NFS mount still in use: failing its calls to {}", address.to_string());
+        listeners.push_back(std::move(*listener));
+    }
+    return listeners;
 }
 
 }  // namespace
@@ -117,17 +139,25 @@ bool has_server(const MountEntry& mount) {
 }
 
 Status refuse_local_nfs_calls(std::optional<std::uint16_t> export_port, const Logger& log) {
-    std::vector<UniqueFd> listeners;
-    for (const SocketAddress& address : find_awaited_servers(export_port)) {
-        auto listener = listen_at(address);
-        if (!listener) {
-            log->warn("cannot listen on {}: {}", address.to_string(), listener.error().detail);
-            continue;
-        }
-        log->info("NFS mount still in use: failing its calls to {}", address.to_string());
-        listeners.push_back(std::move(*listener));
-    }
-    return listeners.empty() ? Status() : nfs::refuse_calls(listeners);
+    const ServerFilter is_ours = [&](std::string_view host, std::uint16_t port) {
+        return port == export_port || host.starts_with(kLoopbackHostPrefix);
+    };
+    const auto listeners = listen_as_servers(is_ours, log);
+    return nfs::refuse_calls(
+        listeners, [&] { return !listeners.empty() && !find_awaited_servers(is_ours).empty(); });
+}
+
+std::jthread refuse_former_loopback_mounts(const FileSystem& files, const Logger& log) {
+    auto listeners = listen_as_servers(
+        [&](std::string_view host, std::uint16_t) { return is_host_of(files, host); }, log);
+    if (listeners.empty()) return {};
+    return std::jthread([listeners = std::move(listeners), log](const std::stop_token& stop) {
+        const Status done = contain("failing NFS calls", [&] {
+            return nfs::refuse_calls(listeners, [&] { return !stop.stop_requested(); });
+        });
+        if (!done)
+            log->error("cannot fail the calls of the former NFS mount: {}", done.error().detail);
+    });
 }
 
 Result<std::unique_ptr<LoopbackMount>> LoopbackMount::open(FileSystem& files,

@@ -7,6 +7,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <thread>
 
 #include "gateway/daemon/probe.h"
 #include "gateway/nfs/server.h"
@@ -22,9 +23,14 @@ bool is_loopback_mount(const MountEntry& mount);
 /// Whether a process listens on the port of a loopback mount.
 bool has_server(const MountEntry& mount);
 
-/// Fails the calls of this host's NFS mounts until the process is terminated: those of loopback
-/// mounts, and those of the export on `export_port`. Returns at once if there is no such mount.
+/// Fails the calls of this host's NFS mounts until the last of them is gone: those of loopback
+/// mounts, and those of the export on `export_port`.
 Status refuse_local_nfs_calls(std::optional<std::uint16_t> export_port, const Logger& log);
+
+/// Fails the calls of loopback mounts of `files` that a FUSE mount has replaced. Their open files keep
+/// them alive, and a hard mount without a server also blocks sync(2) for the whole host.
+/// Does so until the returned thread is destroyed; it is empty if there is no such mount.
+std::jthread refuse_former_loopback_mounts(const FileSystem& files, const Logger& log);
 
 /// The mount, and an NFS server that serves nothing else. The server is independent of the export
 /// and its settings. It listens on a port below 1024, so that no user can take its place while the

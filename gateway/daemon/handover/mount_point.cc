@@ -24,7 +24,8 @@ Status detach_dead_mount(const MountEntry& mount, const Logger& log) {
     if (::umount2(mount.mount_point.c_str(), force | MNT_DETACH | UMOUNT_NOFOLLOW) != 0) {
         return fail_posix(errno, mount.mount_point + ": cannot unmount the stale mount");
     }
-    log->warn("unmounted stale mount {} left by a crashed daemon", mount.mount_point);
+    log->warn("unmounted stale mount {} left by {} daemon", mount.mount_point,
+              mount.is_fuse() ? "a crashed" : "an earlier");
     return {};
 }
 

@@ -235,6 +235,16 @@ TEST_F(OptionsTest, AnUnknownKeyIsNamedWithItsFile) {
     EXPECT_NE(exit.error.find("'durabilty'"), std::string::npos);
 }
 
+TEST_F(OptionsTest, ABrokenFileDoesNotKeepTheUsersOfAMountWaiting) {
+    write_config("histroy-days = 90\n");
+    for (const char* mode : {"--unmount-dead", "--refuse-nfs"}) {
+        const Options options = accept({mode});
+        EXPECT_EQ(options.mount_point, "/etc/pve");
+        ASSERT_EQ(options.warnings.size(), 1U);
+        EXPECT_NE(options.warnings[0].find("'histroy-days'"), std::string::npos);
+    }
+}
+
 TEST_F(OptionsTest, AKeyBelowASectionIsToldWhereItBelongs) {
     write_config("[backup]\nkeep = 3\ndeadline = 20\n");
     EXPECT_EQ(refuse({}).error,
