@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <functional>
 #include <iterator>
 #include <map>
 #include <optional>
@@ -39,6 +40,22 @@ struct SparedContent {
     Sequence since;  ///< the inode number has meant this file from here on
     std::string bytes;
 };
+
+/// A path that is missing, or is no directory, has no children.
+Status list_directory(const TreeReader& tree, const std::string& path,
+                      const std::function<void(const ReadView::Child&)>& visit) {
+    const auto found = tree.resolve(path);
+    if (!found &&
+        (found.error().code == Errno::NotFound || found.error().code == Errno::NotDirectory)) {
+        return {};
+    }
+    const InodeNumber directory = CFSGATE_TRY(Result<InodeNumber>(found));
+    if (!CFSGATE_TRY(tree.inode(directory)).is_directory()) return {};
+    return tree.children(directory, kRootInode, [&](const ReadView::Child& child) {
+        visit(child);
+        return true;
+    });
+}
 
 class Purge {
 public:
@@ -95,20 +112,28 @@ private:
                is_copy_of(path, whole_path_);
     }
 
-    Status take_copies(const ReadView& tree, InodeNumber directory) {
-        if (!CFSGATE_TRY(tree.inode(directory)).is_directory()) return {};
-        return tree.children(directory, kRootInode, [&](const ReadView::Child& child) {
-            if (original_name(child.name) == path_.back())
-                stretches_.back().entries.try_emplace(child.inode);
-            return true;
-        });
+    Status take_copies(const TreeReader& tree) {
+        std::vector<std::string> directories{normalized_path(split_path(whole_path_).directory)};
+        if (parse_guest_path(whole_path_)) {
+            CFSGATE_TRY(list_directory(tree, "nodes", [&](const ReadView::Child& node) {
+                directories.push_back("nodes/" + std::string(node.name) + "/" +
+                                      std::string(path_[2]));
+            }));
+        }
+        for (const std::string& directory : directories) {
+            CFSGATE_TRY(list_directory(tree, directory, [&](const ReadView::Child& child) {
+                if (is_copy_of(directory + "/" + std::string(child.name), whole_path_))
+                    stretches_.back().entries.try_emplace(child.inode);
+            }));
+        }
+        return {};
     }
 
     /// All that is at the path now in `tree`.
-    Status take_subtree(const ReadView& tree) {
+    Status take_subtree(const TreeReader& tree) {
+        if (!path_.empty()) CFSGATE_TRY(take_copies(tree));
         InodeNumber top = kRootInode;
-        for (const std::string_view& component : path_) {
-            if (&component == &path_.back()) CFSGATE_TRY(take_copies(tree, top));
+        for (const std::string_view component : path_) {
             const auto found = tree.lookup(top, component);
             if (!found && found.error().code == Errno::NotFound) return {};
             top = CFSGATE_TRY(Result<InodeNumber>(found));

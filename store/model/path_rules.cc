@@ -210,8 +210,13 @@ std::optional<std::string_view> original_name(std::string_view name) {
 bool is_copy_of(std::string_view path, std::string_view original) {
     const SplitPath copy = split_path(path);
     const SplitPath file = split_path(original);
-    return original_name(copy.name) == file.name &&
-           normalized_path(copy.directory) == normalized_path(file.directory);
+    const std::string directory = normalized_path(copy.directory);
+    if (directory == normalized_path(file.directory)) return original_name(copy.name) == file.name;
+    if (original_name(copy.name).value_or(copy.name) != file.name) return false;
+    const std::string elsewhere = directory + "/" + std::string(file.name);
+    const auto guest = parse_guest_path(original);
+    const auto other = parse_guest_path(elsewhere);
+    return guest && other && guest->type == other->type;
 }
 
 std::string_view obstacle_to_trial(std::string_view path) {

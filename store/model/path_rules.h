@@ -72,7 +72,8 @@ std::optional<std::uint32_t> guest_of(std::string_view path);
 /// For the temporary file of a save, or an editor's swap or backup file: the name of the file that it
 /// stands for. Both are names without a directory.
 std::optional<std::string_view> original_name(std::string_view name);
-/// Whether `path` is such a file of the normalized path `original`.
+/// Whether `path` is such a file of the normalized path `original`. A guest's configuration has
+/// copies under every node, because it migrates.
 bool is_copy_of(std::string_view path, std::string_view original);
 
 /// What makes an unattended rollback of `path` unsafe; empty if nothing does.

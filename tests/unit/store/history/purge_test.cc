@@ -114,6 +114,22 @@ TEST_F(PurgeTest, ItIsFollowedThroughRenames) {
     expect_purged("f");
 }
 
+TEST_F(PurgeTest, AGuestIsPurgedUnderEveryNodeThatHadIt) {
+    for (const char* path : {"nodes", "nodes/a", "nodes/a/lxc", "nodes/b", "nodes/b/lxc"})
+        apply(MakeDirectory{path});
+    const auto save = [&](const std::string& content) {
+        put("nodes/a/lxc/100.conf.tmp.7", content);
+        apply(Rename{"nodes/a/lxc/100.conf.tmp.7", "nodes/a/lxc/100.conf"});
+    };
+    save(kSecret);
+    put("nodes/a/lxc/101.conf", "of another guest");
+    apply(Delete{"nodes/a/lxc/101.conf"});
+    save("harmless");
+    apply(Rename{"nodes/a/lxc/100.conf", "nodes/b/lxc/100.conf"});
+    expect_purged("nodes/b/lxc/100.conf");
+    EXPECT_NE(holders("of another guest"), Names{});
+}
+
 TEST_F(PurgeTest, TakeoversAndLostTrees) {
     put("f", kSecret);
     const auto leader = other.open();
