@@ -270,7 +270,8 @@ Result<TakeoverReport> StoreImpl::perform(const Takeover& takeover) {
     // On a join, the snapshot would have none of the cluster's guests, so restoring it undoes nothing.
     const std::string id_file(kClusterIdFile);
     const FileText cluster = CFSGATE_TRY(file_text(*tree, id_file));
-    if (cluster && cluster != CFSGATE_TRY(file_text(*before, id_file))) published.removals.clear();
+    const bool is_join = cluster && cluster != CFSGATE_TRY(file_text(*before, id_file));
+    if (is_join || takeover.is_requested) published.removals.clear();
     if (plan.head != before->head() || !inodes.empty()) {
         if (record.size() > kTakeoverRecordBytesMax) {
             return fail(Errno::NoSpace,

@@ -27,6 +27,8 @@ struct Takeover {
     std::vector<Entry> entries;
     std::string index;  ///< encoded: what the result's must be, to the byte
     std::string from;   ///< whose tree it is, for the log and the journal
+    /// The administrator has replaced the database, so what disappears is no mass deletion.
+    bool is_requested = false;
 };
 
 /// The result of a takeover.

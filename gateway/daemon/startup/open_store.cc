@@ -212,8 +212,10 @@ private:
         return take_over({.tree = {},
                           .source = "an empty database",
                           .kind = is_member ? "reset-for-resync" : "reset-for-join",
-                          .message = "config.db was deleted, so this node gave up its previous "
-                                     "state to receive the cluster's"});
+                          .message = is_member ? "config.db was deleted, so this node gave up its "
+                                                 "previous state to receive the cluster's"
+                                               : "This node gave up its previous state to join a "
+                                                 "cluster"});
     }
 
     /// Its rollback would write files of the previous state over the new one, on every node.

@@ -89,6 +89,7 @@ Result<std::unique_ptr<Store>> replace_tree(std::unique_ptr<Store> store,
     store::Takeover takeover = CFSGATE_TRY(store::takeover_of_whole_tree(
         *CFSGATE_TRY(store->read()), replacement.tree.head, std::move(replacement.tree.entries)));
     takeover.from = replacement.source;
+    takeover.is_requested = true;
     if (CFSGATE_TRY(store->encoded_index()) == takeover.index) {
         log->info("import skipped: {} has the same content as the store", replacement.source);
         CFSGATE_TRY(keep_imported_lineage(*store, options.directory, replacement.tree.lineage));

@@ -214,6 +214,14 @@ TEST_F(ConfigDbFaultTest, AnInterruptedStartStillJoins) {
     EXPECT_EQ(notice_kinds(), "reset-for-join");
 }
 
+TEST_F(ConfigDbFaultTest, AJoinIsNoMassDeletion) {
+    start();
+    for (int number = 0; number < 200; ++number) create("file" + std::to_string(number));
+    stop();
+    prepare_join();
+    EXPECT_FALSE(open_planned_store(options, null_logger()).value()->past().last_removal_burst());
+}
+
 TEST_F(ConfigDbFaultTest, AMemberThatLosesItsCopyIsNotJoining) {
     start();
     create("corosync.conf");
