@@ -18,7 +18,10 @@ std::optional<std::string> refusal_of(const store::Plan& plan, const ChangeOrder
     if (plan.refusals.empty() || order.force) return {};
     std::string text;
     for (const std::string& refusal : plan.refusals) text += refusal + "; ";
-    return text + "nothing was changed; " + order.advice + "to proceed anyway, add --force";
+    text += "nothing was changed; ";
+    if (std::ranges::any_of(plan.guests, &store::GuestChange::may_be_running))
+        text += "if a guest has just stopped or moved, repeat this in 10 seconds; ";
+    return text + order.advice + "to proceed anyway, add --force";
 }
 
 Status require_as_previewed(const store::Plan& plan, const ChangeOrder& order) {

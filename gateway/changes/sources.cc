@@ -2,7 +2,10 @@
 #include "gateway/changes/sources.h"
 
 #include <algorithm>
+#include <map>
 #include <memory>
+#include <ranges>
+#include <set>
 #include <string_view>
 #include <utility>
 
@@ -38,8 +41,38 @@ Status require_restorable(const store::PathListing& now, const store::PathListin
     return fail(Errno::NotFound, path + ": did not exist at that time");
 }
 
-Result<store::Plan> plan_restore(const RestoreScope& scope, const TreeThen& tree,
-                                 const store::PathListing& now, const store::ClusterFacts& facts) {
+/// For the guests among `paths` that are gone, as far as the history tells.
+Result<std::map<std::uint32_t, std::string>> find_last_nodes(const ChangeContext& context,
+                                                             const store::PathListing& now,
+                                                             const std::set<std::string>& paths) {
+    constexpr std::size_t kEditsPerPage = 256;
+    const auto present = store::guest_paths_in(now);
+    std::set<std::uint32_t> missing;
+    for (const std::string& path : paths) {
+        const auto guest = parse_guest_path(path);
+        if (guest && !present.contains(guest->vmid)) missing.insert(guest->vmid);
+    }
+    std::map<std::uint32_t, std::string> nodes;
+    if (missing.empty()) return nodes;
+    const auto history = CFSGATE_TRY(store::History::open(context.state_directory));
+    const store::SaveSource source = save_source(context, history);
+    auto search = CFSGATE_TRY(store::EditSearch::open(source, {.path = "nodes"}));
+    for (bool more = true; more && !missing.empty();) {
+        const store::FoundEdits found = CFSGATE_TRY(search.next(kEditsPerPage));
+        for (const store::Edit& edit : found.edits) {
+            for (const store::FileEdit& file : edit.files | std::views::reverse) {
+                const auto guest = parse_guest_path(file.path);
+                if (guest && missing.erase(guest->vmid) > 0) nodes[guest->vmid] = guest->node;
+            }
+        }
+        more = found.more;
+    }
+    return nodes;
+}
+
+Result<store::Plan> plan_restore(const ChangeContext& context, const RestoreScope& scope,
+                                 const TreeThen& tree, const store::PathListing& now,
+                                 const store::ClusterFacts& facts) {
     const store::PathListing then = CFSGATE_TRY(tree.list());
     store::Proposal proposal = scope.options;
     proposal.may_extend = true;
@@ -52,6 +85,8 @@ Result<store::Plan> plan_restore(const RestoreScope& scope, const TreeThen& tree
         proposal.paths.merge(store::paths_within(now, then, path));
         if (!path.empty()) proposal.named.insert(path);
     }
+    if (!proposal.move_guests)
+        proposal.last_nodes = CFSGATE_TRY(find_last_nodes(context, now, proposal.paths));
     store::Plan plan = store::make_plan(now, then, proposal, facts);
     // Skipping the only file that was asked for is no success.
     if (!scope.removes_absent && !plan.changes_content() && plan.left.size() == 1 &&
@@ -85,14 +120,15 @@ std::optional<store::Edit> edit_undone_by(const store::Edit& edit, const store::
 
 }  // namespace
 
-ChangeSource restore_source(RestoreScope scope, store::HistoryPoint& position) {
-    return [scope = std::move(scope), &position]() -> Result<Planner> {
+ChangeSource restore_source(const ChangeContext& context, RestoreScope scope,
+                            store::HistoryPoint& position) {
+    return [&context, scope = std::move(scope), &position]() -> Result<Planner> {
         const auto tree = std::make_shared<const TreeThen>(CFSGATE_TRY(scope.tree()));
         position = tree->point();
-        return Planner(
-            [scope, tree](const store::PathListing& now, const store::ClusterFacts& facts) {
-                return plan_restore(scope, *tree, now, facts);
-            });
+        return Planner([&context, scope, tree](const store::PathListing& now,
+                                               const store::ClusterFacts& facts) {
+            return plan_restore(context, scope, *tree, now, facts);
+        });
     };
 }
 

@@ -23,7 +23,8 @@ struct RestoreScope {
     store::Proposal options = {};  ///< without paths
     bool removes_absent = false;   ///< a path that the tree lacks is deleted instead of refused
 };
-ChangeSource restore_source(RestoreScope scope, store::HistoryPoint& position);
+ChangeSource restore_source(const ChangeContext& context, RestoreScope scope,
+                            store::HistoryPoint& position);
 
 struct UndoChoice {
     store::EditQuery query = {};            ///< finds the last edit,

@@ -235,7 +235,8 @@ Status Trial::roll_back(TrialNotice& notice, bool is_own) {
     // It is retried, so that a confirmation never waits behind another process's lock.
     const ChangeOrder order{
         .command = "rollback",
-        .source = restore_source({.tree = [&] { return tree_at(context_, start); },
+        .source = restore_source(context_,
+                                 {.tree = [&] { return tree_at(context_, start); },
                                   .paths = notice.record.paths,
                                   .options = {.credentials = true, .restores_times = true},
                                   .removes_absent = true},

@@ -20,6 +20,7 @@ struct OptionalParts {
     const NfsService* nfs = nullptr;
     ForcedQuorum* forced_quorum = nullptr;
     ForkNotices* forks = nullptr;
+    std::function<std::map<std::uint32_t, std::string>()> stray_guests = {};  ///< see ClusterFacts
     std::function<Status()> catch_up_shadow = {};
     std::function<Status(const std::vector<Operation>&)> check_shadow_plan = {};
     /// Reads one of pmxcfs's virtual files.

@@ -253,10 +253,13 @@ Status Daemon::start_interfaces() {
 
     phase_ = "starting the control socket";
     auto& control = components_.add<ControlComponent>(components_, *core_, options_, node_);
-    CFSGATE_TRY(
-        control.start({nfs_, membership_ != nullptr ? membership_->forced_quorum() : nullptr,
-                       membership_ != nullptr ? membership_->forks() : nullptr},
-                      logging_));
+    OptionalParts parts{.nfs = nfs_};
+    if (membership_ != nullptr) {
+        parts.forced_quorum = membership_->forced_quorum();
+        parts.forks = membership_->forks();
+        parts.stray_guests = [this] { return membership_->nodes_of_stray_guests(); };
+    }
+    CFSGATE_TRY(control.start(std::move(parts), logging_));
     // cfsgate-invite and the commands that it runs use only the default control socket.
     if (membership_ != nullptr && options_.control == default_paths::kControl) {
         components_.on_stop("the join listener", [this] { membership_->stop_join_listener(); });

@@ -102,6 +102,15 @@ void Membership::stop() {
     links_.reset();
 }
 
+std::map<std::uint32_t, std::string> Membership::nodes_of_stray_guests() const {
+    std::map<std::uint32_t, std::string> nodes;
+    for (const auto& node : cluster_.cluster_status().nodes) {
+        for (const responses::StrayGuest& guest : stray_guests_->on(node.name))
+            nodes.emplace(guest.vmid, node.name);
+    }
+    return nodes;
+}
+
 Status Membership::report(responses::Status& status) const {
     status.cluster =
         CFSGATE_TRY(describe_cluster(cluster_.cluster_status(), *links_, *forced_quorum_, *forks_));

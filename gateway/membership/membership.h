@@ -30,7 +30,7 @@ struct MembershipOptions {
     std::uint16_t invite_port = 0;
 };
 
-/// Threads: the owner's, except report(), forced_quorum() and forks().
+/// Threads: the owner's, except report() and the accessors.
 class Membership final : public Component {
 public:
     /// Updates corosync's configuration file, then starts `cluster` and the background threads. Borrows
@@ -50,6 +50,8 @@ public:
     /// Null after stop().
     ForcedQuorum* forced_quorum() const { return forced_quorum_.get(); }
     ForkNotices* forks() const { return forks_.get(); }
+    /// The node on which each guest runs that is not configured there. Not after stop().
+    std::map<std::uint32_t, std::string> nodes_of_stray_guests() const;
 
     const char* name() const override { return "the cluster monitors"; }
     void stop() override;

@@ -155,6 +155,7 @@ StrayGuests::StrayGuests(const store::Store& store, std::string directory, const
                          Logger log)
     : store_(store),
       directory_(std::move(directory)),
+      node_(node),
       agent_lock_("priv/lock/ha_agent_" + node + "_lock"),
       cluster_(cluster),
       values_(values),
@@ -210,18 +211,21 @@ Status StrayGuests::scan() {
     return {};
 }
 
+std::vector<responses::StrayGuest> StrayGuests::on(const std::string& node) const {
+    if (node != node_) return decode_stray_guests(values_.get(node, kStrayGuestsKey).value_or(""));
+    const MutexLock lock(mutex_);
+    return found_;
+}
+
 std::vector<responses::StrayGuest> StrayGuests::list(const responses::Cluster& cluster) const {
     std::vector<responses::StrayGuest> guests;
     const auto add = [&](std::uint32_t node, const std::vector<responses::StrayGuest>& more) {
         for (const responses::StrayGuest& guest : more) guests.emplace_back(guest).node = node;
     };
-    {
-        const MutexLock lock(mutex_);
-        add(cluster.node_id, found_);
-    }
+    add(cluster.node_id, on(node_));
     for (const responses::Node& node : cluster.nodes) {
         if (node.id == cluster.node_id || !node.online) continue;
-        add(node.id, decode_stray_guests(values_.get(node.name, kStrayGuestsKey).value_or("")));
+        add(node.id, on(node.name));
     }
     return guests;
 }

@@ -66,6 +66,8 @@ public:
     StrayGuests(const store::Store& store, std::string directory, const std::string& node,
                 replication::ClusterSequencer& cluster, replication::Values& values, Logger log);
 
+    /// Those that run on one node, as it announced them last.
+    std::vector<responses::StrayGuest> on(const std::string& node) const CFSGATE_EXCLUDES(mutex_);
     /// Those of all online nodes.
     std::vector<responses::StrayGuest> list(const responses::Cluster& cluster) const
         CFSGATE_EXCLUDES(mutex_);
@@ -76,6 +78,7 @@ private:
 
     const store::Store& store_;
     const std::string directory_;
+    const std::string node_;
     const std::string agent_lock_;
     replication::ClusterSequencer& cluster_;
     replication::Values& values_;

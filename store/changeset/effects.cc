@@ -132,8 +132,9 @@ private:
             const std::string_view node = parse_guest_path(guests_after_.at(vmid)).value().node;
             if (node != change.node) change.new_node = node;
         }
+        if (will_be) check_stray(change, !is);
         if (is) {
-            if (std::string state = running_state(vmid); !state.empty())
+            if (std::string state = running_state(vmid); !state.empty() && !rejoins_process(change))
                 change.in_use.push_back(std::move(state));
             if (!pve::guest_lock(is->configuration).empty()) change.in_use.emplace_back("locked");
             if (ha_now_.contains(vmid)) change.in_use.emplace_back("HA-managed");
@@ -142,6 +143,24 @@ private:
             check_missing_references(vmid);
         }
         plan_.guests.push_back(std::move(change));
+    }
+
+    void check_stray(const GuestChange& change, bool is_recreated) {
+        const auto stray = facts_.stray_guests.find(change.vmid);
+        const std::string& node = is_recreated ? change.node : change.new_node;
+        if (stray == facts_.stray_guests.end() || node.empty() || node == stray->second) return;
+        plan_.refusals.push_back("this would put guest " + std::to_string(change.vmid) + " on " +
+                                 node + ", although it runs on " + stray->second);
+    }
+
+    /// Whether it returns to the node where it still runs, and has not been started on the other one.
+    bool rejoins_process(const GuestChange& change) const {
+        const auto stray = facts_.stray_guests.find(change.vmid);
+        if (stray == facts_.stray_guests.end() || stray->second != change.new_node) return false;
+        const GuestActivity activity = activity_of(change.vmid);
+        return activity.state == GuestActivity::State::Stopped ||
+               (activity.state == GuestActivity::State::Running &&
+                activity.reported < proposal_.move_time.value_or(0));
     }
 
     void check_danger(const GuestChange& change, const pve::Guest& is,

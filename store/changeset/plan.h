@@ -16,6 +16,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
@@ -39,6 +40,8 @@ struct Proposal {
     /// Guests go to the nodes on which the source has them. Only the administrator can know that they
     /// do not run where they are.
     bool move_guests = false;
+    /// The node on which each deleted guest was last. It comes back there.
+    std::map<std::uint32_t, std::string> last_nodes = {};
     bool restores_times = false;
     /// Changes exactly what it is given, provided that the result is a valid tree.
     bool is_verbatim = false;
@@ -62,6 +65,8 @@ struct ClusterFacts {
     std::string node = {};  ///< this one
     /// May be empty. On a node that runs Proxmox VE, an unknown state counts as possibly running.
     std::function<GuestActivity(std::uint32_t vmid)> activity = {};
+    /// Guests that run on a node that lacks their configuration, with that node.
+    std::map<std::uint32_t, std::string> stray_guests = {};
 };
 
 struct GuestChange {
@@ -78,6 +83,7 @@ struct GuestChange {
     bool has_volumes = false;                ///< before or afterwards
     bool needs_other_storage = false;        ///< other volumes, sizes or snapshots
 
+    bool may_be_running() const { return !in_use.empty() && in_use.front().ends_with("running"); }
     /// Equal for two plans that affect the guest alike.
     std::string key() const;
 };

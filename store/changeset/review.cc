@@ -50,6 +50,7 @@ public:
         : now_(now),
           source_(source),
           proposal_(proposal),
+          facts_(facts),
           plan_(plan),
           members_(members_of(now, facts)),
           guests_now_(guest_paths_in(now)),
@@ -109,6 +110,7 @@ private:
     void place_guests() {
         for (const auto& [vmid, was] : guests_then_) {
             const auto found = guests_now_.find(vmid);
+            if (found == guests_now_.end()) place_deleted_guest(vmid, was);
             if (found == guests_now_.end() || found->second == was) continue;
             const std::string& is = found->second;
             if (!proposal_.may_extend || (!is_changed(was) && !is_changed(is))) continue;
@@ -132,6 +134,25 @@ private:
                 leave(was, why);
             }
         }
+    }
+
+    void place_deleted_guest(std::uint32_t vmid, const std::string& was) {
+        const auto& nodes =
+            facts_.stray_guests.contains(vmid) ? facts_.stray_guests : proposal_.last_nodes;
+        if (!proposal_.may_extend || proposal_.move_guests || !is_changed(was) ||
+            !nodes.contains(vmid)) {
+            return;
+        }
+        const auto names = path_components(was);
+        const std::string directory = "nodes/" + nodes.at(vmid) + "/" + std::string(names[2]);
+        const std::string path = directory + "/" + std::string(names[3]);
+        if (path == was || !is_listed_directory(changes_.after(directory))) return;
+        if (is_named(was)) named_.insert(path);
+        changes_.targets.erase(was);
+        propose(path, entry_at(source_, was));
+        plan_.effects.push_back(
+            "guest " + std::to_string(vmid) + " was last on node " + nodes.at(vmid) +
+            " and comes back there; --move-guests puts it on " + std::string(names[1]));
     }
 
     void move_guest(const std::string& was, const std::string& is, const std::string& where) {
@@ -199,9 +220,10 @@ private:
         }
         if (is_changed(pve::kStorageFile)) add_storage_credentials();
         if (is_changed(pve::kUserFile)) add_if_missing(kSecondFactorFile);
-        for (const auto& [vmid, path] : guests_then_) {
-            if (is_changed(path) && !guests_now_.contains(vmid))
-                add_if_missing(pve::firewall_file_of(std::to_string(vmid)));
+        for (const std::string& path : changed_paths()) {
+            const auto guest = parse_guest_path(path);
+            if (guest && !guests_now_.contains(guest->vmid))
+                add_if_missing(pve::firewall_file_of(std::to_string(guest->vmid)));
         }
     }
 
@@ -402,6 +424,7 @@ private:
     const PathListing& now_;
     const PathListing& source_;
     const Proposal& proposal_;
+    const ClusterFacts& facts_;
     Plan& plan_;
     const std::set<std::string> members_;
     const std::map<std::uint32_t, std::string> guests_now_;

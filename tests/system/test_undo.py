@@ -112,6 +112,17 @@ def test_a_guest_is_followed_and_its_two_saves_are_one_edit():
         assert not exists(daemon, moved)
 
 
+def test_a_deleted_guest_comes_back_on_the_node_it_had_moved_to(daemon):
+    moved = GUEST.replace("pve1", "pve2")
+    daemon.put(GUEST, b"memory: 32\n")
+    run(daemon, "snapshot", "create", "before")
+    os.rename(daemon.path(GUEST), daemon.path(moved))
+    os.unlink(daemon.path(moved))
+    run(daemon, "restore", GUEST + "@before")
+    assert daemon.get(moved) == b"memory: 32\n"
+    assert not exists(daemon, GUEST)
+
+
 @pytest.fixture
 def after_qm_set():
     recording = recordings.load("qm-set-stopped")

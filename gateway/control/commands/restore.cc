@@ -57,7 +57,8 @@ ChangeOrder restore_order(const ControlContext& context, const requests::Restore
         .restores_times = !request.file};
     return {.command = "restore",
             .source = restore_source(
-                {[&] { return tree_to_restore(context, request); }, {path}, options}, position),
+                context, {[&] { return tree_to_restore(context, request); }, {path}, options},
+                position),
             .keeps_present = request.all,
             .advice = request.all ? "leave that out with a narrower path, or " : ""};
 }

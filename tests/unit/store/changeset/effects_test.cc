@@ -65,6 +65,39 @@ TEST_F(EffectsTest, AReportFromBeforeAMoveDoesNotShowThatAGuestIsStopped) {
     EXPECT_EQ(plan("", then, {.move_guests = true, .move_time = 990}).refusals, Lines{});
 }
 
+TEST_F(EffectsTest, ADeletedGuestComesBackOnItsLastNode) {
+    const std::string moved = "nodes/n2/qemu-server/100.conf";
+    put(kWeb, "memory: 32\n");
+    put("firewall/100.fw", "[OPTIONS]\n");
+    const Sequence then = last();
+    apply(Delete{kWeb});
+    apply(Delete{"firewall/100.fw"});
+    EXPECT_EQ(plan(kWeb, then, {.last_nodes = {{100, "n2"}}}).guests.at(0).node, "n2");
+    EXPECT_EQ(plan(kWeb, then, {.last_nodes = {{100, "removed"}}}).guests.at(0).node, "n1");
+    facts.stray_guests = {{100, "n2"}};
+    EXPECT_EQ(plan(kWeb, then, {.move_guests = true}).refusals,
+              Lines{"this would put guest 100 on n1, although it runs on n2"});
+    perform(plan(kWeb, then, {.last_nodes = {{100, "n1"}}}));
+    EXPECT_EQ(text(moved), "memory: 32\n");
+    EXPECT_EQ(text("firewall/100.fw"), "[OPTIONS]\n");
+}
+
+TEST_F(EffectsTest, AStrayGuestMovesOnlyToTheNodeWhereItRuns) {
+    put(kWeb, "memory: 32\n");
+    const Sequence then = last();
+    apply(Rename{kWeb, "nodes/n2/qemu-server/100.conf"});
+    const auto refusals = [&](const std::string& runs_on, GuestActivity activity) {
+        facts.stray_guests = {{100, runs_on}};
+        facts.activity = [activity](std::uint32_t) { return activity; };
+        return plan("", then, {.move_guests = true, .move_time = 1000}).refusals;
+    };
+    EXPECT_EQ(refusals("n3", {GuestActivity::State::Stopped, 0, 1100}),
+              Lines{"this would put guest 100 on n1, although it runs on n3"});
+    EXPECT_EQ(refusals("n1", {GuestActivity::State::Running, 0, 995}), Lines{});
+    EXPECT_EQ(refusals("n1", {GuestActivity::State::Running, 1002, 1005}),
+              Lines{"this would move guest 100 (running)"});
+}
+
 TEST_F(EffectsTest, AResizeConcernsTheStorageAndADetachDoesNot) {
     const std::string disk = "scsi0: local:100/vm-100-disk-0.raw,size=1G\n";
     const auto change_to = [&](const std::string& line) {
@@ -116,8 +149,8 @@ TEST_F(EffectsTest, WhatHaWillDoIsNamed) {
 TEST_F(EffectsTest, AStorageStaysWithItsGuestsAndReturnsWithItsPassword) {
     const std::string storage = "cifs: nas\n\tserver s\n\tshare x\n\tcontent images\n";
     put(kWeb, "scsi0: nas:100/vm-100-disk-0.raw\n");
-    for (const std::string& before : {std::string(), storage + "\tnodes n2\n",
-                                      std::string("cifs: nas\n\tcontent backup\n")}) {
+    for (const std::string& before :
+         {std::string(), storage + "\tnodes n2\n", std::string("cifs: nas\n\tcontent backup\n")}) {
         EXPECT_EQ(reverting("storage.cfg", before, storage).refusals,
                   Lines{"this would take storage nas from guest 100, which has disks on it"});
     }
