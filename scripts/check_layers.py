@@ -66,7 +66,7 @@ OURS = {
     "gateway/fuse/": ["store/base/", "store/model/limits.h", *FACADE],
     "gateway/ipc/": ["store/base/", "store/model/limits.h", "store/model/path.h",
                      "gateway/file_system/stored_files.h", "gateway/file_system/kept_texts.h",
-                     "gateway/file_system/origins.h",
+                     "gateway/file_system/activity.h", "gateway/file_system/origins.h",
                      "replication/values/", *FACADE],
     "gateway/nfs/": ["store/base/", "store/model/limits.h", "store/model/path.h", "gateway/net/",
                      *FACADE],

@@ -61,8 +61,9 @@ class Player:
         self.connection, theirs = _socket_pair()
         enter = ["nsenter", "-t", str(pid_namespace), "-p"] if pid_namespace else []
         with theirs:
-            self.process = subprocess.Popen([*enter, sys.executable, "-ESB", replay_process.__file__,
-                                             mount, " " * TITLE_BYTES_MAX], stdin=theirs)
+            self.process = subprocess.Popen(
+                [*enter, sys.executable, "-ESB", replay_process.__file__, mount,
+                 " " * TITLE_BYTES_MAX], stdin=theirs)
 
     def __enter__(self):
         return self
