@@ -97,11 +97,10 @@ private:
         }
         if (edit_.other_beginnings.empty() || is_chosen) return {};
         std::string text =
-            "its beginning was not recorded; choose one:\n  as history shows it: "
-            "cfsgate undo --edit " +
+            "its beginning was not recorded; choose one. As history shows it: cfsgate undo --edit " +
             std::to_string(edit_.version.value());
         for (const OtherBeginning& other : edit_.other_beginnings)
-            text += "\n  another reading:     " + restore_command(other.path, other.version);
+            text += "; if it began at another save: " + restore_command(other.path, other.version);
         return refuse(Errno::Invalid, text);
     }
 

@@ -98,7 +98,8 @@ def test_pmxcfs_is_not_disturbed(debian):
         test ! -e {shadow_commands.STATE}/config.db-wal
         echo 'keyboard: fr' >/etc/pve/datacenter.cfg""")
     follow(debian, "shadow.md#enable-shadow-mode", output_varies=True)
-    n1("sleep 2; printf 'keyboard: it\\nlanguage: it\\n' >/etc/pve/datacenter.cfg")  # a new edit
+    # A new edit. The shell's own printf writes each line, which a shadow cannot tell from appends.
+    n1("sleep 2; env printf 'keyboard: it\\nlanguage: it\\n' >/etc/pve/datacenter.cfg")
     n1("cfsgate undo --yes datacenter.cfg")
     assert n1("cat /etc/pve/datacenter.cfg") == "keyboard: fr"
     assert json.loads(n1("cfsgate shadow status --json"))["gaps"] == 0
