@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <map>
+#include <sstream>
 
 namespace cfsgate::clients::simulation {
 namespace {
@@ -72,6 +73,16 @@ std::string differences(const World& before, const World& after) {
         }
     }
     return names;
+}
+
+std::multiset<std::string> shared_state(const World& world) {
+    std::multiset<std::string> facts;
+    std::istringstream settings(cluster_config(world).settings);
+    for (std::string line; std::getline(settings, line);) facts.insert(line);
+    for (const auto& [path, text] : *world.hosts[0].tree.entries) {
+        if (text && !is_backup_or_status(path)) facts.insert("/etc/pve/" + path);
+    }
+    return facts;
 }
 
 std::string cluster_defect(const UseCase& use_case, const World& before, const World& after,

@@ -17,4 +17,7 @@ std::string differences(const World& before, const World& after);
 std::string cluster_defect(const UseCase& use_case, const World& before, const World& after,
                            bool is_qdevice_excused);
 
+/// The lines of the cluster's corosync.conf, without its version, and the paths of its files.
+std::multiset<std::string> shared_state(const World& world);
+
 }  // namespace cfsgate::clients::simulation

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tests/cluster_simulation/scenario.h"
 
+#include <algorithm>
+#include <iterator>
 #include <stdexcept>
 #include <utility>
 
@@ -28,6 +30,12 @@ std::string complaint_of(const Outcome& outcome) {
     if (start == std::string::npos) start = outcome.output.find("cfsgate: ");
     if (start == std::string::npos) return "exit " + std::to_string(outcome.code);
     return outcome.output.substr(start, outcome.output.find('\n', start) - start);
+}
+
+bool is_qdevice_excused(const Session& session) {
+    const Outcome all{0, session.transcript};
+    return all.says("Warning: optional") || all.says("Warning: the QDevice") ||
+           all.says("cannot start corosync-qdevice");
 }
 
 UseCase concurrent_case(const Shape& shape, const std::string& fault) {
@@ -72,6 +80,7 @@ ScenarioResult Scenario::run(const std::string& fault) const {
         result.succeeded = outcome.code == 0;
         if (result.succeeded) {
             check_success(session, "success");
+            check_preview(world, outcome);
         } else {
             check_failure(world, outcome);
             // The first step can be a member's command, which has its own preflight checks.
@@ -129,17 +138,43 @@ void Scenario::run_with_fault(Session& session, const std::string& fault,
     if (second.code != 0 && (has_started(second) || !case_.is_done(before_, world)))
         return world.violate("rerun", complaint_of(second));
     check_success(session, "rerun");
+    if (!other) check_against_undisturbed_run(session);
+}
+
+/// A goal names only what the command adds. This also finds what an interruption has lost.
+void Scenario::check_against_undisturbed_run(Session& session) const {
+    if (is_qdevice_excused(session)) return;
+    if (!undisturbed_) {
+        World world = before_;
+        Session alone(world);
+        alone.sabotage = sabotage_;
+        alone.run(world.hosts[case_.host], case_.line);
+        undisturbed_ = shared_state(world);
+    }
+    const auto reached = shared_state(session.world);
+    std::vector<std::string> differing;
+    std::ranges::set_symmetric_difference(*undisturbed_, reached, std::back_inserter(differing));
+    if (!differing.empty())
+        session.world.violate("rerun", "differs from an undisturbed run in: " + differing.front());
 }
 
 void Scenario::check_success(Session& session, const std::string& invariant) const {
     World& world = session.world;
     if (!case_.is_done(before_, world))
         return world.violate(invariant, "the requested state was not reached");
-    const Outcome all{0, session.transcript};
-    const bool is_excused = all.says("Warning: optional") || all.says("Warning: the QDevice") ||
-                            all.says("cannot start corosync-qdevice");
-    const std::string defect = cluster_defect(case_, before_, world, is_excused);
+    const std::string defect = cluster_defect(case_, before_, world, is_qdevice_excused(session));
     if (!defect.empty()) world.violate(invariant, defect);
+}
+
+void Scenario::check_preview(World& world, const Outcome& real) const {
+    const std::size_t verdict = real.output.rfind("Done: ");
+    if (verdict == std::string::npos || !accepts_option(case_.line, "dry-run")) return;
+    World copy = before_;
+    const Outcome preview = Session(copy).run(copy.hosts[case_.host], case_.line + " --dry-run");
+    const std::string said = real.output.substr(real.output.find(' ', verdict));
+    if (!preview.says(said)) world.violate("preview", "it omits:" + said);
+    const std::string changed = differences(before_, copy);
+    if (!changed.empty()) world.violate("preview", "changed: " + changed);
 }
 
 void Scenario::check_failure(World& world, const Outcome& outcome) const {

@@ -36,12 +36,15 @@ private:
     Scenario(const Shape& shape, UseCase use_case, World world);
 
     void run_with_fault(Session& session, const std::string& fault, ScenarioResult& result) const;
+    void check_against_undisturbed_run(Session& session) const;
+    void check_preview(World& world, const Outcome& real) const;
     void check_success(Session& session, const std::string& invariant) const;
     void check_failure(World& world, const Outcome& outcome) const;
 
     Shape shape_;
     UseCase case_;
     World before_;
+    mutable std::optional<std::multiset<std::string>> undisturbed_;  ///< computed on first use
     Sabotage sabotage_ = Sabotage::None;
 };
 

@@ -227,8 +227,11 @@ void add_configuration_cases(const Shape& shape, std::vector<UseCase>& cases) {
         return cluster_config(after).find("n1")->links ==
                std::map<unsigned, std::string>{{0, node_address(2, 0)}};
     };
-    cases.push_back(
-        {"link-address", "cluster link-address 0 n1=" + node_address(2, 0), has_moved, works});
+    cases.push_back({"link-address", "cluster link-address 0 n1=" + node_address(2, 0), has_moved,
+                     works, 0, after_command("cluster link-priority 0 5")});
+    cases.push_back({"link-address-of-two", "cluster link-address 1 n1=" + node_address(2, 0),
+                     has_setting("ring1_addr: " + node_address(2, 0)), works, 0,
+                     after_command(link_add + " --priority 20")});
     const auto write_edit = [](Session& session) {
         std::string text = cluster_config(session.world).text;
         text.insert(text.find("  token_coefficient"), "  token: 4000\n");

@@ -11,6 +11,7 @@
 #include "clients/cluster/executor/system_environment.h"
 #include "clients/cluster/formats/lists.h"
 #include "clients/cluster/plans/checks.h"
+#include "clients/cluster/plans/link_changes.h"
 #include "clients/cluster/plans/steps.h"
 #include "clients/control_client.h"
 #include "clients/text/output.h"
@@ -74,13 +75,13 @@ int print_done(const Arguments& arguments, const Plan& plan) {
     if (arguments.has(kDryRun)) {
         for (const std::string& warning : plan.warnings) print_line("Warning: " + warning);
         for (const auto& step : steps_of(plan)) print_line(step.get<std::string>());
-        std::puts("Nothing was changed.");
-        return kOk;
     }
-    print_line((changes ? "Done: " : "Nothing to do: ") + plan.done + ".");
+    const char* const verdict = arguments.has(kDryRun) ? "Result: " : "Done: ";
+    print_line((changes ? verdict : "Nothing to do: ") + plan.done + ".");
     if (changes) {
         for (const std::string& note : plan.notes) print_line("Note: " + note);
     }
+    if (arguments.has(kDryRun)) std::puts("Nothing was changed.");
     return kOk;
 }
 
@@ -133,7 +134,9 @@ int run_change(const Arguments& arguments, Environment& environment, const Plann
     // A suspended QDevice is restored only if every member can run it.
     if (!state.saved_qdevice.value_or("").empty())
         inspect_hosts(environment, state.others_online(), state);
+    state.kept_configuration = log.kept_configuration();
     Plan plan = planner(state);
+    note_lost_links(state, plan);
     note_offline_members(state, plan);
     return run_logged(arguments, environment, state, std::move(plan), nullptr,
                       lock ? &log : nullptr);

@@ -43,8 +43,11 @@ public:
         for (const Action& action : plan_.afterwards) {
             perform_reported("finally: ", action, failures);
         }
-        // With the log, a repeated command tries the final actions again.
-        const bool keeps_log = log_ == nullptr || !failures.empty();
+        // With the log, a repeated command tries the final actions again, and still knows what a
+        // killed one had removed.
+        const bool keeps_log =
+            log_ == nullptr || !failures.empty() ||
+            (!done && log_->follows_killed_command() && !plan_.kept_configuration.empty());
         if (const Status ended = keeps_log ? Status() : log_->finish(); !ended) {
             failures.push_back("delete the operation log (" + ended.error().detail + ")");
         }

@@ -55,6 +55,12 @@ Status OperationLog::recover() {
     return {};
 }
 
+std::string OperationLog::kept_configuration() const {
+    return parse_operation_record(environment_.local().read_file(path_).value_or(""))
+        .value_or(OperationRecord())
+        .kept_configuration;
+}
+
 void OperationLog::take_over_final_actions(const ClusterState& state, Plan& plan) {
     for (const Action& action : std::exchange(due_, {})) {
         const std::string text = describe(action);
@@ -77,7 +83,7 @@ Status OperationLog::record(const Plan& plan, std::size_t step) {
     const auto written =
         environment_.local().perform(WriteHostFile{path_, encode_operation_record(record), 0600});
     // A full disk must not prevent a repair, unless recovery depends on the record.
-    if (written || (record.keys.empty() && record.starts.empty())) return {};
+    if (written || !record.is_needed()) return {};
     return fail(written.error().code, "cannot write the operation log: " + written.error().detail);
 }
 

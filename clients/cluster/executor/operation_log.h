@@ -15,7 +15,7 @@
 
 namespace cfsgate::clients {
 
-/// Every method requires the lock of its scope.
+/// Every method but kept_configuration() requires the lock of its scope.
 class OperationLog {
 public:
     /// Borrows `environment`.
@@ -24,6 +24,9 @@ public:
     /// If a command was killed during a key rotation and before the reload, restores the previous
     /// authkey on each node that still has that rotation's key. Errors: the log is invalid.
     Status recover();
+    /// That of a killed command's plan. Empty if the log is missing or invalid; recover() reports the
+    /// latter.
+    std::string kept_configuration() const;
     /// Whether recover() found a killed command.
     bool follows_killed_command() const { return follows_killed_command_; }
     /// Makes `plan` start the HA services that the killed command stopped. A node that is offline or

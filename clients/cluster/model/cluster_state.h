@@ -93,6 +93,7 @@ struct ClusterState {
     bool qdevice_votes = false;  ///< for this node
     /// The saved corosync.conf of a suspended QDevice; empty if only its certificate is saved.
     std::optional<std::string> saved_qdevice;
+    std::string kept_configuration;  ///< by the operation log of a killed command; see Plan
 
     std::vector<std::string> guests;  ///< the VMIDs in this node's cluster file system
     std::string guests_error;         ///< why `guests` is unknown; empty: it is known

@@ -59,6 +59,7 @@ std::string operation_log_path(const std::string& state_directory, LogScope scop
 
 OperationRecord record_before(const Plan& plan, std::size_t step, std::string id) {
     OperationRecord record{std::move(id), plan.done, step + 1, describe(plan.steps[step].action)};
+    record.kept_configuration = plan.kept_configuration;
     for (std::size_t left = step + 1; left > 0 && !plan.steps[left - 1].stays; --left) {
         const Action& action = plan.steps[left - 1].action;
         const auto* const install = action.as<InstallKey>();
@@ -97,6 +98,8 @@ std::string encode_operation_record(const OperationRecord& record) {
     log["action"] = record.action;
     log["keys"] = std::move(keys);
     log["start"] = std::move(services);
+    if (!record.kept_configuration.empty())
+        log["configuration"] = encode_base64(record.kept_configuration);
     return log.dump(2, ' ', false, json::error_handler_t::replace) + "\n";
 }
 
@@ -110,12 +113,15 @@ Result<OperationRecord> parse_operation_record(const std::string& text) {
         record.keys.push_back(CFSGATE_TRY(key_action_in(entry)));
     for (const json& entry : list_field(log, {"start"}))
         record.starts.push_back(CFSGATE_TRY(start_action_in(entry)));
+    auto kept = decode_base64(text_field(log, {"configuration"}));
+    if (!kept) return fail(Errno::BadMessage, "invalid configuration");
+    record.kept_configuration = std::move(*kept);
     return record;
 }
 
 std::string describe(const OperationRecord& record) {
-    return "step " + std::to_string(record.step) + " (" + record.action + ") of operation " +
-           record.id + ", whose goal is that " + record.goal;
+    return "step " + std::to_string(record.step) + " (" + record.action +
+           "); intended result: " + record.goal;
 }
 
 }  // namespace cfsgate::clients

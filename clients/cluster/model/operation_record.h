@@ -26,6 +26,12 @@ struct OperationRecord {
     std::vector<Action> keys = {};
     /// The StartService actions among the plan's final actions.
     std::vector<Action> starts = {};
+    std::string kept_configuration = {};  ///< see Plan
+
+    /// Whether something stays broken if the command is killed and not repeated.
+    bool is_needed() const {
+        return !keys.empty() || !starts.empty() || !kept_configuration.empty();
+    }
 };
 
 /// The record to save before `plan.steps[step]` starts.
@@ -36,7 +42,7 @@ std::string encode_operation_record(const OperationRecord& record);
 /// Errors: BadMessage.
 Result<OperationRecord> parse_operation_record(const std::string& text);
 
-/// For example, "step 2 (stop corosync) of operation 17, whose goal is that ...".
+/// For example, "step 2 (stop corosync); intended result: ...".
 std::string describe(const OperationRecord& record);
 
 }  // namespace cfsgate::clients

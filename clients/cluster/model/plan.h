@@ -47,6 +47,8 @@ struct Plan {
     std::vector<std::string> unresolved = {};
     /// If not empty, the steps cannot reach the goal, and the command fails with this after them.
     std::string shortfall = {};
+    /// A corosync.conf with what the steps remove and add again. The operation log keeps it.
+    std::string kept_configuration = {};
 };
 
 /// The problems that `allowed` does not name.

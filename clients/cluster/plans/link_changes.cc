@@ -58,9 +58,9 @@ private:
     Plan plan_;
 };
 
-NodeAddresses addresses_on(const ClusterState& state, unsigned number) {
+NodeAddresses addresses_on(const std::string& configuration, unsigned number) {
     NodeAddresses addresses;
-    for (const ListedNode& member : state.members()) {
+    for (const ListedNode& member : members_in(configuration)) {
         const auto own = member.addresses.find(number);
         if (own != member.addresses.end()) addresses[member.name] = own->second;
     }
@@ -72,7 +72,7 @@ NodeAddresses addresses_on(const ClusterState& state, unsigned number) {
 Plan plan_link_add(const ClusterState& state, unsigned number, const NodeAddresses& addresses,
                    unsigned priority) {
     LinkPlan plan(state, "the cluster has link " + std::to_string(number));
-    if (!addresses.empty() && addresses_on(state, number) == addresses) return plan.take();
+    if (!addresses.empty() && addresses_on(plan.text(), number) == addresses) return plan.take();
     plan.then(with_link(plan.text(), number, addresses, priority));
     return plan.take();
 }
@@ -100,19 +100,21 @@ Plan plan_link_address(const ClusterState& state, unsigned number, const NodeAdd
     if (!plan.may_go_on()) return plan.take();
     // If this is the only link, a temporary one on the new addresses carries the traffic.
     const unsigned spare = number == 0 ? 1 : 0;
-    const NodeAddresses own = addresses_on(state, number);
-    const NodeAddresses of_spare = addresses_on(state, spare);
-    NodeAddresses wanted = own.empty() ? of_spare : own;
+    const NodeAddresses own = addresses_on(plan.text(), number);
+    const NodeAddresses of_spare = addresses_on(plan.text(), spare);
+    const std::string with_it = own.empty() ? state.kept_configuration : plan.text();
+    const NodeAddresses former = addresses_on(with_it, number);
+    NodeAddresses wanted = former.empty() ? of_spare : former;
     for (const auto& [name, address] : addresses) wanted[name] = address;
     // An earlier call was interrupted.
     const bool has_spare = of_spare == wanted;
     if (own == wanted && !has_spare) return plan.take();
-    if (own.empty() && !has_spare) {
+    if (former.empty() && !has_spare) {
         plan.then(fail(Errno::NotFound, "there is no link " + std::to_string(number)));
         return plan.take();
     }
     // The interface section is removed too, because corosync would treat it as a link.
-    const ConfSection settings = link_settings(plan.text(), number);
+    const ConfSection settings = link_settings(with_it, number);
     std::set<unsigned> others = plan.links();
     others.erase(number);
     const bool needs_spare = others.empty();
@@ -121,7 +123,27 @@ Plan plan_link_address(const ClusterState& state, unsigned number, const NodeAdd
     if (!own.empty() && own != wanted) plan.then(without_link(plan.text(), number));
     if (own != wanted) plan.then(with_link(plan.text(), number, wanted, settings));
     if (needs_spare || has_spare) plan.then(without_link(plan.text(), spare));
-    return plan.take();
+    Plan made = plan.take();
+    made.kept_configuration = with_it;
+    return made;
+}
+
+void note_lost_links(const ClusterState& state, Plan& plan) {
+    if (plan.kept_configuration == state.kept_configuration) return;
+    const std::string* const final_text = final_configuration(plan);
+    const auto remaining_links =
+        links_in(final_text != nullptr ? members_in(*final_text) : state.members());
+    for (const unsigned number : links_in(members_in(state.kept_configuration))) {
+        if (remaining_links.contains(number) || links_in(state.members()).contains(number))
+            continue;
+        std::string command = "cfsgate cluster link-add " + std::to_string(number) +
+                              " --priority " +
+                              std::to_string(link_priority(state.kept_configuration, number));
+        for (const auto& [name, address] : addresses_on(state.kept_configuration, number))
+            command += " " + name + "=" + address;
+        plan.unresolved.push_back("an interrupted command removed link " + std::to_string(number) +
+                                  "; to restore it: " + command);
+    }
 }
 
 std::vector<Problem> problems_of_addresses(const ClusterState& state,

@@ -21,4 +21,7 @@ Plan plan_link_address(const ClusterState& state, unsigned number, const NodeAdd
 std::vector<Problem> problems_of_addresses(const ClusterState& state,
                                            const NodeAddresses& addresses);
 
+/// Any other command ends the operation log of a killed `link-address`, so it names the missing link.
+void note_lost_links(const ClusterState& state, Plan& plan);
+
 }  // namespace cfsgate::clients
