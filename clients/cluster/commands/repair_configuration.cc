@@ -38,6 +38,19 @@ std::vector<SilentMember> silent_members(Environment& environment, const std::st
     return silent;
 }
 
+/// Asks corosync, which alone knows the valid values, and adds its objections to the faults.
+std::vector<SavedConfiguration>::iterator first_accepted(LocalNode& local,
+                                                         std::vector<SavedConfiguration>& saved) {
+    for (auto one = saved.begin(); one != saved.end(); ++one) {
+        if (!one->faults.empty()) continue;
+        const auto test = local.test_configuration(one->text);
+        if (test && test->rejection.empty()) return one;
+        one->faults.push_back(test ? "corosync rejects it: " + test->rejection
+                                   : "corosync cannot test it: " + test.error().detail);
+    }
+    return saved.end();
+}
+
 }  // namespace
 
 int run_doctor_fix(const Arguments& arguments, Environment& environment) {
@@ -59,8 +72,7 @@ int run_doctor_fix(const Arguments& arguments, Environment& environment) {
     std::vector<SilentMember> silent;
     if (!state.in_sync) {
         refuse_other_members(saved);
-        const auto good = std::ranges::find_if(
-            saved, [](const SavedConfiguration& one) { return one.faults.empty(); });
+        const auto good = first_accepted(local, saved);
         if (good != saved.end()) {
             // Both current files may be unparsable, or list other addresses than this version.
             environment.reload_host_keys(good->text);
