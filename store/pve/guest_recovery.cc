@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "store/pve/guest_progress.h"
 #include "store/pve/guest_resources.h"
 #include "store/pve/property_string.h"
 #include "store/pve/section_config.h"
@@ -41,6 +42,7 @@ public:
             }
         }
         for (const Resource& resource : resources_of(guest)) check(resource);
+        check_lock(guest);
     }
 
     RecoveryCheck result() && { return std::move(result_); }
@@ -55,6 +57,18 @@ private:
             if (std::find(known->begin(), known->end(), text) != known->end()) return;
         }
         list.push_back(text);
+    }
+
+    void check_lock(const Guest& guest) {
+        const std::string lock(guest_lock(guest.configuration));
+        if (lock.empty() || lock == kSuspendedLock) return;
+        if (lock == kMigrateLock) {
+            result_.obstacles.emplace_back("it was migrating, and may be running on the target");
+            return;
+        }
+        result_.warnings.push_back("it is locked by an unfinished " + lock +
+                                   "; check it, then run " + (guest.is_container() ? "pct" : "qm") +
+                                   " unlock " + guest.id);
     }
 
     void check_volume(const Resource& resource) {
@@ -102,6 +116,7 @@ private:
                 if (resource.is_marked_shared) return;
                 return report(resource, resource.content != "iso", "is a path on the failed node");
             case Resource::Kind::HostDevice:
+                if (resource.is_marked_shared) return;
                 return report(resource, true, "is a device of the failed node");
             case Resource::Kind::Mapping:
                 if (is_mapped_on(resource, target_, files_)) return;

@@ -17,6 +17,12 @@ bool is_one_of(std::string_view word, std::initializer_list<std::string_view> wo
     return std::find(words.begin(), words.end(), word) != words.end();
 }
 
+/// Devices that the kernel provides without hardware.
+bool exists_on_every_node(std::string_view path) {
+    return is_one_of(path, {"/dev/net", "/dev/net/tun", "/dev/fuse", "/dev/kmsg", "/dev/null",
+                            "/dev/zero", "/dev/random", "/dev/urandom"});
+}
+
 /// Finds the resources of one setting.
 class SettingReader {
 public:
@@ -104,17 +110,28 @@ private:
         return {};
     }
 
+    /// As a line of fstab: source, target, type and options.
+    void read_mount_entry() {
+        constexpr std::size_t kOptionsField = 3;
+        const auto fields = split_words(setting_.value);
+        Resource& resource = add(Kind::HostPath, fields[0]);
+        resource.is_marked_shared = exists_on_every_node(fields[0]);
+        resource.is_active =
+            fields.size() <= kOptionsField ||
+            std::ranges::count(split_fields(fields[kOptionsField], ','), "optional") == 0;
+    }
+
     Status read_devices() {
         if (stem_ == "hostpci") return read_passthrough("host", "mapping", "mapping/pci.cfg");
         if (stem_ == "usb") return read_passthrough("host", "mapping", "mapping/usb.cfg");
         if (stem_ == "virtiofs") return read_passthrough("dirid", "dirid", "mapping/directory.cfg");
         if (is_one_of(stem_, {"serial", "parallel", "dev", "hostusb"}) &&
             setting_.value != "socket") {
-            add(Kind::HostDevice, setting_.value);
+            const auto device = parse_property_string(setting_.value, "path");
+            add(Kind::HostDevice, setting_.value).is_marked_shared =
+                stem_ == "dev" && device && exists_on_every_node(device->value("path"));
         }
-        if (stem_ == "lxc.mount.entry" && setting_.value.starts_with('/')) {
-            add(Kind::HostPath, split_words(setting_.value)[0]);
-        }
+        if (stem_ == "lxc.mount.entry" && setting_.value.starts_with('/')) read_mount_entry();
         if (stem_ == "net") {
             const auto nic = CFSGATE_TRY(parse_property_string(setting_.value, "model"));
             if (!nic.value("bridge").empty()) add(Kind::Bridge, nic.value("bridge"));

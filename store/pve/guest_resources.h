@@ -29,9 +29,10 @@ struct Resource {
     /// The storage content type that it needs: images, rootdir, iso or snippets.
     std::string content = {};
     std::string mapping_file = {};
-    /// False if the guest starts without it: an unused volume, or one that only a snapshot has.
+    /// False if the guest starts without it: an unused volume, one that only a snapshot has, or an
+    /// optional mount.
     bool is_active = true;
-    bool is_marked_shared = false;  ///< `shared=1`: the path exists on every node
+    bool is_marked_shared = false;  ///< it exists on every node, as with `shared=1`
     bool is_replicable = true;      ///< false with `replicate=0`
 
     bool is_disk() const { return content == "images" || content == "rootdir"; }

@@ -53,7 +53,7 @@ int run_guests_take(const Arguments& arguments, Environment& environment) {
         const std::string to = arguments.has(kTo) ? arguments.text(kTo) : state.local.name;
         const auto files = read_referring_files(tree, to);
         if (!files) return failure_to_read(state, files.error());
-        return plan_guests_take(state, node, to, *guests, *files);
+        return plan_guests_take(state, node, to, *guests, *files, allowed_problems(arguments));
     });
 }
 
@@ -65,7 +65,8 @@ const Command kGuestsTakeCommand{
     .description =
         "First verify that NODE is powered off: a guest that runs on two nodes corrupts its disks. "
         "Moves only configuration files, and does not start the guests. HA-managed guests are not "
-        "moved, nor are guests that need a disk, path or device that the target node lacks. A "
+        "moved, nor are guests that need a disk, path or device that the target node lacks, unless "
+        "you add --allow guest-VMID. A "
         "replica on the target node replaces a local disk.",
     .examples = {"cfsgate guests recover n3 --allow unfenced-node --dry-run",
                  "cfsgate guests recover n3 --allow unfenced-node --guest 100 --to n2"},

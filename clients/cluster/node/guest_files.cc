@@ -3,10 +3,10 @@
 
 #include <unistd.h>
 
-#include <string_view>
 #include <utility>
 
 #include "clients/cluster/formats/lists.h"
+#include "store/model/path.h"
 #include "store/pve/firewall.h"
 
 namespace cfsgate::clients {
@@ -36,15 +36,15 @@ Result<std::vector<std::string>> directory_names_in(const TreeFiles& tree,
 }
 
 Result<std::vector<Guest>> look_at_guests(const TreeFiles& tree, const std::string& node) {
-    constexpr std::string_view kSuffix = ".conf";
     std::vector<Guest> guests;
     // TreeFiles::read() would list each directory again for every guest.
     const auto rules = CFSGATE_TRY(file_names_in(tree, "firewall"));
     for (const char* const folder : {pve::kVmDirectory, pve::kContainerDirectory}) {
         const auto names = CFSGATE_TRY(file_names_in(tree, "nodes/" + node + "/" + folder));
         for (const std::string& name : names) {
-            if (!name.ends_with(kSuffix)) continue;
-            Guest guest{name.substr(0, name.size() - kSuffix.size()), folder, ""};
+            const auto vmid = parse_guest_file_name(name);
+            if (!vmid) continue;
+            Guest guest{std::to_string(*vmid), folder, ""};
             guest.configuration = CFSGATE_TRY(tree.read_virtual(guest.path_on(node)));
             if (contains(rules, guest.id + ".fw")) {
                 guest.firewall = CFSGATE_TRY(tree.read_virtual(pve::firewall_file_of(guest.id)));

@@ -4,6 +4,7 @@
 #include <optional>
 #include <utility>
 
+#include "clients/cluster/formats/lists.h"
 #include "clients/cluster/plans/checks.h"
 #include "clients/cluster/plans/steps.h"
 #include "clients/text/output.h"
@@ -47,7 +48,8 @@ Problem problem_of_fencing(const ClusterState& state, const std::string& node) {
 
 /// Adds the step that moves the guest, or returns why it is not moved.
 std::optional<Problem> recover_guest(const Guest& guest, const MoveTreeFile& move,
-                                     const std::string& to, const pve::Files& files, Plan& plan) {
+                                     const std::string& to, const pve::Files& files,
+                                     const std::vector<std::string>& allowed, Plan& plan) {
     const std::string subject = "guest " + guest.id;
     const std::string resource =
         pve::ha_resource_of(guest.id, pve::text_of(files, pve::kHaResourcesFile));
@@ -57,7 +59,10 @@ std::optional<Problem> recover_guest(const Guest& guest, const MoveTreeFile& mov
                        "let HA recover it, or run 'ha-manager set " + resource +
                            " --state ignored' and repeat this command"};
     }
-    const pve::RecoveryCheck check = pve::check_recovery(guest, to, files);
+    pve::RecoveryCheck check = pve::check_recovery(guest, to, files);
+    const std::string override_name = "guest-" + guest.id;
+    if (contains(allowed, override_name))
+        append(check.warnings, std::exchange(check.obstacles, {}));
     if (check.obstacles.empty()) {
         plan.steps.push_back(committed(move));
         if (!check.warnings.empty()) {
@@ -65,8 +70,8 @@ std::optional<Problem> recover_guest(const Guest& guest, const MoveTreeFile& mov
         }
         return {};
     }
-    std::string cure = "restore it from a backup, or move it with 'cfsgate mv " + move.from + " " +
-                       move.to + "' and correct its configuration";
+    std::string cure = "restore it from a backup, or move it with --allow " + override_name +
+                       " and correct its configuration";
     if (!check.other_replicas.empty()) {
         cure =
             "use --to for a node with its replica (" + joined(check.other_replicas) + "), " + cure;
@@ -77,7 +82,8 @@ std::optional<Problem> recover_guest(const Guest& guest, const MoveTreeFile& mov
 }  // namespace
 
 Plan plan_guests_take(const ClusterState& state, const std::string& node, const std::string& to,
-                      const std::vector<Guest>& guests, const pve::Files& files) {
+                      const std::vector<Guest>& guests, const pve::Files& files,
+                      const std::vector<std::string>& allowed) {
     Plan plan;
     plan.done = (to == state.local.name ? "this node" : to) + " has the guests of " + node;
     plan.problems = problems_of_recovery(state, node, to);
@@ -87,8 +93,8 @@ Plan plan_guests_take(const ClusterState& state, const std::string& node, const 
     std::vector<Problem> reasons;
     std::vector<Guest> left;
     for (const Guest& guest : guests) {
-        auto reason =
-            recover_guest(guest, {guest.path_on(node), guest.path_on(to)}, to, files, plan);
+        auto reason = recover_guest(guest, {guest.path_on(node), guest.path_on(to)}, to, files,
+                                    allowed, plan);
         if (!reason) continue;
         plan.notes.push_back(reason->text + "; " + reason->cure);
         reasons.push_back(std::move(*reason));

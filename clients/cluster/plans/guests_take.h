@@ -13,7 +13,9 @@
 namespace cfsgate::clients {
 
 /// `to`: the member that gets the guests. `files`: those of pve::referring_files().
+/// `allowed`: the names after --allow; "guest-VMID" moves a guest despite its obstacles.
 Plan plan_guests_take(const ClusterState& state, const std::string& node, const std::string& to,
-                      const std::vector<Guest>& guests, const pve::Files& files);
+                      const std::vector<Guest>& guests, const pve::Files& files,
+                      const std::vector<std::string>& allowed = {});
 
 }  // namespace cfsgate::clients

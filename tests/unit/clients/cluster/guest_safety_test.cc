@@ -21,6 +21,18 @@ Plan take_with_ha(const std::string& resources) {
                             {{"ha/resources.cfg", resources}});
 }
 
+TEST(GuestsTake, AnOverrideMovesOneGuestButNoManagedOne) {
+    const std::string disk = "scsi0: /dev/sdb\n";
+    const Plan plan = plan_guests_take(
+        member(make_configuration(cluster())), "node3", "node1",
+        {{"100", "qemu-server", disk}, {"101", "qemu-server", disk}, {"102", "qemu-server", disk}},
+        {{"ha/resources.cfg", "vm: 102\n"}}, {"guest-100", "guest-102"});
+    ASSERT_EQ(plan.steps.size(), 1U);
+    EXPECT_THAT(describe(plan.steps[0].action), HasSubstr("100.conf"));
+    EXPECT_THAT(plan.warnings, testing::ElementsAre(HasSubstr("/dev/sdb")));
+    EXPECT_THAT(plan.notes.at(0), HasSubstr("--allow guest-101"));
+}
+
 TEST(GuestsTakeWithHa, LeavesAManagedGuestAndSaysSo) {
     for (const char* const resources :
          {"vm: 100", "VM:100 \r\n", "vm: 100\n\tstate stopped\n", "vm: 100\n\tstate disabled\n",

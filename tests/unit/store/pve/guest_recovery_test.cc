@@ -49,11 +49,29 @@ TEST(GuestRecovery, WhatIsNotKnownToBeOnTheTargetIsAnObstacle) {
                                             "scsi0: nas:a,nas:b",
                                             "scsi0 tank:a",
                                             "arch: amd64\nmp0: /srv,mp=/srv",
-                                            "arch: amd64\ndev0: /dev/net/tun",
+                                            "arch: amd64\ndev0: /dev/ttyUSB0",
+                                            "arch: amd64\nlock: migrate",
                                             "arch: amd64\nlxc.mount.entry = /a a none bind",
                                             "arch: amd64\nrootfs: tank:a"}) {
         EXPECT_EQ(recover_on_n2(configuration).obstacles.size(), 1U) << configuration;
     }
+}
+
+TEST(GuestRecovery, DevicesOfEveryKernelAndOptionalMountsAreNoObstacle) {
+    for (const std::string line :
+         {"dev0: /dev/net/tun", "dev0: path=/dev/fuse,mode=0666",
+          "lxc.mount.entry: /dev/net/tun dev/net/tun none bind,create=file"}) {
+        const RecoveryCheck check = recover_on_n2("arch: amd64\n" + line);
+        EXPECT_TRUE(check.obstacles.empty() && check.warnings.empty()) << line;
+    }
+    const RecoveryCheck optional =
+        recover_on_n2("arch: amd64\nlxc.mount.entry: /dev/ttyUSB7 dev/a none bind,optional");
+    EXPECT_THAT(optional.obstacles, IsEmpty());
+    EXPECT_THAT(optional.warnings, ElementsAre(HasSubstr("/dev/ttyUSB7")));
+}
+
+TEST(GuestRecovery, ALockIsNamed) {
+    EXPECT_THAT(recover_on_n2("lock: backup").warnings, ElementsAre(HasSubstr("qm unlock 100")));
 }
 
 TEST(GuestRecovery, SharedAndPortableResourcesAreNoObstacle) {
