@@ -40,6 +40,18 @@ const char* why_excluded(const StaysOut& why) {
                           : "it has changes that the running nodes lack";
 }
 
+/// Logs each of `nodes` that `others` lacks.
+void log_missing(const std::vector<NodeId>& nodes, const std::vector<NodeId>& others,
+                 const ClusterConfig& config, const char* event, const Logger& log) {
+    for (const NodeId id : nodes) {
+        if (std::ranges::count(others, id) > 0) continue;
+        const auto node =
+            std::ranges::find_if(config.nodes, [&](auto& one) { return one.id == id; });
+        log->info("node {} ({}) {}", id.value(),
+                  node == config.nodes.end() ? "not in the node list" : node->name, event);
+    }
+}
+
 }  // namespace
 
 ClusterNode::ClusterNode(store::Store& store, ClusterOptions options, NodePorts& ports, Logger log,
@@ -170,7 +182,7 @@ void ClusterNode::consider_quorum() {
         if (quorate && !refusal_.get()) configuration_.reset_backoff();
         std::string why = quorum_.daemons_are_few(present) ? quorum_.why_not(present) : "";
         if (const auto& excluded = exclusion_.why()) why = why_excluded(*excluded);
-        log_->info("this node {}{}{}", quorate ? "has quorum" : "has no quorum",
+        log_->info("this node {}{}{}", quorate ? "has quorum" : "lost quorum",
                    why.empty() ? "" : ": ", why);
     }
     next_votes_ = {};
@@ -187,6 +199,10 @@ void ClusterNode::consider_quorum() {
 void ClusterNode::before_message() { ports_.take_quorum_notices(); }
 
 void ClusterNode::view_changed() {
+    const std::vector<NodeId> present = configuration_.members();
+    log_missing(present, logged_members_, corosync_config_, "joined", log_);
+    log_missing(logged_members_, present, corosync_config_, "left", log_);
+    logged_members_ = present;
     shown_.on_view();
     serving_.on_view();
     majority_.gate().suspend();

@@ -146,6 +146,7 @@ private:
     Quorum quorum_;
     Absences absences_;
     ClusterConfig corosync_config_;
+    std::vector<NodeId> logged_members_;
     GroupLink configuration_;
     ValuesGroup values_;
     ChangeQueue queue_;

@@ -65,7 +65,11 @@ void GroupLink::feed(const Event& event) {
     const std::string_view before = to_string(machine_->mode());
     Effects effects = machine_->step(event, clock_());
     const std::string_view after = to_string(machine_->mode());
-    if (before != after) log_->info("{}: {}, was {}", group_name(kind_), after, before);
+    if (before != after) {
+        log_->info(
+            "{}: {}, was {}{}", group_name(kind_), after, before,
+            std::holds_alternative<Synced>(machine_->mode()) ? "; all data is up to date" : "");
+    }
     carry_out(std::move(effects));
     // Another member has a newer tree, and this node takes it over. A change that was to be sent again may be in
     // that tree, and would be performed twice; one that was never sent was made for the old tree.
@@ -229,10 +233,14 @@ bool GroupLink::dispatch(int most) {
 
 void GroupLink::connect() {
     GroupEvents events;
-    events.on_view = [this](std::vector<Member> members, bool joined,
-                            const std::vector<Member>& left) {
-        log_->info("{}: {} members{}{}", group_name(kind_), members.size(),
-                   joined ? ", some joined" : "", left.empty() ? "" : ", some left");
+    events.on_view = [this](std::vector<Member> members, bool joined, const std::vector<Member>&) {
+        // Runbooks search for pmxcfs's "members: NODEID/PID".
+        std::string list;
+        for (const Member& member : members) {
+            list += (list.empty() ? "" : ", ") + std::to_string(member.node.value()) + "/" +
+                    std::to_string(member.pid);
+        }
+        log_->info("{}: members: {}", group_name(kind_), list);
         feed(ViewChanged{std::move(members), joined});
         owner_.view_changed();
     };

@@ -392,6 +392,9 @@ def test_a_minority_is_read_only_and_catches_up(ring):
     assert purge.returncode == 1 and "no quorum" in purge.stdout
     check_documented_status(ring[3])
     settle(ring, (1, 2))
+    assert "node lost quorum" in ring[3].log("daemon")
+    assert re.search(r"(?s)members: 1/\d+, 2/\d+\n.*node 3 \(n3\) left.*all data is up to date",
+                     ring[1].log("daemon"))
     for count in range(100):
         write(ring[1 + count % 2], f"meanwhile-{count}", str(count).encode())
     os.remove(path(ring[1], "before"))
