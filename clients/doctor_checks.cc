@@ -229,8 +229,7 @@ Diagnosis check_operation_log(const std::string& path, const Result<OperationRec
                 "cannot read " + path + ": " + record.error().detail +
                     "; delete it, then repeat the last cluster command"};
     }
-    return {record->keys.empty() && record->starts.empty() ? Level::Warning : Level::Problem,
-            "operation",
+    return {record->is_needed() ? Level::Problem : Level::Warning, "operation",
             "a cluster command has not finished " + describe(*record) +
                 (record->starts.empty() ? "" : "; HA services may be stopped") +
                 "; unless it is still running, repeat it on this node"};
@@ -309,8 +308,8 @@ Diagnosis check_verification(const responses::Cluster& cluster) {
     if (last->equal)
         return {Level::Ok, "verification", "checksums matched at the last verification"};
     return {Level::Problem, "verification",
-            "this node's replica differs from the cluster's; stop the daemon, copy the state "
-            "directory, then start the daemon to resync"};
+            "this node's replica differed from the cluster's; the node resyncs and saves its "
+            "previous state; see cfsgate snapshot list"};
 }
 
 Diagnosis check_store(const responses::Store& store) {

@@ -25,6 +25,7 @@
 #include "clients/nfs/port_conflict.h"
 #include "clients/ssh_record.h"
 #include "clients/status_client.h"
+#include "clients/text/divergence.h"
 #include "clients/text/json_fields.h"
 #include "clients/text/output.h"
 #include "store/base/base64.h"
@@ -80,7 +81,11 @@ public:
                 {Level::Ok, "cluster", "standalone node; cluster checks do not apply"});
         }
         look_at_operation_logs();
-        if (status_) add(to_diagnoses("guests", guest_troubles(*status_)));
+        if (status_) {
+            add(to_diagnoses("mode", local_mode_troubles(*status_)));
+            add(to_diagnoses("guests", guest_troubles(*status_)));
+            add(to_diagnoses("divergence", divergence_troubles(*status_)));
+        }
         return std::move(found_);
     }
 
@@ -144,11 +149,6 @@ private:
         found_.push_back(check_corosync(listens, cluster() != nullptr && !cluster()->stays_out()
                                                      ? cluster()->configuration.state
                                                      : responses::GroupState::Unknown));
-        if (status_ && status_->mode == responses::DaemonMode::Local) {
-            found_.push_back({Level::Warning, "mode",
-                              "the daemon is in local mode although corosync.conf exists; changes "
-                              "are not replicated"});
-        }
         const std::string& path = corosync_conf_;
         const auto text = read_small_file(path, limits::kFileBytesMax);
         if (!text) {

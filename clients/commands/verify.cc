@@ -63,7 +63,8 @@ const Command kVerifyCommand{
     .summary = "Compare this node's checksum with the cluster's",
     .description =
         "Starts a verification on all nodes and waits up to 30 seconds for the result on this "
-        "node. Prints \"equal\", or prints \"different\" and exits with 1.",
+        "node. Prints \"equal\", or prints \"different\" and exits with 1. Run it on the member "
+        "with the lowest node ID; it fails elsewhere.",
     .run = run_verify,
 };
 

@@ -81,15 +81,16 @@ Trouble exclusion_trouble(const responses::Cluster& cluster) {
 
 }  // namespace
 
-std::vector<Trouble> divergence_troubles(const responses::Status& status) {
-    std::vector<Trouble> found;
-    if (status.mode == responses::DaemonMode::Local && status.has_corosync_conf) {
-        found.push_back(
-            {"This cluster member runs in local mode",
+std::vector<Trouble> local_mode_troubles(const responses::Status& status) {
+    if (status.mode != responses::DaemonMode::Local || !status.has_corosync_conf) return {};
+    return {{"This cluster member runs in local mode",
              "If the other nodes have quorum meanwhile, changes made here must be merged "
              "later. Restart the daemon without --local when you are done",
-             true});
-    }
+             true}};
+}
+
+std::vector<Trouble> divergence_troubles(const responses::Status& status) {
+    std::vector<Trouble> found;
     if (!status.cluster) return found;
     const responses::Cluster& cluster = *status.cluster;
     for (const responses::StrayGuest& guest : cluster.stray_guests)

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// What `status` says about forks and about the durability of acknowledged changes.
+// What `status` and `doctor` say about forks and about the durability of acknowledged changes.
 #pragma once
 
 #include <string>
@@ -9,6 +9,7 @@
 
 namespace cfsgate::clients {
 
+std::vector<Trouble> local_mode_troubles(const responses::Status& status);
 std::vector<Trouble> divergence_troubles(const responses::Status& status);
 /// Empty if the daemon does not report it.
 std::string acknowledgement_fact(const responses::Cluster& cluster);

@@ -282,8 +282,8 @@ std::vector<Trouble> find_trouble(const responses::Status& status) {
     const std::vector<Trouble> removed = membership_troubles(status);
     if (status.cluster && removed.empty()) add_cluster_trouble(*status.cluster, found);
     for (const auto& more :
-         {removed, divergence_troubles(status), conf_troubles(status), reload_troubles(status),
-          qdevice_troubles(status), link_troubles(status)}) {
+         {removed, local_mode_troubles(status), divergence_troubles(status), conf_troubles(status),
+          reload_troubles(status), qdevice_troubles(status), link_troubles(status)}) {
         found.insert(found.end(), more.begin(), more.end());
     }
     add_door_trouble(status, found);

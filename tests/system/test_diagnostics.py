@@ -174,14 +174,15 @@ def test_guests_under_a_former_host_name(daemon):
 
 
 @pytest.mark.long
-def test_doctor_fixes_a_misspelled_node_name():
+def test_doctor_fixes_a_misspelled_node_name_and_a_value_that_corosync_rejects():
     with machines.Machines(2) as hosts:
         first, second = hosts.nodes
         create_cluster(first, second)
-        second.exec("systemctl", "stop", "corosync", check=True)
-        second.exec("sed", "-i", "s/name: n2/name: n22/", "/etc/corosync/corosync.conf", check=True)
-        second.cfsgate("doctor", "--fix")
-        machines.agree(hosts.nodes, {"n1": 1, "n2": 1})
+        for mistake in ("s/name: n2/name: n22/", r"s/^totem {/&\n  token: 5s/"):
+            second.exec("systemctl", "stop", "corosync", check=True)
+            second.exec("sed", "-i", mistake, "/etc/corosync/corosync.conf", check=True)
+            second.cfsgate("doctor", "--fix")
+            machines.agree(hosts.nodes, {"n1": 1, "n2": 1})
 
 
 @pytest.mark.long
