@@ -235,12 +235,13 @@ Status Trial::roll_back(TrialNotice& notice, bool is_own) {
     // It is retried, so that a confirmation never waits behind another process's lock.
     const ChangeOrder order{
         .command = "rollback",
-        .source = restore_source(context_,
-                                 {.tree = [&] { return tree_at(context_, start); },
-                                  .paths = notice.record.paths,
-                                  .options = {.credentials = true, .restores_times = true},
-                                  .removes_absent = true},
-                                 position),
+        .source = restore_source(
+            context_,
+            {.tree = [&] { return tree_at(context_, start); },
+             .paths = notice.record.paths,
+             .options = {.credentials = true, .restores_times = true, .is_unattended = true},
+             .removes_absent = true},
+            position),
         .force = true,
         .lock_wait = {}};
     const store::Plan plan = CFSGATE_TRY(execute(context_, order, stop_.get_token())).plan;

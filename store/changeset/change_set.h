@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 
@@ -17,6 +18,9 @@ struct ChangeSet {
     /// The new entry of each path that changes; none for a deletion.
     std::map<std::string, std::optional<ListedEntry>, std::less<>> targets = {};
     std::map<std::string, std::uint32_t> times = {};  ///< to set afterwards
+    /// Targets that change only because another one does. A repeated command would miss them if they
+    /// were written after it.
+    std::set<std::string> companions = {};
 
     /// Null if the path is absent afterwards.
     const ListedEntry* after(std::string_view path) const {

@@ -36,8 +36,9 @@ ChangedPaths changes_missing_from(const PathListing& other, const PathListing& s
             changes.emplace(path, was);
     }
     std::set<std::string> gone;
-    for (const auto& entry : ancestor) {
-        if (!side.contains(entry.first) && !other.contains(entry.first)) gone.insert(entry.first);
+    for (const auto& [path, was] : ancestor) {
+        if (was != kDirectoryFingerprint && !side.contains(path) && !other.contains(path))
+            gone.insert(path);
     }
     for (const auto& guest : deleted_guests_kept_in(other, side, gone))
         changes.emplace(guest.first, ancestor.at(guest.first));

@@ -28,7 +28,7 @@ inline constexpr Fingerprint kUnknownAncestor{0xff};
 /// For sides without a known ancestor: all paths that differ, except routine ones.
 ChangedPaths differences_between(const PathListing& one, const PathListing& other);
 
-/// Of the paths that are `gone` on both sides: the guests that `side` has deleted and `other` has
+/// Of the files that are `gone` on both sides: the guests that `side` has deleted and `other` has
 /// moved, each with its new path.
 std::map<std::string, std::string> deleted_guests_kept_in(const PathListing& other,
                                                           const PathListing& side,

@@ -19,6 +19,7 @@
 #include "store/pve/guest_resources.h"
 #include "store/pve/ha_config.h"
 #include "store/pve/references.h"
+#include "store/pve/second_factors.h"
 #include "store/pve/storage_config.h"
 #include "store/pve/text.h"
 #include "store/pve/user_config.h"
@@ -57,6 +58,41 @@ bool can_hold(const pve::Storage& storage, const std::string& node,
               const std::set<std::string>& content) {
     return !storage.is_disabled && storage.is_available_on(node) &&
            std::ranges::includes(storage.content, content);
+}
+
+/// A storage that is defined now, and on which a guest has disks afterwards.
+struct StorageUse {
+    std::uint32_t vmid = 0;
+    std::string storage;
+    bool is_taken = false;  ///< it can no longer hold those disks
+    bool is_redefined = false;
+};
+
+std::vector<StorageUse> storage_uses(const PathListing& now, const PathListing& after) {
+    const pve::Storages present = pve::parse_storages(content_at(now, pve::kStorageFile));
+    const pve::Storages wanted = pve::parse_storages(content_at(after, pve::kStorageFile));
+    const GuestPaths guests = guest_paths_in(after);
+    std::vector<StorageUse> uses;
+    for (const auto& [vmid, path] : guests) {
+        std::map<std::string, std::set<std::string>> contents;
+        for (const pve::Resource& resource :
+             pve::resources_of(guest_in(after, guests, vmid).value())) {
+            if (resource.is_disk() && present.contains(resource.storage))
+                contents[resource.storage].insert(resource.content);
+        }
+        const std::string node(parse_guest_path(path).value().node);
+        for (const auto& [name, content] : contents) {
+            const pve::Storage& is = present.at(name);
+            const auto will_be = wanted.find(name);
+            StorageUse& use = uses.emplace_back(StorageUse{vmid, name});
+            use.is_taken = will_be == wanted.end() || (can_hold(is, node, content) &&
+                                                       !can_hold(will_be->second, node, content));
+            use.is_redefined =
+                !use.is_taken && (will_be->second.nodes != is.nodes ||
+                                  !pve::storage_differences(is, will_be->second, content).empty());
+        }
+    }
+    return uses;
 }
 
 class EffectFinder {
@@ -133,6 +169,8 @@ private:
             if (node != change.node) change.new_node = node;
         }
         if (will_be) check_stray(change, !is);
+        if (will_be && (!is || change.kind == GuestChange::Kind::Disks))
+            check_missing_storages(vmid, *will_be);
         if (is) {
             if (std::string state = running_state(vmid); !state.empty() && !rejoins_process(change))
                 change.in_use.push_back(std::move(state));
@@ -143,6 +181,17 @@ private:
             check_missing_references(vmid);
         }
         plan_.guests.push_back(std::move(change));
+    }
+
+    void check_missing_storages(std::uint32_t vmid, const pve::Guest& guest) {
+        pve::Storages missing = pve::parse_storages(content_at(source_, pve::kStorageFile));
+        for (const auto& storage : pve::parse_storages(content_at(after_, pve::kStorageFile)))
+            missing.erase(storage.first);
+        for (const pve::Resource& resource : pve::resources_of(guest)) {
+            if (!resource.is_disk() || missing.erase(resource.storage) == 0) continue;
+            add_effect(vmid, "it cannot start or migrate until storage.cfg defines its storage " +
+                                 resource.storage);
+        }
     }
 
     void check_stray(const GuestChange& change, bool is_recreated) {
@@ -215,7 +264,8 @@ private:
                 "cfsgate cluster edit");
         }
         if (path == pve::kHaResourcesFile) return check_ha_states(pve::ha_states(after));
-        if (path == pve::kStorageFile) return check_storages(before, after);
+        if (path == pve::kStorageFile) return check_storages();
+        if (path == pve::kUserFile) check_passwords(before, after);
         if (std::ranges::count(pve::kHaPlacementFiles, path) > 0) return check_ha_placement(path);
         if (std::ranges::count(kReferringFiles, path) == 0) return;
         for (const std::uint32_t vmid : pve::vmids_in_difference(before, after)) {
@@ -256,30 +306,26 @@ private:
         }
     }
 
-    void check_storages(std::string_view before, std::string_view after) {
-        const pve::Storages present = pve::parse_storages(before);
-        const pve::Storages wanted = pve::parse_storages(after);
-        for (const auto& entry : guests_after_) {
-            std::map<std::string, std::set<std::string>> contents;
-            for (const pve::Resource& resource :
-                 pve::resources_of(guest_in(after_, guests_after_, entry.first).value())) {
-                if (resource.is_disk() && present.contains(resource.storage))
-                    contents[resource.storage].insert(resource.content);
+    void check_storages() {
+        for (const StorageUse& use : storage_uses(now_, after_)) {
+            if (use.is_taken) {
+                plan_.refusals.push_back("this would take storage " + use.storage + " from guest " +
+                                         std::to_string(use.vmid) + ", which has disks on it");
             }
-            for (const auto& [name, content] : contents) {
-                const pve::Storage& is = present.at(name);
-                const auto will_be = wanted.find(name);
-                const std::string node(parse_guest_path(entry.second).value().node);
-                if (will_be == wanted.end() ||
-                    (can_hold(is, node, content) && !can_hold(will_be->second, node, content))) {
-                    plan_.refusals.push_back("this would take storage " + name + " from guest " +
-                                             std::to_string(entry.first) +
-                                             ", which has disks on it");
-                } else if (will_be->second.nodes != is.nodes ||
-                           !pve::storage_differences(is, will_be->second, content).empty()) {
-                    add_effect(entry.first, "its storage " + name + " is defined differently");
-                }
-            }
+            if (use.is_redefined)
+                add_effect(use.vmid, "its storage " + use.storage + " is defined differently");
+        }
+    }
+
+    void check_passwords(std::string_view before, std::string_view after) {
+        auto lost = pve::users_with_passwords(content_at(source_, kPasswordFile));
+        for (const std::string& name : pve::users_with_passwords(content_at(after_, kPasswordFile)))
+            lost.erase(name);
+        for (const pve::EnabledUser& user : pve::enabled_users(before)) lost.erase(user.name);
+        for (const pve::EnabledUser& user : pve::enabled_users(after)) {
+            if (!lost.contains(user.name)) continue;
+            plan_.effects.push_back("user " + user.name +
+                                    " comes back without a password; set one with pveum passwd");
         }
     }
 
@@ -303,6 +349,14 @@ private:
 void name_effects(const ChangeSet& changes, const PathListing& source, const Proposal& proposal,
                   const ClusterFacts& facts, Plan& plan) {
     EffectFinder(changes, source, proposal, facts, plan).run();
+}
+
+std::map<std::string, std::uint32_t> storages_taken(const ChangeSet& changes) {
+    std::map<std::string, std::uint32_t> taken;
+    for (const StorageUse& use : storage_uses(changes.now, changes.tree_after())) {
+        if (use.is_taken) taken.emplace(use.storage, use.vmid);
+    }
+    return taken;
 }
 
 bool refers_to_guest(const PathListing& tree, const std::string& path, std::uint32_t vmid) {

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <string>
 #include <string_view>
 
@@ -14,6 +15,9 @@ namespace cfsgate::store {
 /// Sets `plan.guests`, and adds to its effects and refusals.
 void name_effects(const ChangeSet& changes, const PathListing& source, const Proposal& proposal,
                   const ClusterFacts& facts, Plan& plan);
+
+/// The storages that could no longer hold a guest's disks, each with one such guest.
+std::map<std::string, std::uint32_t> storages_taken(const ChangeSet& changes);
 
 /// Whether the file has firewall rules, permissions or jobs for the guest. A reference whose meaning
 /// is unclear counts.

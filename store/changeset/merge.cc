@@ -10,6 +10,8 @@
 #include "store/changeset/effects.h"
 #include "store/model/path.h"
 #include "store/model/path_rules.h"
+#include "store/pve/second_factors.h"
+#include "store/pve/user_config.h"
 
 namespace cfsgate::store {
 namespace {
@@ -67,6 +69,7 @@ public:
                                           std::to_string(vmid) +
                                           ", because each side has created one with that VMID");
         }
+        if (is_applied(pve::kUserFile) && is_taken(pve::kUserFile)) name_users(merge.plan);
         for (auto& entry : paths_) merge.paths.push_back(std::move(entry.second));
         return merge;
     }
@@ -78,7 +81,9 @@ private:
         }
         const auto in_fork = fingerprint_of(entry_at(fork_, path));
         const auto in_cluster = fingerprint_of(entry_at(cluster_, path));
-        if (!in_fork && !in_cluster) gone_.insert(path);
+        const bool was_file = ancestor != kDirectoryFingerprint;
+        const bool is_file = in_cluster && in_cluster != kDirectoryFingerprint;
+        if (was_file && !in_fork && !is_file) gone_.insert(path);
         if (in_fork == in_cluster) return;
         paths_[path] = {path, change_between(ancestor, in_fork),
                         change_between(ancestor, in_cluster),
@@ -147,6 +152,21 @@ private:
     }
     void refuse_unless_named(const std::string& path, const std::string& why) {
         if (!is_named(path)) refuse(path, why + "; it is taken only by name");
+    }
+
+    /// The fork's file also discards what the cluster has done to users meanwhile.
+    void name_users(Plan& plan) const {
+        const auto name_missing = [&](const PathListing& from, const PathListing& in,
+                                      const char* effect) {
+            const auto others = pve::enabled_users(content_at(in, pve::kUserFile));
+            for (const auto& user : pve::enabled_users(content_at(from, pve::kUserFile))) {
+                if (std::ranges::count(others, user.name, &pve::EnabledUser::name) == 0)
+                    plan.effects.push_back("user " + user.name + effect);
+            }
+        };
+        name_missing(cluster_, fork_, " loses access");
+        name_missing(fork_, cluster_,
+                     " is enabled in the fork's user.cfg, but not in the cluster's");
     }
 
     /// The cluster would keep a guest whose disks may be gone.

@@ -24,7 +24,9 @@ class StepOrder {
 public:
     explicit StepOrder(const ChangeSet& changes) : changes_(changes), tree_(changes.now) {
         for (const auto& target : changes.targets) waiting_.push_back(target.first);
-        std::ranges::stable_sort(waiting_, {}, write_rank);
+        std::ranges::stable_sort(waiting_, {}, [&](const std::string& path) {
+            return std::pair(!changes.companions.contains(path), write_rank(path));
+        });
         find_moves();
     }
 

@@ -43,6 +43,8 @@ struct Proposal {
     /// The node on which each deleted guest was last. It comes back there.
     std::map<std::uint32_t, std::string> last_nodes = {};
     bool restores_times = false;
+    /// Nobody can answer a refusal, so a storage stays as it is if a guest's disks need that.
+    bool is_unattended = false;
     /// Changes exactly what it is given, provided that the result is a valid tree.
     bool is_verbatim = false;
     /// It reverts an edit that was made at this time without Proxmox VE. A guest that has been running

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "store/changeset/diff.h"
+#include "store/changeset/effects.h"
 #include "store/model/corosync_conf.h"
 #include "store/model/limits.h"
 #include "store/model/name.h"
@@ -16,6 +17,7 @@
 #include "store/pve/firewall.h"
 #include "store/pve/guest_progress.h"
 #include "store/pve/second_factors.h"
+#include "store/pve/section_config.h"
 #include "store/pve/storage_config.h"
 #include "store/pve/text.h"
 #include "store/pve/used_guest_ids.h"
@@ -65,6 +67,7 @@ public:
             for (const std::string& path : changed_paths()) protect(path);
             if (proposal_.may_extend) add_companions();
             for (const std::string& path : changed_paths()) adjust_content(path);
+            if (proposal_.is_unattended) keep_used_storages();
         }
         // Leaving one path alone can make the change of another impossible.
         for (std::size_t known = SIZE_MAX; known != left_.size();) {
@@ -242,6 +245,7 @@ private:
     void add_companion(const std::string& path) {
         if (!is_listed_file(entry_at(source_, path)) || is_listed_directory(entry_at(now_, path)))
             return;
+        if (!proposal_.paths.contains(path)) changes_.companions.insert(path);
         named_.insert(path);
         left_.erase(path);
         propose(path, entry_at(source_, path));
@@ -278,6 +282,29 @@ private:
             return leave(path, "");
         }
         propose(path, &unlocked);
+    }
+
+    void keep_used_storages() {
+        const ListedEntry* const is = entry_at(now_, pve::kStorageFile);
+        if (!is_changed(pve::kStorageFile) || !is_listed_file(is)) return;
+        const pve::SectionConfig present = pve::parse_section_config(is->content);
+        const pve::Storages storages = pve::parse_storages(is->content);
+        for (const auto& [name, vmid] : storages_taken(changes_)) {
+            const std::string wanted(changes_.content_after(pve::kStorageFile));
+            pve::TextEditor editor(wanted);
+            for (const pve::Section& section : pve::parse_section_config(wanted).sections) {
+                if (section.name == name) editor.erase(section.text);
+            }
+            // The local storage needs no section.
+            const pve::Section* const section = present.find(name);
+            const ListedEntry kept = is->with_content(
+                section != nullptr ? pve::append_section(editor.result(), section->text)
+                                   : editor.result());
+            propose(pve::kStorageFile, &kept);
+            for (const std::string& path : storages.at(name).credential_files()) leave(path, "");
+            plan_.effects.push_back("storage " + name + " is not rolled back, because guest " +
+                                    std::to_string(vmid) + " has disks on it");
+        }
     }
 
     /// The password of a PAM user is the host's, so it outlives the account.

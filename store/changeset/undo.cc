@@ -96,9 +96,8 @@ private:
                     restore_command(edit_.files.front()));
         }
         if (edit_.other_beginnings.empty() || is_chosen) return {};
-        std::string text =
-            "its beginning was not recorded; choose one. As history shows it: cfsgate undo --edit " +
-            std::to_string(edit_.version.value());
+        std::string text = "its beginning was not recorded; choose one. As history shows it: ";
+        text += "cfsgate undo --edit " + std::to_string(edit_.version.value());
         for (const OtherBeginning& other : edit_.other_beginnings)
             text += "; if it began at another save: " + restore_command(other.path, other.version);
         return refuse(Errno::Invalid, text);

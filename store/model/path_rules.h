@@ -50,6 +50,7 @@ bool is_routine_path(std::string_view path);
 inline constexpr const char* kLockDirectory = "priv/lock";
 inline constexpr const char* kAuthorityKeyFile = "priv/pve-root-ca.key";
 inline constexpr const char* kSecondFactorFile = "priv/tfa.cfg";
+inline constexpr const char* kPasswordFile = "priv/shadow.cfg";
 inline constexpr const char* kUsedGuestIdsFile = "virtual-guest/used-guest-ids";
 /// Followed by the name of the node that has started a trial.
 inline constexpr std::string_view kTrialNoticePrefix = "priv/.cfsgate-trial.";

@@ -35,4 +35,13 @@ std::set<std::string> users_with_factors(std::string_view factor_config) {
     return names;
 }
 
+std::set<std::string> users_with_passwords(std::string_view password_config) {
+    std::set<std::string> users;
+    for (const std::string_view line : split_lines(password_config)) {
+        const auto fields = split_fields(line, ':');
+        if (fields.size() > 2) users.insert(std::string(fields[0]) + "@pve");
+    }
+    return users;
+}
+
 }  // namespace cfsgate::pve

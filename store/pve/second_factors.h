@@ -20,4 +20,7 @@ std::vector<EnabledUser> enabled_users(std::string_view user_config);
 /// From priv/tfa.cfg. Empty if that is no JSON object.
 std::set<std::string> users_with_factors(std::string_view factor_config);
 
+/// From priv/shadow.cfg, whose lines are "NAME:HASH:". The names get their realm, as in "kim@pve".
+std::set<std::string> users_with_passwords(std::string_view password_config);
+
 }  // namespace cfsgate::pve

@@ -4,6 +4,7 @@
 
 #include <utility>
 
+#include "store/changeset/merge.h"
 #include "tests/unit/store/changeset/plan_fixture.h"
 
 namespace cfsgate::store {
@@ -159,6 +160,74 @@ TEST_F(EffectsTest, AStorageStaysWithItsGuestsAndReturnsWithItsPassword) {
     apply(Delete{"priv/storage/nas.pw"});
     put("storage.cfg", "");
     EXPECT_EQ(restore("storage.cfg", then).front(), "write priv/storage/nas.pw 6 bytes");
+}
+
+TEST_F(EffectsTest, AnUnattendedChangeKeepsAStorageThatHasDisks) {
+    const std::string nas = "cifs: nas\n\tserver s\n\tshare x\n\tcontent images\n";
+    const std::string other = "dir: other\n\tpath /a\n\n";
+    put(kWeb, "scsi0: nas:100/vm-100-disk-0.raw\n");
+    for (const std::string& before : {other, "cifs: nas\n\tcontent backup\n\n" + other}) {
+        put("storage.cfg", before);
+        const Sequence then = last();
+        put("storage.cfg", nas + "\ndir: unused\n\tpath /b\n");
+        put("priv/storage/nas.pw", before);
+        const Plan rollback = plan("", then, {.credentials = true, .is_unattended = true});
+        EXPECT_EQ(rollback.refusals, Lines{});
+        EXPECT_EQ(rollback.effects,
+                  Lines{"storage nas is not rolled back, because guest 100 has disks on it"});
+        perform(rollback);
+        EXPECT_EQ(text("storage.cfg"), other + nas + "\n");
+        EXPECT_EQ(text("priv/storage/nas.pw"), before);
+    }
+}
+
+TEST_F(EffectsTest, AUserWhoseHashIsGoneIsNamed) {
+    put("user.cfg", "user:kim@pve:1:0::::::\nuser:lee@pam:1:0::::::\n");
+    put("priv/shadow.cfg", "kim:$5$a$b:\n");
+    const Sequence then = last();
+    put("user.cfg", "");
+    EXPECT_EQ(plan("user.cfg", then).effects, Lines{});
+    put("priv/shadow.cfg", "");
+    EXPECT_EQ(plan("user.cfg", then).effects,
+              Lines{"user kim@pve comes back without a password; set one with pveum passwd"});
+}
+
+TEST_F(EffectsTest, AGuestThatReturnsWithoutItsStorageIsNamed) {
+    put("storage.cfg", "dir: x\n\tpath /x\n");
+    put(kWeb, "scsi0: x:100/a.raw\nscsi1: x:100/b.raw\n");
+    const Sequence then = last();
+    apply(Delete{kWeb});
+    EXPECT_EQ(plan(kWeb, then).effects, Lines{});
+    put("storage.cfg", "");
+    EXPECT_EQ(
+        plan(kWeb, then).effects,
+        Lines{"guest 100: it cannot start or migrate until storage.cfg defines its storage x"});
+}
+
+TEST_F(EffectsTest, AMergeThatTakesTheUsersNamesThoseWhoDiffer) {
+    const auto users = [&](const std::string& content) {
+        put("user.cfg", "user:both@pam:1:0::::::\n" + content);
+        return test::take(store->read());
+    };
+    const auto fork_view = users("user:old@pam:1:0::::::\n");
+    const auto cluster_view = users("user:new@pam:1:0::::::\n");
+    const ForkMerge merge =
+        merge_fork(test::take(list_tree(*cluster_view)), test::take(list_tree(*fork_view)),
+                   {{"user.cfg", kUnknownAncestor}}, {.take = {"user.cfg"}, .keep = {}}, facts);
+    EXPECT_EQ(merge.plan.effects,
+              (Lines{"user new@pam loses access",
+                     "user old@pam is enabled in the fork's user.cfg, but not in the cluster's"}));
+}
+
+TEST_F(EffectsTest, ACertificateOutsideTheRestoredDirectoryIsWrittenBeforeItsKey) {
+    const auto issue = [&](const std::string& content) {
+        for (const char* path : {"priv/pve-root-ca.key", "pve-root-ca.pem"}) put(path, content);
+    };
+    issue("a");
+    const Sequence then = last();
+    issue("b");
+    EXPECT_EQ(perform(plan("priv", then, {.credentials = true})).front(),
+              "write pve-root-ca.pem 1 bytes");
 }
 
 TEST_F(EffectsTest, AGuestReturnsBehindItsFirewall) {

@@ -145,7 +145,7 @@ TEST_P(InterruptionTest, AMergeNeverFreesAVmidAndLeavesOnlyItsConflicts) {
     }
 }
 
-INSTANTIATE_TEST_SUITE_P(Seeds, InterruptionTest, testing::Range<std::uint64_t>(1, 5));
+INSTANTIATE_TEST_SUITE_P(Seeds, InterruptionTest, testing::Values(1, 2, 3, 4, 9, 23));
 
 }  // namespace
 }  // namespace cfsgate::store
