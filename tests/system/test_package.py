@@ -485,6 +485,16 @@ END
 
 
 @pytest.mark.parametrize("place", ["/srv/pve", "/etc/pve"])
+def test_an_nfs_mount_does_not_hang_after_a_configuration_error(host, place):
+    mount_over_nfs(host, place)
+    host(f"echo kept >{place}/state; sed -i '1i durability = typo' /etc/cfsgate/cfsgate.conf")
+    assert host.fails("systemctl restart cfsgated")
+    assert "Input/output error" in host(f"timeout -s KILL 60 cat {place}/state 2>&1 || true")
+    host("sed -i 1d /etc/cfsgate/cfsgate.conf; systemctl start cfsgated")
+    assert host(f"cat {place}/state") == "kept"
+
+
+@pytest.mark.parametrize("place", ["/srv/pve", "/etc/pve"])
 def test_a_late_writer_over_nfs_does_not_delay_the_shutdown(host, place):
     mount_over_nfs(host, place)
     # It writes once the daemon has stopped. The guest ends as soon as the shutdown is complete.
