@@ -259,6 +259,8 @@ def test_an_edit_on_a_member_reaches_the_other_node():
         first, second = (f"{member.tree}/" for member in ring.nodes)
         cfs.wait_for(lambda: os.lstat(first + "local").st_mode & 0o200, "it can write", 30)
         cfs.write(first + "edited", b"1")
+        cfs.wait_for(lambda: os.lstat(second + "local").st_mode & 0o200
+                     and os.path.exists(second + "edited"), "both are in sync", 30)
         ring[1].stop_daemon()
         sqlite3(ring[1].disk() + "/config.db", "UPDATE tree SET data = '2' WHERE name = 'edited'")
         cfs.write(second + "later", b"1")

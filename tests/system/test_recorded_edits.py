@@ -11,8 +11,7 @@ import pytest
 import cfs
 import cluster
 import machines
-from harness import prerequisites, recorded_undo, recordings
-from harness.forks import await_group, content
+from harness import forks, prerequisites, recorded_undo, recordings
 from harness.shadows import NodeShadow, Shadow
 from harness.sqlite_writer import SqliteWriter
 from ipc_client import Client
@@ -53,9 +52,9 @@ def test_on_the_writing_node():
 def test_on_another_node():
     with cluster.Cluster(2, agents=False) as ring:
         ring.start_daemons()
-        await_group(*ring.nodes, ack_limit="none")
+        forks.await_group(*ring.nodes, ack_limit="none")
         # The daemon's own edit must not appear in the middle of a replayed operation.
-        cfs.wait_for(lambda: content(ring[2], "cluster-id"), "the cluster ID", 30, every=0.1)
+        cfs.wait_for(lambda: forks.content(ring[2], "cluster-id"), "the cluster ID", 30, every=0.1)
 
         def settle():
             for node in ring.nodes:

@@ -74,7 +74,8 @@ def check_all(mount, run, settle=lambda: None, pid_namespace=None):
             before = listed_edits(run)
             player.play(recording)
             settle()
-            entries = edits[recording.name] = check_is_one_edit(recording, before, listed_edits(run))
+            entries = check_is_one_edit(recording, before, listed_edits(run))
+            edits[recording.name] = entries
             if not entries:
                 continue
             is_undone = check_undo(recording, entries, run)
