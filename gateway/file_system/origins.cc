@@ -146,9 +146,7 @@ void Origins::note_log_entry(pid_t pid, std::string_view user, std::string_view 
 void Origins::note_version_request(pid_t pid) {
     if (!has_announcements_) return;
     const MutexLock lock(mutex_);
-    const auto found = announcements_.find(pid);
-    if (found != announcements_.end() && std::exchange(found->second.has_locked, true))
-        announcements_.erase(found);
+    announcements_.erase(pid);
     has_announcements_ = !announcements_.empty();
 }
 
@@ -163,7 +161,7 @@ void Origins::mark_call(pid_t pid, std::string_view saved, store::Origin& origin
     const auto found = announcements_.find(pid);
     if (found == announcements_.end()) return;
     const Announcement& request = found->second;
-    if (!request.has_locked || request.vmid != guest->vmid || request.time < started) return;
+    if (request.vmid != guest->vmid || request.time < started) return;
     origin.user = request.user;
     mark = {store::OperationMark::Extent::Operation, mark.process, request.operation, request.time};
 }

@@ -44,8 +44,8 @@ public:
     /// that guest are then this user's operation, until the worker may have begun another request.
     void note_log_entry(pid_t pid, std::string_view user, std::string_view message)
         CFSGATE_EXCLUDES(mutex_);
-    /// The worker asks for the tree's version when a request begins, and once more when it has locked
-    /// the guest. The second question after the log entry can therefore be that of the next request.
+    /// The worker logs after it has locked the guest, and asks for the tree's version when a request
+    /// begins. Any such question after the log entry can therefore be that of the next request.
     void note_version_request(pid_t pid) CFSGATE_EXCLUDES(mutex_);
 
 private:
@@ -63,7 +63,6 @@ private:
         std::string user;
         std::uint64_t operation = 0;
         std::uint32_t time = 0;
-        bool has_locked = false;
     };
 
     void mark_call(pid_t pid, std::string_view saved, store::Origin& origin)

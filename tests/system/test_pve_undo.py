@@ -5,6 +5,7 @@ import pytest
 from harness import pve_cluster
 from harness.pve_cluster import in_parallel
 from harness.pve_comparison import run
+from harness.recorded_operations import FUNCTIONS
 
 pytestmark = [pytest.mark.proxmox, pytest.mark.needs(*pve_cluster.NEEDS), pytest.mark.seconds(1200)]
 
@@ -55,6 +56,24 @@ def test_a_running_guest():
         assert configuration(first) == before
         first.sh("qm start 100")
         migrate(pve, 100, first, second)
+
+    assert not run(scenario, "cfsgate", 2, qdevice=False)
+
+
+def test_a_web_edit_is_one_edit_of_the_web_user():
+    def scenario(pve):
+        first, second = pve.nodes
+        pve.add_guest(100, first)
+        before = configuration(first)
+        first.sh("pveum user add kim@pve --password secret123; "
+                 "pveum acl modify / --users kim@pve --roles Administrator; "
+                 "systemctl start pvedaemon pveproxy")
+        first.sh(FUNCTIONS + "login kim@pve secret123; "
+                 "web PUT /nodes/n1/qemu/100/config name=web memory=64 onboot=1")
+        assert configuration(second) != before
+        assert "kim@pve" in second.sh("cfsgate history -n 1 nodes/n1/qemu-server/100.conf")
+        second.sh("cfsgate undo --guest 100")
+        assert configuration(first) == before
 
     assert not run(scenario, "cfsgate", 2, qdevice=False)
 

@@ -133,9 +133,9 @@ def test_the_cluster_log_names_the_web_user_of_one_request():
 
         def request(*contents, user=None):
             worker.text(GET_FS_VERSION)
+            worker.text(GET_FS_VERSION)  # under the guest's lock
             if user:
                 worker.log("update VM 100: -cores 2", user=user, tag="pvedaemon")
-            worker.text(GET_FS_VERSION)  # under the guest's lock
             for content in contents:
                 cfs.replace(daemon.path(GUEST), content)
         request(b"cores: 1\n")
