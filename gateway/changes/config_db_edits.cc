@@ -107,20 +107,24 @@ private:
 }  // namespace
 
 Result<MergedEdits> merge_config_db_edits(ChangeContext& context, const store::CopyContents& copy,
-                                          bool takes_locks, const std::stop_token& stop) {
+                                          bool is_in_cluster, const std::stop_token& stop) {
     CFSGATE_TRY(TreeWriter(context, "", stop).catch_up());
     const EditedCopy edited(copy);
+    MergedEdits merged;
     const Planner planner = [&](const store::PathListing& now, const store::ClusterFacts&) {
-        return Result<store::Plan>(edited.plan(now));
+        store::Plan plan = edited.plan(now);
+        // pmxcfs would drop the edits, because the running members have a later version. A daemon
+        // that has just started does not know which guests run, so each one may.
+        merged.refusals = is_in_cluster ? plan.refusals : std::vector<std::string>();
+        return Result<store::Plan>(merged.refusals.empty() ? std::move(plan) : store::Plan());
     };
-    // The administrator has edited the rows, and cannot be asked any more.
     const ChangeOrder order{.command = "config.db merge",
                             .source = [&] { return Result<Planner>(planner); },
                             .force = true,
-                            .takes_locks = takes_locks,
+                            .takes_locks = is_in_cluster,
                             .lock_wait = {}};
     const store::Plan plan = CFSGATE_TRY(execute(context, order, stop)).plan;
-    MergedEdits merged{plan.changes_content(), {}};
+    merged.has_changed = plan.changes_content();
     for (const store::LeftPath& left : plan.left) merged.conflicts.push_back(left.path);
     return merged;
 }

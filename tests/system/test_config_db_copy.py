@@ -10,6 +10,7 @@ import pytest
 import cfs
 import cluster
 from harness import released_build
+from harness.forks import cfsgate
 from harness.kept_config_db import KeptDaemon, contents, sqlite3
 
 pytestmark = pytest.mark.lane("cluster")  # mostly waits for the next update
@@ -267,3 +268,17 @@ def test_an_edit_on_a_member_reaches_the_other_node():
         ring[1].start_daemon()
         cfs.wait_for(lambda: cfs.read(second + "edited") == b"2", "the edit is replicated", 30)
         assert cfs.read(first + "later") == cfs.read(second + "later") == b"1"
+
+        for name in ("n1", "n2"):
+            os.makedirs(f"{first}nodes/{name}/qemu-server", exist_ok=True)
+        cfs.write(first + "nodes/n2/lrm_status", b"{}")
+        cfs.write(first + "nodes/n2/qemu-server/100.conf", b"cores: 1\n")
+        ring[1].stop_daemon()
+        sqlite3(ring[1].disk() + "/config.db",
+                "UPDATE tree SET parent = (SELECT q.inode FROM tree q JOIN tree n ON "
+                "q.parent = n.inode WHERE q.name = 'qemu-server' AND n.name = 'n1') "
+                "WHERE name = '100.conf'")
+        ring[1].start_daemon()
+        cfs.wait_for(lambda: "would move guest 100" in cfsgate(ring[1], "status", code=None),
+                     "the move is refused", 30, every=0.2)
+        assert os.listdir(second + "nodes/n2/qemu-server") == ["100.conf"]

@@ -183,8 +183,14 @@ Status EditMerger::merge_file(const std::string& name, replication::Sequencer& s
     const std::string writer = CFSGATE_TRY(own_pending_prefix(directory_));
     ChangeContext context{store_, sequencer, unused, directory_, writer, kMergeStepDeadline};
     // No front end serves yet if the edits are for this node alone.
-    const auto [has_changed, conflicts] = CFSGATE_TRY(
+    const auto [has_changed, conflicts, refusals] = CFSGATE_TRY(
         merge_config_db_edits(context, *copy, reach == Reach::AllNodes, stop_.get_token()));
+    if (!refusals.empty()) {
+        return set_edits_aside(directory_, name, "edits-abandoned",
+                               "Edits of config.db were not applied, because " + refusals.front() +
+                                   ". Make the change in /etc/pve instead",
+                               log_);
+    }
     log_->info("merged edits of config.db: {} in conflict", conflicts.size());
     const bool is_unreplicated = reach == Reach::ThisNode && (has_changed || conflicts.empty()) &&
                                  CFSGATE_TRY(is_member_store(store_));
