@@ -91,6 +91,15 @@ Status require_no_overlap(const store::Store& store, const TrialRecord& record,
     return {};
 }
 
+/// A snapshot contains the notice of its trial, unless a release without notices has taken it.
+Result<bool> was_announced(const ChangeContext& context, const TrialRecord& record) {
+    const MutexLock lock(context.past_mutex);
+    const TreeThen start = CFSGATE_TRY(tree_at(context, record.snapshot));
+    const auto notice = decode_trial_notice(store::content_at(
+        CFSGATE_TRY(start.list()), std::string(kTrialNoticePrefix) + context.node));
+    return notice && notice->record.snapshot == record.snapshot;
+}
+
 }  // namespace
 
 Trial::Trial(ChangeContext& context, Logger log) : context_(context), log_(std::move(log)) {
@@ -150,13 +159,16 @@ Result<responses::Trial> Trial::begin(const std::vector<std::string>& paths,
     CFSGATE_TRY(lock.take({kTrialLock}, kTrialLockWait));
     CFSGATE_TRY(require_no_overlap(context_.store, record, context_.node));
     const Version version = CFSGATE_TRY(context_.store.read())->head().version;
-    record.snapshot =
-        CFSGATE_TRY(store::snapshot_with_free_name(context_.store.past(), "try-" + time_suffix()));
+    record.snapshot = "try-" + time_suffix();
     record.deadline = seconds_since_1970() + seconds;
-    Status written =
+    // If the rest fails, the worker removes the notice.
+    worker_.wake();
+    Status written = write_trial_notice(context_.store, writer, context_.node, {{record, version}});
+    if (written) written = context_.store.past().create_snapshot(record.snapshot);
+    if (!written)
+        return fail(written.error().code, "cannot start a trial: " + written.error().detail);
+    written =
         store::replace_file(context_.state_directory, store::kTrialFileName, encode_trial(record));
-    if (written)
-        written = write_trial_notice(context_.store, writer, context_.node, {{record, version}});
     if (!written) {
         CFSGATE_TRY(forget(record));
         return fail(written.error().code, "cannot start a trial: " + written.error().detail);
@@ -216,8 +228,8 @@ Result<TrialNotice> Trial::decide(Ending ending, const std::string& node) {
     const auto own = node == context_.node ? pending() : std::nullopt;
     if (own && own->record.paths.empty()) return fail(Errno::Corrupt, own->failure);
     TrialNotice notice = CFSGATE_TRY(read_trial_notices(context_.store))[node];
-    if (own && notice.record.snapshot != own->record.snapshot) notice = {own->record, {}};
-    if (notice.record.paths.empty() || notice.state != NoticeState::Pending)
+    const bool is_unannounced = own && notice.record.snapshot != own->record.snapshot;
+    if (is_unannounced || notice.record.paths.empty() || notice.state != NoticeState::Pending)
         return fail(Errno::NotFound, "the trial has just ended; see cfsgate status");
     notice.state = NoticeState::Confirmed;
     if (ending == Ending::RollBack) CFSGATE_TRY(roll_back(notice, own.has_value()));
@@ -270,11 +282,18 @@ Status Trial::follow_notice() {
         if (own->record.paths.empty()) return {};
         if (notice == nullptr || notice->record.snapshot != own->record.snapshot) {
             CFSGATE_TRY(require_current_tree(context_));
-            return write_trial_notice(context_.store, writer, context_.node, {{own->record, {}}});
+            if (!CFSGATE_TRY(was_announced(context_, own->record)))
+                return write_trial_notice(context_.store, writer, context_.node,
+                                          {{own->record, {}}});
+            // A rollback would impose a state that has lost on the changes of the one that has won.
+            log_->warn("trial cancelled, because it is not part of the cluster's state: {}",
+                       listed_paths(own->record));
+        } else if (notice->state == NoticeState::Pending) {
+            return {};
+        } else {
+            log_->info("trial ended on another node: {}", listed_paths(own->record));
         }
-        if (notice->state == NoticeState::Pending) return {};
         CFSGATE_TRY(forget(own->record));
-        log_->info("trial ended on another node: {}", listed_paths(own->record));
     }
     if (notice == nullptr || (notice->state == NoticeState::RolledBack && is_shown(*notice)))
         return {};

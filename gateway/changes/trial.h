@@ -6,7 +6,8 @@
 // rolls back unasked, because a notice alone may have come from a backup.
 //
 // The owner also keeps a notice in the tree. Through it, every node shows the trial, refuses one
-// that overlaps, and can confirm it or roll it back. A cluster lock orders these decisions.
+// that overlaps, and can confirm it or roll it back. A cluster lock orders these decisions. If a
+// state transfer removes the notice, the trial began on the losing side of a split and is cancelled.
 #pragma once
 
 #include <chrono>

@@ -31,6 +31,20 @@ Result<std::map<std::string, TrialNotice>> read_trial_notices(const store::Store
     return notices;
 }
 
+std::vector<std::string> paths_on_trial(const store::PathListing& fork,
+                                        const store::PathListing& cluster) {
+    std::vector<std::string> paths;
+    for (const auto& [path, entry] : fork) {
+        if (!path.starts_with(kTrialNoticePrefix) ||
+            entry.content == store::content_at(cluster, path))
+            continue;
+        const auto notice = decode_trial_notice(entry.content);
+        if (notice && notice->state != TrialNotice::State::Confirmed)
+            paths.insert(paths.end(), notice->record.paths.begin(), notice->record.paths.end());
+    }
+    return paths;
+}
+
 Status write_trial_notice(const store::Store& store, TreeWriter& writer, const std::string& node,
                           const std::optional<TrialNotice>& notice) {
     const std::string path = std::string(kTrialNoticePrefix) + node;

@@ -88,6 +88,8 @@ private:
         paths_[path] = {path, change_between(ancestor, in_fork),
                         change_between(ancestor, in_cluster),
                         is_kept(path) ? MergeAction::Keep : MergeAction::Apply};
+        if (choice_strength(choices_.on_trial, path) > 0)
+            refuse_unless_taken(path, "the fork has it from an unconfirmed trial or its rollback");
         if (in_cluster == ancestor || has_trait(path, PathTrait::OnlyGrows)) return;
         refuse_unless_taken(path, ancestor == kUnknownAncestor
                                       ? "the sides differ, and neither is known to be right"

@@ -17,6 +17,8 @@ struct MergeChoices {
     std::vector<std::string> take;  ///< from the fork
     std::vector<std::string> keep;  ///< as in the cluster
     bool credentials = false;       ///< overwrite and delete them without being named
+    /// Paths whose state in the fork is an unconfirmed trial or its rollback. Each needs a choice.
+    std::vector<std::string> on_trial = {};
 };
 
 struct MergedPath {

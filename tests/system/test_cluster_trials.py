@@ -6,7 +6,7 @@ import pytest
 
 import cfs
 import cluster
-from harness.forks import await_group, cfsgate, content, save
+from harness.forks import await_forks, await_group, cfsgate, content, force_quorum, save
 
 pytestmark = [pytest.mark.needs(cluster.why_not), pytest.mark.seconds(200)]
 
@@ -77,3 +77,32 @@ def test_a_rollback_spares_a_new_guest_and_is_reported_on_every_node(ring):
         cfsgate(node, "sync")
         said = " ".join(cfsgate(node, "status", code=None).split())
         assert "was rolled back" in said and "firewall/300.fw" in said
+
+
+@pytest.mark.parametrize("begins_before", [True, False])
+def test_a_trial_on_the_losing_side_reverts_nothing_of_the_majority(ring, begins_before):
+    loser = ring[3]
+    save(loser, RULES, "open\n")
+    if begins_before:
+        start_trial(loser)
+    cfsgate(ring[1], "sync")
+    ring.partition([1, 2], [3])
+    await_group(ring[1], ring[2])
+    force_quorum(loser)
+    if begins_before:
+        cfsgate(ring[1], "confirm")
+        cfsgate(loser, "try", "--rollback")
+    else:
+        cfsgate(loser, "try", "--for", "1h", "firewall")
+        save(loser, RULES, "closed\n")
+    save(ring[1], "firewall/other.fw", f"of the majority {begins_before}\n")
+    ring.heal()
+    await_group(*ring.nodes)
+    await_forks(ring.nodes, 1)
+    assert "no trial is pending" in cfsgate(loser, "try", "--rollback", code=1)
+    assert "unconfirmed trial" in cfsgate(loser, "merge", code=1)
+    assert content(ring[1], RULES) == ("closed\n" if begins_before else "open\n")
+    assert content(ring[1], "firewall/other.fw") == f"of the majority {begins_before}\n"
+    assert "choose one" in cfsgate(loser, "merge", "--take", RULES, "--keep", RULES, code=1)
+    cfsgate(loser, "merge", "--discard")
+    await_forks(ring.nodes, 0)

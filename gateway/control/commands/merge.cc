@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "gateway/changes/past_trees.h"
+#include "gateway/changes/trial_notices.h"
 #include "gateway/control/change_reports.h"
 #include "gateway/control/command.h"
 #include "gateway/file_system/by_path.h"
@@ -76,6 +77,10 @@ Result<store::ForkMerge> perform_merge(ControlContext& context, const requests::
     store::MergeChoices choices{
         CFSGATE_TRY(chosen_paths(context, fork, request.take)), {}, request.credentials};
     choices.keep = CFSGATE_TRY(chosen_paths(context, fork, request.keep));
+    for (const std::string& path : choices.take) {
+        if (std::ranges::count(choices.keep, path) > 0)
+            return fail(Errno::Invalid, "cannot both take and keep " + path + "; choose one");
+    }
     store::ForkMerge merge;
     const auto source = [&]() -> Result<Planner> {
         std::shared_ptr<const TreeThen> tree;
@@ -83,9 +88,13 @@ Result<store::ForkMerge> perform_merge(ControlContext& context, const requests::
             tree = std::make_shared<TreeThen>(CFSGATE_TRY(tree_at(context, fork.snapshot())));
         return Planner([&, tree](const store::PathListing& now,
                                  const store::ClusterFacts& facts) -> Result<store::Plan> {
-            merge =
-                tree ? store::merge_fork(now, CFSGATE_TRY(tree->list()), fork.paths, choices, facts)
-                     : store::discard_fork(now, fork.paths);
+            if (!tree) {
+                merge = store::discard_fork(now, fork.paths);
+                return merge.plan;
+            }
+            const store::PathListing forked = CFSGATE_TRY(tree->list());
+            choices.on_trial = paths_on_trial(forked, now);
+            merge = store::merge_fork(now, forked, fork.paths, choices, facts);
             return merge.plan;
         });
     };
