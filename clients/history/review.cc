@@ -53,7 +53,7 @@ std::string guest_line(const responses::PlannedGuest& guest) {
     if (guest.change != "settings")
         parts.push_back("its " + guest.change + " differ; the storage is not changed");
     if (!guest.settings.empty()) parts.push_back("changes " + joined(guest.settings));
-    if (parts.empty()) parts.emplace_back("its current settings stay the same");
+    if (parts.empty()) parts.emplace_back("no setting that is in effect changes");
     for (const std::string& part : parts) line += (&part == parts.data() ? "" : "; ") + part;
     return line;
 }
@@ -134,6 +134,8 @@ int run_reviewed(const Arguments& arguments, const ReviewedCommand& command) {
     if (!planned.response) return report(planned.error);
     const Preview preview = command.read(*planned.response);
     const std::optional<std::string>& refusal = preview.changes.refusal;
+    if (refusal && !arguments.json && !arguments.has(kDryRun))
+        print_line("This plan is refused, and none of it is applied:");
     if (!arguments.json) print_preview(preview);
     if (arguments.has(kDryRun)) {
         if (!refusal || arguments.json) return print_result(arguments, preview, *planned.response);
