@@ -189,6 +189,7 @@ add_library(cfsgate_clients STATIC
   history/plain_files.cc
   history/position.cc
   history/review.cc
+  host_findings.cc
   host_names.cc
   https.cc
   instance/reach.cc
@@ -218,23 +219,19 @@ add_library(cfsgate_clients STATIC
   status_client.cc
   text/change.cc
   text/cluster.cc
-  text/cluster_problems.cc
   text/diff.cc
-  text/divergence.cc
-  text/history_status.cc
   text/json_fields.cc
   text/listing.cc
   text/moment.cc
   text/output.cc
   text/progress.cc
-  text/shadow_status.cc
   text/status.cc
   text/table.cc
   text/top.cc
   tree_path.cc
   who.cc)
 target_link_libraries(cfsgate_clients
-  PUBLIC cfsgate_store cfsgate_config_db cfsgate_pve cfsgate_responses nlohmann_json::nlohmann_json
+  PUBLIC cfsgate_store cfsgate_config_db cfsgate_pve cfsgate_health nlohmann_json::nlohmann_json
   PRIVATE Boost::program_options PkgConfig::CRYPTO PkgConfig::LIBNFS)
 # https.cc loads libcurl at run time, so only its headers are needed.
 target_include_directories(cfsgate_clients SYSTEM PRIVATE ${CURL_INCLUDE_DIRS})

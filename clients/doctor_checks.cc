@@ -114,14 +114,14 @@ Diagnosis check_timeouts(const CorosyncSettings& settings) {
 }
 
 Diagnosis check_conf_copies(const std::string& path, std::string_view in_file,
-                            const std::optional<std::string>& in_tree, const std::string& fault) {
+                            const std::optional<std::string>& in_tree, const std::string& fault, const std::optional<std::string>& service) {
     if (!in_tree) {
         return {Level::NotChecked, "corosync.conf",
                 "cannot compare with /etc/pve/corosync.conf: the daemon is not responding"};
     }
     const auto mismatch = find_conf_mismatch(path, std::string(in_file), *in_tree);
     if (!mismatch) return {Level::Ok, "corosync.conf", "both copies are identical"};
-    return to_diagnoses("corosync.conf", {conf_mismatch_trouble(*mismatch, fault)}).front();
+    return to_diagnosis("corosync.conf", health::judge_conf_mismatch(*mismatch, service, fault));
 }
 
 Diagnosis check_key(const CorosyncSettings& settings, const Result<KeyFile>& key) {
@@ -202,15 +202,8 @@ Diagnosis check_clock(const ClockState& clock) {
     return {Level::Ok, "clock", "synchronized; no modification times in the future"};
 }
 
-std::vector<Diagnosis> to_diagnoses(const std::string& check,
-                                    const std::vector<Trouble>& troubles) {
-    std::vector<Diagnosis> found;
-    found.reserve(troubles.size());
-    for (const Trouble& trouble : troubles) {
-        found.push_back({trouble.is_warning ? Level::Warning : Level::Problem, check,
-                         trouble.what + ". " + trouble.advice});
-    }
-    return found;
+Diagnosis to_diagnosis(const std::string& check, const health::Finding& finding) {
+    return {finding.is_problem() ? Level::Problem : Level::Warning, check, finding.text(), finding.id};
 }
 
 std::vector<Diagnosis> check_conf_text(std::string_view text) {
@@ -223,99 +216,31 @@ std::vector<Diagnosis> check_conf_text(std::string_view text) {
     return found;
 }
 
-Diagnosis check_operation_log(const std::string& path, const Result<OperationRecord>& record) {
-    if (!record) {
-        return {Level::Warning, "operation",
-                "cannot read " + path + ": " + record.error().detail +
-                    "; delete it, then repeat the last cluster command"};
+std::vector<Diagnosis> list_daemon_checks(const responses::Status& status,
+                                          const health::Findings& findings) {
+    std::vector<Diagnosis> found{{Level::Ok, "store", "writable"}};
+    if (status.cluster && !status.cluster->is_removed() && !status.cluster->stays_out()) {
+        const responses::Cluster& cluster = *status.cluster;
+        const auto online = std::ranges::count(cluster.nodes, true, &responses::Node::online);
+        // Without quorum, its finding names the missing nodes.
+        const bool is_complete = online > 0 && online == std::ssize(cluster.nodes);
+        found.insert(
+            found.end(),
+            {{Level::Ok, "quorum", quorum_text(cluster)},
+             {is_complete ? Level::Ok : Level::NotChecked, "members",
+              (is_complete ? "all " : std::to_string(online) + " of ") +
+                  std::to_string(cluster.nodes.size()) + " are online"},
+             {Level::Ok, "synchronisation", "in sync with the cluster"},
+             {Level::Ok, "protocol", "no incompatible member detected"},
+             {Level::Ok, "verification",
+              cluster.last_verification ? "checksums matched at the last verification" : "none yet"}});
     }
-    return {record->is_needed() ? Level::Problem : Level::Warning, "operation",
-            "a cluster command has not finished " + describe(*record) +
-                (record->starts.empty() ? "" : "; HA services may be stopped") +
-                "; unless it is still running, repeat it on this node"};
-}
-
-Diagnosis check_quorum(const responses::Cluster& cluster) {
-    if (cluster.quorate) {
-        if (!cluster.has_lowered_expected_votes())
-            return {Level::Ok, "quorum", quorum_text(cluster)};
-        return {Level::Warning, "quorum",
-                "forced: corosync expects " + forced_votes_text(cluster) +
-                    ", so missing nodes are not counted and must stay powered off; to end it: "
-                    "cfsgate cluster force-quorum --end"};
-    }
-    if (cluster.is_other_corosync) {
-        return {Level::Problem, "quorum",
-                quorum_text(cluster) + "; check /etc/corosync, then restart corosync"};
-    }
-    if (cluster.awaits_sync || cluster.stays_out())
-        return {Level::Problem, "quorum", quorum_text(cluster)};
-    return {Level::Problem, "quorum",
-            quorum_text(cluster) + "; /etc/pve is read-only until enough nodes are online"};
-}
-
-Diagnosis check_members(const responses::Cluster& cluster) {
-    const auto& nodes = cluster.nodes;
-    std::vector<std::string> offline;
-    std::vector<std::string> excluded;
-    for (const responses::Node& node : nodes) {
-        if (node.stays_out) excluded.push_back(node.name);
-        if (!node.online) offline.push_back(node.name);
-    }
-    if (nodes.empty()) return {Level::Problem, "members", "the node list is not known yet"};
-    if (!excluded.empty()) {
-        return {Level::Problem, "members",
-                "staying out: " + joined(excluded) + "; run cfsgate status on those nodes"};
-    }
-    if (offline.empty()) {
-        return {Level::Ok, "members", "all " + std::to_string(nodes.size()) + " are online"};
-    }
-    return {Level::Warning, "members",
-            "offline: " + joined(offline) +
-                "; check corosync, the daemon and the network on those nodes"};
-}
-
-Diagnosis check_groups(const responses::Cluster& cluster) {
-    if (cluster.is_in_sync()) return {Level::Ok, "synchronisation", "in sync with the cluster"};
-    if (cluster.stays_out()) {
-        return {Level::Problem, "synchronisation",
-                "this node stays out of the cluster; cfsgate status says how to end that"};
-    }
-    const responses::Group& group = cluster.configuration;
-    if (group.waits_for) {
-        return {Level::Problem, "synchronisation",
-                "all nodes are waiting for " + *group.waits_for +
-                    "; restart the daemon or corosync on that node"};
-    }
-    return {Level::Problem, "synchronisation",
-            "not in sync: " + group_state_text(group.state) +
-                (group.last_leave ? "; last left the group: " + *group.last_leave : "") +
-                "; writes are blocked. If this persists, check the daemon's log"};
-}
-
-Diagnosis check_protocol(const responses::Cluster& cluster) {
-    if (cluster.configuration.newer_protocol || cluster.values.newer_protocol) {
-        return {Level::Problem, "protocol",
-                "a member uses a newer protocol; upgrade cfsgate on this node and restart the "
-                "daemon to rejoin"};
-    }
-    return {Level::Ok, "protocol", "no incompatible member detected"};
-}
-
-Diagnosis check_verification(const responses::Cluster& cluster) {
-    const auto& last = cluster.last_verification;
-    if (!last) return {Level::Ok, "verification", "none yet"};
-    if (last->equal)
-        return {Level::Ok, "verification", "checksums matched at the last verification"};
-    return {Level::Problem, "verification",
-            "this node's replica differed from the cluster's; the node resyncs and saves its "
-            "previous state; see cfsgate snapshot list"};
-}
-
-Diagnosis check_store(const responses::Store& store) {
-    if (!store.failure) return {Level::Ok, "store", "writable"};
-    return {Level::Problem, "store",
-            *store.failure + "; fix the cause; writes resume automatically"};
+    std::erase_if(found, [&](const Diagnosis& passed) {
+        return std::ranges::count(findings, passed.check, &health::Finding::check) > 0;
+    });
+    for (const health::Finding& finding : findings)
+        found.push_back(to_diagnosis(finding.check, finding));
+    return found;
 }
 
 }  // namespace cfsgate::clients

@@ -10,10 +10,8 @@
 #include <string_view>
 #include <vector>
 
-#include "clients/cluster/model/operation_record.h"
 #include "clients/corosync_settings.h"
-#include "clients/text/cluster_problems.h"
-#include "gateway/control/responses.h"
+#include "gateway/health/findings.h"
 #include "store/base/result.h"
 
 namespace cfsgate::clients {
@@ -27,6 +25,7 @@ struct Diagnosis {
     Level level = Level::Ok;
     std::string check;  ///< what was looked at, in a word or two
     std::string text;   ///< what is there and, where it is not well, what to do
+    std::string id = {};  ///< of the finding, unless only `doctor` makes this check
 };
 
 /// `addresses`: what the name resolves to, numeric.
@@ -53,7 +52,8 @@ Diagnosis check_timeouts(const CorosyncSettings& settings);
 /// which starts with the file, would not start with the tree's text; empty: it would.
 Diagnosis check_conf_copies(const std::string& path, std::string_view in_file,
                             const std::optional<std::string>& in_tree,
-                            const std::string& fault = "");
+                            const std::string& fault = "",
+                            const std::optional<std::string>& service = {});
 
 struct KeyFile {
     mode_t mode = 0;
@@ -79,22 +79,13 @@ struct ClockState {
 };
 Diagnosis check_clock(const ClockState& clock);
 
-/// A finding for each of the troubles that `status` would report under this check.
-std::vector<Diagnosis> to_diagnoses(const std::string& check, const std::vector<Trouble>& troubles);
+Diagnosis to_diagnosis(const std::string& check, const health::Finding& finding);
 
 /// A warning for each setting that corosync or Proxmox VE misreads.
 std::vector<Diagnosis> check_conf_text(std::string_view text);
 
-/// A cluster command has left this log, or is still running.
-Diagnosis check_operation_log(const std::string& path, const Result<OperationRecord>& record);
-
-/// Checks of a daemon in a cluster.
-Diagnosis check_quorum(const responses::Cluster& cluster);
-Diagnosis check_members(const responses::Cluster& cluster);
-Diagnosis check_groups(const responses::Cluster& cluster);
-Diagnosis check_protocol(const responses::Cluster& cluster);
-Diagnosis check_verification(const responses::Cluster& cluster);
-/// Checks of any daemon.
-Diagnosis check_store(const responses::Store& store);
+/// The findings, and an "ok" for each of the daemon's main checks that has none.
+std::vector<Diagnosis> list_daemon_checks(const responses::Status& status,
+                                          const health::Findings& findings);
 
 }  // namespace cfsgate::clients

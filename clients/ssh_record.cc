@@ -31,11 +31,11 @@ Status record_ssh_failures(const std::string& control, const responses::Status& 
         return {};
     }
     nlohmann::json list = nlohmann::json::array();
-    for (const auto& [node, trouble] : failures) {
+    for (const auto& [node, finding] : failures) {
         list.push_back({{"node", node},
-                        {"text", trouble.what},
-                        {"cure", trouble.advice},
-                        {"level", trouble.is_warning ? "warning" : "problem"}});
+                        {"text", finding.summary},
+                        {"cure", finding.remedy},
+                        {"level", identifier(finding.severity)}});
     }
     const nlohmann::json record{{"time", std::time(nullptr)},
                                 {"config_version", status.cluster->config_version},
@@ -44,7 +44,7 @@ Status record_ssh_failures(const std::string& control, const responses::Status& 
     return write_file_atomically(path, text, 0600, Flush::No);
 }
 
-std::vector<Trouble> recorded_ssh_troubles(const std::string& control,
+health::Findings recorded_ssh_failures(const std::string& control,
                                            const responses::Status& status) {
     if (!status.cluster) return {};
     const auto text = read_small_file(ssh_record_path(control), limits::kFileBytesMax);
@@ -54,15 +54,17 @@ std::vector<Trouble> recorded_ssh_troubles(const std::string& control,
         number_field(record, {"config_version"}) != status.cluster->config_version) {
         return {};
     }
-    std::vector<Trouble> found;
+    health::Findings found;
     for (const nlohmann::json& failure : list_field(record, {"failures"})) {
         const auto nodes = status.nodes();
         const auto node =
             std::ranges::find(nodes, text_field(failure, {"node"}), &responses::Node::name);
         if (node == nodes.end() || !node->online) continue;
-        found.push_back({text_field(failure, {"text"}) + " (checked " + time_text(time) + ")",
-                         text_field(failure, {"cure"}) + ". To check again: cfsgate doctor",
-                         text_field(failure, {"level"}) == "warning"});
+        found.push_back(health::problem(
+            "ssh-failed", text_field(failure, {"text"}) + " (checked " + time_text(time) + ")",
+            text_field(failure, {"cure"}) + ". To check again: cfsgate doctor"));
+        if (text_field(failure, {"level"}) == "warning")
+            found.back().severity = responses::Severity::Warning;
     }
     return found;
 }

@@ -6,15 +6,14 @@
 #include <string>
 #include <vector>
 
-#include "clients/text/cluster_problems.h"
-#include "gateway/control/responses.h"
+#include "gateway/health/findings.h"
 #include "store/base/result.h"
 
 namespace cfsgate::clients {
 
 struct SshFailure {
     std::string node;
-    Trouble trouble;
+    health::Finding finding;
 };
 
 /// Replaces the record. `control` is the path of the control socket.
@@ -23,7 +22,7 @@ Status record_ssh_failures(const std::string& control, const responses::Status& 
 
 /// The recorded failures for members that are online. Empty if there is no readable record, if it
 /// is more than a day old, or if corosync.conf has changed since.
-std::vector<Trouble> recorded_ssh_troubles(const std::string& control,
+health::Findings recorded_ssh_failures(const std::string& control,
                                            const responses::Status& status);
 
 }  // namespace cfsgate::clients

@@ -68,6 +68,16 @@ target_link_libraries(cfsgate_p9 PUBLIC cfsgate_net)
 add_library(cfsgate_responses STATIC control/responses.cc control/responses_legacy.cc)
 target_link_libraries(cfsgate_responses PUBLIC cfsgate_base nlohmann_json::nlohmann_json)
 
+# The judgment of a status response.
+add_library(cfsgate_health STATIC
+  health/cluster_text.cc
+  health/corosync_findings.cc
+  health/divergence_findings.cc
+  health/findings.cc
+  health/membership_findings.cc
+  health/node_findings.cc)
+target_link_libraries(cfsgate_health PUBLIC cfsgate_responses)
+
 # Follows a running pmxcfs.
 add_library(cfsgate_shadow STATIC
   shadow/follower.cc

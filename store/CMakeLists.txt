@@ -6,6 +6,7 @@ add_library(cfsgate_base STATIC
   base/contain.cc
   base/crc32c.cc
   base/directories.cc
+  base/display.cc
   base/errno.cc
   base/files.cc
   base/json.cc

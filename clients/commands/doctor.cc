@@ -21,11 +21,11 @@
 #include "clients/corosync_settings.h"
 #include "clients/doctor_checks.h"
 #include "clients/hidden_files.h"
+#include "clients/host_findings.h"
 #include "clients/host_names.h"
 #include "clients/nfs/port_conflict.h"
 #include "clients/ssh_record.h"
 #include "clients/status_client.h"
-#include "clients/text/divergence.h"
 #include "clients/text/json_fields.h"
 #include "clients/text/output.h"
 #include "store/base/base64.h"
@@ -75,17 +75,12 @@ public:
             found_.push_back(check_node_name(name_, resolve(name_)));
             look_at_corosync();
             found_.push_back(check_clock(clock()));
-            if (status_ && cluster() != nullptr) look_at_cluster(*status_, *cluster());
+            if (cluster() != nullptr && !cluster()->is_removed()) look_at_ssh(*status_, *cluster());
         } else {
             found_.push_back(
                 {Level::Ok, "cluster", "standalone node; cluster checks do not apply"});
         }
-        look_at_operation_logs();
-        if (status_) {
-            add(to_diagnoses("mode", local_mode_troubles(*status_)));
-            add(to_diagnoses("guests", guest_troubles(*status_)));
-            add(to_diagnoses("divergence", divergence_troubles(*status_)));
-        }
+        add_findings();
         return std::move(found_);
     }
 
@@ -105,14 +100,21 @@ private:
                                status_ ? status_->p9.socket : ""));
     }
 
-    void look_at_operation_logs() {
-        for (const LogScope scope : {LogScope::Host, LogScope::Cluster}) {
-            const std::string path = operation_log_path(arguments_.state, scope);
-            if (!exists(path)) continue;
-            const auto text = read_small_file(path, limits::kFileBytesMax);
-            found_.push_back(check_operation_log(
-                path, text ? parse_operation_record(*text) : tl::unexpected(text.error())));
+    void add_findings() {
+        if (!status_) {
+            health::Report report(name_);
+            check_operation_logs(arguments_.state, report);
+            for (const health::Finding& finding : report.take())
+                found_.push_back(to_diagnosis(finding.check, finding));
+            return;
         }
+        health::Findings findings = find_own_problems(arguments_.control, *status_);
+        // These it has just checked itself, by the same rules.
+        std::erase_if(findings, [&](const health::Finding& finding) {
+            return std::ranges::count(found_, finding.id, &Diagnosis::id) > 0;
+        });
+        const auto checks = list_daemon_checks(*status_, findings);
+        found_.insert(found_.begin() + 1, checks.begin(), checks.end());
     }
 
     void look_at_daemon() {
@@ -126,7 +128,6 @@ private:
         found_.push_back({Level::Ok, "daemon",
                           "running, version " + status_->version + ", mode " +
                               std::string(identifier(status_->mode))});
-        found_.push_back(check_store(status_->store));
         if (auto conflict = check_nfs_port(inspect_nfs_port(*status_))) found_.push_back(*conflict);
         const Answer conf = ask(arguments_.control, requests::Get{"corosync.conf"});
         if (conf.error.name == "NotFound" && cluster() != nullptr) conf_in_tree_ = "";
@@ -165,7 +166,8 @@ private:
                                   arguments_.mount});
         } else {
             found_.push_back(check_conf_copies(path, *text, conf_in_tree_,
-                                               tree_faults.empty() ? "" : tree_faults.front()));
+                                               tree_faults.empty() ? "" : tree_faults.front(),
+ status_ ? status_->service : std::nullopt));
         }
         if (!listens) {
             for (const std::string& fault : faults)
@@ -198,18 +200,6 @@ private:
         found_.push_back(check_timeouts(settings));
     }
 
-    void look_at_cluster(const responses::Status& status, const responses::Cluster& members) {
-        if (const auto removed = membership_troubles(status); !removed.empty()) {
-            return add(to_diagnoses("membership", removed));
-        }
-        add({check_quorum(members), check_members(members), check_groups(members),
-             check_protocol(members), check_verification(members)});
-        add(to_diagnoses("reload", reload_troubles(status)));
-        add(to_diagnoses("QDevice", qdevice_troubles(status)));
-        add(to_diagnoses("link state", link_troubles(status)));
-        look_at_ssh(status, members);
-    }
-
     void look_at_ssh(const responses::Status& status, const responses::Cluster& members) {
         const auto conf = parse_corosync_conf(conf_in_tree_.value_or(""));
         auto others = conf ? members_of(*conf) : std::vector<ListedNode>();
@@ -222,10 +212,12 @@ private:
         std::vector<SshFailure> failures;
         for (const MemberSshCheck& check : check_member_ssh(load_member_ssh(arguments_), others)) {
             if (check.error.empty()) continue;
-            failures.push_back({check.node,
-                                {"SSH to " + check.node + " fails: " + check.error,
-                                 "To fix it, " + check.next_step, is_optional}});
-            add(to_diagnoses("SSH", {failures.back().trouble}));
+            health::Finding finding =
+                health::problem("ssh-failed", "SSH to " + check.node + " fails: " + check.error,
+                                "To fix it, " + check.next_step);
+            if (is_optional) finding.severity = responses::Severity::Warning;
+            found_.push_back(to_diagnosis("SSH", finding));
+            failures.push_back({check.node, std::move(finding)});
         }
         if (failures.empty() && !others.empty()) {
             found_.push_back({Level::Ok, "SSH", "root can log in to all online members"});
@@ -284,7 +276,8 @@ void print_findings(const std::vector<Diagnosis>& findings) {
     for (const Diagnosis& finding : findings) {
         list.push_back({{"level", to_string(finding.level)},
                         {"check", finding.check},
-                        {"text", finding.text}});
+                        {"id", finding.id.empty() ? json() : json(finding.id)},
+{"text", finding.text}});
     }
     const json answer = {{"ok", true},
                          {"problems", count(findings, Level::Problem)},
@@ -317,9 +310,9 @@ const Command kDoctorCommand{
     .name = "doctor",
     .summary = "Diagnose problems with the daemon and corosync",
     .description =
-        "Checks the daemon, free disk space, files hidden under a mount and, on a cluster member, "
+        "Reports the findings of cfsgate status. Also checks free disk space, files hidden under a mount and, on a cluster member, "
         "name resolution, "
-        "corosync.conf, the authkey, the clock, quorum, links, the QDevice and SSH to the other "
+        "corosync.conf, the authkey, the clock and SSH to the other "
         "members. Exits with 1 if it finds a problem. "
         "With --fix, it selects the newest corosync.conf with which corosync can start, starts "
         "corosync and distributes that file to all members.",

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "clients/text/shadow_status.h"
+#include "clients/text/status.h"
 
 #include <filesystem>
 #include <sstream>
@@ -79,10 +79,7 @@ int run_shadow_status(const Arguments& arguments) {
         return kOk;
     }
     print_line(shadow_fact(shadow));
-    if (shadow.is_wal_deleted) {
-        const Trouble trouble = deleted_wal_trouble();
-        print_line("Warning: " + trouble.what + ". " + trouble.advice);
-    }
+    if (shadow.is_wal_deleted) print_line("Warning: " + health::deleted_wal_finding().text());
     if (shadow.transfers > 0) {
         print_line("State transfers and edits of config.db, copied without comparing: " +
                    std::to_string(shadow.transfers));

@@ -7,8 +7,8 @@
 #include <vector>
 
 #include "clients/commands.h"
+#include "clients/host_findings.h"
 #include "clients/mirror/progress.h"
-#include "clients/ssh_record.h"
 #include "clients/status_client.h"
 #include "clients/text/cluster.h"
 #include "clients/text/output.h"
@@ -61,11 +61,12 @@ void print_all(const responses::Status& status, nlohmann::json document) {
     print_lines(cluster_lines(status));
 }
 
-nlohmann::json to_json(const std::vector<Trouble>& troubles, bool warnings) {
+/// As released before findings had IDs.
+nlohmann::json to_json(const health::Findings& findings, bool are_problems) {
     nlohmann::json list = nlohmann::json::array();
-    for (const Trouble& trouble : troubles) {
-        if (trouble.is_warning != warnings) continue;
-        list.push_back({{"text", trouble.what}, {"cure", trouble.advice}});
+    for (const health::Finding& finding : findings) {
+        if (finding.is_problem() == are_problems)
+            list.push_back({{"text", finding.summary}, {"cure", finding.remedy}});
     }
     return list;
 }
@@ -76,26 +77,23 @@ int run_status(const Arguments& arguments) {
     StatusAnswer answer = ask_status(arguments.control, {.checksum = arguments.has(kChecksum)});
     if (!answer.status) return report(answer.error);
     const responses::Status& status = *answer.status;
-    std::vector<Trouble> troubles = find_trouble(status);
-    for (Trouble& trouble : recorded_ssh_troubles(arguments.control, status)) {
-        troubles.push_back(std::move(trouble));
-    }
-    const auto mirrors = mirror::read_mirror_statuses(arguments.control);
-    for (Trouble& trouble : mirror::mirror_troubles(mirrors))
-        troubles.push_back(std::move(trouble));
+    const health::Findings own = find_own_problems(arguments.control, status);
+    const health::Findings all = health::with_others(status, own);
     if (arguments.json) {
-        answer.document["mirrors"] = mirror::encode_statuses(mirrors);
-        answer.document["problems"] = to_json(troubles, false);
-        answer.document["warnings"] = to_json(troubles, true);
+        answer.document["mirrors"] =
+            mirror::encode_statuses(mirror::read_mirror_statuses(arguments.control));
+        answer.document[responses::Status::kFindings] = responses::encode(all);
+        answer.document["problems"] = to_json(own, true);
+        answer.document["warnings"] = to_json(own, false);
         print_json(answer.document);
         return kOk;
     }
     if (arguments.has(kAll) || arguments.has(kChecksum)) {
         print_all(status, std::move(answer.document));
     } else {
-        print_lines(status_lines(status, troubles));
+        print_lines(status_lines(status, all));
     }
-    return std::ranges::all_of(troubles, &Trouble::is_warning) ? kOk : kFailed;
+    return std::ranges::any_of(own, &health::Finding::is_problem) ? kFailed : kOk;
 }
 
 }  // namespace
@@ -105,7 +103,7 @@ const Command kStatusCommand{
     .summary = "Show the health of this node and its cluster",
     .description =
         "Reports each problem with a remedy. Exits with 1 if there is a problem, except with "
-        "--json, which lists them under \"problems\". Warnings do not affect the exit code. SSH "
+        "--json, which lists them under \"problems\". Warnings, and what other nodes report about themselves, do not affect the exit code. SSH "
         "failures are those found by the last \"cfsgate doctor\".",
     .examples = {"cfsgate status", "cfsgate status --all"},
     .options = {kAll, kChecksum},

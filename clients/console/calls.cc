@@ -5,6 +5,7 @@
 #include <array>
 #include <sstream>
 
+#include "clients/host_findings.h"
 #include "clients/status_client.h"
 
 namespace cfsgate::console {
@@ -86,10 +87,13 @@ Result<Request> read_request(json object) {
     return Request{std::move(object), asker};
 }
 
-json response_for_page(const json& request, json response) {
+json response_for_page(const std::string& control, const json& request, json response) {
     if (request.at("command") != requests::Status::kCommand) return response;
-    json completed = responses::encode(responses::decode_status(response));
+    const responses::Status status = responses::decode_status(response);
+    json completed = responses::encode(status);
     completed.update(response, /*merge_objects=*/true);
+    completed[responses::Status::kFindings] =
+        responses::encode(health::with_others(status, clients::find_own_problems(control, status)));
     return completed;
 }
 

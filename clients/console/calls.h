@@ -22,9 +22,9 @@ struct Request {
 /// Errors: NotPermitted, for requests that the page has no use for.
 Result<Request> read_request(nlohmann::json object);
 
-/// Completes a status from an older daemon with the typed keys that the page reads. Returns the
-/// response to any other request unchanged.
-nlohmann::json response_for_page(const nlohmann::json& request, nlohmann::json response);
+/// Completes a status with the findings, and with the typed keys that an older daemon lacks.
+/// Returns the response to any other request unchanged.
+nlohmann::json response_for_page(const std::string& control, const nlohmann::json& request, nlohmann::json response);
 
 struct CommandCall {
     std::vector<std::string> words;  ///< behind `cfsgate`

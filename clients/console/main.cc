@@ -125,7 +125,7 @@ private:
         return start(
             [this, object = std::move(read->object)](const Tasks::Say&) -> json {
                 clients::Answer answer = clients::ask_encoded(control_, object);
-                if (answer.response) return response_for_page(object, std::move(*answer.response));
+                if (answer.response) return response_for_page(control_, object, std::move(*answer.response));
                 return {{"ok", false}, {"error", answer.error.text}, {"code", answer.error.name}};
             },
             Tasks::AtEnd::GiveUp);

@@ -127,18 +127,4 @@ nlohmann::json encode_statuses(const std::vector<MirrorStatus>& mirrors) {
     return list;
 }
 
-std::vector<Trouble> mirror_troubles(const std::vector<MirrorStatus>& mirrors) {
-    std::vector<Trouble> found;
-    for (const MirrorStatus& mirror : mirrors) {
-        if (mirror.problem.empty()) continue;
-        const std::string unit = "cfsgate-mirror@" + mirror.name;
-        found.push_back({"The mirror " + mirror.name + " is behind: " + mirror.problem,
-                         mirror.is_running
-                             ? "See: systemctl status " + unit
-                             : "To start it: systemctl start " + unit +
-                                   "; to delete its copy: cfsgate mirror --remove " + mirror.name});
-    }
-    return found;
-}
-
 }  // namespace cfsgate::clients::mirror

@@ -9,8 +9,8 @@
 #include <vector>
 
 #include "clients/mirror/declaration.h"
-#include "clients/text/cluster_problems.h"
 #include "store/base/json.h"
+#include "store/base/result.h"
 #include "store/base/unique_fd.h"
 
 namespace cfsgate::clients::mirror {
@@ -53,6 +53,5 @@ struct MirrorStatus {
 /// that they have not seen, since a mirror that hangs cannot report that.
 std::vector<MirrorStatus> read_mirror_statuses(const std::string& control);
 nlohmann::json encode_statuses(const std::vector<MirrorStatus>& mirrors);
-std::vector<Trouble> mirror_troubles(const std::vector<MirrorStatus>& mirrors);
 
 }  // namespace cfsgate::clients::mirror

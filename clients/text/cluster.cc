@@ -15,7 +15,7 @@ std::string votes_text(const responses::Cluster& cluster) {
                        ", " + std::to_string(votes.needed) + " needed";
     if (!votes.device) return text;
     return text + "; quorum device " + *votes.device + ": " +
-           (votes.device_flags ? qdevice_text(*votes.device_flags) : "-");
+           (votes.device_flags ? health::qdevice_text(*votes.device_flags) : "-");
 }
 
 std::string ids_text(const std::vector<std::uint32_t>& ids) {
@@ -25,7 +25,7 @@ std::string ids_text(const std::vector<std::uint32_t>& ids) {
 }
 
 std::string ring_group_text(const responses::Group& group) {
-    std::string text = group_state_text(group.state);
+    std::string text = health::group_state_text(group.state);
     // Without a connection they are those of before.
     if (group.state != responses::GroupState::Disconnected) {
         text += "; members " + ids_text(group.members);
@@ -42,7 +42,7 @@ std::string ring_group_text(const responses::Group& group) {
 }
 
 std::string leader_text(const responses::Cluster& cluster) {
-    return cluster.last_leader ? member_text(cluster, *cluster.last_leader) : "none yet";
+    return cluster.last_leader ? health::member_text(cluster, *cluster.last_leader) : "none yet";
 }
 
 std::string verification_text(const responses::Cluster& cluster) {
@@ -85,42 +85,10 @@ std::vector<TableRow> member_rows(const responses::Cluster& cluster) {
 
 }  // namespace
 
-std::string group_state_text(responses::GroupState state) {
-    using responses::GroupState;
-    switch (state) {
-        case GroupState::Disconnected: return "not connected";
-        case GroupState::Joining: return "joining";
-        case GroupState::CollectingIndexes: return "collecting indexes";
-        case GroupState::AwaitingUpdates: return "awaiting updates";
-        case GroupState::ApplyingUpdates: return "applying updates";
-        case GroupState::InSync: return "synced";
-        case GroupState::Left: return "left";
-        case GroupState::Unknown: break;
-    }
-    return "unknown";
-}
-
-std::string qdevice_text(const responses::QDeviceFlags& flags) {
-    return std::string("registered") + (flags.alive ? ", alive" : ", not alive") +
-           (flags.casts_vote ? ", voting" : ", not voting") +
-           (flags.master_wins ? ", master wins" : "");
-}
-
-std::string member_text(const responses::Cluster& cluster, std::uint32_t id) {
-    const responses::Node* const node = cluster.find_node(id);
-    return node != nullptr ? node->name + " (" + std::to_string(id) + ")" : std::to_string(id);
-}
-
 std::string quorum_text(const responses::Cluster& cluster) {
     const std::string since = ", since " + time_text(cluster.quorate_since);
     if (cluster.quorate) return "yes" + since;
     return "NO" + since + ": " + cluster.why_not_quorate.value_or("-");
-}
-
-std::string forced_votes_text(const responses::Cluster& cluster) {
-    const responses::Votes votes = cluster.votes.value_or(responses::Votes{});
-    return std::to_string(votes.expected) + " of " + std::to_string(votes.configured.value_or(0)) +
-           " votes";
 }
 
 std::vector<std::string> cluster_lines(const responses::Status& status) {

@@ -18,14 +18,6 @@ std::string mode_text(std::string_view kind, std::uint32_t mode) {
     return text;
 }
 
-std::string time_text(std::time_t seconds) {
-    std::tm local{};
-    ::localtime_r(&seconds, &local);
-    std::array<char, 32> text{};
-    std::strftime(text.data(), text.size(), "%Y-%m-%d %H:%M:%S", &local);
-    return text.data();
-}
-
 std::string user_text(std::uint32_t uid) {
     passwd entry{};
     passwd* found = nullptr;

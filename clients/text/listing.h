@@ -8,14 +8,12 @@
 #include <string_view>
 
 #include "clients/text/json_fields.h"
+#include "store/base/display.h"
 
 namespace cfsgate::clients {
 
 /// Such as "-rw-r-----". `kind` is "file", "directory" or "symlink".
 std::string mode_text(std::string_view kind, std::uint32_t mode);
-
-/// Local time, such as "2026-01-31 13:45:00".
-std::string time_text(std::time_t seconds);
 
 /// Name of a user or group as this host knows it, else the number.
 std::string user_text(std::uint32_t uid);

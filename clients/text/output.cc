@@ -13,15 +13,6 @@ void print_json(const nlohmann::json& answer) {
     std::printf("%s\n", printable_json(text).c_str());
 }
 
-std::string joined(const std::vector<std::string>& words, std::string_view between) {
-    std::string text;
-    for (const std::string& word : words) {
-        if (!text.empty()) text += between;
-        text += word;
-    }
-    return text;
-}
-
 std::string or_dash(std::string text) { return text.empty() ? "-" : std::move(text); }
 
 }  // namespace cfsgate::clients

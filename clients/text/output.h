@@ -7,13 +7,12 @@
 #include <string_view>
 #include <vector>
 
+#include "store/base/display.h"
 #include "store/base/json.h"
 #include "store/base/quoting.h"
 
 namespace cfsgate::clients {
 
-/// The words with `between` between them.
-std::string joined(const std::vector<std::string>& words, std::string_view between = ", ");
 /// "-" for an empty text.
 std::string or_dash(std::string text);
 

@@ -5,16 +5,15 @@
 #include <string>
 #include <vector>
 
-#include "clients/text/cluster_problems.h"
-#include "gateway/control/responses.h"
+#include "gateway/health/findings.h"
 
 namespace cfsgate::clients {
 
-/// The problems and warnings that the daemon's status reveals, the worst first.
-std::vector<Trouble> find_trouble(const responses::Status& status);
-
-/// The whole text: `troubles`, then a summary of the cluster, the files, the store and the exports.
+/// The whole text: the findings, then a summary of the cluster, the files, the store and the exports.
 std::vector<std::string> status_lines(const responses::Status& status,
-                                      const std::vector<Trouble>& troubles);
+                                      const health::Findings& findings);
+
+/// What a shadow has followed, in one line.
+std::string shadow_fact(const responses::Shadow& shadow);
 
 }  // namespace cfsgate::clients

@@ -38,7 +38,7 @@ void add_cluster(const responses::Cluster& cluster, std::vector<TableRow>& rows)
     rows.push_back({"apply lag", std::to_string(cluster.apply_lag_ms) + " ms"});
     rows.push_back({"quorate", quorum_text(cluster)});
     rows.push_back({"members", members_text(cluster)});
-    rows.push_back({"group", group_state_text(cluster.configuration.state)});
+    rows.push_back({"group", health::group_state_text(cluster.configuration.state)});
 }
 
 }  // namespace

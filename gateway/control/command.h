@@ -15,6 +15,7 @@
 #include "gateway/changes/context.h"
 #include "gateway/control/read_request.h"
 #include "gateway/control/requests.h"
+#include "gateway/control/responses.h"
 #include "store/base/json.h"
 #include "store/base/mutex.h"
 #include "store/base/result.h"
@@ -70,7 +71,8 @@ struct KeptSearch {
 struct ControlContext : ChangeContext {
     FileSystem& files;
     TreeAccess& tree;
-    std::function<Result<nlohmann::json>(bool with_checksum)> status;
+    /// The components' reports; full_status() completes them.
+    std::function<Result<responses::Status>(bool with_checksum)> status;
     const NfsService* nfs;  ///< none in shadow mode
     PurgeWorker& purges;
     const replication::Values& values;
@@ -85,6 +87,9 @@ struct ControlContext : ChangeContext {
     KeptFeeds feeds = {};
     std::atomic<unsigned> target_writes = 0;  ///< in progress; see target_file.h
 };
+
+/// With the history, the trials and the findings.
+Result<responses::Status> full_status(const ControlContext& context, bool with_checksum);
 
 struct ControlCommand {
     const char* name;

@@ -30,7 +30,7 @@ struct OptionalParts {
 /// Threads: any, each request on its own.
 class ControlCommands {
 public:
-    using StatusSource = std::function<Result<nlohmann::json>(bool with_checksum)>;
+    using StatusSource = std::function<Result<responses::Status>(bool with_checksum)>;
 
     /// Borrows the store, the files, the worker, the values, the cluster (none in local mode) and the parts.
     ControlCommands(store::Store& store, replication::Sequencer& sequencer, FileSystem& files,
@@ -43,6 +43,7 @@ public:
     /// Errors: NotImplemented for an unknown command, Invalid for a missing field, and those of the
     /// command.
     Result<nlohmann::json> run(const nlohmann::json& request, const std::stop_token& stop);
+    Result<responses::Status> status() const { return full_status(context_, false); }
 
 private:
     std::unique_ptr<TreeAccess> tree_;

@@ -3,6 +3,7 @@
 
 #include <array>
 #include <cstdio>
+#include <map>
 #include <string_view>
 #include <type_traits>
 #include <utility>
@@ -312,10 +313,22 @@ void add_certificates(const responses::Status& status, MetricsWriter& out) {
     }
 }
 
+void add_findings(const responses::Status& status, MetricsWriter& out) {
+    std::map<Labels, unsigned> counts;
+    for (const responses::Finding& finding : status.findings) {
+        if (finding.reporter != status.node) continue;
+        ++counts[{{"id", finding.id},
+                  {"severity", std::string(identifier(finding.severity))},
+                  {"node", finding.node}}];
+    }
+    out.family("cfsgate_finding", Type::Gauge,
+               "Findings of this node, by ID, severity and the node concerned.");
+    for (const auto& [labels, count] : counts) out.sample(labels, count);
+}
+
 }  // namespace
 
-std::string metrics_text(const nlohmann::json& response) {
-    const responses::Status status = responses::decode_status(response);
+std::string metrics_text(const responses::Status& status) {
     MetricsWriter out;
     add_daemon(status, out);
     add_store(status, out);
@@ -326,6 +339,7 @@ std::string metrics_text(const nlohmann::json& response) {
     add_durations(status, out);
     if (status.cluster) add_nodes(*status.cluster, out);
     add_certificates(status, out);
+    add_findings(status, out);
     return out.take();
 }
 

@@ -5,13 +5,13 @@
 
 #include <string>
 
-#include "store/base/json.h"
+#include "gateway/control/responses.h"
 
 namespace cfsgate::gateway::daemon {
 
 inline constexpr const char* kMetricsType = "text/plain; version=0.0.4; charset=utf-8";
 
 /// Leaves out what a status does not have: a daemon in local mode has no votes.
-std::string metrics_text(const nlohmann::json& response);
+std::string metrics_text(const responses::Status& status);
 
 }  // namespace cfsgate::gateway::daemon

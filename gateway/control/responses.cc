@@ -155,9 +155,9 @@ Response decode_leniently(const json& object) {
 
 json encode(const Status& status) { return encode_value(status); }
 
-json encode(const std::optional<Restore>& restore) { return encode_value(restore); }
+json encode(const std::vector<Finding>& findings) { return encode_value(findings); }
 
-json encode(const History& history) { return encode_value(history); }
+json encode(const NodeHealth& health) { return encode_value(health); }
 
 json encode(const Trial& trial) { return encode_value(trial); }
 
@@ -168,6 +168,8 @@ json encode(const Position& position) { return encode_value(position); }
 json encode(const Restored& restored) { return encode_value(restored); }
 
 json encode(const Merged& merged) { return encode_value(merged); }
+
+NodeHealth decode_node_health(const json& value) { return decode_leniently<NodeHealth>(value); }
 
 Restored decode_restored(const json& response) { return decode_leniently<Restored>(response); }
 

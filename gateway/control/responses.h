@@ -19,6 +19,7 @@
 #include "gateway/control/responses_changes.h"
 #include "gateway/control/responses_cluster.h"
 #include "gateway/control/responses_frontends.h"
+#include "gateway/control/responses_health.h"
 #include "gateway/control/responses_history.h"
 #include "gateway/control/responses_shadow.h"
 #include "gateway/control/responses_store.h"
@@ -52,15 +53,13 @@ struct UnownedGuests {
 struct Status {
     // For code that adds to a response, or prints a part of it unchanged.
     static constexpr const char* kCluster = "cluster";
-    static constexpr const char* kRestore = "restore";
-    static constexpr const char* kHistory = "history";
-    static constexpr const char* kTrial = "trial";
-    static constexpr const char* kOtherTrials = "other_trials";
+    static constexpr const char* kFindings = "findings";
 
     std::string version;
     DaemonMode mode = DaemonMode::Unknown;
     std::string node;
     std::int64_t pid = 0;
+    std::optional<std::string> service;  ///< the systemd unit that runs the daemon
     bool is_installed = true;  ///< false if an upgrade has replaced the running program's file
     bool quorate = false;      ///< always true in local mode
     std::int64_t started = 0;
@@ -94,6 +93,8 @@ struct Status {
     Locks locks;
     std::optional<Probe> probe;
     ControlSocket control;
+    /// This node's, then those that other nodes have published; see gateway/health/findings.h.
+    std::vector<Finding> findings;
 
     /// Not sent. The keys that decode_status() ignored because of their type, as "tree.version".
     std::vector<std::string> malformed_fields;
@@ -113,6 +114,7 @@ struct Status {
         field("mode", self.mode);
         field("node", self.node);
         field("pid", self.pid);
+        field("service", self.service);
         field("is_installed", self.is_installed);
         field("started", self.started);
         field("time", self.time);
@@ -127,10 +129,10 @@ struct Status {
         field("notices", self.notices);
         field("backup", self.backup);
         field("guard", self.mass_removal);
-        field(kRestore, self.restore);
-        field(kHistory, self.history);
-        field(kTrial, self.trial);
-        field(kOtherTrials, self.other_trials);
+        field("restore", self.restore);
+        field("history", self.history);
+        field("trial", self.trial);
+        field("other_trials", self.other_trials);
         field("shadow", self.shadow);
         field("mount", self.mount);
         field("nfs", self.nfs);
@@ -146,13 +148,14 @@ struct Status {
         field("locks", self.locks);
         field("probe", self.probe);
         field("control", self.control);
+        field(kFindings, self.findings);
     }
 };
 
 /// Also writes the text fields that released clients depend on.
 nlohmann::json encode(const Status& status);
-nlohmann::json encode(const std::optional<Restore>& restore);
-nlohmann::json encode(const History& history);
+nlohmann::json encode(const std::vector<Finding>& findings);
+nlohmann::json encode(const NodeHealth& health);
 nlohmann::json encode(const Trial& trial);
 nlohmann::json encode(const Shadow& shadow);
 nlohmann::json encode(const Position& position);
@@ -163,6 +166,7 @@ nlohmann::json encode(const Merged& merged);
 /// malformed leaves its member at the default, which never claims quorum, sync or a vote. Unknown
 /// keys are ignored, and an unknown identifier reads as Unknown.
 Status decode_status(const nlohmann::json& response);
+NodeHealth decode_node_health(const nlohmann::json& value);
 Restored decode_restored(const nlohmann::json& response);
 Merged decode_merged(const nlohmann::json& response);
 Trial decode_trial(const nlohmann::json& response);

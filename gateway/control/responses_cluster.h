@@ -24,6 +24,7 @@ struct Node {
     std::optional<std::int64_t> offline_since;
     std::optional<std::string> ip;  ///< as announced by the node
     bool stays_out = false;         ///< it is online, but its state and the cluster's differ
+    std::optional<std::string> version = {};  ///< of its daemon, if that is online and publishes it
 
     static void fields(auto& self, auto&& field) {
         field("id", self.id);
@@ -34,6 +35,7 @@ struct Node {
         field("offline_since", self.offline_since);
         field("ip", self.ip);
         field("stays_out", self.stays_out);
+        field("version", self.version);
     }
 };
 
@@ -240,6 +242,7 @@ struct Cluster {
     bool is_other_corosync = false;  ///< corosync runs another cluster's configuration
 
     bool is_in_sync() const { return configuration.state == GroupState::InSync; }
+    bool is_removed() const { return corosync_conf && !corosync_conf->lists_this_node; }
     bool stays_out() const { return is_foreign || !excluded_by.empty(); }
     /// Empty if no QDevice is registered.
     std::optional<QDeviceFlags> qdevice() const {

@@ -17,6 +17,8 @@ struct History {
     std::uint64_t condensed_bytes = 0;
     std::optional<std::string> failure;  ///< set while the journal cannot be condensed
 
+    std::uint64_t configured_days() const { return configured_seconds / (24ULL * 3600); }
+
     static void fields(auto& self, auto&& field) {
         field("oldest", self.oldest);
         field("configured_seconds", self.configured_seconds);

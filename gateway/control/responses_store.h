@@ -2,6 +2,7 @@
 // The store's part of the status response. responses.h describes the conventions.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -38,6 +39,12 @@ struct Tree {
     std::uint64_t bytes = 0;
     std::uint64_t bytes_max = 0;
     std::optional<std::string> checksum;  ///< only on request
+
+    /// The share of the nearer limit, entries or bytes.
+    std::uint64_t percent_full() const {
+        return std::max(entries_max == 0 ? 0 : entries * 100 / entries_max,
+                        bytes_max == 0 ? 0 : bytes * 100 / bytes_max);
+    }
 
     static void fields(auto& self, auto&& field) {
         field("version", self.version);

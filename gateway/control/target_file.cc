@@ -88,8 +88,7 @@ Status write_target_file(ControlContext& context, const std::vector<std::string>
                                      ": too many backup and export requests are in progress; "
                                      "check that their targets respond, then retry");
     }
-    const nlohmann::json status = CFSGATE_TRY(context.status(false));
-    std::string mount_point = status.value("mount", nlohmann::json::object()).value("point", "");
+    std::string mount_point = CFSGATE_TRY(context.status(false)).mount.point;
     TargetWriter write = CFSGATE_TRY(prepare());
     std::packaged_task<Status()> task([paths, mount_point = std::move(mount_point),
                                        state_directory = context.state_directory,

@@ -102,6 +102,7 @@ add_library(cfsgate_daemon STATIC
   membership/corosync_conf.cc
   membership/forced_quorum.cc
   membership/fork_notices.cc
+  membership/health_exchange.cc
   membership/invite_listener.cc
   membership/link_watch.cc
   membership/membership.cc
@@ -109,7 +110,7 @@ add_library(cfsgate_daemon STATIC
   nfs/service.cc
   p9/service.cc)
 target_link_libraries(cfsgate_daemon
-  PUBLIC cfsgate_shadow cfsgate_fuse cfsgate_http cfsgate_ipc cfsgate_rrd cfsgate_nfs cfsgate_p9 cfsgate_responses cfsgate_config_db nlohmann_json::nlohmann_json
+  PUBLIC cfsgate_shadow cfsgate_fuse cfsgate_http cfsgate_ipc cfsgate_rrd cfsgate_nfs cfsgate_p9 cfsgate_health cfsgate_config_db nlohmann_json::nlohmann_json
   PRIVATE cfsgate_pve Boost::program_options PkgConfig::CRYPTO PkgConfig::SYSTEMD)
 
 add_executable(cfsgated daemon/main.cc)

@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "gateway/daemon/control_component.h"
 
+#include <systemd/sd-login.h>
 #include <unistd.h>
 
 #include <chrono>
+#include <cstdlib>
 #include <filesystem>
 #include <string>
 #include <system_error>
@@ -30,6 +32,18 @@ bool is_own_program_installed() {
     return !file.ends_with(" (deleted)");
 }
 
+/// None for a daemon that was started by hand, which is in the unit of its caller.
+std::optional<std::string> own_service() {
+    char* unit = nullptr;
+    if (::sd_pid_get_unit(0, &unit) < 0) return {};
+    const std::unique_ptr<char, decltype(&std::free)> owner(unit, &std::free);
+    std::string_view name = unit;
+    if (!name.ends_with(".service")) return {};
+    name.remove_suffix(std::string_view(".service").size());
+    if (name != "pve-cluster" && !name.starts_with("cfsgate")) return {};
+    return std::string(name);
+}
+
 }  // namespace
 
 ControlComponent::ControlComponent(const ComponentList& components, FileSystemComponent& core,
@@ -49,6 +63,10 @@ Status ControlComponent::start(OptionalParts parts, Logging& logging) {
     server_ = CFSGATE_TRY(ControlServer::start(options_.control, std::move(handler), {}, counters_,
                                                logging.part("control")));
     if (!options_.metrics_listen.empty()) start_metrics_listener(logging.part("main"));
+    if (core_.cluster() != nullptr) {
+        health_ = std::make_unique<HealthPublisher>(
+            core_.values(), [this] { return commands_->status(); }, logging.part("cluster"));
+    }
     return {};
 }
 
@@ -59,7 +77,7 @@ void ControlComponent::start_metrics_listener(const Logger& log) {
             if (request.path != "/metrics") {
                 return http::Answer{.status = 404, .body = "see /metrics\n"};
             }
-            const auto now = collect_status(false);
+            const auto now = commands_->status();
             if (!now) return http::Answer{.status = 503, .body = now.error().detail + "\n"};
             return http::Answer{.type = kMetricsType, .body = metrics_text(*now)};
         });
@@ -71,7 +89,7 @@ void ControlComponent::start_metrics_listener(const Logger& log) {
     log->info("serving Prometheus metrics at {}", prometheus_->place());
 }
 
-Result<nlohmann::json> ControlComponent::collect_status(bool with_checksum) const {
+Result<responses::Status> ControlComponent::collect_status(bool with_checksum) const {
     responses::Status status;
     CFSGATE_TRY(components_.report(status));
     CFSGATE_TRY(report_tree_facts(core_.store(), options_.corosync_conf, status));
@@ -80,10 +98,12 @@ Result<nlohmann::json> ControlComponent::collect_status(bool with_checksum) cons
         status.mount.point = options_.mount_point;
     }
     if (with_checksum) status.tree.checksum = to_hex(CFSGATE_TRY(core_.store().tree_checksum()));
-    return responses::encode(status);
+    add_published_health(core_.values(), status);
+    return status;
 }
 
 void ControlComponent::stop() {
+    health_.reset();
     prometheus_.reset();
     server_.reset();
     commands_.reset();
@@ -93,6 +113,8 @@ Status ControlComponent::report(responses::Status& status) const {
     status.version = build_version();
     status.node = node_.name;
     status.pid = ::getpid();
+    static const std::optional<std::string> kService = own_service();
+    status.service = kService;
     status.is_installed = is_own_program_installed();
     status.started = node_.start_time;
     status.time = now_in_seconds();

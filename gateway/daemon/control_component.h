@@ -11,7 +11,7 @@
 #include "gateway/daemon/options.h"
 #include "gateway/http/server.h"
 #include "gateway/lifecycle/component_list.h"
-#include "store/base/json.h"
+#include "gateway/membership/health_exchange.h"
 
 namespace cfsgate::gateway::daemon {
 
@@ -30,7 +30,7 @@ public:
 
 private:
     void start_metrics_listener(const Logger& log);
-    Result<nlohmann::json> collect_status(bool with_checksum) const;
+    Result<responses::Status> collect_status(bool with_checksum) const;
 
     const ComponentList& components_;
     FileSystemComponent& core_;
@@ -40,6 +40,7 @@ private:
     std::unique_ptr<ControlCommands> commands_;
     std::unique_ptr<ControlServer> server_;
     std::unique_ptr<http::Server> prometheus_;
+    std::unique_ptr<HealthPublisher> health_;
 };
 
 }  // namespace cfsgate::gateway::daemon

@@ -61,8 +61,10 @@ public:
     Status set(std::string_view key, std::string_view value) CFSGATE_EXCLUDES(mutex_);
     /// Deletes a value that an earlier daemon of this node may have left on the others.
     void withdraw(const std::string& key) CFSGATE_EXCLUDES(mutex_);
+    enum class Orphans : std::uint8_t { Include, Skip };
     /// A value of a node, by its name; "" is this one. Errors: NotFound.
-    Result<std::string> get(std::string_view node, std::string_view key) const
+    Result<std::string> get(std::string_view node, std::string_view key,
+                            Orphans orphans = Orphans::Include) const
         CFSGATE_EXCLUDES(mutex_);
     /// For people: the node's name, or its ID if it is not configured.
     std::string describe(NodeId node) const CFSGATE_EXCLUDES(mutex_);

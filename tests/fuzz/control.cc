@@ -51,8 +51,11 @@ public:
         const daemon_part::NfsService nfs(tree_.files(), off, std::chrono::seconds(5),
                                           null_logger());
         daemon_part::PurgeWorker purges(tree_.store(), tree_.directory(), null_logger());
-        const auto status = [](bool) -> Result<json> {
-            return json{{"node", "node1"}, {"mount", {{"point", "/nowhere"}}}};
+        const auto status = [](bool) -> Result<responses::Status> {
+            responses::Status reported;
+            reported.node = "node1";
+            reported.mount.point = "/nowhere";
+            return reported;
         };
         commands_ = std::make_unique<daemon_part::ControlCommands>(
             tree_.store(), tree_.sequencer(), tree_.files(), tree_.directory(), "node1",

@@ -89,8 +89,11 @@ public:
         nfs.on = false;
         nfs_ = std::make_unique<part::NfsService>(*files_, nfs, kDeadline, log_);
         nfs_->resume();
-        const auto status = [this](bool) -> Result<json> {
-            return json{{"node", "n1"}, {"mount", {{"point", places_.root + "/mount"}}}};
+        const auto status = [this](bool) -> Result<responses::Status> {
+            responses::Status reported;
+            reported.node = "n1";
+            reported.mount.point = places_.root + "/mount";
+            return reported;
         };
         commands_ = std::make_unique<part::ControlCommands>(
             *store_, *sequencer_, *files_, places_.state, "n1", kDeadline, status, *purges_,

@@ -296,6 +296,7 @@ cfsgate_test(clients_test
     clients/cluster/witness_test.cc
     clients/corosync_settings_test.cc
     clients/doctor_checks_test.cc
+    clients/findings_test.cc
     clients/host_names_test.cc
     clients/nfs/mount_options_test.cc
     clients/nfs/path_test.cc
@@ -309,7 +310,7 @@ cfsgate_test(clients_test
     clients/text/output_test.cc
     clients/text/status_notices_test.cc
     clients/text/status_test.cc
-  LIBRARIES cfsgate_clients cfsgate_http cfsgate_test_support PkgConfig::CRYPTO)
+  LIBRARIES cfsgate_console_parts cfsgate_daemon cfsgate_test_support PkgConfig::CRYPTO)
 
 # The headers of libnfs and of the system's RPC library cannot be read together.
 set_source_files_properties(gateway/nfs/libnfs_codec.cc gateway/nfs/nfs_client.cc

@@ -83,7 +83,7 @@ DaemonStatus summarize(const responses::Status& status) {
     }
     const auto device = cluster.qdevice();
     summary.qdevice_votes = cluster.has_qdevice_vote();
-    summary.qdevice_state = device ? qdevice_text(*device) : "not registered";
+    summary.qdevice_state = device ? health::qdevice_text(*device) : "not registered";
     return summary;
 }
 

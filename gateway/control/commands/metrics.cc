@@ -9,7 +9,7 @@ using nlohmann::json;
 
 Result<json> answer_metrics(ControlContext& context, const requests::Metrics&,
                             const std::stop_token&) {
-    const std::string text = metrics_text(CFSGATE_TRY(context.status(false)));
+    const std::string text = metrics_text(CFSGATE_TRY(full_status(context, false)));
     return json{{"text", text}};
 }
 

@@ -4,6 +4,7 @@
 #include "gateway/changes/trial.h"
 #include "gateway/control/command.h"
 #include "gateway/control/responses.h"
+#include "gateway/health/findings.h"
 #include "store/store.h"
 
 namespace cfsgate::gateway::daemon {
@@ -22,24 +23,23 @@ responses::History history_status(const store::HistoryReach& reach) {
 
 Result<json> answer_status(ControlContext& context, const requests::Status& request,
                            const std::stop_token&) {
-    json status = CFSGATE_TRY(context.status(request.checksum));
-    std::optional<responses::Restore> restore;
-    if (const ChangeProgress& progress = context.progress; progress.ever || progress.running) {
-        restore = {.running = progress.running, .done = progress.done, .total = progress.total};
-    }
-    status[responses::Status::kRestore] = responses::encode(restore);
-    status[responses::Status::kHistory] =
-        responses::encode(history_status(context.store.past().reach()));
-    if (const auto trial = context.trial->status())
-        status[responses::Status::kTrial] = responses::encode(*trial);
-    // The status must be available while the tree is not.
-    for (const responses::Trial& trial :
-         context.trial->others().value_or(std::vector<responses::Trial>()))
-        status[responses::Status::kOtherTrials].push_back(responses::encode(trial));
-    return status;
+    return responses::encode(CFSGATE_TRY(full_status(context, request.checksum)));
 }
 
 }  // namespace
+
+Result<responses::Status> full_status(const ControlContext& context, bool with_checksum) {
+    responses::Status status = CFSGATE_TRY(context.status(with_checksum));
+    if (const ChangeProgress& progress = context.progress; progress.ever || progress.running) {
+        status.restore = {.running = progress.running, .done = progress.done, .total = progress.total};
+    }
+    status.history = history_status(context.store.past().reach());
+    status.trial = context.trial->status();
+    // The status must be available while the tree is not.
+    status.other_trials = context.trial->others().value_or(std::vector<responses::Trial>());
+    status.findings = health::with_others(status, health::find_problems(status));
+    return status;
+}
 
 extern const ControlCommand kStatus = serve(answer_status);
 

@@ -20,7 +20,7 @@ Result<json> answer_tree(ControlContext& context, const requests::Tree&, const s
     header.time = system_wall_clock()();
     header.file_system = context.store.file_system_id();
     header.former = CFSGATE_TRY(store::read_state_file(context.state_directory)).former;
-    header.node = CFSGATE_TRY(context.status(false)).value("node", "");
+    header.node = CFSGATE_TRY(context.status(false)).node;
     std::string bytes;
     {
         const auto view = CFSGATE_TRY(

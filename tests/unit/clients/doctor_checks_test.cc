@@ -7,7 +7,6 @@
 namespace cfsgate::clients {
 namespace {
 
-using nlohmann::json;
 using ::testing::AllOf;
 using ::testing::HasSubstr;
 using ::testing::Not;
@@ -112,54 +111,6 @@ TEST(DoctorChecks, AClockThatIsLateOrThatNobodyKeeps) {
     EXPECT_EQ(check_clock({true, 1000, 1005, "f"}).level, Level::Ok);
     EXPECT_EQ(check_clock({true, 1000, 1006, "f"}).level, Level::Warning);
     EXPECT_EQ(check_clock({false, 1000, 0, ""}).level, Level::Warning);
-}
-
-responses::Cluster cluster_in(const json& status) {
-    return responses::decode_status(status).cluster.value();
-}
-
-responses::Store store_in(const json& status) { return responses::decode_status(status).store; }
-
-TEST(DoctorChecks, WhatTheDaemonSaysOfTheCluster) {
-    json status = json::parse(R"({"store": {"failure": null}, "cluster": {
-        "quorate": true, "nodes": [{"name": "a", "online": true}],
-        "configuration": {"mode": "synced", "last_leave": null}, "values": {},
-        "last_verification": null}})");
-    for (const auto check :
-         {check_quorum, check_members, check_groups, check_protocol, check_verification}) {
-        EXPECT_EQ(check(cluster_in(status)).level, Level::Ok) << check(cluster_in(status)).check;
-    }
-    EXPECT_EQ(check_store(store_in(status)).level, Level::Ok);
-    json& cluster = status["cluster"];
-    cluster["quorate"] = false;
-    cluster["nodes"][0]["online"] = false;
-    cluster["configuration"] = {{"mode", "left"},
-                                {"last_leave", "a member speaks a newer protocol"}};
-    cluster["last_verification"] = {{"equal", false}};
-    status["store"]["failure"] = "a flush failed";
-    for (const auto check : {check_quorum, check_groups, check_protocol, check_verification}) {
-        EXPECT_EQ(check(cluster_in(status)).level, Level::Problem)
-            << check(cluster_in(status)).check;
-    }
-    EXPECT_EQ(check_store(store_in(status)).level, Level::Problem);
-    EXPECT_THAT(check_store(store_in(status)).text, HasSubstr("writes resume automatically"));
-    EXPECT_EQ(check_members(cluster_in(status)).level, Level::Warning);
-    cluster["configuration"] = {{"mode", "collecting indexes"}, {"waits_for", "node 3, for 7 s"}};
-    EXPECT_EQ(
-        check_groups(cluster_in(status)).text,
-        "all nodes are waiting for node 3, for 7 s; restart the daemon or corosync on that node");
-}
-
-TEST(DoctorChecks, AQuorumThatAnyNodeHasForcedIsNamed) {
-    json status = {
-        {"cluster", {{"quorate", true}, {"votes", {{"expected", 3U}, {"configured", 3U}}}}}};
-    EXPECT_EQ(check_quorum(cluster_in(status)).level, Level::Ok);
-    status["cluster"]["votes"]["expected"] = 2U;
-    EXPECT_EQ(check_quorum(cluster_in(status)).level, Level::Warning);
-    EXPECT_THAT(check_quorum(cluster_in(status)).text,
-                AllOf(HasSubstr("2 of 3 votes"), HasSubstr("force-quorum --end")));
-    status["cluster"]["votes"]["last_man_standing"] = true;
-    EXPECT_EQ(check_quorum(cluster_in(status)).level, Level::Ok);
 }
 
 }  // namespace

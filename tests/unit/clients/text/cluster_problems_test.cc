@@ -1,6 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "clients/text/cluster_problems.h"
-
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -27,7 +25,7 @@ protected:
 
     std::string report() const {
         std::string text;
-        for (const Trouble& one : find_trouble(status)) text += one.what + ". " + one.advice + "\n";
+        for (const health::Finding& one : health::find_problems(status)) text += one.summary + ". " + one.remedy + "\n";
         return text;
     }
     bool reports(const std::string& text) const { return report().find(text) != std::string::npos; }
@@ -92,23 +90,23 @@ TEST_F(ClusterProblemsTest, ARemovedNodeDoesNotAdviseForcingQuorum) {
 
 TEST_F(ClusterProblemsTest, UnownedGuestsAreAProblemOnlyIfTheHostSeemsRenamed) {
     status.unowned_guests = {{"old", 2}};
-    EXPECT_TRUE(guest_troubles(status).at(0).is_warning);
+    EXPECT_FALSE(health::find_problems(status).at(0).is_problem());
     status.cluster.reset();
-    EXPECT_FALSE(guest_troubles(status).at(0).is_warning);
+    EXPECT_TRUE(health::find_problems(status).at(0).is_problem());
     EXPECT_TRUE(reports("cfsgate cluster rename-node old n1"));
     status.own_guests = 1;
-    EXPECT_EQ(status_lines(status, find_trouble(status)).at(0), "n1: healthy");
+    EXPECT_EQ(status_lines(status, health::find_problems(status)).at(0), "n1: healthy");
     EXPECT_TRUE(reports("2 guests are stored under nodes/old"));
 }
 
 TEST_F(ClusterProblemsTest, ARecordedSshFailureLastsUntilItMayBeOutdated) {
     const test::TempDirectory directory;
     const std::string control = directory.file("control");
-    const auto count = [&] { return recorded_ssh_troubles(control, status).size(); };
+    const auto count = [&] { return recorded_ssh_failures(control, status).size(); };
     EXPECT_EQ(count(), 0U);
-    ASSERT_TRUE(record_ssh_failures(control, status, {{"n2", {"SSH \xFF", "Fix it", true}}}));
+    ASSERT_TRUE(record_ssh_failures(control, status, {{"n2", health::warning("ssh-failed", "SSH \xFF", "Fix it")}}));
     ASSERT_EQ(count(), 1U);
-    EXPECT_TRUE(recorded_ssh_troubles(control, status)[0].is_warning);
+    EXPECT_FALSE(recorded_ssh_failures(control, status)[0].is_problem());
     cluster.nodes[1].online = false;
     EXPECT_EQ(count(), 0U);
     cluster.nodes[1].online = true;

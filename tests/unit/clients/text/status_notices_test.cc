@@ -13,10 +13,10 @@ TEST(StatusNoticesTest, OnlyTheNoticeOfAJoinIsAWarning) {
         responses::Status status;
         status.notices.push_back({"id", kind, 1, "@snapshot", "Data was replaced"});
         int found = 0;
-        for (const Trouble& trouble : find_trouble(status)) {
-            if (!trouble.what.starts_with("Data was replaced")) continue;
+        for (const health::Finding& trouble : health::find_problems(status)) {
+            if (!trouble.summary.starts_with("Data was replaced")) continue;
             ++found;
-            EXPECT_EQ(trouble.is_warning, kind == "reset-for-join") << kind;
+            EXPECT_EQ(!trouble.is_problem(), kind == "reset-for-join") << kind;
         }
         EXPECT_EQ(found, 1) << kind;
     }

@@ -30,8 +30,8 @@ json well() {
             "last_verification": {"number": 3, "equal": true, "at": 1700000100}}})");
 }
 
-std::vector<Trouble> trouble_in(const json& status) {
-    return find_trouble(responses::decode_status(status));
+health::Findings trouble_in(const json& status) {
+    return health::find_problems(responses::decode_status(status));
 }
 
 std::vector<std::string> lines_of(const json& status) {
@@ -99,8 +99,8 @@ TEST(StatusTextTest, EachTroubleIsNamedWithAWayOut) {
         status.merge_patch(change);
         const auto found = trouble_in(status);
         ASSERT_EQ(found.size(), 1U) << expected;
-        EXPECT_THAT(found[0].what, HasSubstr(expected));
-        EXPECT_FALSE(found[0].advice.empty());
+        EXPECT_THAT(found[0].summary, HasSubstr(expected));
+        EXPECT_FALSE(found[0].remedy.empty());
         EXPECT_EQ(lines_of(status).front(), "n1: 1 problem");
     }
 }
@@ -127,10 +127,10 @@ TEST(StatusTextTest, WithoutQuorumTheMissingVotesAreNamed) {
     }
     const auto found = trouble_in(status);
     ASSERT_EQ(found.size(), 1U);
-    EXPECT_THAT(found[0].what, AllOf(HasSubstr("missing: n2 (1 vote, since 2023-11-1"),
+    EXPECT_THAT(found[0].summary, AllOf(HasSubstr("missing: n2 (1 vote, since 2023-11-1"),
                                      HasSubstr("n3 (2 votes, since"),
                                      HasSubstr("the QDevice (registered, not alive")));
-    EXPECT_THAT(found[0].advice, HasSubstr("cfsgate cluster force-quorum"));
+    EXPECT_THAT(found[0].remedy, HasSubstr("cfsgate cluster force-quorum"));
 }
 
 TEST(StatusTextTest, AForcedQuorumIsRememberedWithWhatHasChanged) {
@@ -148,17 +148,17 @@ TEST(StatusTextTest, AQuorumThatAnotherNodeHasForcedIsNamed) {
     EXPECT_TRUE(trouble_in(status).empty());
     status["cluster"]["votes"]["expected"] = 2U;
     ASSERT_EQ(trouble_in(status).size(), 1U);
-    EXPECT_THAT(trouble_in(status)[0].what, HasSubstr("expects 2 of 3 votes"));
+    EXPECT_THAT(trouble_in(status)[0].summary, HasSubstr("expects 2 of 3 votes"));
     status["cluster"]["forced_quorum"] = {{"until", 1700003600}, {"ended", nullptr}};
     ASSERT_EQ(trouble_in(status).size(), 1U);
-    EXPECT_THAT(trouble_in(status)[0].what, HasSubstr("forced until"));
+    EXPECT_THAT(trouble_in(status)[0].summary, HasSubstr("forced until"));
 }
 
 TEST(StatusTextTest, ANodeThatIsGoneForGoodIsRemovedWithItsKeys) {
     json status = well();
     status["cluster"]["nodes"][2]["online"] = false;
     ASSERT_EQ(trouble_in(status).size(), 1U);
-    EXPECT_THAT(trouble_in(status)[0].advice, HasSubstr("cfsgate cluster remove n3"));
+    EXPECT_THAT(trouble_in(status)[0].remedy, HasSubstr("cfsgate cluster remove n3"));
 }
 
 TEST(StatusTextTest, AMassRemovalIsShownWithTheCommandThatUndoesIt) {

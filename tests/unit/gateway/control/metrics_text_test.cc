@@ -11,10 +11,10 @@ namespace {
 
 using nlohmann::json;
 
-json status_with(const json& more) {
+responses::Status status_with(const json& more) {
     json status = {{"version", "1"}, {"node", "n1"}, {"mode", "cluster"}};
     status.merge_patch(more);
-    return status;
+    return responses::decode_status(status);
 }
 
 /// The value behind the name and labels; empty if there is none.

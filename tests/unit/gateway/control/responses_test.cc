@@ -120,14 +120,14 @@ TEST(StatusResponse, TheQDeviceVoteAndItsMetricIgnoreTheText) {
     json& votes = response["cluster"]["votes"];
     votes["device_state"] = "reworded";
     EXPECT_TRUE(cluster_of(response).has_qdevice_vote());
-    EXPECT_THAT(gateway::daemon::metrics_text(response),
+    EXPECT_THAT(gateway::daemon::metrics_text(decode_status(response)),
                 HasSubstr("\ncfsgate_quorum_device_alive 1\n"));
 
     votes["device_state"] = "registered, alive, voting";
     for (const bool alive : {false, true}) {
         votes["device_flags"] = {{"alive", alive}, {"casts_vote", !alive}};
         EXPECT_FALSE(cluster_of(response).has_qdevice_vote());
-        EXPECT_THAT(gateway::daemon::metrics_text(response),
+        EXPECT_THAT(gateway::daemon::metrics_text(decode_status(response)),
                     HasSubstr("\ncfsgate_quorum_device_alive 0\n"));
     }
     votes["device_flags"] = nullptr;

@@ -1,0 +1,18 @@
+// SPDX-License-Identifier: Apache-2.0
+// The findings of this node as `status`, `doctor` and the console show them.
+#pragma once
+
+#include <string>
+
+#include "gateway/health/findings.h"
+
+namespace cfsgate::clients {
+
+/// Those of health::find_problems(), and those that the daemon lacks the facts for: mirrors, an
+/// unfinished cluster command and the last SSH check. `control` is the path of the control socket.
+health::Findings find_own_problems(const std::string& control, const responses::Status& status);
+
+/// Only the unfinished cluster commands, for a host on which no daemon answers.
+void check_operation_logs(const std::string& state_directory, health::Report& report);
+
+}  // namespace cfsgate::clients

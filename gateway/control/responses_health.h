@@ -1,0 +1,58 @@
+// SPDX-License-Identifier: Apache-2.0
+// The findings in the status response. responses.h describes the conventions.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace cfsgate::responses {
+
+enum class Severity : std::uint8_t { Unknown, Warning, Problem };
+
+constexpr std::string_view identifier(Severity severity) {
+    switch (severity) {
+        case Severity::Unknown: return "unknown";
+        case Severity::Warning: return "warning";
+        case Severity::Problem: return "problem";
+    }
+    return {};
+}
+
+struct Finding {
+    std::string id;  ///< such as "node-offline"; never changes
+    Severity severity = Severity::Unknown;
+    std::string summary;        ///< for display: a sentence without its full stop
+    std::string remedy;         ///< the same: the next step, or what happens automatically
+    std::string node = {};      ///< that it concerns
+    std::string reporter = {};  ///< the node that has found it
+    std::string check = {};     ///< under which `doctor` lists it
+
+    /// An unknown severity is not taken as harmless.
+    bool is_problem() const { return severity != Severity::Warning; }
+    std::string text() const { return summary + ". " + remedy; }
+
+    static void fields(auto& self, auto&& field) {
+        field("id", self.id);
+        field("severity", self.severity);
+        field("summary", self.summary);
+        field("remedy", self.remedy);
+        field("node", self.node);
+        field("reporter", self.reporter);
+        field("check", self.check);
+    }
+};
+
+/// What a node tells the others about itself.
+struct NodeHealth {
+    std::string version;
+    std::vector<Finding> findings;
+
+    static void fields(auto& self, auto&& field) {
+        field("version", self.version);
+        field("findings", self.findings);
+    }
+};
+
+}  // namespace cfsgate::responses

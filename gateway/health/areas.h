@@ -1,0 +1,24 @@
+// SPDX-License-Identifier: Apache-2.0
+// The parts of find_problems(), one for each *_findings.cc.
+#pragma once
+
+#include <optional>
+#include <string>
+
+#include "gateway/health/findings.h"
+
+namespace cfsgate::health {
+
+/// The store, history, shadow mode and the front ends.
+void check_node(const responses::Status& status, Report& report);
+/// Quorum and replication. Only for a node in the node list.
+void check_membership(const responses::Cluster& cluster, Report& report);
+/// The results of a split-brain, and guests that are not where they belong.
+void check_divergence(const responses::Status& status, Report& report);
+/// corosync.conf, the links and the QDevice. Only for a node in the node list.
+void check_corosync(const responses::Status& status, Report& report);
+
+/// "systemctl restart UNIT", or "restart the daemon" if it does not run as a service.
+std::string how_to_restart(const std::optional<std::string>& service);
+
+}  // namespace cfsgate::health

@@ -1,0 +1,152 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <cmath>
+#include <cstdint>
+#include <map>
+
+#include "gateway/health/areas.h"
+#include "gateway/health/cluster_text.h"
+#include "store/base/display.h"
+
+namespace cfsgate::health {
+namespace {
+
+/// After corosync.conf changes, corosync reloads it, links connect and the QDevice registers.
+constexpr double kSettleSeconds = 10;
+
+/// Null while a change may still be in progress, and if the daemon does not report the file.
+const responses::CorosyncConf* settled_conf(const responses::Status& status) {
+    const auto& conf = status.cluster->corosync_conf;
+    if (!conf || !status.time) return nullptr;
+    const double age = *status.time - static_cast<double>(conf->modified);
+    return std::abs(age) > kSettleSeconds ? &*conf : nullptr;
+}
+
+void check_links(const responses::Cluster& cluster, Report& report) {
+    std::map<std::uint32_t, std::vector<std::string>> unreachable;
+    for (const responses::Link& link : cluster.links.value_or(std::vector<responses::Link>())) {
+        const responses::Node* const node = cluster.find_node(link.node);
+        if (link.failed && node != nullptr && node->online)
+            unreachable[link.link].push_back(node->name);
+    }
+    for (const auto& [link, nodes] : unreachable) {
+        report.add("link state",
+                   problem("link-down",
+                           "Link " + std::to_string(link) + " to " + joined(nodes) + " is disconnected",
+                           "The cluster is using its other links. Check this link's cable, switch "
+                           "and firewall; corosync-cfgtool -n shows its addresses"));
+    }
+}
+
+void check_qdevice(const responses::Cluster& cluster, const std::string& host, Report& report) {
+    if (!cluster.quorate || !cluster.votes || cluster.has_qdevice_vote()) return;
+    if (!cluster.qdevice()) {
+        return report.add(
+            "QDevice",
+            problem("qdevice-stopped",
+                    "The QDevice does not vote: corosync-qdevice is not running on this node",
+                    "Find the cause with journalctl -u corosync-qdevice, then run: systemctl "
+                    "reset-failed corosync-qdevice; systemctl start corosync-qdevice"));
+    }
+    report.add(
+        "QDevice",
+        problem("qdevice-not-voting",
+                "The QDevice does not vote for this node (" + qdevice_text(*cluster.qdevice()) + ")",
+                "Check that corosync-qdevice runs here, and that corosync-qnetd runs on " + host +
+                    " and is reachable; see cfsgate cluster qdevice-status"));
+}
+
+void check_reload(const responses::Cluster& cluster, const responses::CorosyncConf* conf,
+                  Report& report) {
+    // Without a connection, the daemon knows only what corosync used to run.
+    if (cluster.configuration.state == responses::GroupState::Disconnected) return;
+    const std::string running = "config version " + std::to_string(cluster.config_version);
+    if (cluster.reload_rejected) {
+        return report.add(
+            "reload",
+            problem("reload-rejected",
+                    "corosync rejected the last reload of corosync.conf and still runs " + running,
+                    "Find the reason with journalctl -u corosync. If the file is wrong, do not "
+                    "restart corosync; correct it with cfsgate cluster edit. If it changes what "
+                    "corosync cannot reload, such as a link's addresses, stop HA and restart "
+                    "corosync on all nodes. Otherwise run corosync-cfgtool -R"));
+    }
+    if (conf == nullptr || cluster.config_version == 0) return;
+    // Both copies go back to a lower version when this node's edit is discarded.
+    const bool runs_discarded = conf->config_version < cluster.config_version &&
+                                !cluster.conf_mismatch && cluster.is_in_sync();
+    if (conf->config_version <= cluster.config_version && !runs_discarded) return;
+    report.add("reload",
+               problem("reload-missing",
+                       "corosync runs " + running + ", but corosync.conf has version " +
+                           std::to_string(conf->config_version),
+                       "Reload it with corosync-cfgtool -R; if that does not help, run cfsgate doctor"));
+}
+
+std::string remedy_for_differing_copies(const ConfMismatch& mismatch, const std::string& restart,
+                                        const std::string& fault) {
+    if (mismatch.local_version > mismatch.stored_version) {
+        return "The daemon does not overwrite a newer local file; save the correct configuration "
+               "as /etc/pve/corosync.conf with a higher config_version";
+    }
+    if (mismatch.local_version < mismatch.stored_version) {
+        return "The local file was replaced, or the daemon could not update it; check the daemon's "
+               "log, then: " +
+               restart;
+    }
+    if (!fault.empty()) {
+        return "corosync cannot start on this node with the copy in /etc/pve (" + fault +
+               "); to distribute the local file: cfsgate doctor --fix";
+    }
+    return "The local file was edited. To distribute it: cfsgate cluster edit --file " +
+           mismatch.path + "; to discard the edit: " + restart;
+}
+
+}  // namespace
+
+Finding judge_conf_mismatch(const ConfMismatch& mismatch, const std::optional<std::string>& service,
+                            const std::string& fault) {
+    const std::string& path = mismatch.path;
+    if (mismatch.is_stored_empty || (mismatch.stored_version == 0 && mismatch.local_version > 0)) {
+        return problem("corosync-conf-lost",
+                       std::string("/etc/pve/corosync.conf ") +
+                           (mismatch.is_stored_empty ? "is empty or missing" : "has no config_version"),
+                       "To restore it from " + path + ": cfsgate doctor --fix");
+    }
+    if (mismatch.error) {
+        return problem("corosync-conf-unreadable",
+                       "Cannot read corosync's configuration: " + *mismatch.error,
+                       "To recreate it: " + how_to_restart(service));
+    }
+    if (!mismatch.stored_cluster.empty() && !mismatch.local_cluster.empty() &&
+        mismatch.local_cluster != mismatch.stored_cluster) {
+        return problem("corosync-conf-foreign",
+                       path + " names the cluster '" + mismatch.local_cluster +
+                           "', but /etc/pve/corosync.conf names '" + mismatch.stored_cluster + "'",
+                       "Do not restart corosync until both match. To discard the local file: cp "
+                       "/etc/pve/corosync.conf " +
+                           path);
+    }
+    return problem("corosync-conf-differs",
+                   "The copies of corosync.conf differ: version " +
+                       std::to_string(mismatch.local_version) + " in " + path + ", " +
+                       std::to_string(mismatch.stored_version) + " in /etc/pve",
+                   remedy_for_differing_copies(mismatch, how_to_restart(service), fault));
+}
+
+void check_corosync(const responses::Status& status, Report& report) {
+    const responses::Cluster& cluster = *status.cluster;
+    const responses::CorosyncConf* const conf = settled_conf(status);
+    // Until the state sync ends, the copy in /etc/pve may be outdated.
+    if (const auto& mismatch = cluster.conf_mismatch; mismatch && cluster.is_in_sync()) {
+        const bool is_behind =
+            mismatch->local_version > 0 && mismatch->local_version < mismatch->stored_version;
+        if (!is_behind || conf != nullptr)
+            report.add("corosync.conf", judge_conf_mismatch(*mismatch, status.service));
+    }
+    check_reload(cluster, conf, report);
+    if (conf == nullptr) return;
+    if (conf->qdevice_host) check_qdevice(cluster, *conf->qdevice_host, report);
+    check_links(cluster, report);
+}
+
+}  // namespace cfsgate::health

@@ -1,0 +1,142 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <algorithm>
+#include <cstdint>
+
+#include "gateway/health/areas.h"
+#include "gateway/health/cluster_text.h"
+#include "store/base/display.h"
+
+namespace cfsgate::health {
+namespace {
+
+std::string name_of(const responses::Status& status, std::uint32_t id) {
+    const responses::Node* const node = status.cluster->find_node(id);
+    return node != nullptr ? node->name : status.node;
+}
+
+Finding judge_fork(const responses::Cluster& cluster, const responses::Fork& fork,
+                   const std::string& node) {
+    return problem("unmerged-changes",
+                   "Split-brain: " + node + " has unmerged changes to " + counted(fork.paths, "path") +
+                       ", which the state of " + member_text(cluster, fork.winner) + " displaced at " +
+                       time_text(fork.at),
+                   "On " + node + ", review them with: cfsgate merge --dry-run " + fork.id);
+}
+
+/// A daemon of a release without forks reports only this.
+Finding judge_lost_tree(const responses::Cluster& cluster, const responses::LostTree& lost) {
+    const std::string& snapshot = lost.snapshot;
+    return problem("unmerged-changes",
+                   "Split-brain: this node diverged from the cluster. At " + time_text(lost.at) +
+                       " the state of " + member_text(cluster, lost.winner) + " replaced " +
+                       std::to_string(lost.entries) + " entries on this node",
+                   snapshot.empty() ? "They could not be saved; check the daemon's log"
+                                    : "They were saved. To review them: cfsgate diff @" + snapshot +
+                                          "; to restore one: cfsgate restore PATH@" + snapshot +
+                                          "; when finished: cfsgate snapshot delete " + snapshot);
+}
+
+Finding judge_stray_guest(const responses::StrayGuest& guest, const std::string& node) {
+    const std::string vmid = std::to_string(guest.vmid);
+    // qm and pct refuse a guest that is not configured on their node.
+    const std::string stop =
+        guest.pid ? "kill " + std::to_string(*guest.pid) : "lxc-stop --kill -n " + vmid;
+    return problem("guest-running-twice",
+                   "Guest " + vmid + " may be running twice: it runs on " + node +
+                       ", but its configuration " + (guest.owner ? "is on " + *guest.owner : "is gone"),
+                   "Two instances corrupt shared disks. To stop this one, run on " + node + ": " + stop +
+                       ". If it is the only one, you can instead put its configuration back on " + node);
+}
+
+/// Once this node's state wins, HA starts the guests where that state has them.
+std::string how_to_impose(const std::string& winners) {
+    return "To impose this node's state on all nodes: power off " + winners +
+           ", whose guests could otherwise run twice; then run cfsgate backup FILE, stop the "
+           "daemon, run cfsgate recover --replace --authoritative FILE, and start the daemon";
+}
+
+Finding judge_exclusion(const responses::Cluster& cluster) {
+    const std::string adopt =
+        "To adopt the cluster's state and merge this node's changes later: cfsgate merge --rejoin. ";
+    if (cluster.is_foreign) {
+        return problem("stays-out",
+                       "This node stays out of the cluster, because its state has another cluster ID",
+                       adopt + how_to_impose("the other nodes"));
+    }
+    std::string winners;
+    for (const std::uint32_t node : cluster.excluded_by)
+        winners += (winners.empty() ? "" : ", ") + member_text(cluster, node);
+    const std::string summary =
+        "This node stays out of the cluster and is read-only, because it has changes that the "
+        "running state of " +
+        winners + " lacks";
+    const bool can_rejoin = std::ranges::any_of(
+        cluster.nodes, [](const responses::Node& node) { return node.online && !node.stays_out; });
+    if (can_rejoin) return problem("stays-out", summary, adopt + how_to_impose(winners));
+    return problem("stays-out",
+                   summary + ". That state is unreachable, and its guests may still be running",
+                   "Bring back " + winners + ", then run cfsgate merge --rejoin. " +
+                       how_to_impose(winners));
+}
+
+void check_replicas(const responses::Status& status, Report& report) {
+    const responses::Cluster& cluster = *status.cluster;
+    for (const responses::StrayGuest& guest : cluster.stray_guests) {
+        const std::string node = name_of(status, guest.node);
+        report.add("divergence", judge_stray_guest(guest, node), node);
+    }
+    for (const responses::Fork& fork : cluster.forks) {
+        const std::string node = name_of(status, fork.node);
+        report.add("divergence", judge_fork(cluster, fork, node), node);
+    }
+    if (cluster.lost_tree && cluster.forks.empty())
+        report.add("divergence", judge_lost_tree(cluster, *cluster.lost_tree));
+    if (cluster.stays_out()) report.add("divergence", judge_exclusion(cluster));
+    for (const responses::Node& node : cluster.nodes) {
+        if (!node.stays_out || node.id == cluster.node_id) continue;
+        report.add("divergence",
+                   problem("stays-out", node.name + " stays out of the cluster and is read-only",
+                           "Run cfsgate status on " + node.name + " for the cause and the remedy"),
+                   node.name);
+    }
+}
+
+void check_unowned_guests(const responses::Status& status, const responses::UnownedGuests& guests,
+                          Report& report) {
+    const std::string summary = counted(guests.count, "guest") + (guests.count == 1 ? " is" : " are") +
+                                " stored under nodes/" + guests.node;
+    if (status.cluster) {
+        return report.add(
+            "guests",
+            warning("guests-unowned", summary + ", which is not a member of the cluster",
+                    "If that host is permanently off or was renamed: cfsgate guests recover " +
+                        guests.node),
+            guests.node);
+    }
+    const std::string rename = "cfsgate cluster rename-node " + guests.node + " " + status.node;
+    Finding finding = problem("guests-unowned", summary + ", but this host is named " + status.node,
+                              "If they belong to another host of a cluster that this one has left, "
+                              "delete that directory. Only if this host was named " +
+                                  guests.node + " before: " + rename);
+    // A host that has guests of its own more likely kept these from a cluster that it has left.
+    if (status.own_guests > 0) finding.severity = responses::Severity::Warning;
+    report.add("guests", std::move(finding));
+}
+
+}  // namespace
+
+void check_divergence(const responses::Status& status, Report& report) {
+    if (status.mode == responses::DaemonMode::Local && status.has_corosync_conf) {
+        report.add("mode", warning("local-mode", "This cluster member runs in local mode",
+                                   "If the other nodes have quorum meanwhile, changes made here must "
+                                   "be merged later. Restart the daemon without --local when you "
+                                   "are done"));
+    }
+    if (status.cluster) check_replicas(status, report);
+    // The remedies are cluster commands, which pmxcfs hosts cannot use.
+    if (status.shadow) return;
+    for (const responses::UnownedGuests& guests : status.unowned_guests)
+        check_unowned_guests(status, guests, report);
+}
+
+}  // namespace cfsgate::health

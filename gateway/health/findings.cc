@@ -1,0 +1,59 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "gateway/health/findings.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "gateway/health/areas.h"
+
+namespace cfsgate::health {
+
+Finding problem(std::string id, std::string summary, std::string remedy) {
+    return {std::move(id), responses::Severity::Problem, std::move(summary), std::move(remedy)};
+}
+
+Finding warning(std::string id, std::string summary, std::string remedy) {
+    return {std::move(id), responses::Severity::Warning, std::move(summary), std::move(remedy)};
+}
+
+void Report::add(std::string check, Finding finding, const std::string& node) {
+    finding.check = std::move(check);
+    finding.node = node.empty() ? reporter_ : node;
+    finding.reporter = reporter_;
+    findings_.push_back(std::move(finding));
+}
+
+std::string how_to_restart(const std::optional<std::string>& service) {
+    return service ? "systemctl restart " + *service : "restart the daemon";
+}
+
+Findings find_problems(const responses::Status& status) {
+    Report report(status.node);
+    check_node(status, report);
+    if (status.cluster && status.cluster->is_removed()) {
+        // It has no quorum and misses the others, but must not be told to force quorum.
+        report.add("membership",
+                   problem("not-a-member",
+                           status.node + " is not in the node list: it was removed from the "
+                                         "cluster, or its host name has changed",
+                           "To rejoin: cfsgate cluster join HOST; to use it standalone: cfsgate "
+                           "cluster clean; if the host name was changed by mistake, change it back"));
+    } else if (status.cluster) {
+        check_membership(*status.cluster, report);
+        check_corosync(status, report);
+    }
+    check_divergence(status, report);
+    return report.take();
+}
+
+Findings with_others(const responses::Status& status, Findings own) {
+    for (const Finding& other : status.findings) {
+        const bool is_known = std::ranges::any_of(own, [&](const Finding& one) {
+            return one.reporter == status.node && one.id == other.id && one.node == other.node;
+        });
+        if (other.reporter != status.node && !is_known) own.push_back(other);
+    }
+    return own;
+}
+
+}  // namespace cfsgate::health

@@ -1,0 +1,58 @@
+// SPDX-License-Identifier: Apache-2.0
+// The one judgment of a node's health.
+//
+// find_problems() is pure: it sees only the typed facts of a status response. `status`, `doctor`, the
+// console, the metric cfsgate_finding and through it the alerts all show its result, and add no
+// judgment of the same facts. The client runs it as well as the daemon, so that it can also judge a
+// daemon of an earlier release.
+//
+// To add a finding, call problem() or warning() in one of the *_findings.cc files, and describe its ID
+// in docs/reference/diagnostics.md. A remedy names a command that works on the reporting host in this
+// state, or says what a person must do, or that the condition ends automatically.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "gateway/control/responses.h"
+
+namespace cfsgate::health {
+
+using Finding = responses::Finding;
+using Findings = std::vector<Finding>;
+
+/// A problem makes `status` and `doctor` exit with 1.
+Finding problem(std::string id, std::string summary, std::string remedy);
+Finding warning(std::string id, std::string summary, std::string remedy);
+
+/// Collects the findings of one node.
+class Report {
+public:
+    explicit Report(std::string reporter, Findings findings = {})
+        : reporter_(std::move(reporter)), findings_(std::move(findings)) {}
+
+    /// `check`: the heading in `doctor`. `node`: the one concerned, if it is not the reporter.
+    void add(std::string check, Finding finding, const std::string& node = {});
+    Findings take() { return std::move(findings_); }
+
+private:
+    std::string reporter_;
+    Findings findings_;
+};
+
+/// What this node finds, about itself and about others. Ignores `status.findings`.
+Findings find_problems(const responses::Status& status);
+
+/// `own`, then the findings in `status` that other nodes have published and `own` lacks.
+Findings with_others(const responses::Status& status, Findings own);
+
+/// For `doctor`, which also compares the copies while no daemon runs. `service`: see Status. `fault`:
+/// why corosync would not start with the copy in /etc/pve; empty if that is not known.
+Finding judge_conf_mismatch(const ConfMismatch& mismatch, const std::optional<std::string>& service,
+                            const std::string& fault = "");
+/// For `shadow status`.
+Finding deleted_wal_finding();
+
+}  // namespace cfsgate::health

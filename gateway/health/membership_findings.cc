@@ -1,0 +1,138 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <cstdint>
+
+#include "gateway/health/areas.h"
+#include "gateway/health/cluster_text.h"
+#include "store/base/display.h"
+
+namespace cfsgate::health {
+namespace {
+
+constexpr std::uint64_t kApplyLagMsMax = 5000;
+
+/// "n2 (1 vote, since 2026-01-31 13:45:00)" for each missing node, and the QDevice if it does not vote.
+std::vector<std::string> missing_votes(const responses::Cluster& cluster) {
+    std::vector<std::string> missing;
+    for (const responses::Node& node : cluster.nodes) {
+        if (node.online || node.id == cluster.node_id) continue;
+        missing.push_back(node.name + " (" + counted(node.votes, "vote") + ", since " +
+                          (node.offline_since ? time_text(*node.offline_since) : "-") + ")");
+    }
+    if (cluster.votes && cluster.has_qdevice() && !cluster.has_qdevice_vote()) {
+        const auto device = cluster.qdevice();
+        missing.push_back("the QDevice (" + (device ? qdevice_text(*device) : "not running") + ")");
+    }
+    return missing;
+}
+
+Finding judge_missing_quorum(const responses::Cluster& cluster) {
+    Finding finding =
+        problem("no-quorum", "This node has no quorum: " + cluster.why_not_quorate.value_or(""),
+                "/etc/pve is read-only on this node. Run cfsgate doctor to find the cause");
+    if (cluster.is_other_corosync) {
+        finding.remedy =
+            "Check that /etc/corosync has this cluster's corosync.conf and authkey, then run: "
+            "systemctl restart corosync";
+    } else if (cluster.awaits_sync) {
+        finding.remedy = "Quorum appears when this node has the cluster's current state";
+    } else if (cluster.configuration.state == responses::GroupState::Disconnected) {
+        // Removing a node stops its corosync before it can learn the new node list.
+        finding.remedy += "; if this node was removed from the cluster: cfsgate cluster clean";
+    } else if (const auto missing = missing_votes(cluster); !missing.empty()) {
+        finding.summary += "; missing: " + joined(missing);
+        finding.remedy =
+            "Start the missing nodes or repair the network; until then /etc/pve is read-only on "
+            "this node. If the missing nodes are powered off and will stay off: cfsgate cluster "
+            "force-quorum";
+    }
+    return finding;
+}
+
+/// Only a node that ran `force-quorum` knows until when. corosync does not say who lowered the votes.
+void check_forced_quorum(const responses::Cluster& cluster, Report& report) {
+    std::string summary;
+    if (cluster.forced_quorum && !cluster.forced_quorum->ended) {
+        summary = "Quorum is forced until " + time_text(cluster.forced_quorum->until) +
+                  ": missing nodes are not counted";
+    } else if (cluster.quorate && cluster.has_lowered_expected_votes()) {
+        summary = "Quorum is forced: corosync expects " + std::to_string(cluster.votes->expected) +
+                  " of " + std::to_string(cluster.votes->configured.value_or(0)) +
+                  " votes, so missing nodes are not counted";
+    } else {
+        return;
+    }
+    report.add("quorum",
+               problem("quorum-forced", summary,
+                       "Keep them powered off. To end it now: cfsgate cluster force-quorum --end"));
+}
+
+/// Not without quorum, whose finding names the missing votes; and not while this node is outside the
+/// group that tells which nodes are online.
+void check_offline_nodes(const responses::Cluster& cluster, Report& report) {
+    const responses::Node* const self = cluster.find_node(cluster.node_id);
+    if (self == nullptr || !self->online || !cluster.quorate) return;
+    for (const responses::Node& node : cluster.nodes) {
+        if (node.online) continue;
+        report.add("members",
+                   problem("node-offline", node.name + " is offline",
+                           "Start it; if it is permanently lost, remove it: cfsgate cluster remove " +
+                               node.name),
+                   node.name);
+    }
+}
+
+void check_sync(const responses::Cluster& cluster, Report& report) {
+    const responses::Group& group = cluster.configuration;
+    if (group.newer_protocol || cluster.values.newer_protocol) {
+        report.add("protocol", problem("newer-protocol", "A member uses a newer protocol",
+                                       "Upgrade cfsgate on this node and restart the daemon"));
+    }
+    if (!cluster.is_in_sync() && !cluster.stays_out()) {
+        report.add(
+            "synchronisation",
+            problem("not-in-sync",
+                    "This node is not in sync with the cluster: " + group_state_text(group.state) +
+                        (group.last_leave ? "; it left the group because: " + *group.last_leave : ""),
+                    group.waits_for
+                        ? "All nodes are waiting for " + *group.waits_for +
+                              "; if this persists, restart the daemon or corosync on that node"
+                        : "It rejoins automatically; if this persists, check the daemon's log"));
+    }
+    if (cluster.apply_lag_ms > kApplyLagMsMax) {
+        report.add("synchronisation",
+                   warning("apply-lag",
+                           "This node is " + std::to_string(cluster.apply_lag_ms / 1000) +
+                               " s behind the cluster",
+                           "Check whether its disk is slow or overloaded"));
+    }
+    if (const auto& last = cluster.last_verification; last && !last->equal) {
+        report.add("verification",
+                   problem("replica-differed",
+                           "This node's replica differed from the cluster's at " + time_text(last->at),
+                           "The node resyncs and saves its previous state; see cfsgate snapshot "
+                           "list. To compare again: cfsgate verify"));
+    }
+}
+
+void check_acknowledgement(const responses::Cluster& cluster, Report& report) {
+    using replication::AckLimit;
+    const bool is_limited =
+        cluster.ack_limit != AckLimit::None && cluster.ack_limit != AckLimit::MinorityOfNodes;
+    if (!cluster.requires_majority || !is_limited || !cluster.quorate || !cluster.is_in_sync()) return;
+    report.add("divergence",
+               problem("no-majority",
+                       "Configuration changes are refused: " + ack_limit_text(cluster.ack_limit),
+                       "Fix the cause, or set ack = auto and restart the daemon"));
+}
+
+}  // namespace
+
+void check_membership(const responses::Cluster& cluster, Report& report) {
+    if (!cluster.quorate && !cluster.stays_out()) report.add("quorum", judge_missing_quorum(cluster));
+    check_forced_quorum(cluster, report);
+    check_offline_nodes(cluster, report);
+    check_sync(cluster, report);
+    check_acknowledgement(cluster, report);
+}
+
+}  // namespace cfsgate::health

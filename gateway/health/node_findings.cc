@@ -1,0 +1,221 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <cstdint>
+
+#include "gateway/health/areas.h"
+#include "store/base/display.h"
+
+namespace cfsgate::health {
+namespace {
+
+constexpr std::uint64_t kNearlyFullPercent = 90;
+constexpr std::int64_t kDaySeconds = 24L * 3600;
+/// pveupdate renews a certificate two weeks before it expires.
+constexpr std::int64_t kCertificateWarningSeconds = 7 * kDaySeconds;
+constexpr std::int64_t kBackupAgeSecondsMax = 2 * kDaySeconds;
+/// A host that was off catches up on its backup within the first hour.
+constexpr std::int64_t kBackupGraceSeconds = 2L * 3600;
+
+void check_store(const responses::Status& status, Report& report) {
+    if (status.store.failure) {
+        report.add("store",
+                   problem("store-failed", "The store is rejecting writes: " + *status.store.failure,
+                           "Fix the cause; writes resume automatically unless a restart is "
+                           "requested (see /usr/share/doc/cfsgate/reference/faults.md)"));
+    } else if (status.store.trouble) {
+        report.add("store",
+                   problem("write-failed",
+                           "The last change could not be stored: " + *status.store.trouble,
+                           "Fix that cause; the next successful write clears this problem"));
+    }
+    if (const std::uint64_t percent = status.tree.percent_full(); percent >= kNearlyFullPercent) {
+        report.add("store", problem("nearly-full",
+                                    "The file system is " + std::to_string(percent) + "% full",
+                                    "Delete unneeded files, or raise --entries-max and "
+                                    "--tree-bytes-max on all nodes"));
+    }
+}
+
+void check_config_db(const responses::Status& status, Report& report) {
+    if (!status.config_db) return;
+    const responses::ConfigDb& copy = *status.config_db;
+    if (copy.failure) {
+        report.add("config.db",
+                   problem("config-db-outdated", "config.db is out of date: " + *copy.failure,
+                           "Fix the cause; the update is retried automatically"));
+    }
+    if (copy.edited) {
+        report.add("config.db", problem("config-db-edited", "config.db was edited",
+                                        "To apply the edits: " + how_to_restart(status.service)));
+    }
+    if (copy.unmerged) {
+        report.add("config.db", problem("config-db-unmerged",
+                                        "Edits of config.db are not applied yet: " + *copy.unmerged,
+                                        "They are applied as soon as this node can write"));
+    }
+}
+
+void check_notices(const responses::Status& status, Report& report) {
+    for (const responses::Notice& notice : status.notices) {
+        std::string summary = notice.message + " (" + time_text(notice.time) + ")";
+        if (!notice.location.empty()) {
+            summary += notice.location.starts_with('@')
+                           ? ". That data is in the snapshot " + notice.location.substr(1)
+                           : ". That data is in " + notice.location;
+            summary += ", which contains secrets";
+        }
+        Finding finding = problem("data-set-aside", summary,
+                                  "When you have reviewed this: cfsgate acknowledge " + notice.id);
+        if (notice.kind == "reset-for-join" || notice.kind == "edits-adopted")
+            finding.severity = responses::Severity::Warning;
+        report.add("notices", std::move(finding));
+    }
+}
+
+void check_history(const responses::History& history, Report& report) {
+    if (history.failure) {
+        report.add("history",
+                   warning("history-not-condensed", "History cannot be condensed: " + *history.failure,
+                           "Fix the cause and run cfsgate snapshot, or old changes expire early"));
+    }
+    if (history.is_short) {
+        report.add("history",
+                   warning("history-short",
+                           "History reaches back only to " + time_text(history.oldest.value_or(0)) +
+                               ", less than the configured " +
+                               counted(history.configured_days(), "day"),
+                           "If it does not grow, raise history-mib or list frequently rewritten "
+                           "files in history-ignore"));
+    }
+}
+
+Finding judge_other_trial(const responses::Trial& trial) {
+    const std::string subject =
+        "The trial of " + joined(trial.paths) + ", started on " + trial.node + ",";
+    if (trial.rolled_back) {
+        std::string text =
+            subject + " was rolled back at " + time_text(static_cast<std::time_t>(*trial.rolled_back));
+        for (const std::string& note : trial.notes) text += "; " + note;
+        return warning("trial-rolled-back", text,
+                       "cfsgate history shows the changes. This note ends after a day");
+    }
+    if (trial.seconds_left == 0) {
+        return warning("trial-overdue", subject + " has expired, but that node has not rolled it back",
+                       "Run cfsgate try --rollback, or cfsgate confirm to keep the changes");
+    }
+    return warning("trial-pending",
+                   subject + " will be rolled back in " + std::to_string(trial.seconds_left) + " s",
+                   "To keep the changes, run cfsgate confirm");
+}
+
+Finding judge_own_trial(const responses::Trial& trial) {
+    const std::string paths = trial.paths.empty() ? "a trial" : joined(trial.paths);
+    if (trial.failure) {
+        return problem("trial-overdue", "The rollback of " + paths + " is overdue: " + *trial.failure,
+                       "It is retried until it succeeds; to keep the changes, run cfsgate confirm");
+    }
+    return warning("trial-pending",
+                   "Changes to " + paths + " will be rolled back in " +
+                       std::to_string(trial.seconds_left) + " s",
+                   "To keep them, run cfsgate confirm");
+}
+
+void check_shadow(const responses::Shadow& shadow, Report& report) {
+    if (shadow.failure) {
+        report.add("shadow",
+                   problem("shadow-not-recording", "The shadow is not recording: " + *shadow.failure,
+                           "Fix the cause; recording resumes automatically"));
+    }
+    if (shadow.is_wal_deleted) report.add("shadow", deleted_wal_finding());
+    if (shadow.differences > 0) {
+        report.add("shadow", warning("shadow-differs",
+                                     "cfsgate's result differed from pmxcfs's for " +
+                                         counted(shadow.differences, "change"),
+                                     "The history is not affected; please report the output of "
+                                     "cfsgate shadow status"));
+    }
+}
+
+void check_daemon(const responses::Status& status, Report& report) {
+    if (status.internal_errors > 0) {
+        report.add("daemon", problem("internal-error",
+                                     "The daemon continued after " +
+                                         counted(status.internal_errors, "internal error"),
+                                     "This is a bug; please report it with the exception from the "
+                                     "daemon's log. To clear this: " +
+                                         how_to_restart(status.service)));
+    }
+    // An unreadable field could hide any other problem.
+    if (!status.malformed_fields.empty()) {
+        report.add("daemon", problem("status-unreadable",
+                                     "Cannot read these fields of the daemon's status: " +
+                                         joined(status.malformed_fields),
+                                     "Check that cfsgate and cfsgated are the same version; cfsgate "
+                                     "status --json shows the values"));
+    }
+}
+
+void check_front_ends(const responses::Status& status, Report& report) {
+    if (status.nfs.has_failed()) {
+        report.add("exports",
+                   problem("nfs-unavailable", "The NFS export is unavailable: " + status.nfs.error,
+                           "The export starts automatically once the port is free; alternatively, "
+                           "change nfs-port, then: " +
+                               how_to_restart(status.service)));
+    }
+    if (status.p9.has_failed()) {
+        report.add("exports",
+                   problem("9p-unavailable", "The 9P export is unavailable: " + status.p9.error,
+                           "Fix the cause or set 9p = off, then: " + how_to_restart(status.service)));
+    }
+    if (status.probe && !status.probe->ok) {
+        report.add("mount", problem("mount-unresponsive", "The mount is not responding",
+                                    status.service ? "systemd will restart the daemon"
+                                                   : "Run cfsgate abort, then start the daemon"));
+    }
+}
+
+void check_ages(const responses::Status& status, std::int64_t now, Report& report) {
+    for (const auto& certificate :
+         status.certificates.value_or(std::vector<responses::Certificate>())) {
+        if (certificate.end - now >= kCertificateWarningSeconds) continue;
+        report.add("certificates",
+                   warning("certificate-expiring",
+                           "The certificate " + certificate.path +
+                               (certificate.end < now ? " expired at " : " expires at ") +
+                               time_text(certificate.end),
+                           "Run cfsgate cluster updatecerts on its node; replace a custom "
+                           "certificate manually"));
+    }
+    if (status.backup && now - status.backup->time > kBackupAgeSecondsMax &&
+        now - status.started > kBackupGraceSeconds) {
+        report.add("backup",
+                   warning("backup-old",
+                           "The last successful backup was at " + time_text(status.backup->time),
+                           "Find the cause with journalctl -u cfsgate-backup, then run: systemctl "
+                           "start cfsgate-backup"));
+    }
+}
+
+}  // namespace
+
+Finding deleted_wal_finding() {
+    return warning("pmxcfs-wal-deleted",
+                   "pmxcfs writes to a deleted WAL, and loses its latest changes if it crashes",
+                   "To fix this, run: systemctl restart pve-cluster");
+}
+
+void check_node(const responses::Status& status, Report& report) {
+    check_store(status, report);
+    check_notices(status, report);
+    check_config_db(status, report);
+    if (status.history) check_history(*status.history, report);
+    for (const responses::Trial& trial : status.other_trials)
+        report.add("trial", judge_other_trial(trial), trial.node);
+    if (status.trial) report.add("trial", judge_own_trial(*status.trial));
+    if (status.shadow) check_shadow(*status.shadow, report);
+    check_daemon(status, report);
+    check_front_ends(status, report);
+    if (status.time) check_ages(status, static_cast<std::int64_t>(*status.time), report);
+}
+
+}  // namespace cfsgate::health

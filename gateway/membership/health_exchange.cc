@@ -1,0 +1,75 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "gateway/membership/health_exchange.h"
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+namespace cfsgate::gateway::daemon {
+namespace {
+
+constexpr const char* kHealthKey = "cfsgate.health";
+constexpr std::chrono::seconds kHealthInterval{2};
+
+std::string health_value(responses::NodeHealth health) {
+    while (true) {
+        std::string text =
+            responses::encode(health).dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
+        if (text.size() <= replication::kValueBytesMax || health.findings.empty()) return text;
+        health.findings.pop_back();
+    }
+}
+
+}  // namespace
+
+HealthPublisher::HealthPublisher(replication::Values& values, Source source, Logger log)
+    : values_(values), source_(std::move(source)), log_(std::move(log)) {
+    worker_.repeat("health", "publishing findings", [this] {
+        const Status published = publish();
+        if (!std::exchange(has_failed_, !published) && !published)
+            log_->warn("cannot publish findings: {}", published.error().detail);
+        return kHealthInterval;
+    });
+}
+
+Status HealthPublisher::publish() {
+    const responses::Status status = CFSGATE_TRY(source_());
+    responses::NodeHealth health{status.version, {}};
+    const std::set<std::string> earlier = std::exchange(last_ids_, {});
+    for (const responses::Finding& finding : status.findings) {
+        // Every node reads trials from the tree, and has quorum when the nodes that it sees do.
+        if (finding.reporter != status.node || finding.node != status.node ||
+            finding.id == "trial-pending" || finding.id == "no-quorum") {
+            continue;
+        }
+        last_ids_.insert(finding.id);
+        // A brief state sync would otherwise be shown after it has ended.
+        if (earlier.contains(finding.id)) health.findings.push_back(finding);
+    }
+    std::string value = health_value(std::move(health));
+    if (value == published_) return {};
+    CFSGATE_TRY(values_.set(kHealthKey, value));
+    published_ = std::move(value);
+    return {};
+}
+
+void add_published_health(const replication::Values& values, responses::Status& status) {
+    if (!status.cluster) return;
+    for (responses::Node& node : status.cluster->nodes) {
+        if (node.id == status.cluster->node_id) node.version = status.version;
+        if (node.id == status.cluster->node_id || !node.online) continue;
+        // A node that has gone back to pmxcfs or an earlier release leaves its last value behind.
+        const auto value = values.get(node.name, kHealthKey, replication::Values::Orphans::Skip);
+        if (!value || std::ranges::count(status.cluster->configuration.plain_members, node.id) > 0)
+            continue;
+        responses::NodeHealth health =
+            responses::decode_node_health(nlohmann::json::parse(*value, nullptr, false));
+        if (!health.version.empty()) node.version = health.version;
+        for (responses::Finding& finding : health.findings) {
+            finding.reporter = finding.node = node.name;
+            status.findings.push_back(std::move(finding));
+        }
+    }
+}
+
+}  // namespace cfsgate::gateway::daemon

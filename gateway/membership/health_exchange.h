@@ -1,0 +1,42 @@
+// SPDX-License-Identifier: Apache-2.0
+// Publishes this node's version and findings through the values group, and reads those of the others.
+//
+// The value is a responses::NodeHealth as JSON. It has only the findings that concern its node, since
+// every node makes the others itself. pmxcfs members store the value and publish none.
+#pragma once
+
+#include <functional>
+#include <set>
+#include <string>
+
+#include "gateway/control/responses.h"
+#include "replication/values/values.h"
+#include "store/base/log.h"
+#include "store/base/worker.h"
+
+namespace cfsgate::gateway::daemon {
+
+/// Owns the thread "health".
+class HealthPublisher {
+public:
+    using Source = std::function<Result<responses::Status>()>;
+
+    /// Borrows the values.
+    HealthPublisher(replication::Values& values, Source source, Logger log);
+
+private:
+    Status publish();
+
+    replication::Values& values_;
+    const Source source_;
+    const Logger log_;
+    std::string published_;
+    std::set<std::string> last_ids_;
+    bool has_failed_ = false;
+    Worker worker_;  ///< last: its thread uses the other members
+};
+
+/// Adds the version of each online node, and the findings that the others have published.
+void add_published_health(const replication::Values& values, responses::Status& status);
+
+}  // namespace cfsgate::gateway::daemon
