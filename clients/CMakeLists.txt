@@ -1,53 +1,49 @@
-# The command `cfsgate`: the control socket, the store where no daemon uses it, and NFS.
-add_library(cfsgate_clients STATIC
-  arguments.cc
-  backup_file.cc
-  cluster/commands/addnode.cc
-  cluster/commands/catch_up.cc
-  cluster/commands/create.cc
-  cluster/commands/delnode.cc
-  cluster/commands/edit.cc
-  cluster/commands/expected.cc
-  cluster/commands/force_quorum.cc
-  cluster/commands/guests_take.cc
-  cluster/commands/invitations.cc
-  cluster/commands/invite.cc
-  cluster/commands/join.cc
-  cluster/commands/join_info.cc
-  cluster/commands/keygen.cc
-  cluster/commands/leave.cc
-  cluster/commands/link_changes.cc
-  cluster/commands/repair_configuration.cc
-  cluster/commands/mtunnel.cc
-  cluster/commands/networks.cc
-  cluster/commands/next_id.cc
-  cluster/commands/nodes.cc
-  cluster/commands/options.cc
-  cluster/commands/probe.cc
-  cluster/commands/pvecm.cc
-  cluster/commands/pvecm_arguments.cc
-  cluster/commands/pvecm_commands.cc
-  cluster/commands/qdevice.cc
-  cluster/commands/qdevice_status.cc
-  cluster/commands/qdevice_token.cc
-  cluster/commands/rekey.cc
-  cluster/commands/remove.cc
-  cluster/commands/rename_node.cc
-  cluster/commands/rotate_ca.cc
-  cluster/commands/run.cc
-  cluster/commands/ssh_revocation.cc
-  cluster/commands/status.cc
-  cluster/commands/updatecerts.cc
-  cluster/commands/votes.cc
-  cluster/executor/executor.cc
-  cluster/executor/inspection.cc
-  cluster/executor/operation_log.cc
-  cluster/executor/procedures.cc
-  cluster/executor/reconfiguration.cc
-  cluster/executor/system_environment.cc
+# The command `cfsgate`. Each library uses only those before it; see scripts/check_layers.py.
+
+# Output, this host, options, and the connection to the daemon.
+add_library(cfsgate_client_base STATIC
+  cli/arguments.cc
+  cli/help.cc
+  cli/settings.cc
+  host/command_process.cc
+  host/corosync_settings.cc
+  host/diagnosis.cc
+  host/encryption.cc
+  host/host_names.cc
+  host/https.cc
+  host/mount_place.cc
+  host/openssl_objects.cc
+  instance/control_client.cc
+  instance/known_path.cc
+  instance/offline_store.cc
+  instance/reach.cc
+  instance/selection.cc
+  instance/shadow.cc
+  instance/status_client.cc
+  instance/tree_path.cc
+  terminal/change.cc
+  terminal/cluster.cc
+  terminal/diff.cc
+  terminal/json_fields.cc
+  terminal/listing.cc
+  terminal/moment.cc
+  terminal/output.cc
+  terminal/pasted_token.cc
+  terminal/progress.cc
+  terminal/question.cc
+  terminal/read_input.cc
+  terminal/status.cc
+  terminal/table.cc
+  terminal/top.cc)
+target_link_libraries(cfsgate_client_base PUBLIC cfsgate_store cfsgate_config_db cfsgate_pve cfsgate_health
+  PRIVATE Boost::program_options PkgConfig::CRYPTO)
+# https.cc loads libcurl at run time, so only its headers are needed.
+target_include_directories(cfsgate_client_base SYSTEM PRIVATE ${CURL_INCLUDE_DIRS})
+
+# The cluster manager, without I/O.
+add_library(cfsgate_cluster_plans STATIC
   cluster/formats/certificates.cc
   cluster/formats/cluster_facts.cc
-  cluster/formats/program_messages.cc
   cluster/formats/configuration.cc
   cluster/formats/corosync_lint.cc
   cluster/formats/corosync_output.cc
@@ -57,13 +53,11 @@ add_library(cfsgate_clients STATIC
   cluster/formats/invitation.cc
   cluster/formats/join_text.cc
   cluster/formats/links.cc
+  cluster/formats/program_messages.cc
   cluster/formats/reload_rules.cc
   cluster/formats/saved_qdevice.cc
   cluster/formats/ssh_keys.cc
   cluster/formats/witness.cc
-  cluster/join_server/join_routes.cc
-  cluster/join_server/legacy_requests.cc
-  cluster/join_server/local_member.cc
   cluster/model/action.cc
   cluster/model/cluster_state.cc
   cluster/model/effects.cc
@@ -74,12 +68,49 @@ add_library(cfsgate_clients STATIC
   cluster/model/qdevice_rules.cc
   cluster/model/quorum.cc
   cluster/model/validator.cc
+  cluster/plans/catch_up.cc
+  cluster/plans/checks.cc
+  cluster/plans/create.cc
+  cluster/plans/edit.cc
+  cluster/plans/forced_quorum.cc
+  cluster/plans/guests_take.cc
+  cluster/plans/join.cc
+  cluster/plans/keep_guests.cc
+  cluster/plans/leave.cc
+  cluster/plans/link_changes.cc
+  cluster/plans/membership.cc
+  cluster/plans/node_setup.cc
+  cluster/plans/qdevice.cc
+  cluster/plans/qdevice_suspension.cc
+  cluster/plans/reference_checks.cc
+  cluster/plans/rekey.cc
+  cluster/plans/remove.cc
+  cluster/plans/rename_node.cc
+  cluster/plans/repair_configuration.cc
+  cluster/plans/rotate_ca.cc
+  cluster/plans/separate_tree.cc
+  cluster/plans/ssh_revocation.cc
+  cluster/plans/steps.cc
+  cluster/plans/updatecerts.cc)
+target_link_libraries(cfsgate_cluster_plans PUBLIC cfsgate_client_base PRIVATE PkgConfig::CRYPTO)
+
+# The cluster manager on real hosts.
+add_library(cfsgate_cluster_manager STATIC
+  cluster/executor/executor.cc
+  cluster/executor/inspection.cc
+  cluster/executor/operation_log.cc
+  cluster/executor/procedures.cc
+  cluster/executor/reconfiguration.cc
+  cluster/executor/system_environment.cc
+  cluster/join_server/join_routes.cc
+  cluster/join_server/legacy_requests.cc
+  cluster/join_server/local_member.cc
   cluster/node/api_join_endpoint.cc
   cluster/node/command_join_endpoint.cc
   cluster/node/guest_files.cc
   cluster/node/host_operations.cc
-  cluster/node/invitation_files.cc
   cluster/node/interruption.cc
+  cluster/node/invitation_files.cc
   cluster/node/join_endpoint.cc
   cluster/node/join_protocol.cc
   cluster/node/link_probe.cc
@@ -96,42 +127,87 @@ add_library(cfsgate_clients STATIC
   cluster/node/tree_actions.cc
   cluster/node/tree_files.cc
   cluster/node/tree_key_files.cc
-  cluster/node/web_texts.cc
-  cluster/plans/catch_up.cc
-  cluster/plans/checks.cc
-  cluster/plans/create.cc
-  cluster/plans/edit.cc
-  cluster/plans/forced_quorum.cc
-  cluster/plans/guests_take.cc
-  cluster/plans/join.cc
-  cluster/plans/keep_guests.cc
-  cluster/plans/leave.cc
-  cluster/plans/link_changes.cc
-  cluster/plans/membership.cc
-  cluster/plans/repair_configuration.cc
-  cluster/plans/node_setup.cc
-  cluster/plans/qdevice.cc
-  cluster/plans/qdevice_suspension.cc
-  cluster/plans/reference_checks.cc
-  cluster/plans/rekey.cc
-  cluster/plans/remove.cc
-  cluster/plans/rename_node.cc
-  cluster/plans/rotate_ca.cc
-  cluster/plans/separate_tree.cc
-  cluster/plans/ssh_revocation.cc
-  cluster/plans/steps.cc
-  cluster/plans/updatecerts.cc
-  command_process.cc
-  command_table.cc
+  cluster/node/web_texts.cc)
+target_link_libraries(cfsgate_cluster_manager PUBLIC cfsgate_cluster_plans)
+
+# What several commands share.
+add_library(cfsgate_client_parts STATIC
+  diagnosis/doctor_checks.cc
+  diagnosis/hidden_files.cc
+  diagnosis/host_findings.cc
+  diagnosis/ssh_record.cc
+  history/edit_text.cc
+  history/edit_watch.cc
+  history/guest_locks.cc
+  history/pager.cc
+  history/plain_files.cc
+  history/position.cc
+  history/review.cc
+  history/who.cc
+  mirror/declaration.cc
+  mirror/follower.cc
+  mirror/progress.cc
+  mirror/selection.cc
+  mirror/service.cc
+  mirror/target.cc
+  nfs/commands.cc
+  nfs/connection.cc
+  nfs/mount_options.cc
+  nfs/path.cc
+  nfs/port_conflict.cc
+  nfs/rpc_session.cc)
+target_link_libraries(cfsgate_client_parts PUBLIC cfsgate_cluster_manager PRIVATE PkgConfig::LIBNFS)
+
+# Options and output of each command.
+add_library(cfsgate_clients STATIC
   commands/abort.cc
   commands/acknowledge.cc
   commands/backup.cc
+  commands/backup_file.cc
   commands/backup_job.cc
   commands/cat.cc
   commands/check.cc
-  commands/choose.cc
   commands/checkout.cc
+  commands/choose.cc
+  commands/cluster/addnode.cc
+  commands/cluster/catch_up.cc
+  commands/cluster/create.cc
+  commands/cluster/delnode.cc
+  commands/cluster/edit.cc
+  commands/cluster/expected.cc
+  commands/cluster/force_quorum.cc
+  commands/cluster/guests_take.cc
+  commands/cluster/invitations.cc
+  commands/cluster/invite.cc
+  commands/cluster/join.cc
+  commands/cluster/join_info.cc
+  commands/cluster/keygen.cc
+  commands/cluster/leave.cc
+  commands/cluster/link_changes.cc
+  commands/cluster/mtunnel.cc
+  commands/cluster/networks.cc
+  commands/cluster/next_id.cc
+  commands/cluster/nodes.cc
+  commands/cluster/options.cc
+  commands/cluster/probe.cc
+  commands/cluster/pvecm.cc
+  commands/cluster/pvecm_arguments.cc
+  commands/cluster/pvecm_commands.cc
+  commands/cluster/qdevice.cc
+  commands/cluster/qdevice_status.cc
+  commands/cluster/qdevice_token.cc
+  commands/cluster/rekey.cc
+  commands/cluster/remove.cc
+  commands/cluster/rename_node.cc
+  commands/cluster/repair_configuration.cc
+  commands/cluster/rotate_ca.cc
+  commands/cluster/run.cc
+  commands/cluster/ssh_revocation.cc
+  commands/cluster/status.cc
+  commands/cluster/updatecerts.cc
+  commands/cluster/votes.cc
   commands/clusterlog.cc
+  commands/command_table.cc
   commands/diff.cc
   commands/doctor.cc
   commands/export.cc
@@ -154,6 +230,7 @@ add_library(cfsgate_clients STATIC
   commands/nfs_put.cc
   commands/nfs_rm.cc
   commands/nfs_stat.cc
+  commands/overview.cc
   commands/put.cc
   commands/recover.cc
   commands/repair.cc
@@ -175,66 +252,8 @@ add_library(cfsgate_clients STATIC
   commands/values.cc
   commands/verify.cc
   commands/watch.cc
-  commands/web.cc
-  control_client.cc
-  corosync_settings.cc
-  doctor_checks.cc
-  encryption.cc
-  help.cc
-  hidden_files.cc
-  history/edit_text.cc
-  history/edit_watch.cc
-  history/guest_locks.cc
-  history/pager.cc
-  history/plain_files.cc
-  history/position.cc
-  history/review.cc
-  host_findings.cc
-  host_names.cc
-  https.cc
-  instance/reach.cc
-  instance/selection.cc
-  instance/settings.cc
-  instance/shadow.cc
-  known_path.cc
-  mirror/declaration.cc
-  mirror/follower.cc
-  mirror/progress.cc
-  mirror/selection.cc
-  mirror/service.cc
-  mirror/target.cc
-  mount_place.cc
-  nfs/commands.cc
-  nfs/connection.cc
-  nfs/mount_options.cc
-  nfs/path.cc
-  nfs/port_conflict.cc
-  nfs/rpc_session.cc
-  offline_store.cc
-  openssl_objects.cc
-  pasted_token.cc
-  question.cc
-  read_input.cc
-  ssh_record.cc
-  status_client.cc
-  text/change.cc
-  text/cluster.cc
-  text/diff.cc
-  text/json_fields.cc
-  text/listing.cc
-  text/moment.cc
-  text/output.cc
-  text/progress.cc
-  text/status.cc
-  text/table.cc
-  text/top.cc
-  tree_path.cc
-  who.cc)
-target_link_libraries(cfsgate_clients
-  PUBLIC cfsgate_store cfsgate_config_db cfsgate_pve cfsgate_health nlohmann_json::nlohmann_json
-  PRIVATE Boost::program_options PkgConfig::CRYPTO PkgConfig::LIBNFS)
-# https.cc loads libcurl at run time, so only its headers are needed.
-target_include_directories(cfsgate_clients SYSTEM PRIVATE ${CURL_INCLUDE_DIRS})
+  commands/web.cc)
+target_link_libraries(cfsgate_clients PUBLIC cfsgate_client_parts PRIVATE PkgConfig::LIBNFS)
 
 add_executable(cfsgate main.cc)
 target_link_libraries(cfsgate PRIVATE cfsgate_clients)
@@ -242,7 +261,7 @@ target_link_libraries(cfsgate PRIVATE cfsgate_clients)
 # Beside the daemon, which runs it.
 add_executable(cfsgate-invite cluster/join_server/invite_main.cc)
 set_target_properties(cfsgate-invite PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/gateway)
-target_link_libraries(cfsgate-invite PRIVATE cfsgate_clients cfsgate_http)
+target_link_libraries(cfsgate-invite PRIVATE cfsgate_cluster_manager cfsgate_http)
 
 # The console: its page is put into the program.
 set(console_pages
@@ -278,6 +297,6 @@ add_library(cfsgate_console_parts STATIC
   console/calls.cc
   console/entrance.cc
   console/tasks.cc)
-target_link_libraries(cfsgate_console_parts PUBLIC cfsgate_clients cfsgate_http PRIVATE PkgConfig::CRYPTO)
+target_link_libraries(cfsgate_console_parts PUBLIC cfsgate_client_parts cfsgate_http PRIVATE PkgConfig::CRYPTO)
 add_executable(cfsgate-console console/main.cc ${embedded})
 target_link_libraries(cfsgate-console PRIVATE cfsgate_console_parts)

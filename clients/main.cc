@@ -7,14 +7,15 @@
 #include <utility>
 #include <vector>
 
-#include "clients/arguments.h"
-#include "clients/cluster/commands/pvecm.h"
-#include "clients/command_table.h"
-#include "clients/control_client.h"
-#include "clients/exit_code.h"
-#include "clients/help.h"
+#include "clients/cli/arguments.h"
+#include "clients/cli/help.h"
+#include "clients/commands/cluster/pvecm.h"
+#include "clients/commands/command_table.h"
+#include "clients/commands/overview.h"
+#include "clients/instance/control_client.h"
 #include "clients/instance/selection.h"
-#include "clients/text/output.h"
+#include "clients/terminal/exit_code.h"
+#include "clients/terminal/output.h"
 #include "store/base/build_version.h"
 
 namespace {
@@ -71,7 +72,7 @@ int report_unknown(const std::string& name) {
     const std::string program = is_command_group(group) ? "cfsgate " + group : "cfsgate";
     const std::vector<std::string> similar = similar_commands(name);
     const std::string hint = similar.empty() ? "see '" + program + " --help'"
-                                             : "did you mean '" + joined(similar, "' or '") + "'?";
+                                             : "did you mean '" + cfsgate::joined(similar, "' or '") + "'?";
     return report({kUsage, "unknown command '" + name + "'; " + hint});
 }
 

@@ -20,8 +20,18 @@ FACADE = ["gateway/file_system/file_system.h", "gateway/file_system/continuation
           "gateway/file_system/lock_table.h",
           "gateway/file_system/removed_files.h"]
 
-# The cluster manager's directories. Each may include only those before it.
-CLUSTER_LAYERS = ["formats", "model", "plans", "node", "executor", "join_server", "commands"]
+# The directories of clients/. Each may include only those before it.
+CLIENT_LAYERS = ["terminal", "host", "cli", "instance", "cluster/formats", "cluster/model",
+                 "cluster/plans", "cluster/node", "cluster/executor", "cluster/join_server",
+                 "history", "mirror", "nfs", "diagnosis", "commands"]
+BELOW_CLIENTS = ["store/", "gateway/control/requests.h", "gateway/control/responses.h",
+                 "gateway/health/"]
+
+
+def clients_before(layer):
+    earlier = CLIENT_LAYERS[:CLIENT_LAYERS.index(layer)]
+    return BELOW_CLIENTS + [f"clients/{name}/" for name in earlier]
+
 
 # Layer (longest match of the path wins): what of ours it may include, besides its own folder.
 # A name that ends in "/" is a folder and all below it; else one header.
@@ -81,7 +91,8 @@ OURS = {
                         "gateway/control/responses.h", "gateway/control/responses_shadow.h"],
     "gateway/changes/": ["store/", "replication/sequencer.h", "gateway/file_system/await.h",
                          "gateway/control/responses_history.h"],
-    "gateway/control/": ["store/", "replication/", "gateway/file_system/", "gateway/changes/",
+    "gateway/control/": ["gateway/health/findings.h",
+                         "store/", "replication/", "gateway/file_system/", "gateway/changes/",
                          "gateway/membership/forced_quorum.h",
                          "gateway/membership/fork_notices.h",
                          "gateway/nfs/service.h", "gateway/net/"],
@@ -96,27 +107,22 @@ OURS = {
     "gateway/daemon/startup/": ["store/", "replication/", "gateway/control/responses.h",
                                 "gateway/file_system/await.h", "gateway/changes/config_db_edits.h"],
     "gateway/daemon/": ["store/", "replication/", "gateway/"],
-    "clients/": ["store/", "clients/cluster/", "gateway/health/", "gateway/control/requests.h",
-                 "gateway/control/responses.h"],
-    **{f"clients/cluster/{layer}/": ["store/", "clients/", "gateway/control/requests.h",
-                                     "gateway/control/responses.h"] for layer in CLUSTER_LAYERS},
-    "clients/cluster/join_server/invite_main.cc": ["store/", "clients/", "gateway/http/"],
+    **{f"clients/{layer}/": clients_before(layer) for layer in CLIENT_LAYERS},
+    "clients/main.cc": [*BELOW_CLIENTS, "clients/"],
+    "clients/cluster/join_server/invite_main.cc": [*clients_before("history"), "gateway/http/"],
     "store/pve/": ["store/base/", "store/model/"],
-    "clients/console/": ["store/", "clients/", "gateway/http/"],
+    "clients/console/": [*clients_before("commands"), "gateway/http/"],
     "tests/": ["store/", "replication/", "gateway/", "clients/", "tests/"],
 }
 # The commands read the old database through its own interface, and LMDB not at all.
 NEVER = {"gateway/daemon/startup/": ["store/lmdb/"], "gateway/shadow/": ["store/lmdb/"],
-         "clients/": ["store/lmdb/"], "gateway/control/": ["store/lmdb/"],
+         "gateway/control/": ["store/lmdb/"],
          "gateway/daemon/": ["store/lmdb/"], "gateway/membership/": ["store/lmdb/"]}
-for position, directory in enumerate(CLUSTER_LAYERS):
-    NEVER[f"clients/cluster/{directory}/"] = [
-        "store/lmdb/", *(f"clients/cluster/{later}/" for later in CLUSTER_LAYERS[position + 1:])]
+NEVER.update({layer: ["store/lmdb/"] for layer in OURS if layer.startswith("clients/")})
 # These perform no I/O.
 for directory in ("formats", "model", "plans"):
     NEVER[f"clients/cluster/{directory}/"] += [
-        "clients/arguments.h", "clients/command_process.h", "clients/control_client.h",
-        "clients/status_client.h", "store/base/files.h"]
+        "clients/cli/", "clients/instance/", "clients/host/command_process.h", "store/base/files.h"]
 
 # Headers of ours that cost much to compile: who may include them.
 COSTLY = {"store/base/json.h": ["store/base/json.cc", "store/base/json_bytes.", "store/pve/",
@@ -130,7 +136,8 @@ LIBRARIES = {
     "lmdb.h": ["store/lmdb/"],
     "sqlite3.h": ["store/config_db/", "tests/"],
     "openssl/": ["store/model/digest.cc", "clients/cluster/formats/certificates.cc",
-                 "clients/console/entrance.cc", "clients/encryption.cc", "clients/openssl_objects.",
+                 "clients/console/entrance.cc", "clients/host/encryption.cc",
+                 "clients/host/openssl_objects.",
                  "gateway/daemon/certificate_times.cc",
                  "tests/unit/clients/cluster/certificates_test.cc"],
     "tl/": ["store/base/result.h"],
@@ -140,9 +147,9 @@ LIBRARIES = {
     "fuse": [],
     "fmt/": ["store/base/log.h"],
     "nlohmann/": ["store/base/json.h"],
-    "boost/program_options": ["gateway/daemon/options.cc", "clients/arguments.cc",
+    "boost/program_options": ["gateway/daemon/options.cc", "clients/cli/arguments.cc",
                               "tests/cluster_simulation/main.cc"],
-    "curl/": ["clients/https.cc"],
+    "curl/": ["clients/host/https.cc"],
     "microhttpd.h": ["gateway/http/server.cc"],
     "isa-l/": ["store/base/crc32c.cc"],
     "zstd.h": ["replication/core/packing.cc", "store/history/saves/saves_file.cc"],
@@ -305,6 +312,8 @@ def self_test():
         ("clients/main.cc", '"gateway/file_system/file_system.h"'),
         ("clients/main.cc", '"store/lmdb/environment.h"'),
         ("clients/main.cc", "<sqlite3.h>"),
+        ("clients/loose.cc", '"store/store.h"'),
+        ("clients/cluster/node/ssh.cc", '"clients/commands/commands.h"'),
         ("clients/main.cc", "<nlohmann/json.hpp>"),
         ("store/store.cc", '"store/base/json.h"'),
         ("elsewhere/main.cc", '"store/store.h"'),

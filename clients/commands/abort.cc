@@ -8,9 +8,9 @@
 #include <cerrno>
 #include <cstdio>
 
-#include "clients/commands.h"
-#include "clients/control_client.h"
-#include "clients/text/output.h"
+#include "clients/commands/commands.h"
+#include "clients/instance/control_client.h"
+#include "clients/terminal/output.h"
 #include "store/base/mount_table.h"
 
 namespace cfsgate::clients {

@@ -2,9 +2,9 @@
 #include <string>
 #include <vector>
 
-#include "clients/commands.h"
-#include "clients/control_client.h"
-#include "clients/text/output.h"
+#include "clients/commands/commands.h"
+#include "clients/instance/control_client.h"
+#include "clients/terminal/output.h"
 #include "gateway/control/responses.h"
 #include "store/files/notices.h"
 

@@ -4,11 +4,11 @@
 #include <cstdio>
 #include <filesystem>
 
-#include "clients/backup_file.h"
-#include "clients/commands.h"
-#include "clients/text/listing.h"
-#include "clients/text/output.h"
-#include "clients/text/progress.h"
+#include "clients/commands/backup_file.h"
+#include "clients/commands/commands.h"
+#include "clients/terminal/listing.h"
+#include "clients/terminal/output.h"
+#include "clients/terminal/progress.h"
 
 namespace cfsgate::clients {
 namespace {

@@ -12,12 +12,12 @@
 #include <string_view>
 #include <vector>
 
-#include "clients/backup_file.h"
-#include "clients/command_process.h"
-#include "clients/commands.h"
-#include "clients/encryption.h"
-#include "clients/read_input.h"
-#include "clients/text/output.h"
+#include "clients/commands/backup_file.h"
+#include "clients/commands/commands.h"
+#include "clients/host/command_process.h"
+#include "clients/host/encryption.h"
+#include "clients/terminal/output.h"
+#include "clients/terminal/read_input.h"
 #include "store/base/files.h"
 #include "store/base/last_backup.h"
 #include "store/files/file_io.h"

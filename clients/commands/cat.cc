@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <cstdio>
 
-#include "clients/commands.h"
-#include "clients/offline_store.h"
-#include "clients/text/json_fields.h"
-#include "clients/text/output.h"
-#include "clients/tree_path.h"
+#include "clients/commands/commands.h"
+#include "clients/instance/offline_store.h"
+#include "clients/instance/tree_path.h"
+#include "clients/terminal/json_fields.h"
+#include "clients/terminal/output.h"
 #include "store/base/base64.h"
 #include "store/model/limits.h"
 

@@ -2,9 +2,9 @@
 #include <cstdio>
 #include <optional>
 
-#include "clients/commands.h"
-#include "clients/offline_store.h"
-#include "clients/text/output.h"
+#include "clients/commands/commands.h"
+#include "clients/instance/offline_store.h"
+#include "clients/terminal/output.h"
 #include "store/files/state_file.h"
 #include "store/rescue/checker.h"
 #include "store/rescue/tree_file_probe.h"

@@ -2,12 +2,12 @@
 #include <filesystem>
 #include <set>
 
-#include "clients/commands.h"
-#include "clients/control_client.h"
+#include "clients/commands/commands.h"
 #include "clients/history/plain_files.h"
 #include "clients/history/position.h"
-#include "clients/text/json_fields.h"
-#include "clients/text/output.h"
+#include "clients/instance/control_client.h"
+#include "clients/terminal/json_fields.h"
+#include "clients/terminal/output.h"
 #include "store/rescue/backup.h"
 
 namespace cfsgate::clients {

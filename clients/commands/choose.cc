@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <string>
 
-#include "clients/commands.h"
-#include "clients/offline_store.h"
-#include "clients/text/output.h"
+#include "clients/commands/commands.h"
+#include "clients/instance/offline_store.h"
+#include "clients/terminal/output.h"
 #include "store/config_db/known_config_db.h"
 #include "store/config_db/startup_choice.h"
 #include "store/files/exchange.h"

@@ -7,12 +7,12 @@
 #include <thread>
 #include <utility>
 
-#include "clients/commands.h"
-#include "clients/control_client.h"
-#include "clients/text/json_fields.h"
-#include "clients/text/listing.h"
-#include "clients/text/moment.h"
-#include "clients/text/output.h"
+#include "clients/commands/commands.h"
+#include "clients/instance/control_client.h"
+#include "clients/terminal/json_fields.h"
+#include "clients/terminal/listing.h"
+#include "clients/terminal/moment.h"
+#include "clients/terminal/output.h"
 
 namespace cfsgate::clients {
 namespace {

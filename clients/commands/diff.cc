@@ -6,13 +6,13 @@
 #include <cstdio>
 #include <string_view>
 
-#include "clients/commands.h"
-#include "clients/control_client.h"
+#include "clients/commands/commands.h"
 #include "clients/history/edit_text.h"
 #include "clients/history/position.h"
-#include "clients/text/json_fields.h"
-#include "clients/text/output.h"
-#include "clients/tree_path.h"
+#include "clients/instance/control_client.h"
+#include "clients/instance/tree_path.h"
+#include "clients/terminal/json_fields.h"
+#include "clients/terminal/output.h"
 
 namespace cfsgate::clients {
 namespace {

@@ -10,24 +10,24 @@
 #include <cstdio>
 #include <ctime>
 
-#include "clients/cluster/commands/options.h"
-#include "clients/cluster/commands/repair_configuration.h"
 #include "clients/cluster/formats/configuration.h"
 #include "clients/cluster/node/member_ssh.h"
 #include "clients/cluster/node/ssh_access.h"
 #include "clients/cluster/plans/repair_configuration.h"
-#include "clients/commands.h"
-#include "clients/control_client.h"
-#include "clients/corosync_settings.h"
-#include "clients/doctor_checks.h"
-#include "clients/hidden_files.h"
-#include "clients/host_findings.h"
-#include "clients/host_names.h"
+#include "clients/commands/cluster/options.h"
+#include "clients/commands/cluster/repair_configuration.h"
+#include "clients/commands/commands.h"
+#include "clients/diagnosis/doctor_checks.h"
+#include "clients/diagnosis/hidden_files.h"
+#include "clients/diagnosis/host_findings.h"
+#include "clients/diagnosis/ssh_record.h"
+#include "clients/host/corosync_settings.h"
+#include "clients/host/host_names.h"
+#include "clients/instance/control_client.h"
+#include "clients/instance/status_client.h"
 #include "clients/nfs/port_conflict.h"
-#include "clients/ssh_record.h"
-#include "clients/status_client.h"
-#include "clients/text/json_fields.h"
-#include "clients/text/output.h"
+#include "clients/terminal/json_fields.h"
+#include "clients/terminal/output.h"
 #include "store/base/base64.h"
 #include "store/base/files.h"
 #include "store/model/corosync_conf.h"
@@ -167,7 +167,7 @@ private:
         } else {
             found_.push_back(check_conf_copies(path, *text, conf_in_tree_,
                                                tree_faults.empty() ? "" : tree_faults.front(),
- status_ ? status_->service : std::nullopt));
+                                               status_ ? status_->service : std::nullopt));
         }
         if (!listens) {
             for (const std::string& fault : faults)
@@ -277,7 +277,7 @@ void print_findings(const std::vector<Diagnosis>& findings) {
         list.push_back({{"level", to_string(finding.level)},
                         {"check", finding.check},
                         {"id", finding.id.empty() ? json() : json(finding.id)},
-{"text", finding.text}});
+                        {"text", finding.text}});
     }
     const json answer = {{"ok", true},
                          {"problems", count(findings, Level::Problem)},
@@ -310,7 +310,8 @@ const Command kDoctorCommand{
     .name = "doctor",
     .summary = "Diagnose problems with the daemon and corosync",
     .description =
-        "Reports the findings of cfsgate status. Also checks free disk space, files hidden under a mount and, on a cluster member, "
+        "Reports the findings of cfsgate status. Also checks free disk space, files hidden under a "
+        "mount and, on a cluster member, "
         "name resolution, "
         "corosync.conf, the authkey, the clock and SSH to the other "
         "members. Exits with 1 if it finds a problem. "

@@ -5,14 +5,14 @@
 #include <set>
 #include <utility>
 
-#include "clients/commands.h"
-#include "clients/control_client.h"
+#include "clients/commands/commands.h"
 #include "clients/history/edit_text.h"
 #include "clients/history/pager.h"
 #include "clients/history/position.h"
-#include "clients/known_path.h"
-#include "clients/text/json_fields.h"
-#include "clients/text/output.h"
+#include "clients/instance/control_client.h"
+#include "clients/instance/known_path.h"
+#include "clients/terminal/json_fields.h"
+#include "clients/terminal/output.h"
 #include "store/model/path_rules.h"
 
 namespace cfsgate::clients {

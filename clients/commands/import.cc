@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <cstdio>
 
-#include "clients/commands.h"
-#include "clients/offline_store.h"
-#include "clients/text/output.h"
+#include "clients/commands/commands.h"
+#include "clients/instance/offline_store.h"
+#include "clients/terminal/output.h"
 #include "store/base/directories.h"
 #include "store/config_db/config_db.h"
 #include "store/config_db/known_config_db.h"

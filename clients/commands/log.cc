@@ -5,17 +5,17 @@
 #include <set>
 #include <utility>
 
-#include "clients/commands.h"
-#include "clients/control_client.h"
+#include "clients/commands/commands.h"
 #include "clients/history/position.h"
-#include "clients/known_path.h"
-#include "clients/text/change.h"
-#include "clients/text/json_fields.h"
-#include "clients/text/listing.h"
-#include "clients/text/output.h"
-#include "clients/text/table.h"
-#include "clients/tree_path.h"
-#include "clients/who.h"
+#include "clients/history/who.h"
+#include "clients/instance/control_client.h"
+#include "clients/instance/known_path.h"
+#include "clients/instance/tree_path.h"
+#include "clients/terminal/change.h"
+#include "clients/terminal/json_fields.h"
+#include "clients/terminal/listing.h"
+#include "clients/terminal/output.h"
+#include "clients/terminal/table.h"
 
 namespace cfsgate::clients {
 namespace {

@@ -2,11 +2,11 @@
 #include <cstdint>
 #include <cstdio>
 
-#include "clients/commands.h"
-#include "clients/offline_store.h"
-#include "clients/text/listing.h"
-#include "clients/text/output.h"
-#include "clients/tree_path.h"
+#include "clients/commands/commands.h"
+#include "clients/instance/offline_store.h"
+#include "clients/instance/tree_path.h"
+#include "clients/terminal/listing.h"
+#include "clients/terminal/output.h"
 #include "store/model/mode.h"
 
 namespace cfsgate::clients {

@@ -4,11 +4,11 @@
 #include <string>
 #include <vector>
 
-#include "clients/commands.h"
-#include "clients/control_client.h"
+#include "clients/commands/commands.h"
 #include "clients/history/review.h"
-#include "clients/text/output.h"
-#include "clients/tree_path.h"
+#include "clients/instance/control_client.h"
+#include "clients/instance/tree_path.h"
+#include "clients/terminal/output.h"
 
 namespace cfsgate::clients {
 namespace {

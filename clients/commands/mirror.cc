@@ -5,8 +5,8 @@
 #include <string>
 #include <system_error>
 
-#include "clients/commands.h"
-#include "clients/control_client.h"
+#include "clients/commands/commands.h"
+#include "clients/instance/control_client.h"
 #include "clients/mirror/service.h"
 
 namespace cfsgate::clients {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "clients/commands.h"
-#include "clients/control_client.h"
-#include "clients/tree_path.h"
+#include "clients/commands/commands.h"
+#include "clients/instance/control_client.h"
+#include "clients/instance/tree_path.h"
 
 namespace cfsgate::clients {
 namespace {

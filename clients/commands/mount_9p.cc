@@ -11,10 +11,10 @@
 #include <utility>
 #include <vector>
 
-#include "clients/command_process.h"
-#include "clients/commands.h"
-#include "clients/control_client.h"
-#include "clients/mount_place.h"
+#include "clients/commands/commands.h"
+#include "clients/host/command_process.h"
+#include "clients/host/mount_place.h"
+#include "clients/instance/control_client.h"
 #include "store/base/files.h"
 #include "store/base/unique_fd.h"
 

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <cstdio>
 
-#include "clients/commands.h"
+#include "clients/commands/commands.h"
 #include "clients/nfs/commands.h"
-#include "clients/text/progress.h"
+#include "clients/terminal/progress.h"
 
 namespace cfsgate::clients {
 namespace {

@@ -3,10 +3,10 @@
 #include <string>
 #include <vector>
 
-#include "clients/commands.h"
-#include "clients/control_client.h"
-#include "clients/text/listing.h"
-#include "clients/text/table.h"
+#include "clients/commands/commands.h"
+#include "clients/instance/control_client.h"
+#include "clients/terminal/listing.h"
+#include "clients/terminal/table.h"
 
 namespace cfsgate::clients {
 namespace {

@@ -2,10 +2,10 @@
 #include <cstdio>
 #include <utility>
 
-#include "clients/commands.h"
+#include "clients/commands/commands.h"
 #include "clients/nfs/commands.h"
-#include "clients/text/listing.h"
-#include "clients/text/output.h"
+#include "clients/terminal/listing.h"
+#include "clients/terminal/output.h"
 
 namespace cfsgate::clients {
 namespace {

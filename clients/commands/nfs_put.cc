@@ -9,11 +9,11 @@
 #include <cstdio>
 #include <random>
 
-#include "clients/commands.h"
-#include "clients/control_client.h"
+#include "clients/commands/commands.h"
+#include "clients/instance/control_client.h"
 #include "clients/nfs/commands.h"
 #include "clients/nfs/path.h"
-#include "clients/read_input.h"
+#include "clients/terminal/read_input.h"
 
 namespace cfsgate::clients {
 namespace {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "clients/commands.h"
+#include "clients/commands/commands.h"
 #include "clients/nfs/commands.h"
 
 namespace cfsgate::clients {

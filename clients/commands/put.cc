@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "clients/commands.h"
-#include "clients/control_client.h"
-#include "clients/read_input.h"
-#include "clients/tree_path.h"
+#include "clients/commands/commands.h"
+#include "clients/instance/control_client.h"
+#include "clients/instance/tree_path.h"
+#include "clients/terminal/read_input.h"
 #include "store/base/base64.h"
 
 namespace cfsgate::clients {

@@ -6,12 +6,12 @@
 #include <cstdio>
 #include <ctime>
 
-#include "clients/backup_file.h"
-#include "clients/commands.h"
-#include "clients/host_names.h"
-#include "clients/offline_store.h"
-#include "clients/text/listing.h"
-#include "clients/text/output.h"
+#include "clients/commands/backup_file.h"
+#include "clients/commands/commands.h"
+#include "clients/host/host_names.h"
+#include "clients/instance/offline_store.h"
+#include "clients/terminal/listing.h"
+#include "clients/terminal/output.h"
 #include "store/base/directories.h"
 #include "store/config_db/known_config_db.h"
 #include "store/files/authoritative_marker.h"

@@ -4,9 +4,9 @@
 #include <cstdio>
 #include <ctime>
 
-#include "clients/commands.h"
-#include "clients/offline_store.h"
-#include "clients/text/output.h"
+#include "clients/commands/commands.h"
+#include "clients/instance/offline_store.h"
+#include "clients/terminal/output.h"
 #include "store/config_db/config_db.h"
 #include "store/config_db/known_config_db.h"
 #include "store/files/exchange.h"

@@ -7,14 +7,14 @@
 #include <optional>
 #include <utility>
 
-#include "clients/commands.h"
-#include "clients/control_client.h"
+#include "clients/commands/commands.h"
 #include "clients/history/plain_files.h"
 #include "clients/history/position.h"
 #include "clients/history/review.h"
-#include "clients/text/json_fields.h"
-#include "clients/text/listing.h"
-#include "clients/text/moment.h"
+#include "clients/instance/control_client.h"
+#include "clients/terminal/json_fields.h"
+#include "clients/terminal/listing.h"
+#include "clients/terminal/moment.h"
 #include "store/base/files.h"
 #include "store/rescue/backup.h"
 

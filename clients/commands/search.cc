@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <cstdio>
 
-#include "clients/commands.h"
-#include "clients/control_client.h"
+#include "clients/commands/commands.h"
 #include "clients/history/position.h"
-#include "clients/known_path.h"
-#include "clients/text/json_fields.h"
-#include "clients/text/output.h"
-#include "clients/tree_path.h"
+#include "clients/instance/control_client.h"
+#include "clients/instance/known_path.h"
+#include "clients/instance/tree_path.h"
+#include "clients/terminal/json_fields.h"
+#include "clients/terminal/output.h"
 
 namespace cfsgate::clients {
 namespace {

@@ -8,10 +8,10 @@
 #include <system_error>
 #include <thread>
 
-#include "clients/command_process.h"
-#include "clients/commands.h"
-#include "clients/status_client.h"
-#include "clients/text/output.h"
+#include "clients/commands/commands.h"
+#include "clients/host/command_process.h"
+#include "clients/instance/status_client.h"
+#include "clients/terminal/output.h"
 #include "store/base/files.h"
 #include "store/config_db/known_config_db.h"
 #include "store/files/directory_lock.h"

@@ -1,16 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "clients/text/status.h"
-
 #include <filesystem>
 #include <sstream>
 #include <string>
 #include <system_error>
 #include <vector>
 
-#include "clients/commands.h"
-#include "clients/status_client.h"
-#include "clients/text/listing.h"
-#include "clients/text/output.h"
+#include "clients/commands/commands.h"
+#include "clients/instance/status_client.h"
+#include "clients/terminal/listing.h"
+#include "clients/terminal/output.h"
+#include "clients/terminal/status.h"
 #include "store/base/process.h"
 
 namespace cfsgate::clients {

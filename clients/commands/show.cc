@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <cstdio>
 
-#include "clients/commands.h"
-#include "clients/control_client.h"
+#include "clients/commands/commands.h"
 #include "clients/history/position.h"
-#include "clients/text/json_fields.h"
-#include "clients/text/listing.h"
-#include "clients/text/table.h"
-#include "clients/tree_path.h"
+#include "clients/instance/control_client.h"
+#include "clients/instance/tree_path.h"
+#include "clients/terminal/json_fields.h"
+#include "clients/terminal/listing.h"
+#include "clients/terminal/table.h"
 #include "store/base/base64.h"
 
 namespace cfsgate::clients {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "clients/commands.h"
-#include "clients/control_client.h"
+#include "clients/commands/commands.h"
+#include "clients/instance/control_client.h"
 
 namespace cfsgate::clients {
 namespace {

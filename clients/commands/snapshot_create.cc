@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <cstdio>
 
-#include "clients/commands.h"
-#include "clients/control_client.h"
-#include "clients/text/json_fields.h"
+#include "clients/commands/commands.h"
+#include "clients/instance/control_client.h"
+#include "clients/terminal/json_fields.h"
 
 namespace cfsgate::clients {
 namespace {

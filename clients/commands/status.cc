@@ -1,18 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "clients/text/status.h"
+#include "clients/terminal/status.h"
 
 #include <algorithm>
 #include <cstdio>
 #include <utility>
 #include <vector>
 
-#include "clients/commands.h"
-#include "clients/host_findings.h"
+#include "clients/commands/commands.h"
+#include "clients/diagnosis/host_findings.h"
+#include "clients/instance/status_client.h"
 #include "clients/mirror/progress.h"
-#include "clients/status_client.h"
-#include "clients/text/cluster.h"
-#include "clients/text/output.h"
-#include "clients/text/table.h"
+#include "clients/terminal/cluster.h"
+#include "clients/terminal/output.h"
+#include "clients/terminal/table.h"
 
 namespace cfsgate::clients {
 namespace {
@@ -103,7 +103,8 @@ const Command kStatusCommand{
     .summary = "Show the health of this node and its cluster",
     .description =
         "Reports each problem with a remedy. Exits with 1 if there is a problem, except with "
-        "--json, which lists them under \"problems\". Warnings, and what other nodes report about themselves, do not affect the exit code. SSH "
+        "--json, which lists them under \"problems\". Warnings, and what other nodes report about "
+        "themselves, do not affect the exit code. SSH "
         "failures are those found by the last \"cfsgate doctor\".",
     .examples = {"cfsgate status", "cfsgate status --all"},
     .options = {kAll, kChecksum},

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "clients/text/top.h"
+#include "clients/terminal/top.h"
 
 #include <unistd.h>
 
@@ -7,9 +7,9 @@
 #include <cstdio>
 #include <thread>
 
-#include "clients/commands.h"
-#include "clients/status_client.h"
-#include "clients/text/table.h"
+#include "clients/commands/commands.h"
+#include "clients/instance/status_client.h"
+#include "clients/terminal/table.h"
 
 namespace cfsgate::clients {
 namespace {

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "clients/commands.h"
-#include "clients/control_client.h"
-#include "clients/text/json_fields.h"
-#include "clients/text/listing.h"
-#include "clients/text/moment.h"
-#include "clients/text/output.h"
-#include "clients/tree_path.h"
+#include "clients/commands/commands.h"
+#include "clients/instance/control_client.h"
+#include "clients/instance/tree_path.h"
+#include "clients/terminal/json_fields.h"
+#include "clients/terminal/listing.h"
+#include "clients/terminal/moment.h"
+#include "clients/terminal/output.h"
 #include "gateway/control/responses.h"
 
 namespace cfsgate::clients {

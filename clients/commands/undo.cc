@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "clients/commands.h"
+#include "clients/commands/commands.h"
 #include "clients/history/review.h"
-#include "clients/tree_path.h"
+#include "clients/instance/tree_path.h"
 #include "store/base/numbers.h"
 
 namespace cfsgate::clients {

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <cstdio>
 
-#include "clients/commands.h"
-#include "clients/control_client.h"
-#include "clients/text/json_fields.h"
-#include "clients/text/table.h"
+#include "clients/commands/commands.h"
+#include "clients/instance/control_client.h"
+#include "clients/terminal/json_fields.h"
+#include "clients/terminal/table.h"
 
 namespace cfsgate::clients {
 namespace {

@@ -3,11 +3,11 @@
 #include <cstdio>
 #include <thread>
 
-#include "clients/commands.h"
-#include "clients/control_client.h"
-#include "clients/status_client.h"
-#include "clients/text/json_fields.h"
-#include "clients/text/output.h"
+#include "clients/commands/commands.h"
+#include "clients/instance/control_client.h"
+#include "clients/instance/status_client.h"
+#include "clients/terminal/json_fields.h"
+#include "clients/terminal/output.h"
 
 namespace cfsgate::clients {
 namespace {

@@ -7,17 +7,17 @@
 #include <string>
 #include <thread>
 
-#include "clients/command_process.h"
-#include "clients/commands.h"
-#include "clients/control_client.h"
+#include "clients/commands/commands.h"
 #include "clients/history/edit_text.h"
 #include "clients/history/edit_watch.h"
 #include "clients/history/position.h"
-#include "clients/text/change.h"
-#include "clients/text/json_fields.h"
-#include "clients/text/listing.h"
-#include "clients/text/output.h"
-#include "clients/tree_path.h"
+#include "clients/host/command_process.h"
+#include "clients/instance/control_client.h"
+#include "clients/instance/tree_path.h"
+#include "clients/terminal/change.h"
+#include "clients/terminal/json_fields.h"
+#include "clients/terminal/listing.h"
+#include "clients/terminal/output.h"
 #include "store/base/files.h"
 
 namespace cfsgate::clients {

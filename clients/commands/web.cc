@@ -6,8 +6,8 @@
 #include <filesystem>
 #include <system_error>
 
-#include "clients/commands.h"
-#include "clients/control_client.h"
+#include "clients/commands/commands.h"
+#include "clients/instance/control_client.h"
 
 namespace cfsgate::clients {
 namespace {

@@ -5,8 +5,8 @@
 #include <array>
 #include <sstream>
 
-#include "clients/host_findings.h"
-#include "clients/status_client.h"
+#include "clients/diagnosis/host_findings.h"
+#include "clients/instance/status_client.h"
 
 namespace cfsgate::console {
 namespace {

@@ -16,14 +16,14 @@
 #include <utility>
 #include <vector>
 
-#include "clients/command_process.h"
 #include "clients/console/calls.h"
 #include "clients/console/entrance.h"
 #include "clients/console/json_answer.h"
 #include "clients/console/pages.h"
 #include "clients/console/tasks.h"
-#include "clients/control_client.h"
-#include "clients/host_names.h"
+#include "clients/host/command_process.h"
+#include "clients/host/host_names.h"
+#include "clients/instance/control_client.h"
 #include "gateway/http/server.h"
 
 namespace cfsgate::console {
@@ -125,7 +125,8 @@ private:
         return start(
             [this, object = std::move(read->object)](const Tasks::Say&) -> json {
                 clients::Answer answer = clients::ask_encoded(control_, object);
-                if (answer.response) return response_for_page(control_, object, std::move(*answer.response));
+                if (answer.response)
+                    return response_for_page(control_, object, std::move(*answer.response));
                 return {{"ok", false}, {"error", answer.error.text}, {"code", answer.error.name}};
             },
             Tasks::AtEnd::GiveUp);

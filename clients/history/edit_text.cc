@@ -3,11 +3,11 @@
 
 #include <algorithm>
 
-#include "clients/text/change.h"
-#include "clients/text/diff.h"
-#include "clients/text/json_fields.h"
-#include "clients/text/listing.h"
-#include "clients/text/output.h"
+#include "clients/terminal/change.h"
+#include "clients/terminal/diff.h"
+#include "clients/terminal/json_fields.h"
+#include "clients/terminal/listing.h"
+#include "clients/terminal/output.h"
 #include "store/base/base64.h"
 
 namespace cfsgate::clients {

@@ -6,7 +6,7 @@
 #include <string>
 #include <string_view>
 
-#include "clients/text/table.h"
+#include "clients/terminal/table.h"
 #include "store/base/json.h"
 
 namespace cfsgate::clients {

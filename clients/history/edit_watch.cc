@@ -8,7 +8,7 @@
 #include <ctime>
 #include <memory>
 
-#include "clients/text/json_fields.h"
+#include "clients/terminal/json_fields.h"
 #include "store/model/path_rules.h"
 
 namespace cfsgate::clients {

@@ -12,7 +12,7 @@
 #include <utility>
 #include <vector>
 
-#include "clients/control_client.h"
+#include "clients/instance/control_client.h"
 #include "store/base/json.h"
 
 namespace cfsgate::clients {

@@ -10,9 +10,9 @@
 #include <thread>
 
 #include "clients/cluster/node/member_ssh.h"
-#include "clients/status_client.h"
-#include "clients/text/json_fields.h"
-#include "clients/text/output.h"
+#include "clients/instance/status_client.h"
+#include "clients/terminal/json_fields.h"
+#include "clients/terminal/output.h"
 #include "store/base/numbers.h"
 #include "store/base/quoting.h"
 

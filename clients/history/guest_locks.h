@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "clients/arguments.h"
+#include "clients/cli/arguments.h"
 #include "clients/cluster/node/ssh.h"
 #include "gateway/control/responses.h"
 #include "store/base/result.h"

@@ -4,10 +4,10 @@
 #include <algorithm>
 #include <ctime>
 
-#include "clients/control_client.h"
-#include "clients/text/json_fields.h"
-#include "clients/text/listing.h"
-#include "clients/text/moment.h"
+#include "clients/instance/control_client.h"
+#include "clients/terminal/json_fields.h"
+#include "clients/terminal/listing.h"
+#include "clients/terminal/moment.h"
 #include "store/base/numbers.h"
 #include "store/history/history.h"
 

@@ -5,8 +5,8 @@
 #include <cstdint>
 #include <string>
 
-#include "clients/arguments.h"
-#include "clients/tree_path.h"
+#include "clients/cli/arguments.h"
+#include "clients/instance/tree_path.h"
 #include "store/base/result.h"
 
 namespace cfsgate::clients {

@@ -9,12 +9,12 @@
 #include <future>
 
 #include "clients/history/guest_locks.h"
-#include "clients/question.h"
-#include "clients/status_client.h"
-#include "clients/text/json_fields.h"
-#include "clients/text/listing.h"
-#include "clients/text/output.h"
-#include "clients/tree_path.h"
+#include "clients/instance/status_client.h"
+#include "clients/instance/tree_path.h"
+#include "clients/terminal/json_fields.h"
+#include "clients/terminal/listing.h"
+#include "clients/terminal/output.h"
+#include "clients/terminal/question.h"
 #include "store/base/numbers.h"
 
 namespace cfsgate::clients {

@@ -7,8 +7,8 @@
 #include <string>
 #include <vector>
 
-#include "clients/arguments.h"
-#include "clients/control_client.h"
+#include "clients/cli/arguments.h"
+#include "clients/instance/control_client.h"
 #include "gateway/control/responses.h"
 
 namespace cfsgate::clients {

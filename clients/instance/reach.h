@@ -4,7 +4,7 @@
 
 #include <cstdint>
 
-#include "clients/arguments.h"
+#include "clients/cli/arguments.h"
 
 namespace cfsgate::clients {
 

@@ -6,11 +6,10 @@
 #include <system_error>
 #include <utility>
 
+#include "clients/cli/settings.h"
 #include "clients/instance/reach.h"
-#include "clients/instance/settings.h"
 #include "clients/instance/shadow.h"
-#include "clients/nfs/commands.h"
-#include "clients/status_client.h"
+#include "clients/instance/status_client.h"
 #include "store/files/directory_lock.h"
 #include "store/store.h"
 

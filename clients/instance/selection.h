@@ -11,8 +11,8 @@
 #include <optional>
 #include <string>
 
-#include "clients/arguments.h"
-#include "clients/control_client.h"
+#include "clients/cli/arguments.h"
+#include "clients/instance/control_client.h"
 
 namespace cfsgate::clients {
 

@@ -4,9 +4,8 @@
 #include <map>
 #include <string_view>
 
-#include "clients/command_table.h"
-#include "clients/status_client.h"
-#include "clients/text/listing.h"
+#include "clients/instance/status_client.h"
+#include "clients/terminal/listing.h"
 #include "store/base/files.h"
 #include "store/files/catalog.h"
 #include "store/files/directory_lock.h"

@@ -6,7 +6,7 @@
 #include <optional>
 #include <string>
 
-#include "clients/arguments.h"
+#include "clients/cli/arguments.h"
 
 namespace cfsgate::clients {
 

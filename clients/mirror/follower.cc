@@ -5,8 +5,8 @@
 #include <ctime>
 #include <utility>
 
-#include "clients/control_client.h"
-#include "clients/text/json_fields.h"
+#include "clients/instance/control_client.h"
+#include "clients/terminal/json_fields.h"
 #include "store/model/path.h"
 
 namespace cfsgate::clients::mirror {

@@ -8,9 +8,9 @@
 #include <ctime>
 #include <utility>
 
-#include "clients/control_client.h"
-#include "clients/text/json_fields.h"
-#include "clients/text/listing.h"
+#include "clients/instance/control_client.h"
+#include "clients/terminal/json_fields.h"
+#include "clients/terminal/listing.h"
 #include "store/base/directories.h"
 #include "store/base/files.h"
 #include "store/base/json_bytes.h"

@@ -10,7 +10,7 @@
 #include <thread>
 #include <utility>
 
-#include "clients/control_client.h"
+#include "clients/instance/control_client.h"
 #include "clients/mirror/follower.h"
 #include "store/base/process.h"
 #include "store/base/quoting.h"

@@ -4,7 +4,7 @@
 #include <cstdio>
 #include <utility>
 
-#include "clients/control_client.h"
+#include "clients/instance/control_client.h"
 #include "clients/nfs/path.h"
 
 namespace cfsgate::clients {

@@ -6,22 +6,14 @@
 #include <string>
 #include <vector>
 
-#include "clients/arguments.h"
-#include "clients/exit_code.h"
+#include "clients/cli/arguments.h"
+#include "clients/cli/settings.h"
 #include "clients/nfs/connection.h"
+#include "clients/terminal/exit_code.h"
 #include "store/base/json.h"
 
 namespace cfsgate::clients {
 
-inline constexpr Option kNfsServer{
-    .name = "server", .value = "HOST", .help = "NFS server", .initial = "127.0.0.1"};
-inline constexpr Option kNfsPort{
-    .name = "port",
-    .value = "PORT",
-    .help = "TCP port for NFS and MOUNT; overrides nfs-port in cfsgate.conf",
-    .initial = "2049",
-    .max = 65535,
-    .file_key = "nfs-port"};
 inline constexpr Option kNfsExport{.name = "export",
                                    .value = "PATH",
                                    .help = "path of the export on the server",

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "clients/nfs/rpc_session.h"
-#include "clients/text/progress.h"
+#include "clients/terminal/progress.h"
 #include "store/base/result.h"
 
 namespace cfsgate::clients {

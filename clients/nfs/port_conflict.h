@@ -5,7 +5,7 @@
 #include <optional>
 #include <string>
 
-#include "clients/doctor_checks.h"
+#include "clients/host/diagnosis.h"
 #include "gateway/control/responses.h"
 
 namespace cfsgate::clients {

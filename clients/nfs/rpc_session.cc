@@ -14,7 +14,7 @@
 #include <utility>
 #include <vector>
 
-#include "clients/host_names.h"
+#include "clients/host/host_names.h"
 
 namespace cfsgate::clients {
 namespace {

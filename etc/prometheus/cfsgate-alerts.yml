@@ -1,6 +1,8 @@
 # Alerts for Prometheus. What each means and what to do: /usr/share/doc/cfsgate/reference/metrics.md.
 # They ask for nothing that a cluster of this kind cannot have: two nodes without a quorum device never have one to
 # spare, so nobody is told of that.
+# The daemon judges its state, and exports the result as cfsgate_finding. Only rates and comparisons with Prometheus
+# are judged here.
 groups:
   - name: cfsgate
     rules:
@@ -13,7 +15,7 @@ groups:
           action: "Check that the host is up, then run on it: systemctl status cfsgated pve-cluster"
 
       - alert: CfsgateNoQuorum
-        expr: cfsgate_quorate == 0
+        expr: cfsgate_finding{id="no-quorum"}
         for: 30s
         labels: {severity: critical}
         annotations:
@@ -21,7 +23,7 @@ groups:
           action: "Start the offline nodes or fix the network; cfsgate status lists the offline nodes"
 
       - alert: CfsgateVotesMissing
-        expr: cfsgate_votes < cfsgate_votes_expected and on (instance) cfsgate_quorate == 1
+        expr: count without (id, severity, node) (cfsgate_finding{id=~"node-offline|qdevice-stopped|qdevice-not-voting"})
         for: 1m
         labels: {severity: warning}
         annotations:
@@ -29,7 +31,7 @@ groups:
           action: "Bring it back online, or remove a permanently lost node: cfsgate cluster remove NAME"
 
       - alert: CfsgateNoSpareNode
-        expr: cfsgate_nodes_that_may_fail == 0 and on (instance) (cfsgate_votes < cfsgate_votes_expected) and on (instance) cfsgate_quorate == 1
+        expr: cfsgate_nodes_that_may_fail == 0 and on (instance) cfsgate_finding{id=~"node-offline|qdevice-stopped|qdevice-not-voting"}
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -37,7 +39,7 @@ groups:
           action: "Bring the offline nodes back before shutting down another node"
 
       - alert: CfsgateQuorumDeviceSilent
-        expr: cfsgate_quorum_device_alive == 0 and on (instance) cfsgate_quorate == 1
+        expr: cfsgate_finding{id=~"qdevice-stopped|qdevice-not-voting"}
         for: 1m
         labels: {severity: warning}
         annotations:
@@ -46,7 +48,7 @@ groups:
 
       # A node that is off has no link at all, which CfsgateVotesMissing tells.
       - alert: CfsgateLinkDown
-        expr: cfsgate_link_up == 0 and on (instance, node) cfsgate_node_online == 1
+        expr: cfsgate_link_up == 0 and on (instance, node) cfsgate_node_online == 1 and on (instance) cfsgate_finding{id="link-down"}
         for: 1m
         labels: {severity: warning}
         annotations:
@@ -54,15 +56,15 @@ groups:
           action: "The cluster is using its remaining links; check this link's cable, switch and MTU"
 
       - alert: CfsgateReloadFailed
-        expr: cfsgate_corosync_conf_applied == 0 and on (instance) cfsgate_quorate == 1
+        expr: cfsgate_finding{id=~"reload-rejected|reload-missing"}
         for: 1m
         labels: {severity: warning}
         annotations:
           summary: "corosync on {{ $labels.instance }} has not loaded the current corosync.conf"
-          action: "Do not restart corosync; run cfsgate status for the next step"
+          action: "Run cfsgate status before you restart corosync"
 
       - alert: CfsgateNotSynced
-        expr: cfsgate_group_synced == 0 and on (instance) cfsgate_quorate == 1
+        expr: cfsgate_finding{id="not-in-sync"} unless on (instance) cfsgate_finding{id="no-quorum"}
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -70,21 +72,21 @@ groups:
           action: "Run cfsgate doctor to diagnose the cause"
 
       - alert: CfsgateNodesDiffer
-        expr: cfsgate_verification_equal == 0
+        expr: cfsgate_finding{id="replica-differed"}
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} detected a checksum mismatch between nodes"
           action: "The node resyncs automatically and saves its previous state; see cfsgate snapshot list"
 
       - alert: CfsgateUnmergedChanges
-        expr: cfsgate_unmerged_forks > 0
+        expr: count without (id, severity, node) (cfsgate_finding{id="unmerged-changes"})
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} reports changes that a split-brain has displaced"
           action: "Run cfsgate merge on the node that cfsgate status names"
 
       - alert: CfsgateStoreFailed
-        expr: cfsgate_store_failed == 1 or cfsgate_store_trouble == 1
+        expr: count without (id, severity, node) (cfsgate_finding{id=~"store-failed|write-failed"})
         for: 30s
         labels: {severity: critical}
         annotations:
@@ -93,7 +95,7 @@ groups:
 
       - alert: CfsgateMountSilent
         # systemd ends such a daemon half a minute after the first silence.
-        expr: min_over_time(cfsgate_mount_answers[2m]) == 0
+        expr: max_over_time(cfsgate_finding{id="mount-unresponsive"}[2m])
         labels: {severity: critical}
         annotations:
           summary: "The mount on {{ $labels.instance }} is not responding"
@@ -108,7 +110,7 @@ groups:
           action: "Check dmesg for a hung disk; cfsgate status --all shows the pending changes"
 
       - alert: CfsgateApplyLag
-        expr: cfsgate_apply_lag_seconds > 5
+        expr: cfsgate_apply_lag_seconds and on (instance) cfsgate_finding{id="apply-lag"}
         for: 30s
         labels: {severity: warning}
         annotations:
@@ -124,16 +126,15 @@ groups:
           action: "Move I/O-heavy guests or backups to other disks, and check the disk's health with smartctl -a"
 
       - alert: CfsgateTreeNearlyFull
-        expr: cfsgate_tree_bytes / cfsgate_tree_bytes_limit > 0.9 or cfsgate_tree_entries / cfsgate_tree_entries_limit > 0.9
+        expr: cfsgate_finding{id="nearly-full"}
         for: 30s
         labels: {severity: warning}
         annotations:
-          summary: "/etc/pve on {{ $labels.instance }} is {{ $value | humanizePercentage }} full"
+          summary: "/etc/pve on {{ $labels.instance }} is at least 90% full"
           action: "Delete unneeded files, or raise entries-max and tree-bytes-max on all nodes"
 
-      # `pveupdate` renews them two weeks before.
       - alert: CfsgateCertificateEnds
-        expr: cfsgate_certificate_end_seconds - time() < 7 * 86400
+        expr: bottomk by (instance) (1, cfsgate_certificate_end_seconds) and on (instance) cfsgate_finding{id="certificate-expiring"}
         for: 30s
         labels: {severity: warning}
         annotations:
@@ -141,8 +142,7 @@ groups:
           action: "Run cfsgate cluster updatecerts; replace a custom certificate manually"
 
       - alert: CfsgateBackupOld
-        # A host that was off makes up for it within the first hour.
-        expr: time() - cfsgate_backup_time_seconds > 2 * 86400 and on (instance) time() - cfsgate_start_time_seconds > 2 * 3600
+        expr: (time() - cfsgate_backup_time_seconds) and on (instance) cfsgate_finding{id="backup-old"}
         for: 30s
         labels: {severity: warning}
         annotations:
@@ -150,7 +150,7 @@ groups:
           action: "Run journalctl -u cfsgate-backup for the cause"
 
       - alert: CfsgateDataSetAside
-        expr: cfsgate_notices > 0
+        expr: count without (id, severity, node) (cfsgate_finding{id="data-set-aside"})
         for: 30s
         labels: {severity: warning}
         annotations:
@@ -171,3 +171,11 @@ groups:
         annotations:
           summary: "The daemon on {{ $labels.instance }} recovered from an internal error"
           action: "Search the daemon's log for 'exception while' and report the bug"
+      # Every problem without a rule of its own.
+      - alert: CfsgateProblem
+        expr: cfsgate_finding{severity="problem", id!~"apply-lag|backup-old|certificate-expiring|data-set-aside|internal-error|link-down|mount-unresponsive|nearly-full|no-quorum|node-offline|not-in-sync|qdevice-not-voting|qdevice-stopped|reload-missing|reload-rejected|replica-differed|store-failed|unmerged-changes|write-failed"}
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} reports {{ $labels.id }} for {{ $labels.node }}"
+          action: "Run cfsgate status for the remedy"

@@ -9,10 +9,10 @@
 #include <stdexcept>
 #include <utility>
 
-#include "clients/arguments.h"
-#include "clients/cluster/commands/cluster_commands.h"
-#include "clients/cluster/commands/run.h"
-#include "clients/command_table.h"
+#include "clients/cli/arguments.h"
+#include "clients/commands/cluster/cluster_commands.h"
+#include "clients/commands/cluster/run.h"
+#include "clients/commands/command_table.h"
 #include "tests/cluster_simulation/simulated_environment.h"
 
 namespace cfsgate::clients::simulation {

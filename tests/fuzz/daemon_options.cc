@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "clients/command_table.h"
+#include "clients/commands/command_table.h"
 #include "gateway/daemon/options.h"
 #include "tests/fuzz/memory_file.h"
 

@@ -7,7 +7,7 @@
 #include <mutex>
 #include <string_view>
 
-#include "clients/exit_code.h"
+#include "clients/terminal/exit_code.h"
 #include "store/base/files.h"
 #include "tests/random/broken.h"
 #include "tests/random/commands.h"

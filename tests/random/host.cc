@@ -10,7 +10,7 @@
 #include <stdexcept>
 #include <variant>
 
-#include "clients/exit_code.h"
+#include "clients/terminal/exit_code.h"
 #include "tests/random/act.h"
 #include "tests/random/broken.h"
 

@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "clients/commands.h"
+#include "clients/commands/commands.h"
 #include "store/base/json.h"
 #include "tests/random/fault.h"
 #include "tests/random/processes.h"

@@ -5,8 +5,8 @@
 #include <cmath>
 #include <filesystem>
 
-#include "clients/commands.h"
-#include "clients/exit_code.h"
+#include "clients/commands/commands.h"
+#include "clients/terminal/exit_code.h"
 #include "store/files/layout.h"
 #include "store/model/path.h"
 #include "tests/random/commands.h"

@@ -267,7 +267,7 @@ target_compile_definitions(pve_test PRIVATE CFSGATE_CORPUS="${PROJECT_SOURCE_DIR
 
 cfsgate_test(clients_test
   SOURCES
-    clients/arguments_test.cc
+    clients/cli/arguments_test.cc
     clients/cluster/certificates_test.cc
     clients/cluster/changes_test.cc
     clients/cluster/configuration_test.cc
@@ -294,23 +294,23 @@ cfsgate_test(clients_test
     clients/cluster/token_join_endpoint_test.cc
     clients/cluster/rename_node_test.cc
     clients/cluster/witness_test.cc
-    clients/corosync_settings_test.cc
-    clients/doctor_checks_test.cc
-    clients/findings_test.cc
-    clients/host_names_test.cc
+    clients/host/corosync_settings_test.cc
+    clients/diagnosis/doctor_checks_test.cc
+    clients/diagnosis/findings_test.cc
+    clients/host/host_names_test.cc
     clients/nfs/mount_options_test.cc
     clients/nfs/path_test.cc
     clients/nfs/port_conflict_test.cc
-    clients/pasted_token_test.cc
-    clients/tree_path_test.cc
-    clients/text/cluster_problems_test.cc
-    clients/text/cluster_test.cc
-    clients/text/diff_test.cc
-    clients/text/moment_test.cc
-    clients/text/output_test.cc
-    clients/text/status_notices_test.cc
-    clients/text/status_test.cc
-  LIBRARIES cfsgate_console_parts cfsgate_daemon cfsgate_test_support PkgConfig::CRYPTO)
+    clients/terminal/pasted_token_test.cc
+    clients/instance/tree_path_test.cc
+    clients/terminal/cluster_problems_test.cc
+    clients/terminal/cluster_test.cc
+    clients/terminal/diff_test.cc
+    clients/terminal/moment_test.cc
+    clients/terminal/output_test.cc
+    clients/terminal/status_notices_test.cc
+    clients/terminal/status_test.cc
+  LIBRARIES cfsgate_clients cfsgate_console_parts cfsgate_daemon cfsgate_test_support PkgConfig::CRYPTO)
 
 # The headers of libnfs and of the system's RPC library cannot be read together.
 set_source_files_properties(gateway/nfs/libnfs_codec.cc gateway/nfs/nfs_client.cc

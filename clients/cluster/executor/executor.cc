@@ -8,7 +8,7 @@
 #include "clients/cluster/executor/inspection.h"
 #include "clients/cluster/executor/procedures.h"
 #include "clients/cluster/model/validator.h"
-#include "clients/text/output.h"
+#include "clients/terminal/output.h"
 
 namespace cfsgate::clients {
 namespace {

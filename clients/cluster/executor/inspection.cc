@@ -10,7 +10,7 @@
 #include "clients/cluster/formats/cluster_facts.h"
 #include "clients/cluster/formats/lists.h"
 #include "clients/cluster/formats/saved_qdevice.h"
-#include "clients/host_names.h"
+#include "clients/host/host_names.h"
 
 namespace cfsgate::clients {
 namespace {

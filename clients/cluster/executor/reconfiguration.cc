@@ -11,7 +11,7 @@
 
 #include "clients/cluster/executor/procedures.h"
 #include "clients/cluster/formats/lists.h"
-#include "clients/text/output.h"
+#include "clients/terminal/output.h"
 #include "store/base/default_paths.h"
 
 namespace cfsgate::clients {

@@ -17,7 +17,7 @@
 #include "clients/cluster/node/ssh_node.h"
 #include "clients/cluster/node/system_node.h"
 #include "clients/cluster/node/token_join_endpoint.h"
-#include "clients/text/output.h"
+#include "clients/terminal/output.h"
 
 namespace cfsgate::clients {
 namespace {

@@ -5,7 +5,7 @@
 #include <cstdint>
 #include <memory>
 
-#include "clients/arguments.h"
+#include "clients/cli/arguments.h"
 #include "clients/cluster/executor/environment.h"
 
 namespace cfsgate::clients {

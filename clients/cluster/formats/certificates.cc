@@ -15,7 +15,7 @@
 #include <openssl/x509.h>
 #include <openssl/x509v3.h>
 
-#include "clients/openssl_objects.h"
+#include "clients/host/openssl_objects.h"
 #include "store/base/base64.h"
 #include "store/model/digest.h"
 

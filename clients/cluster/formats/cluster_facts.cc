@@ -5,7 +5,7 @@
 #include <string>
 
 #include "clients/cluster/formats/configuration.h"
-#include "clients/text/json_fields.h"
+#include "clients/terminal/json_fields.h"
 #include "store/base/numbers.h"
 
 namespace cfsgate::clients {

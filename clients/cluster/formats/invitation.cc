@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "clients/cluster/formats/configuration.h"
-#include "clients/text/json_fields.h"
+#include "clients/terminal/json_fields.h"
 #include "store/base/base64.h"
 #include "store/model/digest.h"
 #include "store/model/invitations.h"

@@ -2,7 +2,7 @@
 #include "clients/cluster/formats/join_text.h"
 
 #include "clients/cluster/formats/configuration.h"
-#include "clients/text/json_fields.h"
+#include "clients/terminal/json_fields.h"
 #include "store/base/base64.h"
 #include "store/base/json.h"
 

@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <cstdint>
 
-#include "clients/host_names.h"
+#include "clients/host/host_names.h"
 #include "store/base/numbers.h"
 
 namespace cfsgate::clients {

@@ -8,7 +8,7 @@
 #include <set>
 
 #include "clients/cluster/formats/configuration.h"
-#include "clients/corosync_settings.h"
+#include "clients/host/corosync_settings.h"
 
 namespace cfsgate::clients {
 namespace {

@@ -22,8 +22,8 @@
 #include "clients/cluster/model/tree_keys.h"
 #include "clients/cluster/node/invitation_files.h"
 #include "clients/cluster/node/join_protocol.h"
-#include "clients/control_client.h"
-#include "clients/status_client.h"
+#include "clients/instance/control_client.h"
+#include "clients/instance/status_client.h"
 #include "gateway/http/server.h"
 #include "store/base/default_paths.h"
 

@@ -8,7 +8,7 @@
 #include <utility>
 #include <vector>
 
-#include "clients/corosync_settings.h"
+#include "clients/host/corosync_settings.h"
 #include "store/base/default_paths.h"
 #include "store/base/numbers.h"
 

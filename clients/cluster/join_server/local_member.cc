@@ -5,8 +5,8 @@
 
 #include "clients/cluster/formats/cluster_facts.h"
 #include "clients/cluster/node/tree_files.h"
-#include "clients/command_process.h"
-#include "clients/status_client.h"
+#include "clients/host/command_process.h"
+#include "clients/instance/status_client.h"
 
 namespace cfsgate::clients {
 

@@ -2,7 +2,7 @@
 #include "clients/cluster/model/action.h"
 
 #include "clients/cluster/model/root_ssh.h"
-#include "clients/text/output.h"
+#include "clients/terminal/output.h"
 #include "store/model/corosync_conf.h"
 
 namespace cfsgate::clients {

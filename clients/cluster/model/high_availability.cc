@@ -3,7 +3,7 @@
 
 #include <algorithm>
 
-#include "clients/text/json_fields.h"
+#include "clients/terminal/json_fields.h"
 #include "store/pve/section_config.h"
 
 namespace cfsgate::clients {

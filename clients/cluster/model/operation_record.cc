@@ -3,7 +3,7 @@
 
 #include <utility>
 
-#include "clients/text/json_fields.h"
+#include "clients/terminal/json_fields.h"
 #include "store/base/base64.h"
 #include "store/base/numbers.h"
 

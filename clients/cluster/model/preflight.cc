@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "clients/cluster/model/preflight.h"
 
-#include "clients/corosync_settings.h"
-#include "clients/doctor_checks.h"
-#include "clients/host_names.h"
+#include "clients/host/corosync_settings.h"
+#include "clients/host/diagnosis.h"
+#include "clients/host/host_names.h"
 #include "store/pve/datacenter.h"
 
 namespace cfsgate::clients {

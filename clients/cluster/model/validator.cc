@@ -13,7 +13,7 @@
 #include "clients/cluster/model/effects.h"
 #include "clients/cluster/model/qdevice_rules.h"
 #include "clients/cluster/model/quorum.h"
-#include "clients/text/output.h"
+#include "clients/terminal/output.h"
 
 namespace cfsgate::clients {
 namespace {

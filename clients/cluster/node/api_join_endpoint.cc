@@ -11,9 +11,9 @@
 
 #include "clients/cluster/formats/certificates.h"
 #include "clients/cluster/node/web_texts.h"
-#include "clients/https.h"
-#include "clients/question.h"
-#include "clients/text/json_fields.h"
+#include "clients/host/https.h"
+#include "clients/terminal/json_fields.h"
+#include "clients/terminal/question.h"
 #include "store/base/numbers.h"
 
 namespace cfsgate::clients {

@@ -9,9 +9,9 @@
 #include "clients/cluster/formats/lists.h"
 #include "clients/cluster/formats/program_messages.h"
 #include "clients/cluster/node/join_protocol.h"
-#include "clients/corosync_settings.h"
-#include "clients/status_client.h"
-#include "clients/text/output.h"
+#include "clients/host/corosync_settings.h"
+#include "clients/instance/status_client.h"
+#include "clients/terminal/output.h"
 #include "store/base/default_paths.h"
 #include "store/base/numbers.h"
 

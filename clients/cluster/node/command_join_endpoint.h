@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "clients/cluster/node/join_endpoint.h"
-#include "clients/command_process.h"
+#include "clients/host/command_process.h"
 
 namespace cfsgate::clients {
 

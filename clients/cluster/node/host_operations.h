@@ -11,7 +11,7 @@
 
 #include "clients/cluster/model/cluster_state.h"
 #include "clients/cluster/model/operations.h"
-#include "clients/command_process.h"
+#include "clients/host/command_process.h"
 #include "store/base/result.h"
 
 namespace cfsgate::clients {

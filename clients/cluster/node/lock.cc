@@ -21,10 +21,10 @@
 #include <utility>
 
 #include "clients/cluster/node/interruption.h"
-#include "clients/control_client.h"
-#include "clients/text/json_fields.h"
-#include "clients/text/listing.h"
-#include "clients/text/output.h"
+#include "clients/instance/control_client.h"
+#include "clients/terminal/json_fields.h"
+#include "clients/terminal/listing.h"
+#include "clients/terminal/output.h"
 #include "store/base/directories.h"
 #include "store/base/numbers.h"
 #include "store/model/limits.h"

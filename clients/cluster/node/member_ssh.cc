@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "clients/cluster/node/tree_files.h"
-#include "clients/corosync_settings.h"
+#include "clients/host/corosync_settings.h"
 #include "store/base/files.h"
 #include "store/model/limits.h"
 

@@ -4,7 +4,7 @@
 
 #include <string>
 
-#include "clients/arguments.h"
+#include "clients/cli/arguments.h"
 #include "clients/cluster/node/ssh.h"
 
 namespace cfsgate::clients {

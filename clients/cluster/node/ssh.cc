@@ -12,7 +12,7 @@
 
 #include "clients/cluster/formats/lists.h"
 #include "clients/cluster/model/root_ssh.h"
-#include "clients/text/json_fields.h"
+#include "clients/terminal/json_fields.h"
 #include "store/base/quoting.h"
 
 namespace cfsgate::clients {

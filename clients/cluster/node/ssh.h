@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "clients/cluster/formats/configuration.h"
-#include "clients/command_process.h"
+#include "clients/host/command_process.h"
 
 namespace cfsgate::clients {
 

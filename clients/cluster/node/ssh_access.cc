@@ -10,7 +10,7 @@
 #include <system_error>
 
 #include "clients/cluster/formats/ssh_keys.h"
-#include "clients/command_process.h"
+#include "clients/host/command_process.h"
 #include "store/base/default_paths.h"
 #include "store/base/files.h"
 

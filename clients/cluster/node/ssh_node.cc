@@ -8,8 +8,8 @@
 #include <utility>
 
 #include "clients/cluster/node/host_operations.h"
-#include "clients/corosync_settings.h"
-#include "clients/status_client.h"
+#include "clients/host/corosync_settings.h"
+#include "clients/instance/status_client.h"
 #include "store/base/base64.h"
 #include "store/base/default_paths.h"
 #include "store/base/numbers.h"

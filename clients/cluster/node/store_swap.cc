@@ -13,7 +13,7 @@
 
 #include "clients/cluster/model/operations.h"
 #include "clients/cluster/plans/separate_tree.h"
-#include "clients/offline_store.h"
+#include "clients/instance/offline_store.h"
 #include "store/base/files.h"
 #include "store/config_db/known_config_db.h"
 #include "store/config_db/record.h"

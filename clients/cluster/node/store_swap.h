@@ -5,7 +5,7 @@
 
 #include <string>
 
-#include "clients/arguments.h"
+#include "clients/cli/arguments.h"
 #include "clients/cluster/model/cluster_state.h"
 #include "store/base/result.h"
 #include "store/rescue/saved_tree.h"

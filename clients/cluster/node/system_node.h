@@ -4,7 +4,7 @@
 
 #include <memory>
 
-#include "clients/arguments.h"
+#include "clients/cli/arguments.h"
 #include "clients/cluster/node/node.h"
 
 namespace cfsgate::clients {

@@ -11,9 +11,9 @@
 #include "clients/cluster/formats/cluster_facts.h"
 #include "clients/cluster/node/command_join_endpoint.h"
 #include "clients/cluster/node/join_protocol.h"
-#include "clients/https.h"
-#include "clients/text/json_fields.h"
-#include "clients/text/output.h"
+#include "clients/host/https.h"
+#include "clients/terminal/json_fields.h"
+#include "clients/terminal/output.h"
 #include "store/base/base64.h"
 
 namespace cfsgate::clients {

@@ -3,8 +3,8 @@
 
 #include <algorithm>
 
-#include "clients/control_client.h"
-#include "clients/text/json_fields.h"
+#include "clients/instance/control_client.h"
+#include "clients/terminal/json_fields.h"
 #include "store/base/base64.h"
 #include "store/model/path.h"
 

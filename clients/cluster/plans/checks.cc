@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "clients/cluster/formats/lists.h"
-#include "clients/text/output.h"
+#include "clients/terminal/output.h"
 
 namespace cfsgate::clients {
 

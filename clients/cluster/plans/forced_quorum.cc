@@ -6,7 +6,7 @@
 
 #include "clients/cluster/plans/checks.h"
 #include "clients/cluster/plans/steps.h"
-#include "clients/text/output.h"
+#include "clients/terminal/output.h"
 
 namespace cfsgate::clients {
 

@@ -7,7 +7,7 @@
 #include "clients/cluster/formats/lists.h"
 #include "clients/cluster/plans/checks.h"
 #include "clients/cluster/plans/steps.h"
-#include "clients/text/output.h"
+#include "clients/terminal/output.h"
 #include "store/pve/guest_recovery.h"
 #include "store/pve/ha_config.h"
 

@@ -13,7 +13,7 @@
 #include "clients/cluster/plans/checks.h"
 #include "clients/cluster/plans/node_setup.h"
 #include "clients/cluster/plans/steps.h"
-#include "clients/corosync_settings.h"
+#include "clients/host/corosync_settings.h"
 
 namespace cfsgate::clients {
 namespace {

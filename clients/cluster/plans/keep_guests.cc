@@ -6,8 +6,8 @@
 #include <utility>
 
 #include "clients/cluster/formats/lists.h"
-#include "clients/text/json_fields.h"
-#include "clients/text/output.h"
+#include "clients/terminal/json_fields.h"
+#include "clients/terminal/output.h"
 #include "store/base/base64.h"
 #include "store/base/json.h"
 #include "store/base/numbers.h"

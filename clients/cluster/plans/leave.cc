@@ -10,8 +10,8 @@
 #include "clients/cluster/plans/checks.h"
 #include "clients/cluster/plans/rekey.h"
 #include "clients/cluster/plans/steps.h"
-#include "clients/corosync_settings.h"
-#include "clients/text/output.h"
+#include "clients/host/corosync_settings.h"
+#include "clients/terminal/output.h"
 #include "store/base/default_paths.h"
 #include "store/pve/storage_config.h"
 

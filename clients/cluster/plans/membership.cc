@@ -10,7 +10,7 @@
 #include "clients/cluster/plans/checks.h"
 #include "clients/cluster/plans/qdevice_suspension.h"
 #include "clients/cluster/plans/steps.h"
-#include "clients/text/output.h"
+#include "clients/terminal/output.h"
 
 namespace cfsgate::clients {
 namespace {

@@ -6,7 +6,7 @@
 #include "clients/cluster/formats/lists.h"
 #include "clients/cluster/plans/checks.h"
 #include "clients/cluster/plans/steps.h"
-#include "clients/corosync_settings.h"
+#include "clients/host/corosync_settings.h"
 
 namespace cfsgate::clients {
 namespace {

@@ -12,7 +12,7 @@
 #include "clients/cluster/plans/reference_checks.h"
 #include "clients/cluster/plans/rekey.h"
 #include "clients/cluster/plans/steps.h"
-#include "clients/text/output.h"
+#include "clients/terminal/output.h"
 #include "store/pve/ha_config.h"
 
 namespace cfsgate::clients {

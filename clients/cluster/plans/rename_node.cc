@@ -9,7 +9,7 @@
 #include "clients/cluster/plans/checks.h"
 #include "clients/cluster/plans/reference_checks.h"
 #include "clients/cluster/plans/steps.h"
-#include "clients/text/output.h"
+#include "clients/terminal/output.h"
 #include "store/model/corosync_conf.h"
 #include "store/pve/ceph_config.h"
 #include "store/pve/ha_config.h"

@@ -7,7 +7,7 @@
 #include "clients/cluster/model/tree_keys.h"
 #include "clients/cluster/plans/checks.h"
 #include "clients/cluster/plans/steps.h"
-#include "clients/text/output.h"
+#include "clients/terminal/output.h"
 
 namespace cfsgate::clients {
 

@@ -7,7 +7,7 @@
 #include "clients/cluster/formats/lists.h"
 #include "clients/cluster/formats/ssh_keys.h"
 #include "clients/cluster/plans/steps.h"
-#include "clients/text/output.h"
+#include "clients/terminal/output.h"
 
 namespace cfsgate::clients {
 namespace {

@@ -18,7 +18,7 @@
 #include "clients/cluster/plans/membership.h"
 #include "clients/cluster/plans/qdevice.h"
 #include "clients/cluster/plans/rekey.h"
-#include "clients/command_process.h"
+#include "clients/host/command_process.h"
 #include "store/base/files.h"
 #include "tests/support/temp_directory.h"
 #include "tests/unit/clients/cluster/first_in_path.h"

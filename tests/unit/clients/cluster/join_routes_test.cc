@@ -11,7 +11,7 @@
 
 #include "clients/cluster/formats/cluster_facts.h"
 #include "clients/cluster/formats/invitation.h"
-#include "clients/text/json_fields.h"
+#include "clients/terminal/json_fields.h"
 #include "store/base/base64.h"
 #include "tests/support/prng.h"
 #include "tests/support/recording_join_endpoint.h"

@@ -3,10 +3,13 @@
 
 #include <string>
 
+#include <fstream>
+
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "clients/doctor_checks.h"
+#include "clients/diagnosis/host_findings.h"
+#include "tests/support/temp_directory.h"
 #include "store/base/files.h"
 #include "tests/support/vectors.h"
 
@@ -47,12 +50,19 @@ TEST(OperationRecord, KeysBeforeACommitPointAreNotRestored) {
 }
 
 TEST(OperationRecord, DoctorNamesTheUnfinishedStep) {
-    const Diagnosis found = check_operation_log("/log", parse_operation_record(format_1_log()));
-    EXPECT_EQ(found.level, Level::Problem);
-    EXPECT_THAT(found.text, testing::HasSubstr("step 2 (install the new authkey on n2)"));
-    EXPECT_THAT(found.text, testing::HasSubstr("HA services may be stopped"));
-    EXPECT_THAT(check_operation_log("/log", parse_operation_record("{")).text,
-                testing::HasSubstr("cannot read /log"));
+    const test::TempDirectory state;
+    const std::string path = operation_log_path(state.path(), LogScope::Cluster);
+    const auto judge = [&](const std::string& log) {
+        std::ofstream(path) << log;
+        health::Report report("n1");
+        check_operation_logs(state.path(), report);
+        return report.take().at(0);
+    };
+    const health::Finding found = judge(format_1_log());
+    EXPECT_TRUE(found.is_problem());
+    EXPECT_THAT(found.summary, testing::HasSubstr("step 2 (install the new authkey on n2)"));
+    EXPECT_THAT(found.summary, testing::HasSubstr("HA services may be stopped"));
+    EXPECT_THAT(judge("{").summary, testing::HasSubstr("Cannot read " + path));
 }
 
 }  // namespace

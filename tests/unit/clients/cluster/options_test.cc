@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "clients/cluster/commands/options.h"
+#include "clients/commands/cluster/options.h"
 
 #include <string>
 #include <variant>

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "clients/cluster/commands/pvecm_arguments.h"
+#include "clients/commands/cluster/pvecm_arguments.h"
 
 #include <iterator>
 #include <sstream>
@@ -8,8 +8,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "clients/command_table.h"
-#include "clients/text/output.h"
+#include "clients/commands/command_table.h"
+#include "clients/terminal/output.h"
 
 namespace cfsgate::clients {
 namespace {

@@ -12,7 +12,7 @@
 #include <gtest/gtest.h>
 
 #include "clients/cluster/join_server/join_routes.h"
-#include "clients/https.h"
+#include "clients/host/https.h"
 #include "gateway/http/server.h"
 #include "tests/support/recording_join_endpoint.h"
 #include "tests/unit/clients/recorded.h"

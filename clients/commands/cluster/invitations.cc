@@ -1,0 +1,47 @@
+// SPDX-License-Identifier: Apache-2.0
+// The invitations that hold. Those whose time is over are removed by the way.
+#include <ctime>
+
+#include "clients/cluster/node/invitation_files.h"
+#include "clients/commands/cluster/run.h"
+#include "clients/commands/commands.h"
+#include "clients/terminal/listing.h"
+#include "clients/terminal/output.h"
+#include "clients/terminal/table.h"
+
+namespace cfsgate::clients {
+namespace {
+
+int run_cluster_invitations(const Arguments& arguments) {
+    const InvitationFiles files{TreeFiles(arguments.control)};
+    const Moment now = std::time(nullptr);
+    // Without quorum they stay, and can be read all the same.
+    [[maybe_unused]] const Status removed = files.remove_old(now);
+    const auto records = files.list(now);
+    if (!records) return refuse(arguments, records.error().detail, kFailed);
+    if (arguments.json) {
+        nlohmann::json list = nlohmann::json::array();
+        for (const InvitationRecord& record : *records) {
+            list.push_back(
+                {{"node", record.node}, {"until", record.until}, {"made_on", record.made_on}});
+        }
+        print_json({{"ok", true}, {"invitations", std::move(list)}});
+        return kOk;
+    }
+    std::vector<TableRow> rows{{"NODE", "EXPIRES", "CREATED ON"}};
+    for (const InvitationRecord& record : *records) {
+        rows.push_back({record.node, time_text(record.until), record.made_on});
+    }
+    print_lines(table_lines(std::move(rows)));
+    return kOk;
+}
+
+}  // namespace
+
+const Command kClusterInvitationsCommand{
+    .name = "cluster invitations",
+    .summary = "List the valid join tokens",
+    .run = run_cluster_invitations,
+};
+
+}  // namespace cfsgate::clients

@@ -1,0 +1,67 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "clients/cluster/executor/inspection.h"
+#include "clients/cluster/executor/system_environment.h"
+#include "clients/cluster/formats/certificates.h"
+#include "clients/cluster/formats/join_text.h"
+#include "clients/cluster/model/tree_keys.h"
+#include "clients/cluster/node/join_protocol.h"
+#include "clients/cluster/plans/checks.h"
+#include "clients/commands/cluster/run.h"
+#include "clients/commands/commands.h"
+#include "clients/terminal/output.h"
+
+namespace cfsgate::clients {
+namespace {
+
+constexpr Option kJoinProtocol{.name = "protocol",
+                               .help = "print only the version of the join protocol"};
+
+/// A certificate that the administrator has put there comes before the cluster's own.
+Result<std::string> fingerprint_of(const TreeFiles& tree, const std::string& node) {
+    std::string certificate = CFSGATE_TRY(tree.read("nodes/" + node + "/pveproxy-ssl.pem"));
+    if (certificate.empty()) {
+        certificate = CFSGATE_TRY(tree.read(tree_keys::node_certificate(node)));
+    }
+    if (certificate.empty()) {
+        return fail(Errno::NotFound,
+                    node + " has no certificate; run 'cfsgate cluster updatecerts' there");
+    }
+    return certificate_fingerprint(certificate);
+}
+
+int run_cluster_join_info(const Arguments& arguments) {
+    if (arguments.has(kJoinProtocol)) {
+        print_line(std::to_string(join_protocol::kProtocolVersion));
+        return kOk;
+    }
+    const auto environment = make_system_environment(arguments);
+    const ClusterState state = inspect_cluster(*environment);
+    const auto problems = problems_of_change(state);
+    if (!problems.empty()) return refuse(arguments, problems.front().text, kFailed);
+    const auto fingerprint = fingerprint_of(environment->local().tree(), state.local.name);
+    if (!fingerprint) return refuse(arguments, fingerprint.error().detail, kFailed);
+    const auto text =
+        make_join_text(*state.configuration, state.local.name,
+                       state.local.addresses.empty() ? "" : state.local.addresses[0], *fingerprint);
+    if (!text) return refuse(arguments, text.error().detail, kFailed);
+    if (arguments.json) {
+        print_json({{"ok", true}, {"information", *text}, {"fingerprint", *fingerprint}});
+    } else {
+        print_line(*text);
+    }
+    return kOk;
+}
+
+}  // namespace
+
+const Command kClusterJoinInfoCommand{
+    .name = "cluster join-info",
+    .summary = "Print the join information",
+    .description =
+        "Pass the output to \"cfsgate cluster join\" on a new node. It contains no secret; the new "
+        "node still needs SSH access or the root password.",
+    .options = {kJoinProtocol},
+    .run = run_cluster_join_info,
+};
+
+}  // namespace cfsgate::clients

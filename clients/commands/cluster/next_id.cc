@@ -1,0 +1,66 @@
+// SPDX-License-Identifier: Apache-2.0
+// The next free id for a guest, by the same rule as the management stack.
+#include <algorithm>
+#include <set>
+#include <string_view>
+
+#include "clients/cluster/node/tree_files.h"
+#include "clients/commands/cluster/run.h"
+#include "clients/commands/commands.h"
+#include "clients/instance/control_client.h"
+#include "clients/terminal/json_fields.h"
+#include "clients/terminal/output.h"
+#include "store/base/base64.h"
+#include "store/base/json.h"
+#include "store/base/numbers.h"
+#include "store/model/path_rules.h"
+#include "store/pve/datacenter.h"
+
+namespace cfsgate::clients {
+
+using nlohmann::json;
+
+namespace {
+
+int run_guests_next_id(const Arguments& arguments) {
+    const Answer answer = ask(arguments.control, requests::Get{".vmlist"});
+    if (!answer.response) return report(answer.error);
+    const auto text = decode_base64(text_field(*answer.response, {"data"}));
+    const json list = json::parse(text.value_or(""), nullptr, false);
+    if (!list.is_object())
+        return refuse(arguments, "cannot parse .vmlist from the daemon", kFailed);
+    const auto datacenter = TreeFiles(arguments.control).read("datacenter.cfg");
+    if (!datacenter) return refuse(arguments, datacenter.error().detail, kFailed);
+    std::set<std::uint64_t> taken;
+    for (const auto& [id, guest] : field(list, {"ids"}).items()) {
+        if (const auto number = parse_number(id)) taken.insert(*number);
+    }
+    const pve::VmidRange range = pve::vmid_range(*datacenter);
+    const auto used = TreeFiles(arguments.control).read(kUsedGuestIdsFile);
+    if (!used) return refuse(arguments, used.error().detail, kFailed);
+    const auto id = pve::next_free_vmid(taken, range, pve::UsedGuestIds(*used));
+    if (!id) {
+        return refuse(arguments,
+                      "no VMID from " + std::to_string(range.lower) + " to " +
+                          std::to_string(range.upper - 1) +
+                          " is free; widen the next-id range in datacenter.cfg",
+                      kFailed);
+    }
+    if (arguments.json) {
+        print_json({{"ok", true}, {"id", *id}});
+    } else {
+        print_line(std::to_string(*id));
+    }
+    return kOk;
+}
+
+}  // namespace
+
+const Command kGuestsNextIdCommand{
+    .name = "guests next-id",
+    .summary = "Print the lowest unused VMID",
+    .description = "Respects the setting next-id in datacenter.cfg. The VMID is not reserved.",
+    .run = run_guests_next_id,
+};
+
+}  // namespace cfsgate::clients

@@ -1,0 +1,29 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "clients/cluster/plans/rekey.h"
+
+#include "clients/commands/cluster/cluster_commands.h"
+#include "clients/commands/cluster/options.h"
+#include "clients/commands/cluster/run.h"
+#include "clients/commands/commands.h"
+
+namespace cfsgate::clients {
+
+int run_cluster_rekey(const Arguments& arguments, Environment& environment) {
+    const auto key = environment.local().random_bytes(kAuthkeyBytes);
+    if (!key) return refuse(arguments, key.error().detail, kFailed);
+    return run_change(arguments, environment,
+                      [&](const ClusterState& state) { return plan_rekey(state, *key); });
+}
+
+const Command kClusterRekeyCommand{
+    .name = "cluster rekey",
+    .summary = "Rotate the corosync authkey and ticket signing key",
+    .description =
+        "All members must be reachable over SSH. The cluster may be partitioned for a few seconds, "
+        "and recovers automatically.",
+    .examples = {"cfsgate cluster rekey"},
+    .options = change_options(),
+    .run = on_this_host<run_cluster_rekey>,
+};
+
+}  // namespace cfsgate::clients

@@ -1,0 +1,41 @@
+// SPDX-License-Identifier: Apache-2.0
+// Runs a command's plan and prints the result. Every function returns the exit code.
+#pragma once
+
+#include <functional>
+#include <string>
+
+#include "clients/cli/arguments.h"
+#include "clients/cluster/executor/environment.h"
+#include "clients/cluster/model/cluster_state.h"
+#include "clients/cluster/model/plan.h"
+#include "clients/terminal/exit_code.h"
+
+namespace cfsgate::clients {
+
+/// Applies --stop-ha and validates the plan. Then prints the problems that --allow does not
+/// override, or the steps (--dry-run), or executes the plan.
+int run_plan(const Arguments& arguments, Environment& environment, const ClusterState& state,
+             Plan plan);
+
+/// The same with an operation log, for commands that hold Environment::lock_host().
+int run_host_change(const Arguments& arguments, Environment& environment, const ClusterState& state,
+                    Plan plan, JoinEndpoint* endpoint = nullptr);
+
+/// May add facts to the state, with inspect_hosts().
+using Planner = std::function<Plan(ClusterState&)>;
+/// For changes to a running cluster: plans and executes under the configuration lock.
+int run_change(const Arguments& arguments, Environment& environment, const Planner& planner);
+
+/// Prints an error.
+int refuse(const Arguments& arguments, const std::string& why, ExitCode code = kUsage);
+
+using ClusterCommand = int (*)(const Arguments&, Environment&);
+int run_on_this_host(ClusterCommand command, const Arguments& arguments);
+/// Adapts a function of cluster_commands.h to Command::run.
+template <ClusterCommand Function>
+int on_this_host(const Arguments& arguments) {
+    return run_on_this_host(Function, arguments);
+}
+
+}  // namespace cfsgate::clients

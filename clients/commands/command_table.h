@@ -1,0 +1,36 @@
+// SPDX-License-Identifier: Apache-2.0
+// The command table: which commands exist, where help lists them, and how a name is looked up.
+#pragma once
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "clients/cli/arguments.h"
+
+namespace cfsgate::clients {
+
+struct CommandSection {
+    std::string_view title;     ///< the heading in `cfsgate --help`
+    std::string_view subtitle;  ///< the heading in the help of a group, such as `cluster --help`
+    std::vector<const Command*> commands;
+};
+
+/// The commands that help lists, in its order.
+const std::vector<CommandSection>& command_sections();
+/// Commands that other programs run, or that exist for compatibility. Help does not list them.
+const std::vector<const Command*>& hidden_commands();
+/// The listed commands, then the hidden ones.
+std::vector<const Command*> all_commands();
+
+/// Whether `word` is the first word of a two-word command.
+bool is_command_group(std::string_view word);
+/// The summary of a group that `cfsgate --help` shows as one line; empty for any other word.
+std::string_view group_summary(std::string_view word);
+
+/// Looks a command up by its name or its alias. Null if there is none.
+const Command* find_command(std::string_view name);
+/// The listed commands and groups that an unknown `name` most resembles. Empty if none is close.
+std::vector<std::string> similar_commands(std::string_view name);
+
+}  // namespace cfsgate::clients

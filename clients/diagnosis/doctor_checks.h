@@ -1,0 +1,76 @@
+// SPDX-License-Identifier: Apache-2.0
+// The troubles that stop real clusters, each as a function of the findings. No I/O; commands/doctor.cc looks.
+#pragma once
+
+#include <sys/types.h>
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "clients/host/diagnosis.h"
+#include "gateway/health/findings.h"
+#include "store/base/result.h"
+
+namespace cfsgate::clients {
+
+/// `addresses`: what the name resolves to, numeric.
+Diagnosis check_node_name(const std::string& name,
+                          const Result<std::vector<std::string>>& addresses);
+
+/// This node's name must be in the node list.
+Diagnosis check_node_list(const std::string& name, const CorosyncSettings& settings);
+
+/// The address of this node on one of the cluster's links.
+struct OwnLink {
+    unsigned number = 0;
+    std::string address;                       ///< as corosync.conf has it, also a name
+    Result<std::vector<std::string>> is = {};  ///< what that resolves to, numeric
+};
+/// Without each of them corosync does not start, or runs alone. `interfaces`: the addresses of this host.
+Diagnosis check_links(const std::string& name, const std::vector<OwnLink>& links,
+                      const std::vector<std::string>& interfaces);
+
+/// corosync's own file against the tree's. `in_tree`: nothing where the tree cannot be read. `fault`: why corosync,
+/// which starts with the file, would not start with the tree's text; empty: it would.
+Diagnosis check_conf_copies(const std::string& path, std::string_view in_file,
+                            const std::optional<std::string>& in_tree,
+                            const std::string& fault = "",
+                            const std::optional<std::string>& service = {});
+
+struct KeyFile {
+    mode_t mode = 0;
+    uid_t owner = 0;
+    std::uint64_t bytes = 0;
+    std::string fingerprint;  ///< the start of its SHA-256, in hex
+};
+/// `key`: why it cannot be read, otherwise.
+Diagnosis check_key(const CorosyncSettings& settings, const Result<KeyFile>& key);
+
+Diagnosis check_space(const std::string& directory, const Result<std::uint64_t>& free_bytes);
+
+/// Whether corosync's sockets are in `sockets`, the text of /proc/net/unix.
+bool corosync_listens(std::string_view sockets);
+/// `state`: the daemon's state in the configuration group; Unknown if no daemon reports one.
+Diagnosis check_corosync(bool listens, responses::GroupState state);
+
+struct ClockState {
+    bool synchronised = false;  ///< by NTP or the like, as the kernel says
+    std::uint32_t now = 0;      ///< seconds since 1970
+    std::uint32_t newest = 0;   ///< the highest modification time seen in the tree; 0: none
+    std::string newest_in;      ///< where
+};
+Diagnosis check_clock(const ClockState& clock);
+
+Diagnosis to_diagnosis(const std::string& check, const health::Finding& finding);
+
+/// A warning for each setting that corosync or Proxmox VE misreads.
+std::vector<Diagnosis> check_conf_text(std::string_view text);
+
+/// The findings, and an "ok" for each of the daemon's main checks that has none.
+std::vector<Diagnosis> list_daemon_checks(const responses::Status& status,
+                                          const health::Findings& findings);
+
+}  // namespace cfsgate::clients

@@ -1,0 +1,61 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "clients/diagnosis/host_findings.h"
+
+#include <utility>
+
+#include "clients/cluster/model/operation_record.h"
+#include "clients/diagnosis/ssh_record.h"
+#include "clients/mirror/progress.h"
+#include "store/base/files.h"
+#include "store/model/limits.h"
+
+namespace cfsgate::clients {
+namespace {
+
+health::Finding judge_operation_log(const std::string& path) {
+    const auto text = read_small_file(path, limits::kFileBytesMax);
+    const auto record = text ? parse_operation_record(*text) : tl::unexpected(text.error());
+    if (!record) {
+        return health::warning("operation-unfinished",
+                               "Cannot read " + path + ": " + record.error().detail,
+                               "Delete it, then repeat the last cluster command");
+    }
+    health::Finding finding =
+        health::warning("operation-unfinished",
+                        "A cluster command has not finished " + describe(*record) +
+                            (record->starts.empty() ? "" : "; HA services may be stopped"),
+                        "Unless it is still running, repeat it on this node");
+    if (record->is_needed()) finding.severity = responses::Severity::Problem;
+    return finding;
+}
+
+health::Finding judge_mirror(const mirror::MirrorStatus& mirror) {
+    const std::string unit = "cfsgate-mirror@" + mirror.name;
+    return health::problem(
+        "mirror-behind", "The mirror " + mirror.name + " is behind: " + mirror.problem,
+        mirror.is_running ? "See: systemctl status " + unit
+                          : "To start it: systemctl start " + unit +
+                                "; to delete its copy: cfsgate mirror --remove " + mirror.name);
+}
+
+}  // namespace
+
+void check_operation_logs(const std::string& state_directory, health::Report& report) {
+    for (const LogScope scope : {LogScope::Host, LogScope::Cluster}) {
+        const std::string path = operation_log_path(state_directory, scope);
+        if (exists(path)) report.add("operation", judge_operation_log(path));
+    }
+}
+
+health::Findings find_own_problems(const std::string& control, const responses::Status& status) {
+    health::Report report(status.node, health::find_problems(status));
+    if (!status.store.directory.empty()) check_operation_logs(status.store.directory, report);
+    for (health::Finding& failure : recorded_ssh_failures(control, status))
+        report.add("SSH", std::move(failure));
+    for (const mirror::MirrorStatus& mirror : mirror::read_mirror_statuses(control)) {
+        if (!mirror.problem.empty()) report.add("mirror", judge_mirror(mirror));
+    }
+    return report.take();
+}
+
+}  // namespace cfsgate::clients

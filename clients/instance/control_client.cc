@@ -1,0 +1,124 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "clients/instance/control_client.h"
+
+#include <sys/socket.h>
+#include <sys/un.h>
+#include <unistd.h>
+
+#include <array>
+#include <cerrno>
+#include <cstdio>
+#include <cstring>
+#include <string_view>
+
+#include "clients/terminal/output.h"
+#include "store/base/json_bytes.h"
+#include "store/base/unique_fd.h"
+
+namespace cfsgate::clients {
+namespace {
+
+using nlohmann::json;
+
+constexpr std::size_t kResponseBytesMax = 256UL << 20;
+
+Result<UniqueFd> connect_to(const std::string& path) {
+    sockaddr_un address{};
+    address.sun_family = AF_UNIX;
+    if (path.size() >= sizeof(address.sun_path)) return fail(Errno::NameTooLong, path);
+    std::memcpy(&address.sun_path[0], path.data(), path.size());
+    UniqueFd socket(::socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0));
+    if (!socket.valid()) return fail_posix(errno, "socket");
+    const auto* generic = static_cast<const sockaddr*>(static_cast<const void*>(&address));
+    if (::connect(socket.get(), generic, sizeof(address)) != 0) return fail_posix(errno, path);
+    return socket;
+}
+
+Status send_all(const UniqueFd& socket, std::string_view text) {
+    while (!text.empty()) {
+        const ssize_t count = ::send(socket.get(), text.data(), text.size(), MSG_NOSIGNAL);
+        if (count < 0 && errno == EINTR) continue;
+        // The daemon may have refused and closed; its answer is still to be read.
+        if (count < 0 && errno == EPIPE) return {};
+        if (count < 0) return fail_posix(errno, "send");
+        text.remove_prefix(static_cast<std::size_t>(count));
+    }
+    return {};
+}
+
+Status receive_more(const UniqueFd& socket, std::string& text) {
+    std::array<char, 65536> piece{};
+    ssize_t count = -1;
+    do {
+        count = ::recv(socket.get(), piece.data(), piece.size(), 0);
+    } while (count < 0 && errno == EINTR);
+    if (count < 0) return fail_posix(errno, "receive");
+    if (count == 0)
+        return fail(Errno::InputOutput, "the daemon closed the connection without a response");
+    text.append(piece.data(), static_cast<std::size_t>(count));
+    return {};
+}
+
+/// The response, and the bytes behind it.
+Result<std::pair<json, std::string>> converse(const UniqueFd& socket, json request) {
+    encode_byte_strings(request);
+    CFSGATE_TRY(send_all(socket, request.dump() + "\n"));
+    std::string text;
+    std::size_t end = std::string::npos;
+    for (std::size_t searched = 0; end == std::string::npos; end = text.find('\n', searched)) {
+        if (text.size() > kResponseBytesMax)
+            return fail(Errno::BadMessage, "the response is too large");
+        searched = text.size();
+        CFSGATE_TRY(receive_more(socket, text));
+    }
+    json response =
+        json::parse(text.begin(), text.begin() + static_cast<std::ptrdiff_t>(end), nullptr, false);
+    text.erase(0, end + 1);
+    if (request.contains(requests::kByteStrings)) decode_byte_strings(response);
+    const std::size_t wanted =
+        response.is_object() ? response.value("body_bytes", std::size_t{0}) : 0;
+    while (text.size() < wanted) CFSGATE_TRY(receive_more(socket, text));
+    return std::pair(std::move(response), std::move(text));
+}
+
+Answer failed(ExitCode code, std::string text) { return {{}, {code, std::move(text)}}; }
+
+}  // namespace
+
+Answer ask_encoded(const std::string& control, const json& request) {
+    if (control.empty()) return failed(kNotReachable, "no daemon serves the selected store");
+    const auto socket = connect_to(control);
+    if (!socket) {
+        return failed(kNotReachable, "cannot connect to the daemon: " + socket.error().detail +
+                                         "; check that cfsgated is running, and run this as root");
+    }
+    auto answer = converse(*socket, request);
+    if (!answer) return failed(kNotReachable, control + ": " + answer.error().detail);
+    json& response = answer->first;
+    if (!response.is_object())
+        return failed(kNotReachable, control + ": the response is not valid JSON");
+    if (response.value("ok", false)) {
+        return {std::move(response), {}, std::move(answer->second)};
+    }
+    Answer refused =
+        failed(kFailed, response.value("error", "") + " (" + response.value("code", "") + ")");
+    refused.error.name = response.value("code", "");
+    return refused;
+}
+
+int report(const AskError& error) {
+    std::fprintf(stderr, "cfsgate: %s\n", printable(error.text).c_str());
+    return error.code;
+}
+
+std::optional<json> report(const Arguments& arguments, Answer answer, int& code) {
+    if (!answer.response) {
+        code = report(answer.error);
+        return {};
+    }
+    code = kOk;
+    if (arguments.json) print_json(*answer.response);
+    return std::move(answer.response);
+}
+
+}  // namespace cfsgate::clients

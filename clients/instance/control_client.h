@@ -1,0 +1,49 @@
+// SPDX-License-Identifier: Apache-2.0
+// Asks the daemon over its control socket. Never touches the mount.
+#pragma once
+
+#include <optional>
+#include <string>
+
+#include "clients/cli/arguments.h"
+#include "clients/terminal/exit_code.h"
+#include "gateway/control/requests.h"
+#include "store/base/json.h"
+#include "store/base/result.h"
+
+namespace cfsgate::clients {
+
+/// Why an answer is missing.
+struct AskError {
+    ExitCode code = kFailed;
+    std::string text;
+    std::string name = {};  ///< of the daemon's error, such as "NotFound"
+};
+
+struct Answer {
+    std::optional<nlohmann::json> response;  ///< set where the daemon said "ok"
+    AskError error;                          ///< where it is not
+    std::string body = {};                   ///< the bytes behind the response (request `tree`)
+};
+
+/// A request as JSON, for those that keep one to send it later.
+Answer ask_encoded(const std::string& control, const nlohmann::json& request);
+/// Sends one request of gateway/control/requests.h and waits for its response.
+template <class Request>
+Answer ask(const std::string& control, const Request& request) {
+    return ask_encoded(control, requests::encode(request));
+}
+
+/// Prints an error in the form of all messages. Returns its exit code.
+int report(const AskError& error);
+std::optional<nlohmann::json> report(const Arguments& arguments, Answer answer, int& code);
+
+/// ask(), then prints the error, or with --json the response. Nothing is returned in the first case,
+/// with the exit code in `code`.
+template <class Request>
+std::optional<nlohmann::json> ask_and_report(const Arguments& arguments, const Request& request,
+                                             int& code) {
+    return report(arguments, ask(arguments.control, request), code);
+}
+
+}  // namespace cfsgate::clients

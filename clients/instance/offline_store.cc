@@ -1,0 +1,134 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "clients/instance/offline_store.h"
+
+#include <cstdio>
+#include <filesystem>
+#include <system_error>
+
+#include "clients/cli/settings.h"
+#include "clients/host/host_names.h"
+#include "store/base/files.h"
+#include "store/files/exchange.h"
+#include "store/files/lineage_copy.h"
+#include "store/model/path.h"
+#include "store/rescue/repair.h"
+#include "store/store.h"
+
+namespace cfsgate::clients {
+namespace {
+
+std::string holder(const Arguments& arguments) {
+    auto pid = read_small_file(arguments.pid_file, 32);
+    if (!pid || pid->empty()) return "by another process";
+    if (pid->back() == '\n') pid->pop_back();
+    return "by the daemon with pid " + *pid + " (from " + arguments.pid_file + ")";
+}
+
+Result<store::Salvage> read_store_files(const Arguments& arguments, store::Loss loss) {
+    if (store::exchange_is_under_way(arguments.state)) {
+        return fail(Errno::Busy, arguments.state +
+                                     ": a store replacement was interrupted; "
+                                     "start the daemon or run cfsgate repair");
+    }
+    store::SalvageOptions options;
+    options.thorough = false;
+    store::Salvage found = CFSGATE_TRY(store::read_stopped_store(arguments.state, loss, options));
+    if (!found.is_well()) {
+        std::fprintf(stderr,
+                     "cfsgate: the store in %s is corrupt; using data from %s, version %llu; see "
+                     "cfsgate repair "
+                     "--dry-run\n",
+                     arguments.state.c_str(), found.source.c_str(),
+                     static_cast<unsigned long long>(found.tree.head.version.value()));
+    }
+    return found;
+}
+
+}  // namespace
+
+OfflineAccess lock_state(const Arguments& arguments) {
+    std::error_code error;
+    if (!std::filesystem::is_directory(arguments.state, error)) {
+        return {{},
+                {kFailed, "cannot open the store in " + arguments.state +
+                              ": no such directory; check --state"}};
+    }
+    auto lock = store::DirectoryLock::acquire(arguments.state, std::chrono::seconds(0));
+    if (lock) return {std::move(*lock), {}};
+    if (lock.error().code != Errno::Busy) return {{}, {kFailed, lock.error().detail}};
+    return {{},
+            {kInUse,
+             arguments.state + ": the store is in use " + holder(arguments) + "; stop it first"}};
+}
+
+Result<store::Salvage> read_locked_state(const Arguments& arguments,
+                                         const store::DirectoryLock& /*held*/) {
+    return read_store_files(arguments, store::Loss::Refuse);
+}
+
+OfflineTree read_state(const Arguments& arguments, store::Loss loss) {
+    OfflineTree tree;
+    auto lock = store::DirectoryLock::share(arguments.state);
+    if (!lock && lock.error().code == Errno::Busy) {
+        tree.error = {kInUse, arguments.state + ": the store is in use " + holder(arguments) +
+                                  (arguments.control.empty()
+                                       ? ""
+                                       : ", which is not responding on " + arguments.control)};
+        return tree;
+    }
+    if (!lock) {
+        tree.error = {kFailed, lock.error().detail};
+        return tree;
+    }
+    tree.lock = std::move(*lock);
+    auto found = read_store_files(arguments, loss);
+    if (!found) {
+        tree.error = {kFailed, found.error().detail};
+        return tree;
+    }
+    tree.store = std::move(*found);
+    return tree;
+}
+
+Result<std::string> follow_links_offline(const Arguments& arguments, const std::string& path) {
+    auto components = path_components(path);
+    std::erase(components, ".");
+    if (components.empty()) return path;
+    const auto is_named = [&](GuestType type) { return components[0] == guest_directory(type); };
+    const bool is_local = components[0] == "local";
+    if (!is_local && !is_named(GuestType::Qemu) && !is_named(GuestType::Lxc) &&
+        !is_named(GuestType::OpenVz)) {
+        return path;
+    }
+    constexpr Option kNodeName{.name = "node-name", .initial = "", .file_key = "node-name"};
+    std::string node = setting_text(CFSGATE_TRY(recorded_settings(arguments.state)), kNodeName);
+    if (node.empty())
+        node = setting_text(CFSGATE_TRY(configured_settings(arguments.config)), kNodeName);
+    std::string stored = "nodes/" + (node.empty() ? host_name() : node);
+    for (std::size_t i = is_local ? 1 : 0; i < components.size(); ++i) {
+        stored = join_path(stored, components[i]);
+    }
+    return stored;
+}
+
+std::string stopped_lineage(const Arguments& arguments, const store::Salvage& found) {
+    if (!found.is_well()) return {};
+    return store::read_lineage_copy(
+        arguments.state, {found.state.ids.store, found.tree.journal, found.tree.head.version});
+}
+
+bool is_for_files(const Arguments& arguments, const nlohmann::json& request, Answer& answer) {
+    if (arguments.control.empty()) return true;
+    answer = ask_encoded(arguments.control, request);
+    return !answer.response && answer.error.code == kNotReachable &&
+           store::Store::exists(arguments.state);
+}
+
+Answer ask_holder(const Arguments& arguments, const nlohmann::json& request,
+                  const AskError& in_use) {
+    Answer answer = ask_encoded(arguments.control, request);
+    if (!answer.response && answer.error.code == kNotReachable) return {{}, in_use};
+    return answer;
+}
+
+}  // namespace cfsgate::clients

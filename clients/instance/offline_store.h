@@ -1,0 +1,52 @@
+// SPDX-License-Identifier: Apache-2.0
+// A state directory that no daemon uses.
+#pragma once
+
+#include <optional>
+#include <string>
+
+#include "clients/cli/arguments.h"
+#include "clients/instance/control_client.h"
+#include "store/base/json.h"
+#include "store/files/directory_lock.h"
+#include "store/rescue/salvage.h"
+
+namespace cfsgate::clients {
+
+/// The lock of the state directory; or why not: kInUse with the process that has it, as far as the
+/// pid file tells, kFailed with what the system says.
+struct OfflineAccess {
+    std::optional<store::DirectoryLock> lock;
+    AskError error;
+};
+OfflineAccess lock_state(const Arguments& arguments);
+
+/// Runs a request, encoded, on the daemon that holds the state directory. Returns `in_use` if that
+/// daemon does not respond.
+Answer ask_holder(const Arguments& arguments, const nlohmann::json& request,
+                  const AskError& in_use);
+
+/// The tree as the next start would have it. A corrupt store causes a warning on stderr, or an error
+/// if changes may be lost and `loss` does not accept that. Nothing is written, not even a lock file.
+struct OfflineTree {
+    std::optional<store::DirectoryLock> lock;
+    std::optional<store::Salvage> store;
+    AskError error;  ///< where there is no tree
+};
+OfflineTree read_state(const Arguments& arguments, store::Loss loss = store::Loss::Refuse);
+/// The same without loss, for a caller that keeps the lock from lock_state() to replace the store.
+Result<store::Salvage> read_locked_state(const Arguments& arguments,
+                                         const store::DirectoryLock& held);
+
+/// Replaces a leading link (local, qemu-server, lxc, openvz) with its target, for the node that last
+/// served the state directory, or else for this host. Errors: those of reading the settings.
+Result<std::string> follow_links_offline(const Arguments& arguments, const std::string& path);
+
+/// For a copy of that tree. Empty unless the daemon has stopped cleanly and the store is intact.
+std::string stopped_lineage(const Arguments& arguments, const store::Salvage& found);
+
+/// Whether a request about the tree is for the state directory itself: select_instance() found no
+/// daemon for it, or none responds. Otherwise `answer` has the daemon's response.
+bool is_for_files(const Arguments& arguments, const nlohmann::json& request, Answer& answer);
+
+}  // namespace cfsgate::clients

@@ -1,0 +1,168 @@
+// SPDX-License-Identifier: Apache-2.0
+// Every finding of the reference, as status, doctor, the metric and the console show it.
+#include "gateway/health/findings.h"
+
+#include <algorithm>
+#include <fstream>
+#include <map>
+#include <set>
+#include <string>
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "clients/console/calls.h"
+#include "clients/diagnosis/doctor_checks.h"
+#include "clients/terminal/status.h"
+#include "gateway/control/metrics_text.h"
+#include "tests/support/vectors.h"
+
+namespace cfsgate::clients {
+namespace {
+
+using nlohmann::json;
+using ::testing::Contains;
+using ::testing::HasSubstr;
+
+/// A healthy member n1 of two, changed by `patch`.
+responses::Status status_of_member(const std::string& patch) {
+    json status = json::parse(R"({
+        "node": "n1", "mode": "cluster", "version": "1", "service": "pve-cluster",
+        "time": 1000000, "started": 1, "tree": {"entries": 1, "entries_max": 100},
+        "cluster": {"node_id": 1, "quorate": true, "config_version": 4,
+            "corosync_conf": {"config_version": 4},
+            "nodes": [{"id": 1, "name": "n1", "online": true}, {"id": 2, "name": "n2", "online": true}],
+            "votes": {"expected": 2, "configured": 2, "total": 2, "needed": 2}}})");
+    status["cluster"]["configuration"]["state"] = identifier(responses::GroupState::InSync);
+    status.merge_patch(json::parse(patch));
+    return responses::decode_status(status);
+}
+
+std::map<std::string, std::string> patches_by_finding() {
+    const auto cluster = [](const std::string& part) { return R"({"cluster": {)" + part + "}}"; };
+    const auto mismatch = [&](const std::string& part) {
+        return cluster(R"("conf_mismatch": {)" + part + "}");
+    };
+    const std::string qdevice = R"("corosync_conf": {"qdevice_host": "192.0.2.9"})";
+    return {
+        {"store-failed", R"({"store": {"failure": "no disk"}})"},
+        {"write-failed", R"({"store": {"trouble": "no space"}})"},
+        {"nearly-full", R"({"tree": {"entries": 95}})"},
+        {"data-set-aside", R"({"notices": [{"id": "x", "message": "Replaced"}]})"},
+        {"config-db-outdated", R"({"config_db": {"failure": "no space"}})"},
+        {"config-db-edited", R"({"config_db": {"edited": true}})"},
+        {"config-db-unmerged", R"({"config_db": {"unmerged": "waiting"}})"},
+        {"history-not-condensed", R"({"history": {"failure": "no space"}})"},
+        {"history-short", R"({"history": {"short": true}})"},
+        {"trial-pending", R"({"other_trials": [{"node": "n2", "seconds_left": 9}]})"},
+        {"trial-overdue", R"({"trial": {"failure": "no quorum"}})"},
+        {"trial-rolled-back", R"({"other_trials": [{"node": "n2", "rolled_back": 9}]})"},
+        {"shadow-not-recording", R"({"shadow": {"failure": "no database"}})"},
+        {"shadow-differs", R"({"shadow": {"differences": 1}})"},
+        {"pmxcfs-wal-deleted", R"({"shadow": {"is_wal_deleted": true}})"},
+        {"internal-error", R"({"internal_errors": 1})"},
+        {"status-unreadable", R"({"pid": "x"})"},
+        {"nfs-unavailable", R"({"nfs": {"on": false, "why": "port 2049 is taken"}})"},
+        {"9p-unavailable", R"({"9p": {"on": false, "why": "no socket"}})"},
+        {"mount-unresponsive", R"({"probe": {"ok": false}})"},
+        {"certificate-expiring", R"({"certificates": [{"path": "a.pem", "end": 1000001}]})"},
+        {"backup-old", R"({"backup": {"time": 1}})"},
+        {"local-mode", R"({"mode": "local", "has_corosync_conf": true, "cluster": null})"},
+        {"guests-unowned", R"({"unowned_guests": [{"node": "old", "count": 1}]})"},
+        {"not-a-member", cluster(R"("corosync_conf": {"lists_this_node": false})")},
+        {"no-quorum", cluster(R"("quorate": false)")},
+        {"quorum-forced", cluster(R"("votes": {"expected": 1})")},
+        {"node-offline", cluster(R"("nodes": [{"id": 1, "online": true}, {"name": "n2"}])")},
+        {"newer-protocol", cluster(R"("values": {"newer_protocol": true})")},
+        {"not-in-sync", cluster(R"("configuration": {"state": "left"})")},
+        {"apply-lag", cluster(R"("apply_lag_ms": 6000)")},
+        {"replica-differed", cluster(R"("last_verification": {"equal": false})")},
+        {"no-majority", cluster(R"("requires_majority": true, "ack_limit": "too_few_daemons")")},
+        {"unmerged-changes", cluster(R"("forks": [{"id": "f", "node": 2, "winner": 1}])")},
+        {"guest-running-twice", cluster(R"("stray_guests": [{"vmid": 100, "node": 2}])")},
+        {"stays-out", cluster(R"("excluded_by": [2])")},
+        {"link-down", cluster(R"("links": [{"node": 2, "link": 1, "failed": true}])")},
+        {"qdevice-stopped", cluster(qdevice)},
+        {"qdevice-not-voting",
+         cluster(qdevice + R"(, "votes": {"device_flags": {"alive": true}})")},
+        {"reload-rejected", cluster(R"("reload_rejected": true)")},
+        {"reload-missing", cluster(R"("config_version": 3)")},
+        {"corosync-conf-lost", mismatch(R"("is_stored_empty": true)")},
+        {"corosync-conf-unreadable", mismatch(R"("error": "missing")")},
+        {"corosync-conf-foreign", mismatch(R"("local_cluster": "a", "stored_cluster": "b")")},
+        {"corosync-conf-differs", mismatch(R"("local_version": 4, "stored_version": 4)")},
+    };
+}
+
+TEST(FindingsTest, StatusDoctorTheMetricAndTheConsoleAgreeOnEachOne) {
+    ASSERT_TRUE(health::find_problems(status_of_member("{}")).empty());
+    for (const auto& [id, patch] : patches_by_finding()) {
+        SCOPED_TRACE(id);
+        responses::Status status = status_of_member(patch);
+        status.findings = health::find_problems(status);
+        ASSERT_EQ(status.findings.size(), 1U);
+        const health::Finding& finding = status.findings[0];
+        EXPECT_EQ(finding.id, id);
+        const std::string severity(identifier(finding.severity));
+
+        const auto lines = status_lines(status, status.findings);
+        EXPECT_EQ(lines.at(0), finding.is_problem() ? "n1: 1 problem" : "n1: healthy");
+        EXPECT_THAT(lines.at(1), HasSubstr(finding.text()));
+
+        auto checks = list_daemon_checks(status, status.findings);
+        std::erase_if(checks, [&](const Diagnosis& one) {
+            return one.level == Level::Ok || one.level == Level::NotChecked;
+        });
+        ASSERT_EQ(checks.size(), 1U);
+        EXPECT_EQ(checks[0].id + to_string(checks[0].level) + checks[0].text,
+                  id + severity + finding.text());
+
+        EXPECT_THAT(gateway::daemon::metrics_text(status),
+                    HasSubstr("\ncfsgate_finding{id=\"" + id + "\",severity=\"" + severity +
+                              "\",node=\"" + finding.node + "\"} 1\n"));
+
+        json response = responses::encode(status);
+        if (id == "status-unreadable") response["pid"] = "x";
+        response.erase("findings");  // as from an earlier release
+        EXPECT_EQ(console::response_for_page("/nonexistent", {{"command", "status"}}, response)
+                      .at("findings"),
+                  responses::encode(status.findings));
+    }
+}
+
+TEST(FindingsTest, TheReferenceListsExactlyThese) {
+    std::set<std::string> expected{"mirror-behind", "operation-unfinished", "ssh-failed"};
+    for (const auto& entry : patches_by_finding()) expected.insert(entry.first);
+    std::ifstream page(test::data_path("../../docs/reference/diagnostics.md"));
+    std::set<std::string> listed;
+    for (std::string line; std::getline(page, line) && line != "## Group states";) {
+        if (line.starts_with("| `")) listed.insert(line.substr(3, line.find('`', 3) - 3));
+    }
+    EXPECT_EQ(listed, expected);
+}
+
+TEST(FindingsTest, ARemedyNamesTheUnitThatRunsTheDaemon) {
+    const auto remedy = [](const std::string& service) {
+        return health::find_problems(
+                   status_of_member(R"({"config_db": {"edited": true}, "service": )" + service +
+                                    "}"))
+            .at(0)
+            .remedy;
+    };
+    EXPECT_THAT(remedy(R"("pve-cluster")"), HasSubstr("systemctl restart pve-cluster"));
+    EXPECT_THAT(remedy("null"), HasSubstr("restart the daemon"));
+}
+
+TEST(FindingsTest, AnotherNodesFindingIsShownOnce) {
+    responses::Status status = status_of_member(patches_by_finding().at("unmerged-changes"));
+    for (const char* const id : {"unmerged-changes", "store-failed"})
+        status.findings.push_back({id, responses::Severity::Problem, "Bad", "Fix it", "n2", "n2"});
+    const auto lines =
+        status_lines(status, health::with_others(status, health::find_problems(status)));
+    EXPECT_EQ(lines.at(0), "n1: 1 problem; problems on n2");
+    EXPECT_EQ(std::ranges::count(lines, "  On n2: Bad. Fix it."), 1);
+    EXPECT_THAT(lines, Contains(HasSubstr("Split-brain: n2")));
+}
+
+}  // namespace
+}  // namespace cfsgate::clients
