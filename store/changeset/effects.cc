@@ -2,7 +2,6 @@
 #include "store/changeset/effects.h"
 
 #include <algorithm>
-#include <array>
 #include <map>
 #include <optional>
 #include <set>
@@ -23,7 +22,6 @@
 #include "store/pve/storage_config.h"
 #include "store/pve/text.h"
 #include "store/pve/user_config.h"
-#include "store/pve/vzdump_cron.h"
 
 namespace cfsgate::store {
 namespace {
@@ -60,11 +58,16 @@ bool can_hold(const pve::Storage& storage, const std::string& node,
            std::ranges::includes(storage.content, content);
 }
 
-/// A storage that is defined now, and on which a guest has disks afterwards.
+/// A guest does not start without its ISO image or hook script either.
+bool is_needed(const pve::Resource& resource) {
+    return resource.is_disk() || (resource.is_active && !resource.content.empty());
+}
+
+/// A storage that is defined now, and on which a guest has volumes afterwards.
 struct StorageUse {
     std::uint32_t vmid = 0;
     std::string storage;
-    bool is_taken = false;  ///< it can no longer hold those disks
+    bool is_taken = false;  ///< it can no longer hold those volumes
     bool is_redefined = false;
 };
 
@@ -77,7 +80,7 @@ std::vector<StorageUse> storage_uses(const PathListing& now, const PathListing& 
         std::map<std::string, std::set<std::string>> contents;
         for (const pve::Resource& resource :
              pve::resources_of(guest_in(after, guests, vmid).value())) {
-            if (resource.is_disk() && present.contains(resource.storage))
+            if (is_needed(resource) && present.contains(resource.storage))
                 contents[resource.storage].insert(resource.content);
         }
         const std::string node(parse_guest_path(path).value().node);
@@ -108,6 +111,7 @@ public:
           plan_(plan),
           guests_now_(guest_paths_in(now_)),
           guests_after_(guest_paths_in(after_)),
+          guests_then_(guest_paths_in(source_)),
           ha_now_(pve::ha_states(content_at(now_, pve::kHaResourcesFile))) {}
 
     void run() {
@@ -188,7 +192,7 @@ private:
         for (const auto& storage : pve::parse_storages(content_at(after_, pve::kStorageFile)))
             missing.erase(storage.first);
         for (const pve::Resource& resource : pve::resources_of(guest)) {
-            if (!resource.is_disk() || missing.erase(resource.storage) == 0) continue;
+            if (!is_needed(resource) || missing.erase(resource.storage) == 0) continue;
             add_effect(vmid, "it cannot start or migrate until storage.cfg defines its storage " +
                                  resource.storage);
         }
@@ -224,11 +228,17 @@ private:
         if (change.in_use.empty()) return;
         if (!will_be) return refuse("delete");
         if (!change.new_node.empty()) return refuse("move");
+        const GuestActivity activity = activity_of(change.vmid);
+        const auto rewound = proposal_.rewound_at.find(change.vmid);
+        const bool is_locked = !pve::guest_lock(is.configuration).empty();
+        if (rewound != proposal_.rewound_at.end() && !is_locked &&
+            activity.state == GuestActivity::State::Running && activity.since < rewound->second) {
+            return;
+        }
         if (change.kind == GuestChange::Kind::Disks) return refuse("change the disks of");
-        if (!pve::guest_lock(is.configuration).empty()) return refuse("change");
+        if (is_locked) return refuse("change");
         std::vector<std::string> hardware = change.settings;
         std::erase_if(hardware, [&](const std::string& key) { return !pve::is_hardware(is, key); });
-        const GuestActivity activity = activity_of(change.vmid);
         const bool never_had_it = activity.state == GuestActivity::State::Running &&
                                   activity.since < proposal_.hand_edit_time.value_or(0);
         if (hardware.empty() || never_had_it || running_state(change.vmid).empty()) return;
@@ -252,6 +262,7 @@ private:
         if (const auto vmid = guest_of(path); vmid && guests_after_.contains(*vmid))
             add_effect(*vmid, after_.contains(path) ? "its firewall rules change"
                                                     : "its firewall rules are deleted");
+        if (const auto vmid = guest_of(path); vmid && after_.contains(path)) check_owner(*vmid, path);
         const auto partner = partner_of(path);
         if (partner && now_.contains(*partner) && !changes_.targets.contains(*partner) &&
             classify_path(path) == PathClass::Credentials) {
@@ -272,8 +283,17 @@ private:
             if (guests_after_.contains(vmid) &&
                 (refers_to_guest(now_, path, vmid) || refers_to_guest(after_, path, vmid))) {
                 add_effect(vmid, "its entries in " + path + " change");
+                if (refers_to_guest(after_, path, vmid)) check_owner(vmid, path);
             }
         }
+    }
+
+    void check_owner(std::uint32_t vmid, const std::string& path) {
+        const auto was = guest_in(source_, guests_then_, vmid);
+        const auto will_be = guest_in(after_, guests_after_, vmid);
+        if (!was || !will_be || pve::may_be_same_guest(*was, *will_be)) return;
+        plan_.refusals.push_back("this would give guest " + std::to_string(vmid) + " what " + path +
+                                 " had for another guest with its VMID");
     }
 
     void check_ha_states(const std::map<std::uint32_t, pve::HaState>& wanted) {
@@ -310,7 +330,7 @@ private:
         for (const StorageUse& use : storage_uses(now_, after_)) {
             if (use.is_taken) {
                 plan_.refusals.push_back("this would take storage " + use.storage + " from guest " +
-                                         std::to_string(use.vmid) + ", which has disks on it");
+                                         std::to_string(use.vmid) + ", which has volumes on it");
             }
             if (use.is_redefined)
                 add_effect(use.vmid, "its storage " + use.storage + " is defined differently");
@@ -329,9 +349,6 @@ private:
         }
     }
 
-    static constexpr std::array kReferringFiles{pve::kUserFile, pve::kJobsFile, pve::kCronFile,
-                                                pve::kReplicationFile};
-
     const ChangeSet& changes_;
     const PathListing& now_;
     const PathListing after_;
@@ -341,6 +358,7 @@ private:
     Plan& plan_;
     const GuestPaths guests_now_;
     const GuestPaths guests_after_;
+    const GuestPaths guests_then_;
     const std::map<std::uint32_t, pve::HaState> ha_now_;
 };
 
@@ -357,6 +375,20 @@ std::map<std::string, std::uint32_t> storages_taken(const ChangeSet& changes) {
         if (use.is_taken) taken.emplace(use.storage, use.vmid);
     }
     return taken;
+}
+
+std::set<std::uint32_t> vanished_guests(const PathListing& source, const ChangeSet& changes) {
+    const PathListing after = changes.tree_after();
+    const GuestPaths guests_then = guest_paths_in(source);
+    const GuestPaths guests_after = guest_paths_in(after);
+    std::set<std::uint32_t> vanished;
+    for (const auto& entry : guests_then) {
+        const std::uint32_t vmid = entry.first;
+        const auto will_be = guest_in(after, guests_after, vmid);
+        if (!will_be || !pve::may_be_same_guest(guest_in(source, guests_then, vmid).value(), *will_be))
+            vanished.insert(vmid);
+    }
+    return vanished;
 }
 
 bool refers_to_guest(const PathListing& tree, const std::string& path, std::uint32_t vmid) {

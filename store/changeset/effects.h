@@ -2,13 +2,18 @@
 // What a change set does to guests, whose disks and processes no file can roll back.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <map>
+#include <set>
 #include <string>
 #include <string_view>
 
 #include "store/changeset/change_set.h"
 #include "store/changeset/plan.h"
+#include "store/pve/file_table.h"
+#include "store/pve/user_config.h"
+#include "store/pve/vzdump_cron.h"
 
 namespace cfsgate::store {
 
@@ -16,8 +21,15 @@ namespace cfsgate::store {
 void name_effects(const ChangeSet& changes, const PathListing& source, const Proposal& proposal,
                   const ClusterFacts& facts, Plan& plan);
 
-/// The storages that could no longer hold a guest's disks, each with one such guest.
+/// The storages that could no longer hold a guest's volumes, each with one such guest.
 std::map<std::string, std::uint32_t> storages_taken(const ChangeSet& changes);
+
+/// The guests of `source` that do not exist afterwards, or whose VMID another guest has then.
+std::set<std::uint32_t> vanished_guests(const PathListing& source, const ChangeSet& changes);
+
+/// The files that have entries for guests.
+inline constexpr std::array kReferringFiles{pve::kUserFile, pve::kJobsFile, pve::kCronFile,
+                                            pve::kReplicationFile};
 
 /// Whether the file has firewall rules, permissions or jobs for the guest. A reference whose meaning
 /// is unclear counts.

@@ -106,6 +106,11 @@ private:
                     : is_taken(path) || classify_path(path) == PathClass::State) {
                 wanted.named.insert(path);
             }
+            // Only this node is known to have been on the fork's side.
+            if (const auto guest = parse_guest_path(path);
+                guest && guest->node == facts_.node && paths_.at(path).in_cluster == "unchanged") {
+                wanted.rewound_at.emplace(guest->vmid, choices_.displaced_at);
+            }
             if (const auto moved = deleted_guests_.find(path); moved != deleted_guests_.end())
                 wanted.paths.insert(moved->second);
             if (fork_.contains(path) && fork_.at(path).is_directory()) continue;

@@ -19,6 +19,7 @@ struct MergeChoices {
     bool credentials = false;       ///< overwrite and delete them without being named
     /// Paths whose state in the fork is an unconfirmed trial or its rollback. Each needs a choice.
     std::vector<std::string> on_trial = {};
+    std::uint32_t displaced_at = 0;  ///< when the cluster's state replaced the fork
 };
 
 struct MergedPath {

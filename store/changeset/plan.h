@@ -53,6 +53,9 @@ struct Proposal {
     /// It reverts a move that was made at this time. Until then, pvestatd of another node reported on
     /// the guest, and called it stopped even if it was running here.
     std::optional<std::uint32_t> move_time = {};
+    /// Guests whose file was the source's until that time, and has only been rewound since. One that
+    /// has been running since before has the source's hardware.
+    std::map<std::uint32_t, std::uint32_t> rewound_at = {};
 };
 
 struct GuestActivity {

@@ -68,6 +68,7 @@ public:
             if (proposal_.may_extend) add_companions();
             for (const std::string& path : changed_paths()) adjust_content(path);
             if (proposal_.is_unattended) keep_used_storages();
+            if (proposal_.is_unattended) forget_vanished_guests();
         }
         // Leaving one path alone can make the change of another impossible.
         for (std::size_t known = SIZE_MAX; known != left_.size();) {
@@ -303,7 +304,31 @@ private:
             propose(pve::kStorageFile, &kept);
             for (const std::string& path : storages.at(name).credential_files()) leave(path, "");
             plan_.effects.push_back("storage " + name + " is not rolled back, because guest " +
-                                    std::to_string(vmid) + " has disks on it");
+                                    std::to_string(vmid) + " has volumes on it");
+        }
+    }
+
+    /// Their rules, permissions and jobs would apply to the next guest with that VMID.
+    void forget_vanished_guests() {
+        for (const std::uint32_t vmid : vanished_guests(source_, changes_)) {
+            const std::string id = std::to_string(vmid);
+            const bool is_reused = guests_now_.contains(vmid);
+            leave(pve::firewall_file_of(id),
+                  "guest " + id + (is_reused ? " was created later" : " no longer exists"));
+            for (const char* const path : kReferringFiles) {
+                if (!is_changed(path) || !is_listed_file(changes_.after(path))) continue;
+                const ListedEntry wanted = *changes_.after(path);
+                const auto without =
+                    pve::edit_references(path, wanted.content, {pve::Object::Guest, {id}});
+                if (!without) {
+                    leave(path, without.error().detail);
+                } else if (without->text != wanted.content) {
+                    const ListedEntry cleaned = wanted.with_content(without->text);
+                    propose(path, &cleaned);
+                    plan_.effects.push_back("the entries of the destroyed guest " + id + " in " +
+                                            path + " do not come back");
+                }
+            }
         }
     }
 

@@ -77,6 +77,7 @@ Result<store::ForkMerge> perform_merge(ControlContext& context, const requests::
     store::MergeChoices choices{
         CFSGATE_TRY(chosen_paths(context, fork, request.take)), {}, request.credentials};
     choices.keep = CFSGATE_TRY(chosen_paths(context, fork, request.keep));
+    choices.displaced_at = static_cast<std::uint32_t>(fork.time);
     for (const std::string& path : choices.take) {
         if (std::ranges::count(choices.keep, path) > 0)
             return fail(Errno::Invalid, "cannot both take and keep " + path + "; choose one");

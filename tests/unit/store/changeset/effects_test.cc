@@ -153,7 +153,7 @@ TEST_F(EffectsTest, AStorageStaysWithItsGuestsAndReturnsWithItsPassword) {
     for (const std::string& before :
          {std::string(), storage + "\tnodes n2\n", std::string("cifs: nas\n\tcontent backup\n")}) {
         EXPECT_EQ(reverting("storage.cfg", before, storage).refusals,
-                  Lines{"this would take storage nas from guest 100, which has disks on it"});
+                  Lines{"this would take storage nas from guest 100, which has volumes on it"});
     }
     put("priv/storage/nas.pw", "secret");
     const Sequence then = last();
@@ -174,11 +174,53 @@ TEST_F(EffectsTest, AnUnattendedChangeKeepsAStorageThatHasDisks) {
         const Plan rollback = plan("", then, {.credentials = true, .is_unattended = true});
         EXPECT_EQ(rollback.refusals, Lines{});
         EXPECT_EQ(rollback.effects,
-                  Lines{"storage nas is not rolled back, because guest 100 has disks on it"});
+                  Lines{"storage nas is not rolled back, because guest 100 has volumes on it"});
         perform(rollback);
         EXPECT_EQ(text("storage.cfg"), other + nas + "\n");
         EXPECT_EQ(text("priv/storage/nas.pw"), before);
     }
+}
+
+TEST_F(EffectsTest, AStorageWithAnAttachedIsoImageIsInUse) {
+    put(kWeb, "ide2: isos:iso/a.iso,media=cdrom\n");
+    const std::string isos = "dir: isos\n\tpath /a\n\tcontent iso\n";
+    EXPECT_EQ(reverting("storage.cfg", "", isos).refusals.size(), 1U);
+    EXPECT_EQ(reverting("storage.cfg", "", isos, {.is_unattended = true}).effects,
+              Lines{"storage isos is not rolled back, because guest 100 has volumes on it"});
+}
+
+TEST_F(EffectsTest, AGuestDoesNotInheritFromAnEarlierOneWithItsVmid) {
+    put(kWeb, "meta: ctime=1\n");
+    put("firewall/100.fw", "policy_in: ACCEPT\n");
+    put("user.cfg", "pool:test::100::\n");
+    const Sequence then = last();
+    put(kWeb, "meta: ctime=2\n");
+    put("firewall/100.fw", "policy_in: DROP\n");
+    put("user.cfg", "");
+    for (const char* const path : {"firewall", "user.cfg"}) {
+        EXPECT_EQ(plan(path, then).refusals.size(), 1U) << path;
+        perform(plan(path, then, {.is_unattended = true}));
+    }
+    EXPECT_EQ(text("firewall/100.fw"), "policy_in: DROP\n");
+    EXPECT_EQ(text("user.cfg"), "pool:test::::\n");
+}
+
+TEST_F(EffectsTest, AMergeRecordsTheHardwareThatAGuestGotInTheFork) {
+    put(kWeb, "scsi0: local:100/a.raw\n");
+    const auto fork_view = test::take(store->read());
+    put(kWeb, "cores: 1\n");
+    const auto cluster_view = test::take(store->read());
+    const PathListing cluster = test::take(list_tree(*cluster_view));
+    facts.node = "n1";
+    const auto refusals = [&](std::uint32_t running_since) {
+        run_guests_since(running_since);
+        return merge_fork(cluster, test::take(list_tree(*fork_view)),
+                          {{kWeb, fingerprint_of(entry_at(cluster, kWeb))}},
+                          {.take = {}, .keep = {}, .displaced_at = 1000}, facts)
+            .plan.refusals.size();
+    };
+    EXPECT_EQ(refusals(999), 0U);
+    EXPECT_EQ(refusals(1001), 1U);
 }
 
 TEST_F(EffectsTest, AUserWhoseHashIsGoneIsNamed) {
