@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+#include <algorithm>
+
 #include <cstdio>
 
 #include "clients/commands/commands.h"
@@ -18,8 +20,10 @@ using nlohmann::json;
 std::string found_text(const json& found) {
     const std::string path = text_field(found, {"path"});
     if (!found.contains("line")) return path;
-    return path + ":" + text_field(found, {"line", "number"}) + ": " +
-           text_field(found, {"line", "text"});
+    std::string text = text_field(found, {"line", "text"});
+    // Proxmox VE indents with tabs, which would be printed as escapes.
+    std::ranges::replace(text, '\t', ' ');
+    return path + ":" + text_field(found, {"line", "number"}) + ": " + text;
 }
 
 int run_search(const Arguments& arguments) {

@@ -101,7 +101,7 @@ Answer ask_encoded(const std::string& control, const json& request) {
         return {std::move(response), {}, std::move(answer->second)};
     }
     Answer refused =
-        failed(kFailed, response.value("error", "") + " (" + response.value("code", "") + ")");
+        failed(kFailed, response.value("error", ""));
     refused.error.name = response.value("code", "");
     return refused;
 }

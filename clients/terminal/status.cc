@@ -23,6 +23,8 @@ std::string bytes_text(std::uint64_t bytes) {
 std::string cluster_fact(const responses::Cluster& cluster) {
     std::string text = "quorate: " + quorum_text(cluster);
     if (!cluster.votes || cluster.votes->total == 0 || !cluster.quorate) return text;
+    // corosync announces quorum at once, but the votes are polled.
+    if (cluster.votes->total < cluster.votes->needed) return text;
     const std::uint32_t total = cluster.votes->total;
     const std::uint32_t needed = cluster.votes->needed;
     text += "; " + std::to_string(total) + " of " + std::to_string(cluster.votes->expected) +

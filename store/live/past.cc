@@ -244,7 +244,7 @@ Status PastImpl::create_snapshot(const std::string& name) {
     if (!is_snapshot_name(name) || name.starts_with(kGuardNamePrefix)) {
         return fail(Errno::Invalid, "'" + name +
                                         "': invalid snapshot name: use at most 64 letters, digits, "
-                                        "'-' and '_', and do not begin with " +
+                                        "'-' and '_', with at least one letter, and do not begin with " +
                                         kGuardNamePrefix);
     }
     const MutexLock lock(mutex_);

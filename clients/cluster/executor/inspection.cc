@@ -27,7 +27,8 @@ Status read_cluster_files(const TreeFiles& tree, const std::vector<std::string>&
         state.guests.push_back(std::to_string(vmid));
     if (!state.member) {
         for (const TreeFiles::Item& item : CFSGATE_TRY(tree.list(""))) {
-            if (!item.is_directory) state.files.push_back(item.name);
+            // The virtual files begin with a dot.
+            if (!item.is_directory && !item.name.starts_with('.')) state.files.push_back(item.name);
         }
     }
     if (tree.list(saved_qdevice::kDirectory))

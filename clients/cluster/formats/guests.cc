@@ -32,9 +32,12 @@ std::vector<Guest> guests_in(const store::SavedTree& tree, const std::string& no
 }
 
 std::string ids_of(const std::vector<Guest>& guests) {
+    constexpr std::size_t kListedMax = 20;
     std::string text;
-    for (const Guest& guest : guests) text += (text.empty() ? "" : ", ") + guest.id;
-    return text;
+    for (std::size_t i = 0; i < std::min(guests.size(), kListedMax); ++i)
+        text += (i == 0 ? "" : ", ") + guests[i].id;
+    if (guests.size() <= kListedMax) return text;
+    return text + " and " + std::to_string(guests.size() - kListedMax) + " more";
 }
 
 }  // namespace cfsgate::clients

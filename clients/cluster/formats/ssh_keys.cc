@@ -118,4 +118,15 @@ std::string ssh_key_fingerprint(const std::string& key) {
     return "SHA256:" + text.substr(0, text.find('='));
 }
 
+std::string ssh_remedy(const std::string& host, std::string_view error) {
+    const auto has = [&](const char* text) { return error.find(text) != std::string_view::npos; };
+    if (has("Could not resolve")) return "add " + host + " to /etc/hosts here";
+    if (has("Connection refused") || has("timed out") || has("No route") || has("unreachable"))
+        return "check that " + host + " is up and that its sshd is reachable";
+    const std::string copy = "run 'ssh-copy-id root@" + host + "' here";
+    if (!has("Host key") && !has("HOST IDENTIFICATION")) return copy;
+    return "if its host key has changed for a known reason, remove the old one with 'ssh-keygen -R " +
+           host + "'; then " + copy;
+}
+
 }  // namespace cfsgate::clients

@@ -12,6 +12,9 @@
 
 namespace cfsgate::clients {
 
+/// What lets root log in to `host`, after ssh has failed with `error`. ssh does not translate it.
+std::string ssh_remedy(const std::string& host, std::string_view error);
+
 struct SshKeyEntry {
     std::string type;  ///< such as "ssh-ed25519"
     std::string key;

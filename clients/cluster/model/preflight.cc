@@ -11,10 +11,11 @@ namespace {
 
 constexpr std::uint64_t kFreeForTree = 256ULL << 20;
 
-std::string shared_link(unsigned number, const std::string& traffic) {
+std::string shared_link(const Links& links, unsigned number, const std::string& traffic) {
     return "link " + std::to_string(number) + " shares its network with " + traffic +
-           ", and congestion there can partition the cluster; add a second link with 'cfsgate "
-           "cluster link-add'";
+           ", and congestion there can partition the cluster; " +
+           (links.size() > 1 ? "prefer another link with 'cfsgate cluster link-priority'"
+                             : "add a second link with 'cfsgate cluster link-add'");
 }
 
 }  // namespace
@@ -43,11 +44,11 @@ std::vector<std::string> notes_on_shared_links(const JoinContact& peer, const Li
         pve::datacenter_setting(peer.info.datacenter, "migration", "network");
     for (const auto& [number, link] : links) {
         if (!migration.empty() && address_in(migration, {link.address})) {
-            notes.push_back(shared_link(number, "migrations"));
+            notes.push_back(shared_link(links, number, "migrations"));
         }
         for (const auto& [storage, address] : peer.ways_to_storages) {
             if (address == link.address)
-                notes.push_back(shared_link(number, "the storage " + storage));
+                notes.push_back(shared_link(links, number, "the storage " + storage));
         }
     }
     return notes;

@@ -9,6 +9,7 @@
 #include <string>
 #include <utility>
 
+#include "clients/cluster/formats/ssh_keys.h"
 #include "clients/cluster/formats/lists.h"
 #include "clients/cluster/model/effects.h"
 #include "clients/cluster/model/qdevice_rules.h"
@@ -161,7 +162,7 @@ std::vector<Problem> problems_of_reachability(const ClusterState& state, const P
         const std::string& name = hosts[i].name;
         if (state.node(name).ssh != Health::Down) continue;
         Problem problem{"ssh", "cannot reach " + name + " over SSH: " + state.node(name).ssh_error,
-                        "run 'ssh-copy-id root@" + name + "' here"};
+                        ssh_remedy(name, state.node(name).ssh_error)};
         if (i >= with_actions) problem.text += " (needed for a rollback if the cluster partitions)";
         if (find_member(members, name) != nullptr) {
             problem.cure += "; on Proxmox VE, run 'pvecm updatecerts' here and on " + name;

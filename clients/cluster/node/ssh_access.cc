@@ -102,7 +102,7 @@ std::vector<MemberSshCheck> check_member_ssh(const SshClient& ssh,
                                               : ssh.probe(member, kLoginTestTimeout));
         if (result.error.empty()) return result;
         result.next_step = is_proxmox ? "run 'pvecm updatecerts' here and on " + member.name
-                                      : "run 'ssh-copy-id root@" + member.name + "' here";
+                                      : ssh_remedy(member.name, result.error);
         return result;
     };
     std::vector<std::future<MemberSshCheck>> running;

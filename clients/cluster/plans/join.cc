@@ -101,7 +101,7 @@ std::vector<Problem> problems_of_past(const ClusterState& state, const std::stri
                             "joining would discard the configurations of this node's guests: " +
                                 std::to_string(state.guests.size()) + " in total, starting with " +
                                 state.guests.front(),
-                            "import them into the cluster: --keep-guests"});
+                            state.configuration ? "this node is in another cluster; leave that first: cfsgate cluster leave" : "import them into the cluster: --keep-guests"});
     }
     return problems;
 }

@@ -118,7 +118,8 @@ int run_catch_up(const Arguments& arguments, Environment& environment) {
             {"",
              "cannot check for missed changes, because no member is reachable over SSH: " +
                  joined(responses.failures, "; "),
-             "if the cluster changed while this node was offline: cfsgate cluster join HOST"});
+             "this is normal if the other nodes are off. If they run, and this node does not get "
+             "quorum: cfsgate cluster join HOST"});
     }
     const int code = run_plan(arguments, environment, state, plan);
     return is_removed(name, own, responses.files) ? kIsNoMember : code;
