@@ -177,8 +177,9 @@ po::options_description command_line_only() {
                                "serve nothing, and record the history of a running pmxcfs in DIR; "
                                "stays in the foreground")(
         "refuse-nfs", po::bool_switch(),
-        "serve nothing, and fail the calls of local NFS mounts that are still in use; runs while "
-        "the host shuts down, and after the package is removed")(
+        "serve nothing, and fail the calls of local NFS mounts that are still in use; runs after "
+        "a failed start that systemd does not retry, while the host shuts down, and after the "
+        "package is removed")(
         "check-start", po::bool_switch(),
         "check whether this binary and configuration could replace the running daemon, then exit");
     return options;
