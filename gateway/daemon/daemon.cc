@@ -57,6 +57,7 @@ Daemon::Daemon(Options options, StartReport report, Handover& handover)
     handover_.configure({.mount_point = options_.mount_point,
                          .over_nfs = options_.mount_type == MountType::Nfs,
                          .deadline = options_.deadline,
+                         .last_export_port = last_export_port(options_),
                          .pid_file = options_.pid_file,
                          .run_directory = options_.run_directory,
                          .take_over = options_.take_over,

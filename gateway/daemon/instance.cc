@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "gateway/daemon/instance.h"
 
+#include <charconv>
 #include <filesystem>
+#include <string_view>
 
 #include "store/base/config_file.h"
 #include "store/base/files.h"
@@ -9,6 +11,12 @@
 
 namespace cfsgate::gateway::daemon {
 namespace {
+
+constexpr std::string_view kPortAssignment = "CFSGATE_NFS_PORT=";
+
+std::string nfs_env_path(const Options& options) {
+    return std::filesystem::path(options.control).replace_filename("nfs.env");
+}
 
 /// Empty if the export is disabled, or has not been assigned a port yet.
 std::string export_port(const NfsOptions& options, const std::string& addresses) {
@@ -36,11 +44,20 @@ Status write_instance_file(const Options& options, const std::string& node,
     if (!port.empty()) add("nfs-port", port);
     // First, because this needs no space on the state directory's disk.
     const Status for_units = write_file_atomically(
-        std::filesystem::path(options.control).replace_filename("nfs.env"),
-        port.empty() ? "" : "CFSGATE_NFS_PORT=" + port + "\n", 0644, Flush::No);
+        nfs_env_path(options), port.empty() ? "" : std::string(kPortAssignment) + port + "\n", 0644,
+        Flush::No);
     CFSGATE_TRY(write_file_atomically(options.state_directory + "/" + kInstanceFile, text, 0600,
                                       Flush::No));
     return for_units;
+}
+
+std::optional<std::uint16_t> last_export_port(const Options& options) {
+    const auto text = read_small_file(nfs_env_path(options));
+    if (!text) return options.nfs.on ? std::optional(options.nfs.port) : std::nullopt;
+    if (!text->starts_with(kPortAssignment)) return std::nullopt;
+    std::uint16_t port = 0;
+    std::from_chars(text->data() + kPortAssignment.size(), text->data() + text->size(), port);
+    return port;
 }
 
 }  // namespace cfsgate::gateway::daemon

@@ -15,6 +15,7 @@
 #include "gateway/daemon/handover/loopback_mount.h"
 #include "gateway/daemon/handover/mount_point.h"
 #include "gateway/daemon/host_check.h"
+#include "gateway/daemon/instance.h"
 #include "gateway/daemon/logging.h"
 #include "gateway/daemon/options.h"
 #include "gateway/daemon/probe.h"
@@ -67,8 +68,7 @@ int unmount_dead(const daemon_ns::Options& options) {
 int refuse_nfs(const daemon_ns::Options& options) {
     daemon_ns::Logging logging(options.identity, true, options.debug);
     const cfsgate::Logger log = logging.part("nfs");
-    const auto port = options.nfs.on ? std::optional(options.nfs.port) : std::nullopt;
-    const auto done = daemon_ns::refuse_local_nfs_calls(port, log);
+    const auto done = daemon_ns::refuse_local_nfs_calls(daemon_ns::last_export_port(options), log);
     if (done) return 0;
     log->error("{}", done.error().detail);
     return daemon_ns::kExitStartFailed;

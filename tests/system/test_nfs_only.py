@@ -71,6 +71,9 @@ def test_a_second_daemon_is_refused_and_the_mount_type_can_be_changed(make_daemo
         daemon.spawn()
         cfs.wait_for(lambda: mount_types(daemon) == [kind], f"mounted over {kind}", 30)
         assert cfs.read(daemon.path("f")) == b"kept"
+        if kind == "fuse":
+            assert "mount-type has changed; unmounting the NFS mount" in daemon.log()
+            assert "stale mount" not in daemon.log()
     cfs.run("umount", "-l", daemon.mount, check=True)
     assert daemon.process.wait(30) == 0 and "mount lost" in daemon.log()
 

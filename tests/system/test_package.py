@@ -402,11 +402,14 @@ SAVER = """for ((n = 1; ; ++n)); do
 done"""
 
 
-def mount_over_nfs(host, place):
+def mount_over_nfs(host, place, port=None):
     """Installs the package, and mounts the tree at /srv/pve or, without FUSE, at /etc/pve."""
     host(f"{APT} /host/cfsgate.deb")
     if place == "/srv/pve":
         install_mount_helper(host)
+        if port:
+            host(f"sed -i '1i nfs-port = {port}' /etc/cfsgate/cfsgate.conf")
+            host("systemctl restart cfsgated")
         host("systemctl enable --now srv-pve.mount")
     else:
         host("sed -i '1i mount-type = nfs' /etc/cfsgate/cfsgate.conf; rm /dev/fuse")
@@ -486,12 +489,64 @@ END
 
 @pytest.mark.parametrize("place", ["/srv/pve", "/etc/pve"])
 def test_an_nfs_mount_does_not_hang_after_a_configuration_error(host, place):
-    mount_over_nfs(host, place)
+    mount_over_nfs(host, place, port=12049)
     host(f"echo kept >{place}/state; sed -i '1i durability = typo' /etc/cfsgate/cfsgate.conf")
     assert host.fails("systemctl restart cfsgated")
     assert "Input/output error" in host(f"timeout -s KILL 60 cat {place}/state 2>&1 || true")
-    host("sed -i 1d /etc/cfsgate/cfsgate.conf; systemctl start cfsgated")
+    host("sed -i 1d /etc/cfsgate/cfsgate.conf; cfsgated --check-start; systemctl start cfsgated")
     assert host(f"cat {place}/state") == "kept"
+
+
+NFS_PLACES = ("/etc/pve", "/srv/pve")
+
+
+def mount_both_over_nfs(host):
+    mount_over_nfs(host, "/srv/pve", port=12049)
+    host("sed -i '1i mount-type = nfs' /etc/cfsgate/cfsgate.conf; systemctl restart cfsgated")
+    host("echo kept >/etc/pve/state")
+    assert [host.mounted(place) for place in NFS_PLACES] == ["nfs", "nfs"]
+
+
+def read_error(host, path, seconds):
+    """The message of a read that must fail within this time."""
+    *message, status = host(f"timeout -s KILL {seconds} cat {path} 2>&1 || echo $?").splitlines()
+    assert status == "1", f"reading {path} did not fail within {seconds} s"
+    return message[0]
+
+
+def test_nfs_calls_fail_while_systemd_retries_a_failing_start(host):
+    mount_both_over_nfs(host)
+    host("systemd-run --unit holder --working-directory=/srv/pve sleep infinity")
+    assert host.fails(f"chmod o+w {STATE}; systemctl restart cfsgated")
+    assert "Input/output error" in read_error(host, "/etc/pve/state", 55)
+    read_error(host, "/srv/pve/state", 15)
+    host(f"chmod o-w {STATE}")
+    host.await_state("cfsgated", "active")
+    assert host("cat /etc/pve/state /srv/pve/state") == "kept\nkept"
+
+    # A stop ends the retries, and must leave no call waiting either.
+    assert host.fails(f"chmod o+w {STATE}; systemctl restart cfsgated")
+    long_backoff = re.compile(r"retrying in ([5-9]|\d\d) s")
+    cfs.wait_for(lambda: long_backoff.search(host("journalctl -u cfsgated -n 3")),
+                 "a long backoff", 60, every=0.5)
+    host("systemctl stop cfsgated")
+    assert [host.mounted(place) for place in NFS_PLACES] == ["", ""]
+    read_error(host, f"/proc/{host.main_pid('holder')}/cwd/state", 30)
+    host(f"chmod o-w {STATE}; systemctl start cfsgated")
+    host.await_state("srv-pve.mount", "active")
+    assert host("cat /etc/pve/state /srv/pve/state") == "kept\nkept"
+
+
+def test_nfs_calls_fail_while_the_daemon_cannot_be_loaded(host):
+    mount_both_over_nfs(host)
+    library = host("ldd /usr/bin/cfsgated | awk '/liblmdb/ { print $3 }'")
+    assert host.fails(f"mv {library} /root/library; systemctl restart cfsgated")
+    read_error(host, "/etc/pve/state", 120)
+    read_error(host, "/srv/pve/state", 30)
+    assert [host.mounted(place) for place in NFS_PLACES] == ["nfs", "nfs"]
+    host(f"mv /root/library {library}")
+    host.await_state("cfsgated", "active")
+    assert host("cat /etc/pve/state /srv/pve/state") == "kept\nkept"
 
 
 @pytest.mark.parametrize("place", ["/srv/pve", "/etc/pve"])

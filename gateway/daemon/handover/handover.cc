@@ -101,6 +101,7 @@ Status Handover::mount_over_fuse(FileSystem& files, Version first, Prober& probe
         log->warn("mount handover failed on {}; aborting the old mount: {}", previous,
                   resumed.error().detail);
     }
+    CFSGATE_TRY(unmount_former_loopback(options_.mount_point, options_.log));
     mount_point_ = CFSGATE_TRY(prepare_mount_point(options_.mount_point, prober, log));
     auto created = CFSGATE_TRY(fuse::Mount::create(files, {.mount_point = mount_point_}, log));
     {
@@ -200,9 +201,11 @@ Status Handover::execute(const handover::Effect& effect) {
             return dispatch(handover::StartRecorded{
                 record_start(options_.run_directory, system_boot_clock()())});
         case BackOff: return back_off(effect.time);
+        case BackOffFailingNfsCalls: return back_off_failing_nfs_calls(effect.time);
         case ResetBackoff: forget_failed_starts(options_.run_directory); break;
         case RequestMount: return request_mount();
         case FailWaitingRequests: fail_waiting_requests(); break;
+        case FailWaitingIpcClients: fail_waiting_ipc_clients(); break;
         case AbortInheritedMount: abort_inherited_mount(); break;
         case CloseInheritedDescriptors: close_inherited_descriptors(); break;
         case StoreMount: store_mount(); break;
@@ -284,6 +287,12 @@ Status Handover::back_off(handover::Duration time) {
     return sleep_(time);
 }
 
+/// Releases the ports before the start continues, which needs them.
+Status Handover::back_off_failing_nfs_calls(handover::Duration time) {
+    const std::jthread refusal = start_refusing_nfs_calls(options_.last_export_port, options_.log);
+    return back_off(time);
+}
+
 /// Runs on the mount timer's thread until the timer is cancelled.
 void Handover::fail_waiting_requests() {
     options_.log->error(
@@ -292,6 +301,15 @@ void Handover::fail_waiting_requests() {
         std::chrono::duration_cast<std::chrono::seconds>(timeouts_.mount).count(),
         options_.phase->load());
     abort_connection(options_.mount_point);
+    refuse_clients(ipc_socket_, [this] { return mount_timer_->pause({}); });
+}
+
+/// Runs on the mount timer's thread until the timer is cancelled.
+void Handover::fail_waiting_ipc_clients() {
+    if (ipc_socket_ < 0) return;
+    options_.log->warn("startup not complete after {} s; refusing IPC clients (startup phase: {})",
+                       std::chrono::duration_cast<std::chrono::seconds>(timeouts_.mount).count(),
+                       options_.phase->load());
     refuse_clients(ipc_socket_, [this] { return mount_timer_->pause({}); });
 }
 

@@ -5,6 +5,7 @@
 
 #include <atomic>
 #include <chrono>
+#include <cstdint>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -28,6 +29,7 @@ struct HandoverOptions {
     std::string mount_point;
     bool over_nfs = false;
     std::chrono::milliseconds deadline{};  ///< of a change over NFS
+    std::optional<std::uint16_t> last_export_port;
     std::string pid_file;
     std::string run_directory;
     bool take_over = false;
@@ -104,10 +106,12 @@ private:
     void arm(std::optional<Worker>& timer, const char* name, handover::Duration time,
              handover::Event timeout);
     Status back_off(handover::Duration time);
+    Status back_off_failing_nfs_calls(handover::Duration time);
     Status request_mount();
     Status mount_over_fuse(FileSystem& files, Version first, Prober& prober);
     Status mount_over_nfs(FileSystem& files, Prober& prober) CFSGATE_EXCLUDES(stop_mutex_);
     void fail_waiting_requests();
+    void fail_waiting_ipc_clients();
     void abort_inherited_mount();
     void close_inherited_descriptors();
     void store_mount();

@@ -127,6 +127,23 @@ std::vector<UniqueFd> listen_as_servers(const ServerFilter& is_wanted, const Log
     return listeners;
 }
 
+ServerFilter own_servers(std::optional<std::uint16_t> export_port) {
+    return [export_port](std::string_view host, std::uint16_t port) {
+        return port == export_port || host.starts_with(kLoopbackHostPrefix);
+    };
+}
+
+std::jthread refuse_in_background(const ServerFilter& is_wanted, const Logger& log) {
+    auto listeners = listen_as_servers(is_wanted, log);
+    if (listeners.empty()) return {};
+    return std::jthread([listeners = std::move(listeners), log](const std::stop_token& stop) {
+        const Status done = contain("failing NFS calls", [&] {
+            return nfs::refuse_calls(listeners, [&] { return !stop.stop_requested(); });
+        });
+        if (!done) log->error("cannot fail the calls of an NFS mount: {}", done.error().detail);
+    });
+}
+
 }  // namespace
 
 bool is_loopback_mount(const MountEntry& mount) {
@@ -139,25 +156,19 @@ bool has_server(const MountEntry& mount) {
 }
 
 Status refuse_local_nfs_calls(std::optional<std::uint16_t> export_port, const Logger& log) {
-    const ServerFilter is_ours = [&](std::string_view host, std::uint16_t port) {
-        return port == export_port || host.starts_with(kLoopbackHostPrefix);
-    };
+    const ServerFilter is_ours = own_servers(export_port);
     const auto listeners = listen_as_servers(is_ours, log);
     return nfs::refuse_calls(
         listeners, [&] { return !listeners.empty() && !find_awaited_servers(is_ours).empty(); });
 }
 
+std::jthread start_refusing_nfs_calls(std::optional<std::uint16_t> export_port, const Logger& log) {
+    return refuse_in_background(own_servers(export_port), log);
+}
+
 std::jthread refuse_former_loopback_mounts(const FileSystem& files, const Logger& log) {
-    auto listeners = listen_as_servers(
+    return refuse_in_background(
         [&](std::string_view host, std::uint16_t) { return is_host_of(files, host); }, log);
-    if (listeners.empty()) return {};
-    return std::jthread([listeners = std::move(listeners), log](const std::stop_token& stop) {
-        const Status done = contain("failing NFS calls", [&] {
-            return nfs::refuse_calls(listeners, [&] { return !stop.stop_requested(); });
-        });
-        if (!done)
-            log->error("cannot fail the calls of the former NFS mount: {}", done.error().detail);
-    });
 }
 
 Result<std::unique_ptr<LoopbackMount>> LoopbackMount::open(FileSystem& files,

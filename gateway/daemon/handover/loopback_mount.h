@@ -26,6 +26,8 @@ bool has_server(const MountEntry& mount);
 /// Fails the calls of this host's NFS mounts until the last of them is gone: those of loopback
 /// mounts, and those of the export on `export_port`.
 Status refuse_local_nfs_calls(std::optional<std::uint16_t> export_port, const Logger& log);
+/// The same until the returned thread is destroyed; it is empty if there is no such mount.
+std::jthread start_refusing_nfs_calls(std::optional<std::uint16_t> export_port, const Logger& log);
 
 /// Fails the calls of loopback mounts of `files` that a FUSE mount has replaced. Their open files keep
 /// them alive, and a hard mount without a server also blocks sync(2) for the whole host.

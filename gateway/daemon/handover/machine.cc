@@ -50,7 +50,10 @@ Effects Machine::on(StartBegan event) {
 Effects Machine::on(StartRecorded event) const {
     const bool requests_wait = mount_time_left_ > Duration::zero();
     const auto limit = requests_wait ? kBackoffMaxWhileRequestsWait : kBackoffMax;
-    return effect_if(true, Action::BackOff, std::min(event.failing_for / 2, limit));
+    // The kernel would let the calls of a hard NFS mount wait indefinitely.
+    const Action action =
+        event.failing_for < timeouts_.mount ? Action::BackOff : Action::BackOffFailingNfsCalls;
+    return effect_if(true, action, std::min(event.failing_for / 2, limit));
 }
 
 Effects Machine::on(HostChecked /*event*/) const {
@@ -167,7 +170,7 @@ Effects Machine::on(StartTimedOut /*event*/) {
 
 Effects Machine::on(MountTimedOut /*event*/) const {
     return effect_if(stage_ == Stage::Starting || stage_ == Stage::Failing,
-                     Action::FailWaitingRequests);
+                     inherits_mount_ ? Action::FailWaitingRequests : Action::FailWaitingIpcClients);
 }
 
 Effects Machine::on(ShutdownAborted /*event*/) const {

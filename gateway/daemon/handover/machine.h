@@ -106,9 +106,11 @@ enum class Action : std::uint8_t {
     CancelMountTimer,
     RecordStart,
     BackOff,
+    BackOffFailingNfsCalls,  ///< as BackOff, and local NFS mounts get errors meanwhile
     ResetBackoff,
-    RequestMount,         ///< copy it from the running daemon, and ask that daemon to stop
-    FailWaitingRequests,  ///< on the mount and on the IPC socket
+    RequestMount,           ///< copy it from the running daemon, and ask that daemon to stop
+    FailWaitingRequests,    ///< on the mount and on the IPC socket
+    FailWaitingIpcClients,  ///< the inherited mount has been aborted, so nothing else waits
     AbortInheritedMount,
     CloseInheritedDescriptors,
     StoreMount,  ///< in systemd's descriptor store
@@ -130,7 +132,7 @@ enum class Action : std::uint8_t {
 
 struct Effect {
     Action action{};
-    Duration time{};  ///< for the timers and BackOff
+    Duration time{};  ///< for the timers and the backoff
 
     friend bool operator==(const Effect&, const Effect&) = default;
 };

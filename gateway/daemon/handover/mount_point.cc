@@ -18,12 +18,17 @@ constexpr std::chrono::milliseconds kProbeDeadline{5000};
 constexpr std::chrono::milliseconds kLastProbeDeadline{10000};
 constexpr int kStackedMountsMax = 64;
 
-Status detach_dead_mount(const MountEntry& mount, const Logger& log) {
+Status detach_mount(const MountEntry& mount) {
     // Calls on an NFS mount would otherwise keep waiting.
     const int force = mount.is_fuse() ? 0 : MNT_FORCE;
     if (::umount2(mount.mount_point.c_str(), force | MNT_DETACH | UMOUNT_NOFOLLOW) != 0) {
         return fail_posix(errno, mount.mount_point + ": cannot unmount the stale mount");
     }
+    return {};
+}
+
+Status detach_dead_mount(const MountEntry& mount, const Logger& log) {
+    CFSGATE_TRY(detach_mount(mount));
     log->warn("unmounted stale mount {} left by {} daemon", mount.mount_point,
               mount.is_fuse() ? "a crashed" : "an earlier");
     return {};
@@ -93,6 +98,15 @@ Result<std::string> prepare_mount_point(const std::string& path, Prober& prober,
         CFSGATE_TRY(detach_dead_mount(*mount, log));
     }
     return fail(Errno::Busy, path + ": too many stacked mounts");
+}
+
+Status unmount_former_loopback(const std::string& path, const Logger& log) {
+    const auto place = to_mount_point(path);
+    const MountTable table = CFSGATE_TRY(read_mount_table());
+    const MountEntry* const mount = place ? find_mount(table, *place) : nullptr;
+    if (mount == nullptr || !is_loopback_mount(*mount) || has_server(*mount)) return {};
+    log->warn("mount-type has changed; unmounting the NFS mount");
+    return detach_mount(*mount);
 }
 
 Status take_away_dead_mounts(const std::string& path, bool is_nobodys, Prober& prober,

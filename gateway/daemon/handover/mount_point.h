@@ -10,6 +10,9 @@
 
 namespace cfsgate::gateway::daemon {
 
+/// Unmounts the loopback NFS mount of an earlier daemon, if there is one, to make way for FUSE.
+Status unmount_former_loopback(const std::string& path, const Logger& log);
+
 /// Reports what prepare_mount_point() would refuse, and changes nothing: a dead mount stays in place.
 Status check_mount_point(const std::string& path, Prober& prober);
 

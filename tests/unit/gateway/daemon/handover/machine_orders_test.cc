@@ -58,6 +58,9 @@ struct SimulatedProcess {
     bool signal_reached_session = false;  ///< it came between the mount and the shutdown
 
     bool did(Action action) const { return done.contains(action); }
+    bool timed_out() const {
+        return did(Action::FailWaitingRequests) || did(Action::FailWaitingIpcClients);
+    }
     bool has_alternative() const { return take_over || inheritance.fallback != Fallback::None; }
     bool has_successor() const {
         return signal_reached_session && signal.value_or(StopRequested{}).successor &&
@@ -78,7 +81,8 @@ bool is_allowed(const SimulatedProcess& process, Action action) {
         case ArmStartTimer:
         case AbortStart: return process.has_alternative() && !process.succeeded;
         case RecordStart: return process.inheritance.supervised && !process.has_alternative();
-        case FailWaitingRequests: return !process.succeeded;
+        case FailWaitingRequests: return !process.succeeded && process.holds_inherited_mount;
+        case FailWaitingIpcClients: return !process.succeeded && !process.holds_inherited_mount;
         case StoreMount: return process.created;
         case StoreBinary: return process.succeeded;
         case StopSession: return process.has_session && !process.is_restarting();
@@ -148,7 +152,9 @@ private:
             case CancelStartTimer: process.start_timer = false; return {};
             case ArmMountTimer: process.mount_timer = true; return {};
             case CancelMountTimer: process.mount_timer = false; return {};
-            case RecordStart: return StartRecorded{};
+            case RecordStart:
+                return StartRecorded{process.inheritance.mount ? std::chrono::seconds(0)
+                                                               : kMountTimeout};
             case RequestMount: process.holds_inherited_mount = true; return MountReceived{};
             case AbortInheritedMount:
             case CloseInheritedDescriptors: process.holds_inherited_mount = false; return {};
@@ -232,11 +238,11 @@ private:
             EXPECT_EQ(late.did(Action::AbortStart), process.start_timer) << late.trace;
             if (process.start_timer) end_by_force(late);
         }
-        if (process.did(Action::ArmMountTimer) && !process.did(Action::FailWaitingRequests)) {
+        if (process.did(Action::ArmMountTimer) && !process.timed_out()) {
             SimulatedProcess late = process;
             deliver(late, MountTimedOut{});
-            EXPECT_EQ(late.did(Action::FailWaitingRequests), process.mount_timer) << late.trace;
-            if (late.did(Action::FailWaitingRequests)) pending_.push_back(late);
+            EXPECT_EQ(late.timed_out(), process.mount_timer) << late.trace;
+            if (late.timed_out()) pending_.push_back(late);
         }
         if (process.signal || process.next > NextStep::Shutdown) {
             SimulatedProcess stalled = process;

@@ -27,7 +27,22 @@ TEST(HandoverMachineTest, BackoffIsHalfTheTimeSinceTheFirstFailure) {
     EXPECT_EQ(back_off_after(systemd, {}, seconds(1)), (EffectList{{Action::BackOff, seconds(0)}}));
     EXPECT_EQ(back_off_after(systemd, {}, seconds(8)), (EffectList{{Action::BackOff, seconds(4)}}));
     EXPECT_EQ(back_off_after(systemd, {}, seconds(100)),
-              (EffectList{{Action::BackOff, seconds(30)}}));
+              (EffectList{{Action::BackOffFailingNfsCalls, seconds(30)}}));
+}
+
+TEST(HandoverMachineTest, NfsCallsFailOnceStartsHaveFailedForTheMountTimeout) {
+    const Inheritance systemd{.supervised = true};
+    EXPECT_EQ(back_off_after(systemd, {}, kMountTimeout - seconds(1)).at(0).action,
+              Action::BackOff);
+    EXPECT_EQ(back_off_after(systemd, {}, kMountTimeout).at(0).action,
+              Action::BackOffFailingNfsCalls);
+}
+
+TEST(HandoverMachineTest, AnAbortedMountDoesNotTimeOut) {
+    Machine machine({.mount = true}, {});
+    machine.step(StartBegan{});
+    machine.step(ResumeFailed{.permanent = true});
+    EXPECT_EQ(effects_of(machine, MountTimedOut{}), EffectList{{Action::FailWaitingIpcClients}});
 }
 
 TEST(HandoverMachineTest, BackoffIsShortWhileRequestsWait) {
