@@ -549,6 +549,21 @@ def test_nfs_calls_fail_while_the_daemon_cannot_be_loaded(host):
     assert host("cat /etc/pve/state /srv/pve/state") == "kept\nkept"
 
 
+def test_a_reinstallation_warns_of_hidden_files_and_starts_enabled_mirrors(host):
+    mount_over_nfs(host, "/srv/pve")
+    host("""echo kept >/etc/pve/storage.cfg
+        echo 'path = storage.cfg' >/etc/cfsgate/mirrors/web.conf
+        systemctl enable --now cfsgate-mirror@web; dpkg -r cfsgate
+        touch /etc/pve/stray /srv/pve/stray""")
+    said = host("dpkg -i /host/cfsgate.deb 2>&1")
+    hidden = re.findall(r"the mount at (\S+) hides files.*\n.* run: (.*)", said)
+    assert tuple(place for place, _ in hidden) == NFS_PLACES, said
+    host.await_state("srv-pve.mount", "active")
+    for _, command in hidden:
+        assert host(command).endswith(" stray")
+    host.await_state("cfsgate-mirror@web", "active")
+
+
 @pytest.mark.parametrize("place", ["/srv/pve", "/etc/pve"])
 def test_a_late_writer_over_nfs_does_not_delay_the_shutdown(host, place):
     mount_over_nfs(host, place)
