@@ -131,7 +131,7 @@ private:
             "it is a migration of guest " + vmid + "; to migrate it back, run " +
                 (resource.empty() ? "on " + std::string(to->node) + ": " + tool + " migrate " +
                                         vmid + back + (tool == "qm" ? " --online" : " --restart")
-                                  : "ha-manager relocate " + resource + back));
+                                  : "ha-manager migrate " + resource + back));
     }
 
     Status reverse(const FileEdit& file) {

@@ -175,6 +175,9 @@ def test_a_scripted_migration_is_one_edit(daemon):
             check=True)
     assert edits(daemon, "--guest", "100") == [("move", moved), ("create", GUEST)]
     assert "qm migrate 100 pve1" in run(daemon, "undo", "--guest", "100", code=1)
+    # relocate would shut the guest down.
+    save(daemon, "ha/resources.cfg", "vm: 100\n")
+    assert "ha-manager migrate vm:100 pve1" in run(daemon, "undo", "--guest", "100", code=1)
 
 
 def test_undo_reverts_a_key_with_the_certificate_written_before_it(daemon):
