@@ -210,12 +210,16 @@ Result<responses::Trial> Trial::end(Ending ending, const std::optional<std::stri
     const std::string owner = CFSGATE_TRY(choose_node(node));
     if (owner != context_.node || ending == Ending::RollBack)
         return describe_trial(owner, CFSGATE_TRY(decide(ending, owner)));
-    const responses::Trial confirmed = status().value();
+    responses::Trial confirmed = status().value();
     const TrialRecord record = pending().value().record;
     CFSGATE_TRY(forget(record));
     log_->info("trial confirmed: {}", listed_paths(record));
-    if (const Status followed = follow_notice(); !followed)
+    if (const Status followed = follow_notice(); !followed) {
         log_->warn("other nodes still show the trial: {}", followed.error().detail);
+        confirmed.notes.push_back("warning: the other nodes do not know of this yet (" +
+                                  followed.error().detail +
+                                  ") and can still roll it back; run cfsgate confirm there too");
+    }
     worker_.wake();
     return confirmed;
 }

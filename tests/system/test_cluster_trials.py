@@ -6,7 +6,8 @@ import pytest
 
 import cfs
 import cluster
-from harness.forks import await_forks, await_group, cfsgate, content, force_quorum, save
+from harness.forks import (await_forks, await_group, cfsgate, cluster_status, content,
+                           force_quorum, save)
 
 pytestmark = [pytest.mark.needs(cluster.why_not), pytest.mark.seconds(200)]
 
@@ -106,3 +107,13 @@ def test_a_trial_on_the_losing_side_reverts_nothing_of_the_majority(ring, begins
     assert "choose one" in cfsgate(loser, "merge", "--take", RULES, "--keep", RULES, code=1)
     cfsgate(loser, "merge", "--discard")
     await_forks(ring.nodes, 0)
+
+
+def test_a_confirmation_without_quorum_says_that_the_others_do_not_know(ring):
+    start_trial(ring[3])
+    cfsgate(ring[1], "sync")
+    ring.partition([1, 2], [3])
+    cfs.wait_for(lambda: not cluster_status(ring[3])["quorate"], "n3 has no quorum", 60, every=0.2)
+    assert "run cfsgate confirm there too" in cfsgate(ring[3], "confirm")
+    ring.heal()
+    await_group(*ring.nodes)
