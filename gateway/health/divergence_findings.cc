@@ -17,10 +17,11 @@ std::string name_of(const responses::Status& status, std::uint32_t id) {
 Finding judge_fork(const responses::Cluster& cluster, const responses::Fork& fork,
                    const std::string& node) {
     return problem("unmerged-changes",
-                   "Split-brain: " + node + " has unmerged changes to " + counted(fork.paths, "path") +
-                       ", which the state of " + member_text(cluster, fork.winner) + " displaced at " +
-                       time_text(fork.at),
-                   "On " + node + ", review them with: cfsgate merge --dry-run " + fork.id);
+                   "Split-brain: " + node + " has unmerged changes to " +
+                       counted(fork.paths, "path") + ", which the state of " +
+                       member_text(cluster, fork.winner) + " displaced at " + time_text(fork.at),
+                   "On " + node + ", review them with: cfsgate merge --dry-run " + fork.id +
+                       "; to apply them: cfsgate merge " + fork.id);
 }
 
 /// A daemon of a release without forks reports only this.
@@ -41,11 +42,12 @@ Finding judge_stray_guest(const responses::StrayGuest& guest, const std::string&
     // qm and pct refuse a guest that is not configured on their node.
     const std::string stop =
         guest.pid ? "kill " + std::to_string(*guest.pid) : "lxc-stop --kill -n " + vmid;
-    return problem("guest-running-twice",
-                   "Guest " + vmid + " may be running twice: it runs on " + node +
-                       ", but its configuration " + (guest.owner ? "is on " + *guest.owner : "is gone"),
-                   "Two instances corrupt shared disks. To stop this one, run on " + node + ": " + stop +
-                       ". If it is the only one, you can instead put its configuration back on " + node);
+    return problem(
+        "guest-running-twice",
+        "Guest " + vmid + " may be running twice: it runs on " + node + ", but its configuration " +
+            (guest.owner ? "is on " + *guest.owner : "is gone"),
+        "Two instances corrupt shared disks. To stop this one, run on " + node + ": " + stop +
+            ". If it is the only one, you can instead put its configuration back on " + node);
 }
 
 /// Once this node's state wins, HA starts the guests where that state has them.
@@ -57,11 +59,13 @@ std::string how_to_impose(const std::string& winners) {
 
 Finding judge_exclusion(const responses::Cluster& cluster) {
     const std::string adopt =
-        "To adopt the cluster's state and merge this node's changes later: cfsgate merge --rejoin. ";
+        "To adopt the cluster's state and merge this node's changes later: cfsgate merge "
+        "--rejoin. ";
     if (cluster.is_foreign) {
-        return problem("stays-out",
-                       "This node stays out of the cluster, because its state has another cluster ID",
-                       adopt + how_to_impose("the other nodes"));
+        return problem(
+            "stays-out",
+            "This node stays out of the cluster, because its state has another cluster ID",
+            adopt + how_to_impose("the other nodes"));
     }
     std::string winners;
     for (const std::uint32_t node : cluster.excluded_by)
@@ -73,10 +77,9 @@ Finding judge_exclusion(const responses::Cluster& cluster) {
     const bool can_rejoin = std::ranges::any_of(
         cluster.nodes, [](const responses::Node& node) { return node.online && !node.stays_out; });
     if (can_rejoin) return problem("stays-out", summary, adopt + how_to_impose(winners));
-    return problem("stays-out",
-                   summary + ". That state is unreachable, and its guests may still be running",
-                   "Bring back " + winners + ", then run cfsgate merge --rejoin. " +
-                       how_to_impose(winners));
+    return problem(
+        "stays-out", summary + ". That state is unreachable, and its guests may still be running",
+        "Bring back " + winners + ", then run cfsgate merge --rejoin. " + how_to_impose(winners));
 }
 
 void check_replicas(const responses::Status& status, Report& report) {
@@ -103,8 +106,9 @@ void check_replicas(const responses::Status& status, Report& report) {
 
 void check_unowned_guests(const responses::Status& status, const responses::UnownedGuests& guests,
                           Report& report) {
-    const std::string summary = counted(guests.count, "guest") + (guests.count == 1 ? " is" : " are") +
-                                " stored under nodes/" + guests.node;
+    const std::string summary = counted(guests.count, "guest") +
+                                (guests.count == 1 ? " is" : " are") + " stored under nodes/" +
+                                guests.node;
     if (status.cluster) {
         return report.add(
             "guests",
@@ -127,10 +131,11 @@ void check_unowned_guests(const responses::Status& status, const responses::Unow
 
 void check_divergence(const responses::Status& status, Report& report) {
     if (status.mode == responses::DaemonMode::Local && status.has_corosync_conf) {
-        report.add("mode", warning("local-mode", "This cluster member runs in local mode",
-                                   "If the other nodes have quorum meanwhile, changes made here must "
-                                   "be merged later. Restart the daemon without --local when you "
-                                   "are done"));
+        report.add("mode",
+                   warning("local-mode", "This cluster member runs in local mode",
+                           "If the other nodes have quorum meanwhile, changes made here must "
+                           "be merged later. Restart the daemon without --local when you "
+                           "are done"));
     }
     if (status.cluster) check_replicas(status, report);
     // The remedies are cluster commands, which pmxcfs hosts cannot use.
