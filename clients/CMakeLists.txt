@@ -285,11 +285,15 @@ set(console_pages
   texts_en.js
   texts_ko.js
   tree.js)
-list(JOIN console_pages "," page_names)
+find_file(JSDIFF index.mjs PATHS /usr/share/nodejs/diff/lib NO_DEFAULT_PATH REQUIRED
+  DOC "The JavaScript module of jsdiff, from Debian's package node-diff")
+configure_file(${JSDIFF} jsdiff.js COPYONLY)
 set(embedded ${CMAKE_CURRENT_BINARY_DIR}/console_pages.cc)
 list(TRANSFORM console_pages PREPEND ${CMAKE_CURRENT_SOURCE_DIR}/console/pages/ OUTPUT_VARIABLE page_files)
+list(APPEND page_files ${CMAKE_CURRENT_BINARY_DIR}/jsdiff.js)
+list(JOIN page_files "," page_paths)
 add_custom_command(OUTPUT ${embedded}
-  COMMAND ${CMAKE_COMMAND} -DFOLDER=${CMAKE_CURRENT_SOURCE_DIR}/console/pages -DFILES=${page_names}
+  COMMAND ${CMAKE_COMMAND} -DFILES=${page_paths}
     -DOUTPUT=${embedded} -P ${PROJECT_SOURCE_DIR}/cmake/embed.cmake
   DEPENDS ${page_files} ${PROJECT_SOURCE_DIR}/cmake/embed.cmake VERBATIM)
 set_source_files_properties(${embedded} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)

@@ -5,7 +5,7 @@
 packages_to_build="cmake g++ libboost-dev libboost-program-options-dev libcmap-dev libcpg-dev
     libcurl4-openssl-dev libexpected-dev libfuse3-dev libisal-dev liblmdb-dev libmicrohttpd-dev libnfs-dev libquorum-dev
     libspdlog-dev libsqlite3-dev libssl-dev libsystemd-dev libtirpc-dev libvotequorum-dev libzstd-dev ninja-build
-    nlohmann-json3-dev pkg-config rpcsvc-proto"
+    nlohmann-json3-dev node-diff pkg-config rpcsvc-proto"
 packages_to_run="fuse3 mount"
 # scripts/package.
 packages_to_package="dpkg-dev file git gzip python3"

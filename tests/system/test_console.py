@@ -365,6 +365,31 @@ def test_the_tree_its_past_and_the_way_back(make_daemon, page):
     daemon.stop()
 
 
+def marked_words(page):
+    return page.run("""
+        return ["del", "ins"].map((tag) => [...document.querySelectorAll(tag)].map((one) => one.textContent))""")
+
+
+def test_a_diff_marks_words_and_keeps_line_numbers_on_one_row(places, page):
+    lines = "".join(f"line {number}\n" for number in range(120))
+    with Console(*places) as console:
+        page.open(console.address)
+        page.find("Guests")
+        page.run("""
+            const {sideBySide} = await import("/compare.js");
+            document.querySelector("main").replaceChildren(sideBySide(a[0], a[1], ["before", "after"]))""",
+                 lines + "net0: bridge=vmbr0,tag=10 <i>\n" + "a," * 100_000,
+                 lines + "net0: bridge=vmbr1,tag=10 <i>\n" + "b;" * 100_000)
+        assert page.run("""
+            return [...document.querySelectorAll(".number")].map((cell) => {
+                const range = new Range();
+                range.selectNodeContents(cell);
+                return range.getClientRects().length;
+            })""") == [1] * 10
+        assert marked_words(page) == [["vmbr0"], ["vmbr1"]], "the long line is not compared"
+        page.sees("tag=10 <i>")
+
+
 def test_an_edit_among_heartbeats_is_undone_in_three_clicks(make_daemon, page):
     daemon = make_daemon().start()
     os.mkdir(daemon.path("ha"))

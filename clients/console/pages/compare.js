@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 // Two texts side by side.
 import { make } from "/dom.js";
+import { diffWordsWithSpace } from "/jsdiff.js";
 import { t } from "/texts.js";
 
-const CELLS_MAX = 4_000_000; // of the table for the longest common part
+const CELLS_MAX = 4_000_000; // bounds the work for the lines of a file, and again for their words
 const AROUND = 3;
 
 // Lengths of the longest common part of the rests of both, from each pair of lines on.
@@ -64,6 +65,22 @@ export function pairLines(before, after) {
   ];
 }
 
+// Returns a function that marks the changed words in a row. Rows beyond the budget stay unmarked.
+function wordMarker() {
+  let budget = CELLS_MAX;
+  return ([one, other]) => {
+    if (!one || !other || one === other) return [one, other];
+    const cost = Math.max(one.length, other.length) ** 2;
+    if (cost > budget) return [one, other];
+    budget -= cost;
+    const parts = diffWordsWithSpace(one, other);
+    return [
+      parts.map((part) => (part.removed ? make("del", {}, part.value) : part.added ? null : part.value)),
+      parts.map((part) => (part.added ? make("ins", {}, part.value) : part.removed ? null : part.value)),
+    ];
+  };
+}
+
 const isBinary = (text) => text.includes("\0");
 
 // `heads`: what both sides are.
@@ -72,26 +89,27 @@ export function sideBySide(before, after, heads) {
   const rows = pairLines(before, after);
   const isSame = ([one, other]) => one === other;
   const isNear = (at) => !rows.slice(Math.max(0, at - AROUND), at + AROUND + 1).every(isSame);
+  const markWords = wordMarker();
   const numbers = [0, 0];
   const shown = [];
   let hidden = 0;
   const tellHidden = () => {
     if (hidden > 0)
-      shown.push(make("tr", { class: "soft" }, make("td", { colspan: 4 }, t("past.same_lines", { count: hidden }))));
+      shown.push(make("tr", { class: "skipped" }, make("td", { colspan: 4 }, t("past.same_lines", { count: hidden }))));
     hidden = 0;
   };
   rows.forEach((row, at) => {
     row.forEach((line, side) => (numbers[side] += line === null ? 0 : 1));
     if (!isNear(at)) return ++hidden;
     tellHidden();
-    const classes = isSame(row) ? ["", ""] : ["gone", "come"];
+    const classes = isSame(row) ? ["same", "same again"] : ["gone", "come"];
     shown.push(
       make(
         "tr",
         {},
-        row.map((line, side) => [
-          make("td", { class: "number" }, line === null ? "" : String(numbers[side])),
-          make("td", { class: line === null ? "none" : classes[side] }, line ?? ""),
+        markWords(row).map((line, side) => [
+          make("td", { class: `number ${line === null ? "none" : classes[side]}` }, line !== null && numbers[side]),
+          make("td", { class: line === null ? "none" : classes[side] }, line),
         ]),
       ),
     );
@@ -109,7 +127,7 @@ export function sideBySide(before, after, heads) {
         make(
           "tr",
           {},
-          heads.map((head) => make("th", { colspan: 2, scope: "colgroup" }, head)),
+          heads.map((head, side) => make("th", { colspan: 2, scope: "colgroup" }, `${"−+"[side]} ${head}`)),
         ),
       ),
       make("tbody", {}, shown),
