@@ -279,6 +279,7 @@ set(console_pages
   main.js
   members.js
   past.js
+  restore.js
   steps.js
   style.css
   texts.js

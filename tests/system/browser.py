@@ -3,7 +3,7 @@
 
     with Console(["cfsgate", "web"]) as console, Browser() as browser:
         browser.open(console.address)
-        browser.press("Files and history")
+        browser.press("Files")
         browser.sees("storage.cfg")
 
 Waiting is always for what a person would see. Nothing leaves this machine.

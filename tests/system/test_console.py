@@ -3,6 +3,7 @@
 
 CFSGATE_PICTURES=DIR keeps a picture of each view there: those of docs/monitoring.md.
 """
+import contextlib
 import glob
 import hashlib
 import hmac
@@ -42,14 +43,28 @@ def make_places(daemon):
 
 @pytest.fixture(name="page", scope="module")
 def make_page():
-    with Browser() as page:
+    with Browser(width=1366, height=911) as page:  # leaves 768 pixels for the page
         yield page
 
 
+@contextlib.contextmanager
+def phone_size(page):
+    page.develop("Emulation.setDeviceMetricsOverride", width=390, height=800, deviceScaleFactor=1, mobile=False)
+    try:
+        yield
+    finally:
+        page.develop("Emulation.clearDeviceMetricsOverride")
+
+
 def keep_picture(page, name):
+    """Also checks that the view fits a phone."""
     folder = os.environ.get("CFSGATE_PICTURES")
     if folder:
         page.picture(os.path.join(folder, f"{name}.png"))
+    with phone_size(page):
+        if folder:
+            page.picture(os.path.join(folder, f"{name}-phone.png"))
+        assert page.run("return document.documentElement.scrollWidth") <= 390, name
 
 
 def check_accessibility(page):
@@ -136,7 +151,7 @@ def test_whoever_takes_the_port_of_a_tunnel_can_ask_nothing(places, page):
     with Console(*places) as console:
         tunnel = browser.Tunnel(None, console.port)
         page.open(f"http://127.0.0.1:{tunnel.port}/#{console.ticket}")
-        page.sees("No alerts.")
+        page.sees("cfsgate pve1")
         tunnel.close()
         with Thief(tunnel.port) as thief:
             cfs.wait_for(lambda: thief.heard, "the page asks the thief", browser.SECONDS)
@@ -158,11 +173,13 @@ def test_it_ends_with_the_command_and_when_nobody_uses_it(places):
 def test_the_state_of_a_node_without_a_cluster(places, page):
     with Console(*places) as console:
         page.open(console.address)
+        page.press("Cluster")
         page.sees("pve1 is a standalone node.", "No alerts.")
         page.open(f"http://127.0.0.1:{console.port}/")
         page.sees("open the latest URL printed by cfsgate web")
         console.read_address()
         page.open(console.address)
+        page.press("Cluster")
         page.sees("No alerts.")
         page.choose("Language", "한국어")
         page.sees("경보가 없습니다.")
@@ -180,8 +197,8 @@ def test_axe_core_is_there():
 def test_the_page_fits_a_phone(places):
     with Console(*places) as console, Browser(width=390, height=800, dark=True) as phone:
         phone.open(console.address)
-        for view, text in (("Files and history", "cluster-id"), ("Guests", "No guests."), ("Membership", "Join a cluster"),
-                           ("Cluster", "No alerts.")):
+        for view, text in (("Files", "cluster-id"), ("Guests", "No guests."), ("Membership", "Join a cluster"),
+                           ("Cluster", "No alerts."), ("History", "Source node")):
             phone.press(view)
             phone.sees(text)
             assert phone.run("return document.documentElement.scrollWidth") <= 390, view
@@ -249,6 +266,7 @@ def test_the_page_has_the_alerts_of_prometheus(places, page):
         assert (english[f"alert.{name}"], english[f"alert.{name}.do"]) == (summary, action)
     with Console(*places) as console:
         page.open(console.address)
+        page.press("Cluster")
         page.sees("No alerts.")
         assert page.run('return (await import("/alerts.js")).ruleList') == wanted
         for wrong, firing in alerts.CASES:
@@ -281,7 +299,7 @@ def test_the_file_list_is_grouped_and_aligned(make_daemon, page):
     os.utime(daemon.path("a.cfg"), (86400, 86400))  # a date of another width
     with Console(*places_of(daemon)) as console:
         page.open(console.address)
-        page.press("Files and history")
+        page.press("Files")
         page.sees("cluster-id", ".vmlist")
         rows = listed_rows(page)
         keep_picture(page, "files")
@@ -303,7 +321,7 @@ def test_the_tree_its_past_and_the_way_back(make_daemon, page):
     with_later = daemon.status()["tree"]["version"]
     with Console(*places_of(daemon)) as console:
         page.open(console.address)
-        page.press("Files and history")
+        page.press("Files")
         page.sees("datacenter.cfg", "priv/", "later")
 
         # By keyboard.
@@ -317,13 +335,14 @@ def test_the_tree_its_past_and_the_way_back(make_daemon, page):
         page.press("Search")
         page.sees("Matches: 1", "2: console: html5")
         page.press("datacenter.cfg")
-        page.sees("keyboard: fr", "Change history", "changed datacenter.cfg", "Source node")
+        page.sees("keyboard: fr", "Change history", "changed datacenter.cfg")
         keep_picture(page, "file")
         check_accessibility(page)
 
-        page.press("css:.changes tbody tr:first-child button:last-child")  # its differences
-        page.sees("keyboard: de", "At #")
-        keep_picture(page, "differences")
+        page.press("changed datacenter.cfg")
+        page.sees("keyboard: de", "Before")
+        page.press("Show journal records")
+        page.sees("wrote datacenter.cfg")
 
         # The whole tree as it was, and back to it.
         page.run('location.hash = `#/tree?path=&at=${a[0]}`', str(version))
@@ -335,11 +354,12 @@ def test_the_tree_its_past_and_the_way_back(make_daemon, page):
         page.press("Compare with the current state")
         page.sees("later: absent → file", "datacenter.cfg: file → file")
         page.press("Restore all files")
-        page.sees("delete later", "write datacenter.cfg", "A restore is replicated")
-        keep_picture(page, "restore")
+        page.sees("delete later", "write datacenter.cfg", "After this operation")
+        cfs.wait_for(lambda: marked_words(page) == [["fr"], ["de"]], "the restore's diff",
+                     browser.SECONDS, browser.LOOK_EVERY)
         check_accessibility(page)
         assert cfs.read(daemon.path("later")) == b"new", "only shown until now"
-        page.press("css:#details button.main")
+        page.press("Restore")
         page.sees("The previous state is saved as snapshot before-restore-")
         assert cfs.read(daemon.path("datacenter.cfg")).startswith(b"keyboard: de")
         # The kernel is told a moment later.
@@ -349,7 +369,7 @@ def test_the_tree_its_past_and_the_way_back(make_daemon, page):
         page.run('location.hash = `#/tree?path=later&at=${a[0]}`', str(with_later))
         page.press("Restore this path")
         page.sees("create later")
-        page.press("css:#details button.main")
+        page.press("Restore")
         page.sees("Restore complete. Changes:")
         cfs.wait_for(lambda: os.path.exists(daemon.path("later")), "the file is back", 30)
 
@@ -390,7 +410,166 @@ def test_a_diff_marks_words_and_keeps_line_numbers_on_one_row(places, page):
         page.sees("tag=10 <i>")
 
 
-def test_an_edit_among_heartbeats_is_undone_in_three_clicks(make_daemon, page):
+def lists(page, titles):
+    """Waits until the timeline has exactly these lines."""
+    def listed():
+        return page.run('return [...document.querySelectorAll(".edits summary")].map((one) => one.textContent)')
+    try:
+        cfs.wait_for(lambda: listed() == titles, "the timeline", browser.SECONDS, browser.LOOK_EVERY)
+    except cfs.NotInTime:
+        assert listed() == titles
+
+
+def save(daemon, path, content, program="tee"):
+    """Each process makes an edit of its own."""
+    arguments = [daemon.path(path)] if program == "tee" else ["/dev/stdin", daemon.path(path)]
+    cfs.run(program, *arguments, data=content.encode(), check=True)
+
+
+def filter_by(page, label, text):
+    page.type(label, text)
+    page.keys("Enter")
+
+
+GUEST = "nodes/pve1/qemu-server/100.conf"
+
+
+def test_the_timeline_has_pages_and_filters(make_daemon, page):
+    daemon = make_daemon().start()
+    os.makedirs(os.path.dirname(daemon.path(GUEST)))
+    save(daemon, GUEST, "name: web\n", "cp")
+    names = [f"<b>{number}" for number in range(62)]
+    for name in names:
+        save(daemon, name, "x")
+    created = [f"created {name}" for name in reversed(names)]
+    with Console(*places_of(daemon)) as console:
+        page.open(console.address)
+        lists(page, created[:30])
+        page.press("Older")
+        lists(page, created[30:60])
+        page.press("Newer")
+        lists(page, created[:30])
+
+        filter_by(page, "Author", "CP")  # its only edit is not in the first response
+        lists(page, [f"created {GUEST}"])
+        filter_by(page, "Author", "tee")
+        for start in (0, 30):
+            lists(page, created[start:start + 30])
+            page.press("Older")
+        lists(page, created[60:])
+        assert "Older" not in page.text()
+
+        filter_by(page, "Path", "/etc/pve/<b>7")
+        lists(page, ["created <b>7"])
+        filter_by(page, "Source node", "pve2")
+        page.sees("No edits found.")
+        filter_by(page, "Source node", "local")
+        lists(page, ["created <b>7"])
+        page.press("Clear filters")
+        lists(page, created[:30])
+
+        page.press("Guests")
+        page.press("History of guest 100")
+        lists(page, [f"created {GUEST}"])
+        filter_by(page, "Guest (VMID)", "101")
+        page.sees("No edits found.")
+    daemon.stop()
+
+
+def is_in_view(page, control):
+    return page.run("""
+        const {left, bottom} = a[0].getBoundingClientRect();
+        return document.elementFromPoint(left + 10, bottom - 1) === a[0]""", {browser.ELEMENT: page.find(control)})
+
+
+def test_an_undo_preview_shows_the_whole_undo(make_daemon, page):
+    daemon = make_daemon().start()
+    os.mkdir(daemon.path("priv"))
+    files = {"a.cfg": "old\n" * 200, "b.cfg": "b is old\n", "priv/c": "secret is old\n"}
+    for path, content in files.items():
+        save(daemon, path, content)
+    cfs.run("sed", "-i", "s/old/new/", *map(daemon.path, files), check=True)
+    with Console(*places_of(daemon)) as console:
+        page.open(console.address)
+        filter_by(page, "Path", "a.cfg")
+        lists(page, ["changed a.cfg", "created a.cfg"])
+        page.press("Undo")
+        page.sees("b is old", "Show differences in private file priv/c", "200\told")
+        assert marked_words(page) == [["new"] * 201, ["old"] * 201]
+        assert "secret" not in page.text()
+        assert is_in_view(page, "Undo this edit")
+        with phone_size(page):
+            assert is_in_view(page, "Undo this edit")
+
+        save(daemon, "b.cfg", "edited after the preview\n")
+        page.press("Undo this edit")
+        page.sees("cannot undo edit")
+        assert daemon.get("b.cfg") == b"edited after the preview\n"
+
+        cfs.run("mv", daemon.path("b.cfg"), daemon.path("moved.cfg"), check=True)
+        save(daemon, "new.cfg", "to be deleted\n")
+        page.run('location.hash = "#/history"')
+        page.sees("created new.cfg")
+        page.press("Undo")
+        page.find("css:dialog td.gone")
+        page.sees("delete new.cfg", "to be deleted")
+        page.press("Cancel")
+        page.press("css:.edits > li:nth-child(2) > button")
+        page.press("Undo this edit")
+        page.sees("Undo complete.")
+    assert daemon.get("b.cfg") == b"edited after the preview\n"
+    assert daemon.get("new.cfg") == b"to be deleted\n"
+    daemon.stop()
+
+
+WEB = """agent: 1
+boot: order=scsi0
+cores: 2
+cpu: x86-64-v2-AES
+description: Web server
+ide2: none,media=cdrom
+machine: q35
+memory: 4096
+name: web
+net0: virtio=BC:24:11:5E:70:01,bridge=vmbr0,tag=10
+onboot: 1
+ostype: l26
+"""
+
+
+def test_a_guest_edit_is_reviewed_and_restored(make_daemon, page):
+    daemon = make_daemon().start()
+    os.makedirs(os.path.dirname(daemon.path(GUEST)))
+    save(daemon, GUEST, WEB + "lock: backup\n")
+    save(daemon, "datacenter.cfg", "keyboard: de\n")
+    cfs.run("sed", "-i", "/^lock/d", daemon.path(GUEST), check=True)
+    cfs.run("sed", "-i", "s/4096/8192/; s/tag=10/tag=20/", daemon.path(GUEST), check=True)
+    save(daemon, "storage.cfg", "dir: local\n")
+    with Console(*places_of(daemon)) as console:
+        page.open(console.address)
+        page.press(f"changed {GUEST}")
+        page.sees("tag=20", "History of guest 100")
+        assert marked_words(page) == [["4096", "10"], ["8192", "20"]]
+        keep_picture(page, "history")
+        check_accessibility(page)
+        page.press("css:.edits > li:nth-child(2) > button")
+        page.sees("After this operation")
+        keep_picture(page, "undo")
+        check_accessibility(page)
+        assert "The result will differ" not in page.text()
+        page.keys("Escape")
+
+        page.press(f"changed {GUEST}")
+        page.press("css:.edits > li:nth-child(3) summary")
+        page.press("Restore the previous version")
+        page.sees("The result will differ from this version")
+        page.press("Restore")
+        page.sees("Restore complete.")
+    assert daemon.get(GUEST) == WEB.encode()
+    daemon.stop()
+
+
+def test_an_edit_among_heartbeats_is_undone_in_two_clicks(make_daemon, page):
     daemon = make_daemon().start()
     os.mkdir(daemon.path("ha"))
     for content in (b"dir: local\n", b"dir: typo\n"):
@@ -399,15 +578,18 @@ def test_an_edit_among_heartbeats_is_undone_in_three_clicks(make_daemon, page):
             cfs.replace(daemon.path("ha/manager_status"), b"%d" % beat)
     with Console(*places_of(daemon)) as console:
         page.open(console.address)
-        page.press("Files and history")
         page.sees("changed storage.cfg")
         assert "manager_status" not in page.text()
         check_accessibility(page)
         page.press("Undo")
         page.sees("dir: typo", "write storage.cfg")
-        page.press("css:#details button.main")
-        page.sees("Restore complete.")
-    assert daemon.get("storage.cfg") == b"dir: local\n"
+        assert marked_words(page) == [["typo"], ["local"]]
+        page.press("Undo this edit")
+        page.sees("Undo complete.")
+        assert daemon.get("storage.cfg") == b"dir: local\n"
+        page.press("Close")
+        lists(page, ["changed storage.cfg", "changed storage.cfg", "created storage.cfg", "created ha",
+                     "created cluster-id"])
     daemon.stop()
 
 
@@ -422,7 +604,7 @@ def test_a_directory_of_200_000_entries_opens_at_once(page):
         daemon.start(seconds=120)
         with Console(*places_of(daemon)) as console:
             page.open(console.address)
-            page.press("Files and history")
+            page.press("Files")
             page.sees("many/")
             times = page.run("""
                 const row = (text) => [...document.querySelectorAll("[role=option]")]
@@ -468,6 +650,7 @@ def test_a_ring_that_is_cut_and_healed_while_the_page_is_open(page):
         cfs.write(f"{ring[1].tree}/nodes/n3/qemu-server/100.conf", b"name: web\n")
         with Console(node=ring[1]) as console:
             page.open(console.address)
+            page.press("Cluster")
             page.sees("The cluster has quorum: 3 of 3 votes", "Node failures tolerated: 1")
             keep_picture(page, "cluster")
             check_accessibility(page)

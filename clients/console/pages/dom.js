@@ -51,6 +51,12 @@ export const table = (heads, rows, properties = {}) =>
     ),
   );
 
+// Opens the view at this address, or reloads it if it is open already.
+export function navigate(hash) {
+  if (location.hash === hash) dispatchEvent(new Event("hashchange"));
+  else location.hash = hash;
+}
+
 // Replaces what is in the element where it has changed, so that a person who reads or selects is not disturbed.
 export function show(element, ...children) {
   const next = make("div", {}, ...children);

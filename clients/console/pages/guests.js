@@ -2,6 +2,7 @@
 // Guests by node. Those of a node that is off can go to another one.
 import { ask, decodeText } from "/api.js";
 import { make, table } from "/dom.js";
+import { historyUrl } from "/edits.js";
 import { live } from "/live.js";
 import { fillWith } from "/past.js";
 import { choiceField, guided } from "/steps.js";
@@ -49,8 +50,14 @@ function nodeSection(node, guests, members) {
     guests.length === 0
       ? make("p", { class: "soft" }, t("guests.none"))
       : table(
-          [t("guests.id"), t("guests.name"), t("guests.kind")],
-          guests.map((guest) => [guest.id, guest.name || "–", guest.type]),
+          [t("guests.id"), t("guests.name"), t("guests.kind"), t("view.history")],
+          guests.map((guest) => [
+            guest.id,
+            guest.name || "–",
+            guest.type,
+            make("a", { href: historyUrl({ guest: guest.id }) }, t("edit.of_guest", { vmid: guest.id })),
+          ]),
+          { class: "guests" },
         ),
     isOff && guests.length > 0 && others.length > 0 && moveGuests(node, guests, others),
   );

@@ -2,7 +2,8 @@
 // The frame: who is asked, the views and their addresses (#/tree?path=...), and what the page is told all the time.
 import { enter } from "/api.js";
 import { openCluster } from "/cluster.js";
-import { make, show } from "/dom.js";
+import { make, navigate, show } from "/dom.js";
+import { openHistory } from "/edits.js";
 import { openGuests } from "/guests.js";
 import { live, watch } from "/live.js";
 import { openMembers } from "/members.js";
@@ -11,7 +12,7 @@ import { openTree } from "/tree.js";
 
 // Each opens itself in an element, with the parameters of the address, and returns what is called after each look at
 // the cluster.
-const views = { cluster: openCluster, tree: openTree, guests: openGuests, members: openMembers };
+const views = { history: openHistory, cluster: openCluster, tree: openTree, guests: openGuests, members: openMembers };
 
 const view = document.getElementById("view");
 const notice = make("p", { id: "notice", role: "status" });
@@ -20,16 +21,18 @@ let update = () => {};
 
 const place = () => {
   const [name, query] = location.hash.replace(/^#\//, "").split("?");
-  return { name: Object.hasOwn(views, name) ? name : "cluster", query: new URLSearchParams(query) };
+  return { name: Object.hasOwn(views, name) ? name : "history", query: new URLSearchParams(query) };
 };
 
 function navigation() {
   return make(
     "nav",
     { "aria-label": t("frame.views") },
-    Object.keys(views).map((name) =>
-      make("a", { href: `#/${name}`, "aria-current": place().name === name ? "page" : null }, t(`view.${name}`)),
-    ),
+    Object.keys(views).map((name) => {
+      const href = `#/${name}`;
+      const onclick = () => location.hash === href && navigate(href);
+      return make("a", { href, onclick, "aria-current": place().name === name && "page" }, t(`view.${name}`));
+    }),
   );
 }
 
@@ -60,6 +63,7 @@ function openView() {
   const { name, query } = place();
   document.title = `${t(`view.${name}`)} – cfsgate`;
   view.replaceChildren();
+  document.querySelector("dialog")?.remove();
   update = views[name](view, query) ?? (() => {});
   refresh();
 }
@@ -87,6 +91,7 @@ async function begin() {
 
 addEventListener("hashchange", async () => {
   await begin();
-  view.focus();
+  view.focus({ preventScroll: true });
+  scrollTo(0, 0);
 });
 await begin();

@@ -1,12 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-// What was done, what differs between two times, and going back: first shown, then done.
+// Journal records, and the differences between two positions.
 import { ask, decodeText, runForJson } from "/api.js";
 import { sideBySide } from "/compare.js";
 import { make, table } from "/dom.js";
 import { t, timeText } from "/texts.js";
 
 const RECORDS = 50;
-const OPERATIONS_SHOWN = 500;
 
 export const errorText = (error) => make("p", { class: "state bad", role: "alert" }, error.message);
 
@@ -22,9 +21,11 @@ export async function fillWith(element, produce) {
 
 // --- What was done ---
 
+export const authorOf = (by) => by.user || by.login || `uid ${by.uid}`;
+
 export function whoText({ by }) {
   if (!by) return "–";
-  const who = by.user || by.login || `uid ${by.uid}`;
+  const who = authorOf(by);
   const place = by.host ? `NFS ${by.host}` : by.program || (by.door === "command" ? "cfsgate" : "");
   return place ? `${who}, ${place}` : who;
 }
@@ -40,8 +41,9 @@ export const askWho = (path) =>
   runForJson({ command: "log", operands: [path || "/"], options: { count: String(RECORDS), who: true } });
 
 // The newest changes at or below a path. `go(position)` shows the tree as it was.
-export async function changesAt(path, go, compare) {
+export async function changesAt(path, go) {
   const body = make("div");
+  const compare = (one, other) => fillWith(body, () => differences(path, one, other));
   const show = ({ records }) => body.replaceChildren(changeTable(records, go, compare));
   const answer = await ask({ command: "log", path, count: RECORDS });
   show(answer);
@@ -83,122 +85,39 @@ function changeTable(records, go, compare) {
 const contentOf = (side) => (side?.data === undefined ? "" : decodeText(side.data));
 const kindOf = (side) => (side ? t(`kind.${side.kind}`) : t("kind.none"));
 
-async function compareFile(path, at, otherAt) {
-  const { changes } = await ask({ command: "diff", path, at, ...(otherAt && { other_at: otherAt }) });
+async function compareFile({ path, moved_from }, { at, otherAt, isReversed, heads }) {
+  const request = { command: "diff", path: moved_from ?? path, at, other_path: path };
+  const { changes } = await ask({ ...request, ...(otherAt && { other_at: otherAt }) });
   const [change] = changes;
   if (!change) return make("p", {}, t("past.equal"));
   if (change.before?.purged || change.after?.purged) return make("p", {}, t("past.purged"));
-  return sideBySide(contentOf(change.before), contentOf(change.after), [
-    t("past.at", { position: at }),
-    otherAt ? t("past.at", { position: otherAt }) : t("past.now"),
-  ]);
+  const [before, after] = [contentOf(change.before), contentOf(change.after)];
+  return isReversed ? sideBySide(after, before, heads) : sideBySide(before, after, heads);
 }
 
-function changedItem(change, at, otherAt) {
+// A line that expands to the file's differences from `sides.at` to `sides.otherAt` or the current state, below what
+// `heading` returns. Private content needs another click.
+export function fileChange(title, change, sides, heading = () => null) {
   const body = make("div");
-  const isFile = [change.before, change.after].some((side) => side?.kind === "file");
-  const text = `${change.path}: ${kindOf(change.before)} → ${kindOf(change.after)}`;
-  if (!isFile) return make("li", {}, text);
-  const open = () => fillWith(body, () => compareFile(change.path, at, otherAt));
-  return make(
-    "li",
-    {},
-    make(
-      "button",
-      { class: "link", onclick: open },
-      change.private ? t("past.show_private", { path: change.path }) : text,
-    ),
-    body,
-  );
+  const load = () => fillWith(body, () => compareFile(change, sides));
+  const expand = () => {
+    if (body.parentNode) return;
+    element.append(heading() || "", body);
+    if (![change.before, change.after].some((side) => side?.kind === "file")) return;
+    if (change.private) body.append(make("button", { onclick: load }, t("past.show_private", change)));
+    else load();
+  };
+  const element = make("details", { class: "change", ontoggle: expand }, make("summary", {}, title));
+  return element;
 }
 
-// What differs at or below a path between two positions, or one and the present. Contents come with a click.
+// What differs at or below a path between two positions, or one and the present.
 export async function differences(path, at, otherAt) {
   const { changes } = await ask({ command: "diff", path, at, names: true, ...(otherAt && { other_at: otherAt }) });
-  const title = make("h3", {}, t("past.differences"));
-  if (changes.length === 0) return [title, make("p", {}, t("past.equal"))];
-  const [only] = changes;
-  if (changes.length === 1 && only.path === path && !only.private) return [title, await compareFile(path, at, otherAt)];
-  return [
-    title,
-    make(
-      "ul",
-      { class: "changed" },
-      changes.map((change) => changedItem(change, at, otherAt)),
-    ),
-  ];
-}
-
-// --- Going back ---
-
-function operationText({ what, path, detail }) {
-  const how = what === "mtime" ? timeText(Number(detail)) : detail;
-  return `${t(`plan.${what}`)} ${path}${how ? ` – ${how}` : ""}`;
-}
-
-function guestText({ vmid, node, change, in_use }) {
-  const states = in_use.map((state) => t(`restore.in_use.${state}`)).join(", ");
-  return t(`restore.guest.${change}`, { vmid, node }) + (states && ` (${states})`);
-}
-
-// The command also takes the guests' locks, which the daemon cannot.
-const runRestore = ({ path, all, at, undo }, force) =>
-  runForJson({
-    command: undo ? "undo" : "restore",
-    operands: all ? [] : [undo ? `/${path}` : `/${path}@${at}`],
-    options: { force, ...(all && { all, version: at }) },
-  });
-
-// `what`: {path} or {all: true}, with {at}. Shows what would change, and does it when asked.
-export async function restore(what) {
-  const plan = await ask({ command: "restore", dry_run: true, ...what });
-  const result = make("div", { "aria-live": "polite" });
-  const title = make(
-    "h3",
-    {},
-    t("restore.plan", { version: plan.position.version, time: timeText(plan.position.time) }),
+  const heads = [t("past.at", { position: at }), otherAt ? t("past.at", { position: otherAt }) : t("past.now")];
+  const items = changes.map((change) =>
+    fileChange(`${change.path}: ${kindOf(change.before)} → ${kindOf(change.after)}`, change, { at, otherAt, heads }),
   );
-  const left = plan.left.map((one) => make("li", {}, t("restore.left", { path: one.path, why: one.why })));
-  if (plan.total === 0) return [title, make("p", {}, t("restore.nothing")), make("ul", {}, left)];
-  const guests = plan.guests.filter((guest) => guest.change !== "settings");
-  const force = make("input", { type: "checkbox", onchange: () => (button.disabled = !force.checked) });
-  const button = make(
-    "button",
-    {
-      class: "main",
-      onclick: () => {
-        button.disabled = true;
-        fillWith(result, async () => {
-          const done = await runRestore(what, force.checked);
-          return make(
-            "p",
-            { class: "state good" },
-            t("restore.done", { count: done.total }),
-            done.snapshot ? ` ${t("restore.kept", { name: done.snapshot })}` : "",
-            done.locks_not_taken.map((why) => ` ${t("restore.unlocked", { why })}`),
-          );
-        });
-      },
-    },
-    t("restore.do", { count: plan.total }),
-  );
-  button.disabled = Boolean(plan.refusal);
-  const more = plan.total - OPERATIONS_SHOWN;
-  return [
-    title,
-    make(
-      "ul",
-      { class: "operations" },
-      plan.operations.slice(0, OPERATIONS_SHOWN).map((one) => make("li", {}, operationText(one))),
-      more > 0 ? make("li", {}, t("restore.more", { count: more })) : null,
-      left,
-    ),
-    guests.map((guest) => make("p", { class: "state warn" }, guestText(guest))),
-    (plan.effects ?? []).map((effect) => make("p", { class: "state warn" }, effect)),
-    plan.refusal && make("p", { class: "state warn" }, plan.refusal),
-    plan.refusal && make("p", {}, make("label", {}, force, ` ${t("restore.force")}`)),
-    make("p", {}, t("restore.rules")),
-    button,
-    result,
-  ];
+  if (items.length === 1) items[0].open = true;
+  return [make("h2", {}, t("past.differences")), items.length === 0 ? make("p", {}, t("past.equal")) : items];
 }

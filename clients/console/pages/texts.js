@@ -9,11 +9,15 @@ const KEPT = "cfsgate-language";
 const wanted = [localStorage.getItem(KEPT), ...navigator.languages.map((one) => one.slice(0, 2)), "en"];
 export let language;
 let times;
+let dates;
+let clocks;
 let numbers;
 
 function use(name) {
   language = name;
   times = new Intl.DateTimeFormat(name, { dateStyle: "medium", timeStyle: "medium" });
+  dates = new Intl.DateTimeFormat(name, { dateStyle: "full" });
+  clocks = new Intl.DateTimeFormat(name, { timeStyle: "medium" });
   numbers = new Intl.NumberFormat(name, { maximumFractionDigits: 1 });
 }
 use(wanted.find((one) => Object.hasOwn(languages, one)));
@@ -30,6 +34,8 @@ export const t = (key, values = {}) =>
 
 // `seconds`: since 1970.
 export const timeText = (seconds) => (seconds ? times.format(new Date(seconds * 1000)) : "–");
+export const dateText = (seconds) => dates.format(new Date(seconds * 1000));
+export const clockText = (seconds) => clocks.format(new Date(seconds * 1000));
 
 export const numberText = (number) => numbers.format(number);
 

@@ -2,9 +2,10 @@
 // The tree as it is, and as it was at any time that is kept. The address says which: #/tree?path=...&at=...
 import { ask, decodeText } from "/api.js";
 import { make } from "/dom.js";
-import { editsAt } from "/edits.js";
+import { historyUrl, showEdits } from "/edits.js";
 import { LongList } from "/list.js";
-import { differences, errorText, fillWith, restore } from "/past.js";
+import { differences, errorText, fillWith } from "/past.js";
+import { previewRestore } from "/restore.js";
 import { bytesText, t, timeText } from "/texts.js";
 
 const join = (directory, name) => (directory ? `${directory}/${name}` : name);
@@ -182,20 +183,17 @@ export function openTree(root, query) {
   const main = make("div");
   const details = make("div", { id: "details" });
   const then = make("p", { class: "state warn", id: "then" }, t("tree.then", { position: at }));
-  const showDetails = (produce) => {
-    fillWith(details, produce);
+  const compare = () => {
+    fillWith(details, () => differences(path, at));
     details.scrollIntoView({ block: "nearest" });
   };
-  const compare = (one, other) => showDetails(() => differences(path, one, other));
-  const view = { go: (then) => go({ path, at: then }), show: showDetails, isOpen: () => details.isConnected };
-  const edits = () => editsAt(path, view);
   const actions = make(
     "p",
     { class: "bar" },
-    make("button", { onclick: () => showDetails(edits) }, t("past.changes")),
-    at && make("button", { onclick: () => compare(at) }, t("past.since")),
-    at && path && make("button", { onclick: () => showDetails(() => restore({ path, at })) }, t("restore.this")),
-    at && make("button", { onclick: () => showDetails(() => restore({ all: true, at })) }, t("restore.all")),
+    make("a", { href: historyUrl({ path }) }, t("past.changes")),
+    at && make("button", { onclick: compare }, t("past.since")),
+    at && path && make("button", { onclick: () => previewRestore({ path, at }) }, t("restore.this")),
+    at && make("button", { onclick: () => previewRestore({ all: true, at }) }, t("restore.all")),
   );
   root.append(
     make("h1", {}, t("view.tree")),
@@ -218,6 +216,5 @@ export function openTree(root, query) {
     const first = await inDisplayOrder(path, at, entry);
     return directoryList(path, at, first, (error) => problems.replaceChildren(errorText(error)));
   });
-  if (path) showDetails(edits);
-  else if (!at) fillWith(details, edits);
+  if (path) showEdits(details, { path });
 }
