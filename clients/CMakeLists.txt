@@ -265,7 +265,6 @@ target_link_libraries(cfsgate-invite PRIVATE cfsgate_cluster_manager cfsgate_htt
 
 # The console: its page is put into the program.
 set(console_pages
-  alerts.js
   api.js
   cluster.js
   compare.js

@@ -17,7 +17,6 @@ import threading
 
 import pytest
 
-import alerts
 import browser
 import cfs
 import cluster
@@ -28,7 +27,7 @@ pytestmark = pytest.mark.needs(browser.why_not)
 
 REPOSITORY = os.path.dirname(os.path.dirname(cfs.HERE))
 PAGES = os.path.join(REPOSITORY, "clients", "console", "pages")
-RULES = os.path.join(REPOSITORY, "etc", "prometheus", "cfsgate-alerts.yml")
+HEALTHY = "No problems or warnings."
 AXE = os.path.join(REPOSITORY, "build/npm/node_modules/axe-core/axe.min.js")
 
 
@@ -174,19 +173,19 @@ def test_the_state_of_a_node_without_a_cluster(places, page):
     with Console(*places) as console:
         page.open(console.address)
         page.press("Cluster")
-        page.sees("pve1 is a standalone node.", "No alerts.")
+        page.sees("pve1 is a standalone node.", HEALTHY)
         page.open(f"http://127.0.0.1:{console.port}/")
         page.sees("open the latest URL printed by cfsgate web")
         console.read_address()
         page.open(console.address)
         page.press("Cluster")
-        page.sees("No alerts.")
+        page.sees(HEALTHY)
         page.choose("Language", "한국어")
-        page.sees("경보가 없습니다.")
+        page.sees("문제나 경고가 없습니다.")
         page.choose("언어", "English")
-        page.sees("No alerts.")
+        page.sees(HEALTHY)
         console.end()
-        page.sees("Run cfsgate web again")
+        page.sees("Run cfsgate web again", "The current health is unknown")
 
 
 def test_axe_core_is_there():
@@ -198,7 +197,7 @@ def test_the_page_fits_a_phone(places):
     with Console(*places) as console, Browser(width=390, height=800, dark=True) as phone:
         phone.open(console.address)
         for view, text in (("Files", "cluster-id"), ("Guests", "No guests."), ("Membership", "Join a cluster"),
-                           ("Cluster", "No alerts."), ("History", "Source node")):
+                           ("Cluster", HEALTHY), ("History", "Source node")):
             phone.press(view)
             phone.sees(text)
             assert phone.run("return document.documentElement.scrollWidth") <= 390, view
@@ -229,55 +228,52 @@ def test_all_languages_have_the_same_texts():
             assert sorted(re.findall(r"{\w+}", other[key])) == sorted(values), (name, key)
 
 
-# --- Alerts ---
+# --- Findings ---
 
-def values_of(text):
-    """A series as promtool writes it, "1+0x35 0 0": its values."""
-    for part in str(text).split():
-        value, step, times = re.fullmatch(r"(-?[\d.]+?)(?:\+([\d.]+))?(?:x(\d+))?", part).groups()
-        yield from (float(value) + i * float(step or 0) for i in range(int(times or 0) + 1))
-
-
-def samples(wrong):
-    """Ten minutes of metrics: (time, text, whether the node answers)."""
-    series = {name: list(values_of(text if isinstance(text, str) else f"{text}x60"))
-              for name, text in {**alerts.WELL, **wrong}.items()}
-    for i in range(41):
-        lines = [f"{name} {values[i]}" for name, values in series.items() if not name.startswith("up{")]
-        yield 15 * i, "\n".join(lines), series['up{job="cfsgate"}'][i]
+def node_marks(page):
+    """How the drawing marks each node. The table must agree."""
+    drawn, listed = page.run("""
+        const marks = (selector, name) => Object.fromEntries(
+            [...document.querySelectorAll(selector)].map((one) => [name(one), one.classList[1]]));
+        return [marks(".node", (one) => one.querySelector(".name").textContent.split(" ")[0]),
+                marks(".mark", (one) => one.dataset.node)]""")
+    assert drawn == listed
+    return drawn
 
 
-def test_the_page_has_the_alerts_of_prometheus(places, page):
-    with open(RULES, encoding="utf-8") as file:
-        rules = re.findall(r"alert: (\w+)\n(.*?)\n\s+labels: {severity: (\w+)}\n.*?summary: \"(.*?)\"\n\s+action: \"(.*?)\"",
-                           file.read(), re.DOTALL)
-    assert len(rules) > 15
-    seconds = {"1m": 60, "30s": 30}
-    wanted = [{"name": name, "severity": severity,
-               "hold": seconds[found[1]] if (found := re.search(r"for: (\w+)", body)) else 0}
-              for name, body, severity, _, _ in rules]
-    english = texts("en")
-    for name, _, _, summary, action in rules:
-        for theirs, ours in (("{{ $labels.instance }}", "{node}"), ("{{ $labels.node }}", "{peer}"),
-                             ("{{ $labels.link }}", "{link}"), ("{{ $labels.path }}", "{path}"),
-                             ("{{ $value | humanizeDuration }}", "{duration}"),
-                             ("{{ $value | humanizePercentage }}", "{percent}"), ("Prometheus", "this browser")):
-            summary = summary.replace(theirs, ours)
-        assert (english[f"alert.{name}"], english[f"alert.{name}.do"]) == (summary, action)
+def override_status(page, **fields):
+    """Replaces fields in each status response that the page receives from now on."""
+    page.run("""
+        const original = fetch;
+        window.fetch = async (...request) => {
+            const response = await original(...request);
+            const news = await response.json();
+            if (news.answer?.store) Object.assign(news.answer, a[0]);
+            return Response.json(news, {status: response.status});
+        }""", fields)
+
+
+def test_a_finding_marks_the_node_that_it_concerns(places, page):
+    nodes = [{"id": number, "name": f"pve{number}", "online": True, "votes": 1, "addresses": [],
+              "version": f"9.{number}" if number > 1 else None} for number in (1, 2, 3)]
+    members = {"node_id": 1, "nodes": nodes, "quorate": True, "nodes_that_may_fail": 1,
+               "apply_lag_ms": 0, "configuration": {"state": "in_sync"}}
+    findings = [
+        {"id": "trial-pending", "severity": "warning", "node": "pve3", "reporter": "pve3",
+         "summary": "<b>a.cfg will be rolled back", "remedy": "Run cfsgate confirm"},
+        {"id": "unmerged-changes", "severity": "problem", "node": "pve2", "reporter": "pve1",
+         "summary": "Split-brain", "remedy": "Run cfsgate merge"}]
     with Console(*places) as console:
         page.open(console.address)
-        page.press("Cluster")
-        page.sees("No alerts.")
-        assert page.run('return (await import("/alerts.js")).ruleList') == wanted
-        for wrong, firing in alerts.CASES:
-            assert page.run("""
-                const {Alerts, readMetrics} = await import("/alerts.js");
-                const all = new Alerts();
-                let firing = [];
-                for (const [time, text, up] of a[0]) {
-                    firing = all.update(time, {...readMetrics(text), up: [{labels: {}, value: up}]});
-                }
-                return firing.map((alert) => alert.name).sort()""", list(samples(wrong))) == firing, wrong
+        override_status(page, cluster=members, findings=findings)
+        page.press("Problems: 1, Warnings: 1")  # in every view
+        page.sees("Split-brain. Run cfsgate merge.\npve3 reports: <b>a.cfg will be rolled back.",
+                  "pve2\tonline Problems: 1 unmerged changes",
+                  "pve3\tonline Warnings: 1 pending trial", "9.2")
+        assert node_marks(page) == {"pve1": "healthy", "pve2": "problem", "pve3": "warning"}
+        check_accessibility(page)
+        page.press("Show edits made on pve3")
+        page.sees("No edits found.")
 
 
 # --- Tree and past ---
@@ -652,20 +648,29 @@ def test_a_ring_that_is_cut_and_healed_while_the_page_is_open(page):
             page.open(console.address)
             page.press("Cluster")
             page.sees("The cluster has quorum: 3 of 3 votes", "Node failures tolerated: 1")
+            ring[2].exec(cfs.program("cfsgate"), "try", "--for", "5m", "datacenter.cfg", check=True)
+            page.sees("pending trial", "will be rolled back in")
+            assert node_marks(page) == {"n1": "healthy", "n2": "warning", "n3": "healthy"}
             keep_picture(page, "cluster")
             check_accessibility(page)
+            ring[2].exec(cfs.program("cfsgate"), "confirm", check=True)
+            page.sees(HEALTHY)
 
             ring.partition([2, 3], [1])
-            page.sees("No quorum", "1 of 3 votes, 2 required", "Offline: n2")
-            page.sees("n1 has no quorum: /etc/pve is read-only")  # the alert, half a minute later
+            page.sees("No quorum", "1 of 3 votes, 2 required", "This node has no quorum")
+            cfs.wait_for(lambda: "healthy" not in node_marks(page).values(), "no node is green",
+                         browser.SECONDS, browser.LOOK_EVERY)
+            assert node_marks(page)["n1"] == "problem"
             keep_picture(page, "cut")
             check_accessibility(page)
             ring.heal()
-            page.sees("The cluster has quorum: 3 of 3 votes", "No alerts.")
+            page.sees("The cluster has quorum: 3 of 3 votes", HEALTHY)
 
             # The guest of a dead node goes to another one.
             ring[3].kill()
-            page.press("Guests")
+            page.sees("n3 is offline")
+            assert node_marks(page)["n3"] == "problem"
+            page.press("Show guests")
             page.sees("n3 OFFLINE", "100", "web")
             page.press("Recover guests from a failed node")
             page.choose("Target node", "n2")
@@ -742,7 +747,6 @@ def test_a_cluster_is_made_joined_and_left_in_the_page(page):
 
             page.press("Cluster")
             page.sees("2 of 2 votes")
-            # What the other node says of itself comes by ssh.
             version = first.cfsgate("--version").stdout.split()[1]
             cfs.wait_for(lambda: version in page.run("""
                 return [...document.querySelectorAll("tr")].find((row) => row.innerText.startsWith("n2")).innerText"""),

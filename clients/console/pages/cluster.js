@@ -1,16 +1,62 @@
 // SPDX-License-Identifier: Apache-2.0
 // The cluster: its nodes, links and votes, whether it has quorum, and what is wrong.
 import { make, makeSvg, show, table } from "/dom.js";
-import { live } from "/live.js";
-import { durationText, numberText, t, timeText } from "/texts.js";
+import { historyUrl } from "/edits.js";
+import { findings, live, severityOf } from "/live.js";
+import { durationText, t, timeText } from "/texts.js";
 
-const BOX = { width: 168, height: 84 };
+const BOX = { width: 210, height: 96 };
+
+// --- Findings ---
+
+// These are named on their node; the others are only counted there.
+const MARKS = { "trial-pending": "cluster.trial", "unmerged-changes": "cluster.unmerged" };
+const ACTIONS = {
+  "node-offline": () => make("a", { href: "#/guests" }, t("cluster.see_guests")),
+  "trial-pending": ({ node }) => make("a", { href: historyUrl({ node }) }, t("cluster.see_edits", { node })),
+};
+
+export function findingCounts(list) {
+  const warnings = list.filter((finding) => finding.severity === "warning").length;
+  const problems = list.length - warnings;
+  return [problems && t("cluster.problems", { count: problems }), warnings && t("cluster.warnings", { count: warnings })]
+    .filter(Boolean)
+    .join(", ");
+}
+
+// "This node" in a finding is the one that reports it.
+const findingItem = (finding) =>
+  make(
+    "li",
+    { class: severityOf([finding]), "data-finding": finding.id },
+    finding.reporter && finding.reporter !== live.status.node && `${t("cluster.reports", finding)} `,
+    make("span", { lang: "en" }, make("strong", {}, `${finding.summary}.`), ` ${finding.remedy}. `),
+    ACTIONS[finding.id]?.(finding),
+  );
+
+function findingList() {
+  const list = findings();
+  if (!list?.length) return make("p", { class: "state" }, t(list ? "cluster.healthy" : "cluster.unknown"));
+  const problemsFirst = list.toSorted((one, other) => (one.severity === "warning") - (other.severity === "warning"));
+  return make("ul", { class: "findings" }, problemsFirst.map(findingItem));
+}
+
+// The class and the lines of text that mark a node.
+function nodeState(node) {
+  const own = (findings() ?? []).filter((finding) => finding.node === node.name);
+  const marks = new Set(own.map((finding) => MARKS[finding.id]).filter(Boolean));
+  return {
+    style: severityOf(own) ?? (node.online && findings() ? "healthy" : "unknown"),
+    lines: [t(node.online ? "cluster.online" : "cluster.offline"), findingCounts(own), ...[...marks].map((key) => t(key))]
+      .filter(Boolean),
+  };
+}
 
 // --- The drawing ---
 
 // Places on an ellipse; this node is the first, at the top.
 function places(count) {
-  const across = 190 + 14 * count;
+  const across = 190 + 24 * count;
   const down = count > 2 ? 105 + 12 * count : 90;
   return Array.from({ length: count }, (_, i) => {
     const angle = (2 * Math.PI * i) / count - Math.PI / 2;
@@ -31,19 +77,14 @@ function drawLink(from, to, link, offset) {
 }
 
 function drawNode(node, place, isHere) {
-  const asked = live.nodes[node.name] ?? {};
-  const known = [
-    t("cluster.votes_of", { votes: node.votes }),
-    asked.version && t("cluster.runs", { version: asked.version }),
-    asked.tree && t("cluster.tree_of", { version: asked.tree, lag: durationText(asked.lag_ms / 1000) }),
-  ].filter(Boolean);
-  const lines = node.online ? known : [t("cluster.offline")];
+  const { style, lines } = nodeState(node);
+  const top = 3 - 7.5 * lines.length;
   return makeSvg(
     "g",
-    { transform: `translate(${place.x} ${place.y})`, class: node.online ? "node" : "node broken" },
+    { transform: `translate(${place.x} ${place.y})`, class: `node ${style} ${node.online ? "" : "broken"}` },
     makeSvg("rect", { x: -BOX.width / 2, y: -BOX.height / 2, width: BOX.width, height: BOX.height, rx: 8 }),
-    makeSvg("text", { y: -20, class: "name" }, node.name + (isHere ? ` (${t("cluster.here")})` : "")),
-    lines.map((line, i) => makeSvg("text", { y: 15 * i }, line)),
+    makeSvg("text", { y: top, class: "name" }, node.name + (isHere ? ` (${t("cluster.here")})` : "")),
+    lines.map((line, i) => makeSvg("text", { y: top + 18 + 15 * i }, line)),
   );
 }
 
@@ -75,38 +116,9 @@ function drawCluster(cluster) {
 
 function quorumText(cluster) {
   if (!cluster.quorate) return t("cluster.no_quorum", { why: cluster.why_not_quorate ?? "" });
-  const spare = cluster.nodes_that_may_fail;
-  const votes = cluster.votes ?? {};
-  return [
-    t("cluster.quorum", { total: votes.total ?? "?", expected: votes.expected ?? "?", needed: votes.needed ?? "?" }),
-    spare === 0 ? t("cluster.no_spare") : t("cluster.spare", { count: spare }),
-  ].join(" ");
+  const votes = { total: "?", expected: "?", needed: "?", ...cluster.votes };
+  return `${t("cluster.quorum", votes)} ${t("cluster.spare", { count: cluster.nodes_that_may_fail })}`;
 }
-
-function adviceText(cluster) {
-  const missing = cluster.nodes.filter((node) => !node.online && node.id !== cluster.node_id);
-  if (missing.length === 0) return cluster.quorate ? "" : t("cluster.look");
-  const names = missing.map((node) => `${node.name} (${timeText(node.offline_since)})`).join(", ");
-  return t(cluster.quorate ? "cluster.missing" : "cluster.missing_quorum", { names });
-}
-
-const alertValues = (alert) => ({
-  node: live.status?.node ?? "?",
-  peer: alert.labels.node,
-  link: alert.labels.link,
-  path: alert.labels.path,
-  duration: durationText(alert.value ?? 0),
-  percent: `${numberText((alert.value ?? 0) * 100)} %`,
-});
-
-const alertItem = (alert) =>
-  make(
-    "li",
-    { class: alert.severity, "data-alert": alert.name },
-    make("strong", {}, t(`alert.${alert.name}`, alertValues(alert))),
-    " ",
-    make("span", {}, t(`alert.${alert.name}.do`)),
-  );
 
 function syncRows(cluster) {
   const name = (id) => cluster.nodes.find((node) => node.id === id)?.name ?? "–";
@@ -132,31 +144,23 @@ function syncRows(cluster) {
 
 const nodeRows = (cluster) =>
   cluster.nodes.map((node) => {
-    const asked = live.nodes[node.name] ?? {};
+    const { style, lines } = nodeState(node);
     return [
       node.name,
+      lines.map((line) => [make("span", { class: `mark ${style}`, "data-node": node.name }, line), " "]),
       node.votes,
-      node.online ? t("cluster.online") : t("cluster.offline"),
-      asked.version ?? "–",
-      asked.tree ?? "–",
-      asked.lag_ms === undefined ? "–" : durationText(asked.lag_ms / 1000),
+      node.version ?? "–",
       node.addresses.join(", "),
     ];
   });
 
 function clusterParts(cluster) {
-  const advice = adviceText(cluster);
   return [
-    make(
-      "section",
-      { class: cluster.quorate ? "state good" : "state bad", id: "quorum" },
-      make("p", {}, make("strong", {}, quorumText(cluster))),
-      advice && make("p", {}, advice),
-    ),
+    make("p", { id: "quorum" }, quorumText(cluster)),
     drawCluster(cluster),
     make("h2", {}, t("cluster.nodes")),
     table(
-      ["node", "votes", "state", "version", "tree", "lag", "addresses"].map((head) => t(`cluster.head.${head}`)),
+      ["node", "state", "votes", "version", "addresses"].map((head) => t(`cluster.head.${head}`)),
       nodeRows(cluster),
     ),
     make("h2", {}, t("cluster.sync")),
@@ -176,19 +180,12 @@ export function openCluster(root) {
     const { cluster } = live.status;
     show(
       body,
-      make(
-        "section",
-        { "aria-live": "polite" },
-        make("h2", {}, t("cluster.alerts")),
-        live.alerts.length === 0
-          ? make("p", { id: "alerts" }, t("cluster.no_alerts"))
-          : make("ul", { id: "alerts", class: "alerts" }, live.alerts.map(alertItem)),
-      ),
+      findingList(),
       cluster
         ? clusterParts(cluster)
         : make(
             "p",
-            { class: "state", id: "quorum" },
+            { id: "quorum" },
             live.status.shadow ? t("cluster.shadow", { node: live.status.node }) : t("cluster.local", { node: live.status.node }),
           ),
     );

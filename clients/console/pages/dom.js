@@ -24,7 +24,7 @@ export const makeSvg = (tag, properties = {}, ...children) =>
 export const table = (heads, rows, properties = {}) =>
   make(
     "div",
-    { class: "wide" },
+    { class: "wide", tabindex: 0 },
     make(
       "table",
       properties,

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 // The frame: who is asked, the views and their addresses (#/tree?path=...), and what the page is told all the time.
 import { enter } from "/api.js";
-import { openCluster } from "/cluster.js";
+import { findingCounts, openCluster } from "/cluster.js";
 import { make, navigate, show } from "/dom.js";
 import { openHistory } from "/edits.js";
 import { openGuests } from "/guests.js";
-import { live, watch } from "/live.js";
+import { findings, live, severityOf, watch } from "/live.js";
 import { openMembers } from "/members.js";
 import { chooseLanguage, language, languages, t } from "/texts.js";
 import { openTree } from "/tree.js";
@@ -17,6 +17,7 @@ const views = { history: openHistory, cluster: openCluster, tree: openTree, gues
 const view = document.getElementById("view");
 const notice = make("p", { id: "notice", role: "status" });
 const node = make("span", { id: "node" });
+const health = make("p", { id: "health", role: "status" });
 let update = () => {};
 
 const place = () => {
@@ -47,6 +48,7 @@ function drawHead() {
   document.getElementById("head").replaceChildren(
     make("p", { class: "brand" }, "cfsgate ", node),
     navigation(),
+    health,
     make(
       "select",
       { "aria-label": t("frame.language"), onchange: changeLanguage },
@@ -73,6 +75,8 @@ const problems = { gone: "frame.gone", locked: "frame.locked", refused: "frame.r
 function refresh() {
   node.textContent = live.status?.node ?? "";
   show(notice, live.error ? t(problems[live.error.kind] ?? problems.refused, { why: live.error.message }) : "");
+  const found = findings() ?? [];
+  show(health, found.length > 0 && make("a", { href: "#/cluster", class: severityOf(found) }, findingCounts(found)));
   update();
 }
 

@@ -28,7 +28,7 @@ export function chooseLanguage(name) {
   use(name);
 }
 
-// t("cluster.runs", {version: "1.0"}). A missing key shows as itself.
+// t("edit.version", {version: 17}). A missing key shows as itself.
 export const t = (key, values = {}) =>
   (languages[language].texts[key] ?? key).replace(/\{(\w+)\}/g, (all, name) => values[name] ?? all);
 
