@@ -661,6 +661,7 @@ def test_a_ring_that_is_cut_and_healed_while_the_page_is_open(page):
             cfs.wait_for(lambda: "healthy" not in node_marks(page).values(), "no node is green",
                          browser.SECONDS, browser.LOOK_EVERY)
             assert node_marks(page)["n1"] == "problem"
+            page.find("css:.link.broken ~ .link.broken")
             keep_picture(page, "cut")
             check_accessibility(page)
             ring.heal()
@@ -747,7 +748,7 @@ def test_a_cluster_is_made_joined_and_left_in_the_page(page):
 
             page.press("Cluster")
             page.sees("2 of 2 votes")
-            version = first.cfsgate("--version").stdout.split()[1]
+            version = json.loads(second.cfsgate("status", "--json").stdout)["version"]
             cfs.wait_for(lambda: version in page.run("""
                 return [...document.querySelectorAll("tr")].find((row) => row.innerText.startsWith("n2")).innerText"""),
                          "n2 tells its version", 60, browser.LOOK_EVERY)
