@@ -71,8 +71,9 @@ int report_unknown(const std::string& name) {
     const std::string group = first_word(name);
     const std::string program = is_command_group(group) ? "cfsgate " + group : "cfsgate";
     const std::vector<std::string> similar = similar_commands(name);
-    const std::string hint = similar.empty() ? "see '" + program + " --help'"
-                                             : "did you mean '" + cfsgate::joined(similar, "' or '") + "'?";
+    const std::string hint = similar.empty()
+                                 ? "see '" + program + " --help'"
+                                 : "did you mean '" + cfsgate::joined(similar, "' or '") + "'?";
     return report({kUsage, "unknown command '" + name + "'; " + hint});
 }
 

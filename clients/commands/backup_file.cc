@@ -62,7 +62,9 @@ Result<store::Backup> open_backup(const Arguments& arguments, const std::string&
     const std::string key = CFSGATE_TRY(read_pem_file(arguments.text(kBackupKey)));
     const std::string bytes = CFSGATE_TRY(store::read_file(file, *size));
     auto plain = decrypt_with(key, bytes);
-    if (!plain) return fail(plain.error().code, file + " with the key " + arguments.text(kBackupKey) + ": " + plain.error().detail);
+    if (!plain)
+        return fail(plain.error().code, file + " with the key " + arguments.text(kBackupKey) +
+                                            ": " + plain.error().detail);
     return store::decode_backup(*plain, file);
 }
 

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <algorithm>
-
 #include <cstdio>
 
 #include "clients/commands/commands.h"

@@ -24,7 +24,8 @@ Result<Request> read_request(nlohmann::json object);
 
 /// Completes a status with the findings, and with the typed keys that an older daemon lacks.
 /// Returns the response to any other request unchanged.
-nlohmann::json response_for_page(const std::string& control, const nlohmann::json& request, nlohmann::json response);
+nlohmann::json response_for_page(const std::string& control, const nlohmann::json& request,
+                                 nlohmann::json response);
 
 struct CommandCall {
     std::vector<std::string> words;  ///< behind `cfsgate`

@@ -44,14 +44,14 @@ Answer wait_with_progress(const Arguments& arguments, std::future<Answer> answer
 std::string guest_line(const responses::PlannedGuest& guest) {
     std::string line = "guest " + std::to_string(guest.vmid) + " on " + guest.node +
                        (guest.in_use.empty() ? "" : " (" + joined(guest.in_use) + ")") + ": ";
-    if (guest.change == "deleted")
-        return line + "configuration deleted; no disk is deleted";
+    if (guest.change == "deleted") return line + "configuration deleted; no disk is deleted";
     if (guest.change == "recreated")
         return line + "configuration recreated; no disk is created, so check that its disks exist";
     std::vector<std::string> parts;
     if (guest.new_node) parts.push_back("moves to " + *guest.new_node);
     if (guest.change != "settings")
-        parts.push_back("its " + guest.change + " differ; the storage is not changed, so check that they exist");
+        parts.push_back("its " + guest.change +
+                        " differ; the storage is not changed, so check that they exist");
     if (!guest.settings.empty()) parts.push_back("changes " + joined(guest.settings));
     if (parts.empty()) parts.emplace_back("no setting that is in effect changes");
     for (const std::string& part : parts) line += (&part == parts.data() ? "" : "; ") + part;

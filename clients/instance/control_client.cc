@@ -100,8 +100,7 @@ Answer ask_encoded(const std::string& control, const json& request) {
     if (response.value("ok", false)) {
         return {std::move(response), {}, std::move(answer->second)};
     }
-    Answer refused =
-        failed(kFailed, response.value("error", ""));
+    Answer refused = failed(kFailed, response.value("error", ""));
     refused.error.name = response.value("code", "");
     return refused;
 }

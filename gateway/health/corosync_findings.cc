@@ -29,11 +29,12 @@ void check_links(const responses::Cluster& cluster, Report& report) {
             unreachable[link.link].push_back(node->name);
     }
     for (const auto& [link, nodes] : unreachable) {
-        report.add("link state",
-                   problem("link-down",
-                           "Link " + std::to_string(link) + " to " + joined(nodes) + " is disconnected",
-                           "The cluster is using its other links. Check this link's cable, switch "
-                           "and firewall; corosync-cfgtool -n shows its addresses"));
+        report.add(
+            "link state",
+            problem("link-down",
+                    "Link " + std::to_string(link) + " to " + joined(nodes) + " is disconnected",
+                    "The cluster is using its other links. Check this link's cable, switch "
+                    "and firewall; corosync-cfgtool -n shows its addresses"));
     }
 }
 
@@ -47,12 +48,12 @@ void check_qdevice(const responses::Cluster& cluster, const std::string& host, R
                     "Find the cause with journalctl -u corosync-qdevice, then run: systemctl "
                     "reset-failed corosync-qdevice; systemctl start corosync-qdevice"));
     }
-    report.add(
-        "QDevice",
-        problem("qdevice-not-voting",
-                "The QDevice does not vote for this node (" + qdevice_text(*cluster.qdevice()) + ")",
-                "Check that corosync-qdevice runs here, and that corosync-qnetd runs on " + host +
-                    " and is reachable; see cfsgate cluster qdevice-status"));
+    report.add("QDevice",
+               problem("qdevice-not-voting",
+                       "The QDevice does not vote for this node (" +
+                           qdevice_text(*cluster.qdevice()) + ")",
+                       "Check that corosync-qdevice runs here, and that corosync-qnetd runs on " +
+                           host + " and is reachable; see cfsgate cluster qdevice-status"));
 }
 
 void check_reload(const responses::Cluster& cluster, const responses::CorosyncConf* conf,
@@ -75,11 +76,12 @@ void check_reload(const responses::Cluster& cluster, const responses::CorosyncCo
     const bool runs_discarded = conf->config_version < cluster.config_version &&
                                 !cluster.conf_mismatch && cluster.is_in_sync();
     if (conf->config_version <= cluster.config_version && !runs_discarded) return;
-    report.add("reload",
-               problem("reload-missing",
-                       "corosync runs " + running + ", but corosync.conf has version " +
-                           std::to_string(conf->config_version),
-                       "Reload it with corosync-cfgtool -R; if that does not help, run cfsgate doctor"));
+    report.add(
+        "reload",
+        problem("reload-missing",
+                "corosync runs " + running + ", but corosync.conf has version " +
+                    std::to_string(conf->config_version),
+                "Reload it with corosync-cfgtool -R; if that does not help, run cfsgate doctor"));
 }
 
 std::string remedy_for_differing_copies(const ConfMismatch& mismatch, const std::string& restart,
@@ -107,10 +109,11 @@ Finding judge_conf_mismatch(const ConfMismatch& mismatch, const std::optional<st
                             const std::string& fault) {
     const std::string& path = mismatch.path;
     if (mismatch.is_stored_empty || (mismatch.stored_version == 0 && mismatch.local_version > 0)) {
-        return problem("corosync-conf-lost",
-                       std::string("/etc/pve/corosync.conf ") +
-                           (mismatch.is_stored_empty ? "is empty or missing" : "has no config_version"),
-                       "To restore it from " + path + ": cfsgate doctor --fix");
+        return problem(
+            "corosync-conf-lost",
+            std::string("/etc/pve/corosync.conf ") +
+                (mismatch.is_stored_empty ? "is empty or missing" : "has no config_version"),
+            "To restore it from " + path + ": cfsgate doctor --fix");
     }
     if (mismatch.error) {
         return problem("corosync-conf-unreadable",

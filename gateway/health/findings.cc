@@ -32,12 +32,13 @@ Findings find_problems(const responses::Status& status) {
     check_node(status, report);
     if (status.cluster && status.cluster->is_removed()) {
         // It has no quorum and misses the others, but must not be told to force quorum.
-        report.add("membership",
-                   problem("not-a-member",
-                           status.node + " is not in the node list: it was removed from the "
-                                         "cluster, or its host name has changed",
-                           "To rejoin: cfsgate cluster join HOST; to use it standalone: cfsgate "
-                           "cluster clean; if the host name was changed by mistake, change it back"));
+        report.add(
+            "membership",
+            problem("not-a-member",
+                    status.node + " is not in the node list: it was removed from the "
+                                  "cluster, or its host name has changed",
+                    "To rejoin: cfsgate cluster join HOST; to use it standalone: cfsgate "
+                    "cluster clean; if the host name was changed by mistake, change it back"));
     } else if (status.cluster) {
         check_membership(*status.cluster, report);
         check_corosync(status, report);

@@ -73,11 +73,12 @@ void check_offline_nodes(const responses::Cluster& cluster, Report& report) {
     if (self == nullptr || !self->online || !cluster.quorate) return;
     for (const responses::Node& node : cluster.nodes) {
         if (node.online) continue;
-        report.add("members",
-                   problem("node-offline", node.name + " is offline",
-                           "Start it; if it is permanently lost, remove it: cfsgate cluster remove " +
-                               node.name),
-                   node.name);
+        report.add(
+            "members",
+            problem("node-offline", node.name + " is offline",
+                    "Start it; if it is permanently lost, remove it: cfsgate cluster remove " +
+                        node.name),
+            node.name);
     }
 }
 
@@ -90,13 +91,14 @@ void check_sync(const responses::Cluster& cluster, Report& report) {
     if (!cluster.is_in_sync() && !cluster.stays_out()) {
         report.add(
             "synchronisation",
-            problem("not-in-sync",
-                    "This node is not in sync with the cluster: " + group_state_text(group.state) +
-                        (group.last_leave ? "; it left the group because: " + *group.last_leave : ""),
-                    group.waits_for
-                        ? "All nodes are waiting for " + *group.waits_for +
-                              "; if this persists, restart the daemon or corosync on that node"
-                        : "It rejoins automatically; if this persists, check the daemon's log"));
+            problem(
+                "not-in-sync",
+                "This node is not in sync with the cluster: " + group_state_text(group.state) +
+                    (group.last_leave ? "; it left the group because: " + *group.last_leave : ""),
+                group.waits_for
+                    ? "All nodes are waiting for " + *group.waits_for +
+                          "; if this persists, restart the daemon or corosync on that node"
+                    : "It rejoins automatically; if this persists, check the daemon's log"));
     }
     if (cluster.apply_lag_ms > kApplyLagMsMax) {
         report.add("synchronisation",
@@ -106,11 +108,12 @@ void check_sync(const responses::Cluster& cluster, Report& report) {
                            "Check whether its disk is slow or overloaded"));
     }
     if (const auto& last = cluster.last_verification; last && !last->equal) {
-        report.add("verification",
-                   problem("replica-differed",
-                           "This node's replica differed from the cluster's at " + time_text(last->at),
-                           "The node resyncs and saves its previous state; see cfsgate snapshot "
-                           "list. To compare again: cfsgate verify"));
+        report.add(
+            "verification",
+            problem("replica-differed",
+                    "This node's replica differed from the cluster's at " + time_text(last->at),
+                    "The node resyncs and saves its previous state; see cfsgate snapshot "
+                    "list. To compare again: cfsgate verify"));
     }
 }
 
@@ -118,7 +121,8 @@ void check_acknowledgement(const responses::Cluster& cluster, Report& report) {
     using replication::AckLimit;
     const bool is_limited =
         cluster.ack_limit != AckLimit::None && cluster.ack_limit != AckLimit::MinorityOfNodes;
-    if (!cluster.requires_majority || !is_limited || !cluster.quorate || !cluster.is_in_sync()) return;
+    if (!cluster.requires_majority || !is_limited || !cluster.quorate || !cluster.is_in_sync())
+        return;
     report.add("divergence",
                problem("no-majority",
                        "Configuration changes are refused: " + ack_limit_text(cluster.ack_limit),
@@ -128,7 +132,8 @@ void check_acknowledgement(const responses::Cluster& cluster, Report& report) {
 }  // namespace
 
 void check_membership(const responses::Cluster& cluster, Report& report) {
-    if (!cluster.quorate && !cluster.stays_out()) report.add("quorum", judge_missing_quorum(cluster));
+    if (!cluster.quorate && !cluster.stays_out())
+        report.add("quorum", judge_missing_quorum(cluster));
     check_forced_quorum(cluster, report);
     check_offline_nodes(cluster, report);
     check_sync(cluster, report);

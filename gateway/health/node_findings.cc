@@ -17,15 +17,16 @@ constexpr std::int64_t kBackupGraceSeconds = 2L * 3600;
 
 void check_store(const responses::Status& status, Report& report) {
     if (status.store.failure) {
-        report.add("store",
-                   problem("store-failed", "The store is rejecting writes: " + *status.store.failure,
-                           "Fix the cause; writes resume automatically unless a restart is "
-                           "requested (see /usr/share/doc/cfsgate/reference/faults.md)"));
+        report.add(
+            "store",
+            problem("store-failed", "The store is rejecting writes: " + *status.store.failure,
+                    "Fix the cause; writes resume automatically unless a restart is "
+                    "requested (see /usr/share/doc/cfsgate/reference/faults.md)"));
     } else if (status.store.trouble) {
-        report.add("store",
-                   problem("write-failed",
-                           "The last change could not be stored: " + *status.store.trouble,
-                           "Fix that cause; the next successful write clears this problem"));
+        report.add(
+            "store",
+            problem("write-failed", "The last change could not be stored: " + *status.store.trouble,
+                    "Fix that cause; the next successful write clears this problem"));
     }
     if (const std::uint64_t percent = status.tree.percent_full(); percent >= kNearlyFullPercent) {
         report.add("store", problem("nearly-full",
@@ -73,18 +74,19 @@ void check_notices(const responses::Status& status, Report& report) {
 
 void check_history(const responses::History& history, Report& report) {
     if (history.failure) {
-        report.add("history",
-                   warning("history-not-condensed", "History cannot be condensed: " + *history.failure,
-                           "Fix the cause and run cfsgate snapshot, or old changes expire early"));
+        report.add(
+            "history",
+            warning("history-not-condensed", "History cannot be condensed: " + *history.failure,
+                    "Fix the cause and run cfsgate snapshot, or old changes expire early"));
     }
     if (history.is_short) {
-        report.add("history",
-                   warning("history-short",
-                           "History reaches back only to " + time_text(history.oldest.value_or(0)) +
-                               ", less than the configured " +
-                               counted(history.configured_days(), "day"),
-                           "If it does not grow, raise history-mib or list frequently rewritten "
-                           "files in history-ignore"));
+        report.add(
+            "history",
+            warning("history-short",
+                    "History reaches back only to " + time_text(history.oldest.value_or(0)) +
+                        ", less than the configured " + counted(history.configured_days(), "day"),
+                    "If it does not grow, raise history-mib or list frequently rewritten "
+                    "files in history-ignore"));
     }
 }
 
@@ -92,14 +94,15 @@ Finding judge_other_trial(const responses::Trial& trial) {
     const std::string subject =
         "The trial of " + joined(trial.paths) + ", started on " + trial.node + ",";
     if (trial.rolled_back) {
-        std::string text =
-            subject + " was rolled back at " + time_text(static_cast<std::time_t>(*trial.rolled_back));
+        std::string text = subject + " was rolled back at " +
+                           time_text(static_cast<std::time_t>(*trial.rolled_back));
         for (const std::string& note : trial.notes) text += "; " + note;
         return warning("trial-rolled-back", text,
                        "cfsgate history shows the changes. This note ends after a day");
     }
     if (trial.seconds_left == 0) {
-        return warning("trial-overdue", subject + " has expired, but that node has not rolled it back",
+        return warning("trial-overdue",
+                       subject + " has expired, but that node has not rolled it back",
                        "Run cfsgate try --rollback, or cfsgate confirm to keep the changes");
     }
     return warning("trial-pending",
@@ -110,7 +113,8 @@ Finding judge_other_trial(const responses::Trial& trial) {
 Finding judge_own_trial(const responses::Trial& trial) {
     const std::string paths = trial.paths.empty() ? "a trial" : joined(trial.paths);
     if (trial.failure) {
-        return problem("trial-overdue", "The rollback of " + paths + " is overdue: " + *trial.failure,
+        return problem("trial-overdue",
+                       "The rollback of " + paths + " is overdue: " + *trial.failure,
                        "It is retried until it succeeds; to keep the changes, run cfsgate confirm");
     }
     return warning("trial-pending",
@@ -121,9 +125,9 @@ Finding judge_own_trial(const responses::Trial& trial) {
 
 void check_shadow(const responses::Shadow& shadow, Report& report) {
     if (shadow.failure) {
-        report.add("shadow",
-                   problem("shadow-not-recording", "The shadow is not recording: " + *shadow.failure,
-                           "Fix the cause; recording resumes automatically"));
+        report.add("shadow", problem("shadow-not-recording",
+                                     "The shadow is not recording: " + *shadow.failure,
+                                     "Fix the cause; recording resumes automatically"));
     }
     if (shadow.is_wal_deleted) report.add("shadow", deleted_wal_finding());
     if (shadow.differences > 0) {
@@ -146,11 +150,12 @@ void check_daemon(const responses::Status& status, Report& report) {
     }
     // An unreadable field could hide any other problem.
     if (!status.malformed_fields.empty()) {
-        report.add("daemon", problem("status-unreadable",
-                                     "Cannot read these fields of the daemon's status: " +
-                                         joined(status.malformed_fields),
-                                     "Check that cfsgate and cfsgated are the same version; cfsgate "
-                                     "status --json shows the values"));
+        report.add("daemon",
+                   problem("status-unreadable",
+                           "Cannot read these fields of the daemon's status: " +
+                               joined(status.malformed_fields),
+                           "Check that cfsgate and cfsgated are the same version; cfsgate "
+                           "status --json shows the values"));
     }
 }
 
@@ -163,9 +168,10 @@ void check_front_ends(const responses::Status& status, Report& report) {
                                how_to_restart(status.service)));
     }
     if (status.p9.has_failed()) {
-        report.add("exports",
-                   problem("9p-unavailable", "The 9P export is unavailable: " + status.p9.error,
-                           "Fix the cause or set 9p = off, then: " + how_to_restart(status.service)));
+        report.add(
+            "exports",
+            problem("9p-unavailable", "The 9P export is unavailable: " + status.p9.error,
+                    "Fix the cause or set 9p = off, then: " + how_to_restart(status.service)));
     }
     if (status.probe && !status.probe->ok) {
         report.add("mount", problem("mount-unresponsive", "The mount is not responding",

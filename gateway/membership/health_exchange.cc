@@ -13,8 +13,8 @@ constexpr std::chrono::seconds kHealthInterval{2};
 
 std::string health_value(responses::NodeHealth health) {
     while (true) {
-        std::string text =
-            responses::encode(health).dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
+        std::string text = responses::encode(health).dump(-1, ' ', false,
+                                                          nlohmann::json::error_handler_t::replace);
         if (text.size() <= replication::kValueBytesMax || health.findings.empty()) return text;
         health.findings.pop_back();
     }

@@ -47,7 +47,8 @@ Errno to_errno(cs_error_t answer) {
 Status check_corosync(cs_error_t answer, const char* call) {
     if (answer == CS_OK) return {};
     if (answer == CS_ERR_LIBRARY)
-        return fail(to_errno(answer), std::string(call) + ": the library has no connection to corosync");
+        return fail(to_errno(answer),
+                    std::string(call) + ": the library has no connection to corosync");
     return fail(to_errno(answer), std::string(call) + ": " + cs_strerror(answer));
 }
 

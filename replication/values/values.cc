@@ -82,13 +82,15 @@ void Values::withdraw(const std::string& key) {
     if (send_) send_(set_message(key, {}));
 }
 
-Result<std::string> Values::get(std::string_view node, std::string_view key, Orphans orphans) const {
+Result<std::string> Values::get(std::string_view node, std::string_view key,
+                                Orphans orphans) const {
     const MutexLock lock(mutex_);
     const auto table = tables_.find(node.empty() ? std::string_view(node_) : node);
     if (table != tables_.end()) {
         const auto value = table->second.find(key);
-        if (value != table->second.end() && (orphans == Orphans::Include || !value->second.is_orphaned))
- return value->second.bytes;
+        if (value != table->second.end() &&
+            (orphans == Orphans::Include || !value->second.is_orphaned))
+            return value->second.bytes;
     }
     return fail(Errno::NotFound, std::string(key) + ": not set");
 }

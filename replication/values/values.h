@@ -64,8 +64,7 @@ public:
     enum class Orphans : std::uint8_t { Include, Skip };
     /// A value of a node, by its name; "" is this one. Errors: NotFound.
     Result<std::string> get(std::string_view node, std::string_view key,
-                            Orphans orphans = Orphans::Include) const
-        CFSGATE_EXCLUDES(mutex_);
+                            Orphans orphans = Orphans::Include) const CFSGATE_EXCLUDES(mutex_);
     /// For people: the node's name, or its ID if it is not configured.
     std::string describe(NodeId node) const CFSGATE_EXCLUDES(mutex_);
     /// The values of all nodes that have ever set one, and of this one, which comes first.

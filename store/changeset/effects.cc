@@ -262,7 +262,8 @@ private:
         if (const auto vmid = guest_of(path); vmid && guests_after_.contains(*vmid))
             add_effect(*vmid, after_.contains(path) ? "its firewall rules change"
                                                     : "its firewall rules are deleted");
-        if (const auto vmid = guest_of(path); vmid && after_.contains(path)) check_owner(*vmid, path);
+        if (const auto vmid = guest_of(path); vmid && after_.contains(path))
+            check_owner(*vmid, path);
         const auto partner = partner_of(path);
         if (partner && now_.contains(*partner) && !changes_.targets.contains(*partner) &&
             classify_path(path) == PathClass::Credentials) {
@@ -385,7 +386,8 @@ std::set<std::uint32_t> vanished_guests(const PathListing& source, const ChangeS
     for (const auto& entry : guests_then) {
         const std::uint32_t vmid = entry.first;
         const auto will_be = guest_in(after, guests_after, vmid);
-        if (!will_be || !pve::may_be_same_guest(guest_in(source, guests_then, vmid).value(), *will_be))
+        if (!will_be ||
+            !pve::may_be_same_guest(guest_in(source, guests_then, vmid).value(), *will_be))
             vanished.insert(vmid);
     }
     return vanished;

@@ -242,10 +242,11 @@ Status PastImpl::drop_old() {
 
 Status PastImpl::create_snapshot(const std::string& name) {
     if (!is_snapshot_name(name) || name.starts_with(kGuardNamePrefix)) {
-        return fail(Errno::Invalid, "'" + name +
-                                        "': invalid snapshot name: use at most 64 letters, digits, "
-                                        "'-' and '_', with at least one letter, and do not begin with " +
-                                        kGuardNamePrefix);
+        return fail(Errno::Invalid,
+                    "'" + name +
+                        "': invalid snapshot name: use at most 64 letters, digits, "
+                        "'-' and '_', with at least one letter, and do not begin with " +
+                        kGuardNamePrefix);
     }
     const MutexLock lock(mutex_);
     if (CFSGATE_TRY(has_snapshot(options_.directory, name))) {

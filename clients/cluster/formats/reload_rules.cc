@@ -182,8 +182,9 @@ std::vector<std::string> reload_warnings(std::string_view before, std::string_vi
     for (const char* const key : kQuorumKeysReadAtStart) {
         warn_if(old_quorum.value(key) != new_quorum.value(key), key, "corosync");
     }
-    warn_if(old_root->section("totem").value("ip_dscp") != new_root->section("totem").value("ip_dscp"),
-            "ip_dscp", "corosync");
+    warn_if(
+        old_root->section("totem").value("ip_dscp") != new_root->section("totem").value("ip_dscp"),
+        "ip_dscp", "corosync");
     warn_if(differs(*old_root, *new_root, "system"), "the system section", "corosync");
     warn_if(differs(old_quorum.section("device"), new_quorum.section("device"), "net"),
             "the QDevice", "corosync-qdevice");

@@ -125,7 +125,8 @@ std::string ssh_remedy(const std::string& host, std::string_view error) {
         return "check that " + host + " is up and that its sshd is reachable";
     const std::string copy = "run 'ssh-copy-id root@" + host + "' here";
     if (!has("Host key") && !has("HOST IDENTIFICATION")) return copy;
-    return "if its host key has changed for a known reason, remove the old one with 'ssh-keygen -R " +
+    return "if its host key has changed for a known reason, remove the old one with 'ssh-keygen "
+           "-R " +
            host + "'; then " + copy;
 }
 

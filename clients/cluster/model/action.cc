@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "clients/cluster/model/action.h"
 
-#include "clients/cluster/model/root_ssh.h"
 #include "clients/cluster/model/cluster_state.h"
+#include "clients/cluster/model/root_ssh.h"
 #include "clients/terminal/output.h"
 #include "store/model/corosync_conf.h"
 
@@ -32,8 +32,14 @@ Phrase phrase(const ReloadProxmoxApi&) { return "reload pvedaemon and pveproxy";
 Phrase phrase(const RestartProxmoxServices&) { return "restart the Proxmox VE services"; }
 Phrase phrase(const RestartHaServices&) { return "restart the running HA services"; }
 
-Phrase phrase(const WriteHostFile& write) { return write.path == kApiReloadMarker ? "note that pveproxy needs a reload" : "write " + write.path; }
-Phrase phrase(const RemoveFile& remove) { return remove.path == kApiReloadMarker ? "note that pveproxy has been reloaded" : "delete " + remove.path; }
+Phrase phrase(const WriteHostFile& write) {
+    return write.path == kApiReloadMarker ? "note that pveproxy needs a reload"
+                                          : "write " + write.path;
+}
+Phrase phrase(const RemoveFile& remove) {
+    return remove.path == kApiReloadMarker ? "note that pveproxy has been reloaded"
+                                           : "delete " + remove.path;
+}
 Phrase phrase(const SetHostName& set) { return "set the host name to " + set.name; }
 Phrase phrase(const RenameInHostsFile& rename) {
     return "rename " + rename.from + " to " + rename.to + " in /etc/hosts";

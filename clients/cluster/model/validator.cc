@@ -9,8 +9,8 @@
 #include <string>
 #include <utility>
 
-#include "clients/cluster/formats/ssh_keys.h"
 #include "clients/cluster/formats/lists.h"
+#include "clients/cluster/formats/ssh_keys.h"
 #include "clients/cluster/model/effects.h"
 #include "clients/cluster/model/qdevice_rules.h"
 #include "clients/cluster/model/quorum.h"

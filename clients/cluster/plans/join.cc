@@ -97,11 +97,14 @@ std::vector<Problem> problems_of_past(const ClusterState& state, const std::stri
     if (guests) {
         append(problems, guests->problems);
     } else if (!state.guests.empty() && !began) {
-        problems.push_back({"guests",
-                            "joining would discard the configurations of this node's guests: " +
-                                std::to_string(state.guests.size()) + " in total, starting with " +
-                                state.guests.front(),
-                            state.configuration ? "this node is in another cluster; leave that first: cfsgate cluster leave" : "import them into the cluster: --keep-guests"});
+        problems.push_back(
+            {"guests",
+             "joining would discard the configurations of this node's guests: " +
+                 std::to_string(state.guests.size()) + " in total, starting with " +
+                 state.guests.front(),
+             state.configuration
+                 ? "this node is in another cluster; leave that first: cfsgate cluster leave"
+                 : "import them into the cluster: --keep-guests"});
     }
     return problems;
 }

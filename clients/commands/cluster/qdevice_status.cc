@@ -98,9 +98,13 @@ int run_qdevice_status(const Arguments& arguments, Environment& environment) {
     const ConfSection device =
         configuration ? configuration->section("quorum").section("device") : ConfSection();
     if (device.name.empty()) {
-        return refuse(arguments,
-                      state.saved_qdevice.value_or("").empty() ? "the cluster has no QDevice; add one with 'cfsgate cluster qdevice-setup'" : "the QDevice is suspended; it returns when the number of nodes is even, or run 'cfsgate cluster qdevice-setup'",
-                      kFailed);
+        return refuse(
+            arguments,
+            state.saved_qdevice.value_or("").empty()
+                ? "the cluster has no QDevice; add one with 'cfsgate cluster qdevice-setup'"
+                : "the QDevice is suspended; it returns when the number of nodes is even, or run "
+                  "'cfsgate cluster qdevice-setup'",
+            kFailed);
     }
     inspect_hosts(environment, state.others_online(), state);
     std::vector<DeviceReport> reports;

@@ -31,7 +31,8 @@ Result<json> answer_status(ControlContext& context, const requests::Status& requ
 Result<responses::Status> full_status(const ControlContext& context, bool with_checksum) {
     responses::Status status = CFSGATE_TRY(context.status(with_checksum));
     if (const ChangeProgress& progress = context.progress; progress.ever || progress.running) {
-        status.restore = {.running = progress.running, .done = progress.done, .total = progress.total};
+        status.restore = {
+            .running = progress.running, .done = progress.done, .total = progress.total};
     }
     status.history = history_status(context.store.past().reach());
     status.trial = context.trial->status();

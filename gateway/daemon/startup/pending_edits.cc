@@ -187,8 +187,10 @@ Status EditMerger::merge_file(const std::string& name, replication::Sequencer& s
         merge_config_db_edits(context, *copy, reach == Reach::AllNodes, stop_.get_token()));
     if (!refusals.empty()) {
         return set_edits_aside(directory_, name, "edits-abandoned",
-                               "Edits of config.db were not applied, because " + refusals.front().substr(0, refusals.front().find(';')) +
-                                   ". A starting node cannot tell which guests run; make the change in /etc/pve instead",
+                               "Edits of config.db were not applied, because " +
+                                   refusals.front().substr(0, refusals.front().find(';')) +
+                                   ". A starting node cannot tell which guests run; make the "
+                                   "change in /etc/pve instead",
                                log_);
     }
     log_->info("merged edits of config.db: {} in conflict", conflicts.size());

@@ -1,16 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "clients/cluster/model/operation_record.h"
 
-#include <string>
-
 #include <fstream>
+#include <string>
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include "clients/diagnosis/host_findings.h"
-#include "tests/support/temp_directory.h"
 #include "store/base/files.h"
+#include "tests/support/temp_directory.h"
 #include "tests/support/vectors.h"
 
 namespace cfsgate::clients {
