@@ -92,7 +92,7 @@ std::string remedy_for_differing_copies(const ConfMismatch& mismatch, const std:
     }
     if (mismatch.local_version < mismatch.stored_version) {
         return "The local file was replaced, or the daemon could not update it; check the daemon's "
-               "log, then: " +
+               "log. To update it: " +
                restart;
     }
     if (!fault.empty()) {

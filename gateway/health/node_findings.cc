@@ -164,14 +164,14 @@ void check_front_ends(const responses::Status& status, Report& report) {
         report.add("exports",
                    problem("nfs-unavailable", "The NFS export is unavailable: " + status.nfs.error,
                            "The export starts automatically once the port is free; alternatively, "
-                           "change nfs-port, then: " +
+                           "change nfs-port. To apply that: " +
                                how_to_restart(status.service)));
     }
     if (status.p9.has_failed()) {
         report.add(
             "exports",
             problem("9p-unavailable", "The 9P export is unavailable: " + status.p9.error,
-                    "Fix the cause or set 9p = off, then: " + how_to_restart(status.service)));
+                    "Fix the cause or set 9p = off. To apply that: " + how_to_restart(status.service)));
     }
     if (status.probe && !status.probe->ok) {
         report.add("mount", problem("mount-unresponsive", "The mount is not responding",

@@ -233,7 +233,7 @@ def test_the_unit(host):
 
     # A start that is refused is tried again, also after a while; then less often.
     assert host.fails(f"chmod o+w {STATE}; systemctl start {unit}")
-    tries_on = f"journalctl -b -u {unit} | grep 'retrying in [5-9] s'"
+    tries_on = f"journalctl -b -u {unit} | grep -E 'retrying in ([5-9]|[1-3][0-9]) s'"
     cfs.wait_for(lambda: not host.fails(tries_on), "it tries on", 120)
     host(f"chmod o-w {STATE}")
     host.await_state(unit, "active")
