@@ -56,6 +56,16 @@ def await_cleared(ring, name):
                  f"no node reports {name}", 60, every=0.2)
 
 
+def check_sample(page, prompt, output):
+    """Each line that the guide shows after `prompt` is printed; "..." and fork-ID match anything."""
+    guide = (pathlib.Path(cfs.HERE).parents[1] / "docs" / page).read_text()
+    lines = guide.split(prompt + "\n")[1].split("```")[0].splitlines()
+    assert lines
+    for line in lines:
+        pattern = re.escape(line).replace(r"\.\.\.", ".*").replace(r"fork\-ID", r"fork-\S+")
+        assert re.search(f"^{pattern}$", output, re.M), f"{line}\n{output}"
+
+
 def test_a_trial(ring):
     cfsgate(ring[1], "try", "--for", "1h", "storage.cfg")
     run_remedy(ring, ring[2], check_agreement(ring[2], "trial-pending", "n1"))
@@ -73,17 +83,24 @@ def test_a_local_fault_is_shown_on_the_other_nodes(ring):
 
 
 def test_unmerged_changes(ring):
+    for path in ("datacenter.cfg", "storage.cfg"):
+        save(ring[3], path, "ancestor")
     restart_daemon(ring[3], "--local")
     await_group(ring[1], ring[2])
     check_agreement(ring[3], "local-mode", "n3")
     check_agreement(ring[1], "node-offline", "n3")
-    save(ring[3], "local.cfg", "1")
-    save(ring[1], "majority.cfg", "1")
+    check_sample("monitoring.md", "root@n1:~# cfsgate doctor", cfsgate(ring[1], "doctor", code=1))
+    for path in ("datacenter.cfg", "storage.cfg"):
+        save(ring[3], path, "local")
+    save(ring[1], "storage.cfg", "majority")
     restart_daemon(ring[3])
     await_group(*ring.nodes)
     for name in ("local-mode", "node-offline"):
         await_cleared(ring, name)
     check_agreement(ring[1], "unmerged-changes", "n3")
+    check_sample("cluster.md", "root@n3:~# cfsgate merge --dry-run",
+                 cfsgate(ring[3], "merge", "--dry-run"))
+    save(ring[3], "storage.cfg", "local")  # resolves the conflict
     run_remedy(ring, ring[3], check_agreement(ring[3], "unmerged-changes", "n3"))
 
 
