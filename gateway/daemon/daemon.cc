@@ -18,6 +18,7 @@
 #include "gateway/daemon/file_system_component.h"
 #include "gateway/daemon/front_end_components.h"
 #include "gateway/daemon/handover/patience.h"
+#include "gateway/daemon/handover/loopback_mount.h"
 #include "gateway/daemon/instance.h"
 #include "gateway/daemon/startup/database.h"
 #include "gateway/daemon/store_component.h"
@@ -246,10 +247,19 @@ Status Daemon::start_interfaces() {
     nfs_ = &components_.add<NfsComponent>(core_->files(), options_, logging_.part("nfs")).service();
     phase_ = "starting 9P";
     components_.add<P9Component>(core_->files(), options_.p9, logging_.part("9p"));
+    const auto former_port = last_export_port(options_);
     // Only `cfsgate --instance` and srv-pve.mount need it, so a failure does not prevent the start.
     if (const Status written = write_instance_file(options_, node_.name, nfs_->addresses());
         !written) {
         log_->warn("{}", written.error().detail);
+    }
+    if (former_port && former_port != last_export_port(options_)) {
+        auto refusal = std::make_shared<std::jthread>(refuse_former_export(*former_port, log_));
+        if (refusal->joinable()) {
+            log_->warn("NFS export no longer on port {}: restart or stop srv-pve.mount and the "
+                       "containers that use it", *former_port);
+        }
+        components_.on_stop("the former NFS port", [refusal] { *refusal = {}; });
     }
 
     phase_ = "starting the control socket";

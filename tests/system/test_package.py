@@ -497,6 +497,17 @@ def test_an_nfs_mount_does_not_hang_after_a_configuration_error(host, place):
     assert host(f"cat {place}/state") == "kept"
 
 
+def test_an_nfs_mount_does_not_hang_after_the_export_has_left_its_port(host):
+    mount_over_nfs(host, "/srv/pve", port=12049)
+    host("echo kept >/srv/pve/state")
+    for setting in ("nfs-port = 700", "nfs = off"):
+        host("systemctl restart srv-pve.mount")
+        assert host("cat /srv/pve/state") == "kept"
+        host(f"sed -i '/^nfs-port/d' /etc/cfsgate/cfsgate.conf; sed -i '1i {setting}' "
+             "/etc/cfsgate/cfsgate.conf; systemctl restart cfsgated")
+        assert "Input/output error" in read_error(host, "/srv/pve/state", 60)
+
+
 NFS_PLACES = ("/etc/pve", "/srv/pve")
 
 

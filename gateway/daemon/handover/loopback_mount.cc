@@ -133,12 +133,14 @@ ServerFilter own_servers(std::optional<std::uint16_t> export_port) {
     };
 }
 
-std::jthread refuse_in_background(const ServerFilter& is_wanted, const Logger& log) {
+/// `is_needed` may be empty; otherwise the ports are released as soon as it returns false.
+std::jthread refuse_in_background(const ServerFilter& is_wanted, const Logger& log,
+                                  std::function<bool()> is_needed = {}) {
     auto listeners = listen_as_servers(is_wanted, log);
     if (listeners.empty()) return {};
-    return std::jthread([listeners = std::move(listeners), log](const std::stop_token& stop) {
+    return std::jthread([listeners = std::move(listeners), log, is_needed = std::move(is_needed)](const std::stop_token& stop) {
         const Status done = contain("failing NFS calls", [&] {
-            return nfs::refuse_calls(listeners, [&] { return !stop.stop_requested(); });
+            return nfs::refuse_calls(listeners, [&] { return !stop.stop_requested() && (!is_needed || is_needed()); });
         });
         if (!done) log->error("cannot fail the calls of an NFS mount: {}", done.error().detail);
     });
@@ -164,6 +166,14 @@ Status refuse_local_nfs_calls(std::optional<std::uint16_t> export_port, const Lo
 
 std::jthread start_refusing_nfs_calls(std::optional<std::uint16_t> export_port, const Logger& log) {
     return refuse_in_background(own_servers(export_port), log);
+}
+
+std::jthread refuse_former_export(std::uint16_t port, const Logger& log) {
+    const ServerFilter is_former = [port](std::string_view host, std::uint16_t awaited) {
+        return awaited == port && !host.starts_with(kLoopbackHostPrefix);
+    };
+    return refuse_in_background(is_former, log,
+                                [is_former] { return !find_awaited_servers(is_former).empty(); });
 }
 
 std::jthread refuse_former_loopback_mounts(const FileSystem& files, const Logger& log) {

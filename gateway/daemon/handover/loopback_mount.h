@@ -29,6 +29,9 @@ Status refuse_local_nfs_calls(std::optional<std::uint16_t> export_port, const Lo
 /// The same until the returned thread is destroyed; it is empty if there is no such mount.
 std::jthread start_refusing_nfs_calls(std::optional<std::uint16_t> export_port, const Logger& log);
 
+/// Fails the calls of this host's mounts of the export, which has left `port`, until they are gone.
+std::jthread refuse_former_export(std::uint16_t port, const Logger& log);
+
 /// Fails the calls of loopback mounts of `files` that a FUSE mount has replaced. Their open files keep
 /// them alive, and a hard mount without a server also blocks sync(2) for the whole host.
 /// Does so until the returned thread is destroyed; it is empty if there is no such mount.
