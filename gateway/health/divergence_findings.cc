@@ -86,7 +86,12 @@ void check_replicas(const responses::Status& status, Report& report) {
     const responses::Cluster& cluster = *status.cluster;
     for (const responses::StrayGuest& guest : cluster.stray_guests) {
         const std::string node = name_of(status, guest.node);
-        report.add("divergence", judge_stray_guest(guest, node), node);
+        Finding finding = judge_stray_guest(guest, node);
+        if (!guest.owner && std::ranges::count(cluster.forks, guest.node, &responses::Fork::node) > 0) {
+            finding.remedy = "If it was created during the split-brain, it runs only once, and "
+                             "cfsgate merge on " + node + " brings its configuration back. " + finding.remedy;
+        }
+        report.add("divergence", std::move(finding), node);
     }
     for (const responses::Fork& fork : cluster.forks) {
         const std::string node = name_of(status, fork.node);

@@ -153,6 +153,13 @@ TEST(FindingsTest, ARemedyNamesTheUnitThatRunsTheDaemon) {
     EXPECT_THAT(remedy("null"), HasSubstr("restart the daemon"));
 }
 
+TEST(FindingsTest, AGuestThatMayExistOnlyInAForkIsMergedBeforeItIsKilled) {
+    const auto status = status_of_member(
+        R"({"cluster": {"forks": [{"node": 2}], "stray_guests": [{"vmid": 500, "node": 2}]}})");
+    const std::string remedy = health::find_problems(status).at(0).remedy;
+    EXPECT_LT(remedy.find("cfsgate merge on n2"), remedy.find("--kill"));
+}
+
 TEST(FindingsTest, AnotherNodesFindingIsShownOnce) {
     responses::Status status = status_of_member(patches_by_finding().at("unmerged-changes"));
     for (const char* const id : {"unmerged-changes", "store-failed"})
