@@ -133,7 +133,7 @@ def test_nodes_with_acknowledged_changes_stay_out_of_a_running_survivor(ring):
     assert "cfsgate merge --rejoin" in printed and "--authoritative" in printed
     cfs.wait_for(lambda: "n2 stays out" in cfsgate(ring[3], "status", code=None),
                  "the running node reports it", 30, every=0.1)
-    assert "staying out: " in cfsgate(ring[3], "doctor", code=1)
+    assert "n2 stays out" in cfsgate(ring[3], "doctor", code=1)
     assert cfs.read(f"{ring[1].tree}/acknowledged.cfg") == b"by a majority"
     assert json.loads(cfs.read(f"{ring[1].tree}/.members"))["cluster"]["quorate"] == 0
     with cfs.raises(errno.EACCES):
