@@ -90,6 +90,9 @@ void check_replicas(const responses::Status& status, Report& report) {
         if (!guest.owner && std::ranges::count(cluster.forks, guest.node, &responses::Fork::node) > 0) {
             finding.remedy = "If it was created during the split-brain, it runs only once, and "
                              "cfsgate merge on " + node + " brings its configuration back. " + finding.remedy;
+        } else if (!guest.owner) {
+            finding.remedy = "If its configuration was deleted by mistake: cfsgate undo --guest " +
+                             std::to_string(guest.vmid) + ". " + finding.remedy;
         }
         report.add("divergence", std::move(finding), node);
     }
