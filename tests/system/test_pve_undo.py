@@ -74,6 +74,7 @@ def test_a_web_edit_is_one_edit_of_the_web_user():
         assert "kim@pve" in second.sh("cfsgate history -n 1 nodes/n1/qemu-server/100.conf")
         second.sh("cfsgate undo --guest 100")
         assert configuration(first) == before
+        first.sh("qm start 100")
 
     assert not run(scenario, "cfsgate", 2, qdevice=False)
 

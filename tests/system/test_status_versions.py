@@ -10,7 +10,7 @@ import pytest
 import cfs
 
 RESPONSES = pathlib.Path(__file__).resolve().parents[1] / "data" / "status"
-NO_FINDINGS = {"problems": [], "warnings": [], "mirrors": []}
+NO_FINDINGS = {"findings": [], "problems": [], "warnings": [], "mirrors": []}
 
 
 def released(name):
