@@ -225,7 +225,7 @@ def test_values_and_log_of_all_nodes(ring):
         ring[3].start_daemon()
         settle(ring)
     check_values_and_log(ring, ring[3].kill_daemon, start)
-    assert '"n2": {\n"kv/from": ' in ipc(ring[3], "text", "1")
+    assert "kv/from" in json.loads(ipc(ring[3], "text", "1"))["kvstore"]["n2"]
 
 
 def fetch(file, at):
