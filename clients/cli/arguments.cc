@@ -94,6 +94,7 @@ Result<Settings> find_settings(const po::variables_map& values) {
     if (config && config->empty()) return fail(Errno::Invalid, "--config needs a file name");
     if (config) return configured_settings(*config);
     if (instance) return instance_settings(*instance);
+    // NOLINTNEXTLINE(concurrency-mt-unsafe): no command has started a thread yet
     const char* const variable = std::getenv(kInstanceVariable);
     if (variable != nullptr && *variable != '\0') return instance_settings(variable);
     return configured_settings("");

@@ -135,6 +135,7 @@ bool is_zone_name(std::string_view zone) {
 /// Makes a zone such as "Europe/Vienna" the local one.
 class ScopedTimeZone {
 public:
+    // NOLINTBEGIN(concurrency-mt-unsafe): commands read times before they start threads
     explicit ScopedTimeZone(std::string_view zone) {
         if (const char* const previous = std::getenv("TZ")) previous_ = previous;
         ::setenv("TZ", std::string(zone).c_str(), 1);
@@ -144,6 +145,7 @@ public:
         previous_ ? ::setenv("TZ", previous_->c_str(), 1) : ::unsetenv("TZ");
         ::tzset();
     }
+    // NOLINTEND(concurrency-mt-unsafe)
     ScopedTimeZone(const ScopedTimeZone&) = delete;
     ScopedTimeZone& operator=(const ScopedTimeZone&) = delete;
 

@@ -113,8 +113,8 @@ Status ControlComponent::report(responses::Status& status) const {
     status.version = build_version();
     status.node = node_.name;
     status.pid = ::getpid();
-    static const std::optional<std::string> kService = own_service();
-    status.service = kService;
+    static const std::optional<std::string> service = own_service();
+    status.service = service;
     status.is_installed = is_own_program_installed();
     status.started = node_.start_time;
     status.time = now_in_seconds();

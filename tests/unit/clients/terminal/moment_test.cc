@@ -13,6 +13,7 @@
 namespace cfsgate::clients {
 namespace {
 
+// NOLINTBEGIN(concurrency-mt-unsafe): these tests start no thread
 class MomentTest : public testing::Test {
 protected:
     MomentTest() {
@@ -130,6 +131,8 @@ TEST(PositionTest, TheLastAtSignCounts) {
     expect("a", "a", "");
     expect("@17", "", "17");
 }
+
+// NOLINTEND(concurrency-mt-unsafe)
 
 }  // namespace
 }  // namespace cfsgate::clients
