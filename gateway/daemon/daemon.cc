@@ -17,8 +17,8 @@
 #include "gateway/daemon/exclusive_resources.h"
 #include "gateway/daemon/file_system_component.h"
 #include "gateway/daemon/front_end_components.h"
-#include "gateway/daemon/handover/patience.h"
 #include "gateway/daemon/handover/loopback_mount.h"
+#include "gateway/daemon/handover/patience.h"
 #include "gateway/daemon/instance.h"
 #include "gateway/daemon/startup/database.h"
 #include "gateway/daemon/store_component.h"
@@ -256,8 +256,10 @@ Status Daemon::start_interfaces() {
     if (former_port && former_port != last_export_port(options_)) {
         auto refusal = std::make_shared<std::jthread>(refuse_former_export(*former_port, log_));
         if (refusal->joinable()) {
-            log_->warn("NFS export no longer on port {}: restart or stop srv-pve.mount and the "
-                       "containers that use it", *former_port);
+            log_->warn(
+                "NFS export no longer on port {}: restart or stop srv-pve.mount and the "
+                "containers that use it",
+                *former_port);
         }
         components_.on_stop("the former NFS port", [refusal] { *refusal = {}; });
     }

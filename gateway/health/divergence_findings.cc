@@ -87,9 +87,12 @@ void check_replicas(const responses::Status& status, Report& report) {
     for (const responses::StrayGuest& guest : cluster.stray_guests) {
         const std::string node = name_of(status, guest.node);
         Finding finding = judge_stray_guest(guest, node);
-        if (!guest.owner && std::ranges::count(cluster.forks, guest.node, &responses::Fork::node) > 0) {
-            finding.remedy = "If it was created during the split-brain, it runs only once, and "
-                             "cfsgate merge on " + node + " brings its configuration back. " + finding.remedy;
+        if (!guest.owner &&
+            std::ranges::count(cluster.forks, guest.node, &responses::Fork::node) > 0) {
+            finding.remedy =
+                "If it was created during the split-brain, it runs only once, and "
+                "cfsgate merge on " +
+                node + " brings its configuration back. " + finding.remedy;
         } else if (!guest.owner) {
             finding.remedy = "If its configuration was deleted by mistake: cfsgate undo --guest " +
                              std::to_string(guest.vmid) + ". " + finding.remedy;

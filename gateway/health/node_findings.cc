@@ -168,10 +168,10 @@ void check_front_ends(const responses::Status& status, Report& report) {
                                how_to_restart(status.service)));
     }
     if (status.p9.has_failed()) {
-        report.add(
-            "exports",
-            problem("9p-unavailable", "The 9P export is unavailable: " + status.p9.error,
-                    "Fix the cause or set 9p = off. To apply that: " + how_to_restart(status.service)));
+        report.add("exports",
+                   problem("9p-unavailable", "The 9P export is unavailable: " + status.p9.error,
+                           "Fix the cause or set 9p = off. To apply that: " +
+                               how_to_restart(status.service)));
     }
     if (status.probe && !status.probe->ok) {
         report.add("mount", problem("mount-unresponsive", "The mount is not responding",

@@ -57,7 +57,7 @@ def await_cleared(ring, name):
 
 
 def check_sample(page, prompt, output):
-    """Each line that the guide shows after `prompt` is printed; "..." and fork-ID match anything."""
+    """Each line that the guide shows after `prompt` is printed; "..." and ID are wildcards."""
     guide = (pathlib.Path(cfs.HERE).parents[1] / "docs" / page).read_text()
     lines = guide.split(prompt + "\n")[1].split("```")[0].splitlines()
     assert lines

@@ -138,9 +138,11 @@ std::jthread refuse_in_background(const ServerFilter& is_wanted, const Logger& l
                                   std::function<bool()> is_needed = {}) {
     auto listeners = listen_as_servers(is_wanted, log);
     if (listeners.empty()) return {};
-    return std::jthread([listeners = std::move(listeners), log, is_needed = std::move(is_needed)](const std::stop_token& stop) {
+    return std::jthread([listeners = std::move(listeners), log,
+                         is_needed = std::move(is_needed)](const std::stop_token& stop) {
         const Status done = contain("failing NFS calls", [&] {
-            return nfs::refuse_calls(listeners, [&] { return !stop.stop_requested() && (!is_needed || is_needed()); });
+            return nfs::refuse_calls(
+                listeners, [&] { return !stop.stop_requested() && (!is_needed || is_needed()); });
         });
         if (!done) log->error("cannot fail the calls of an NFS mount: {}", done.error().detail);
     });

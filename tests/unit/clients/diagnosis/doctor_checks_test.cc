@@ -63,7 +63,8 @@ TEST(DoctorChecks, TheCopiesOfCorosyncConfMustBeTheSame) {
     EXPECT_THAT(newer.text, HasSubstr("version 2 in f, 1 in /etc/pve"));
     const Diagnosis older = check_conf_copies("f", old_text, new_text);
     EXPECT_EQ(older.level, Level::Problem);
-    EXPECT_THAT(older.text, AllOf(HasSubstr("To update it: restart the daemon"), Not(HasSubstr("--file"))));
+    EXPECT_THAT(older.text,
+                AllOf(HasSubstr("To update it: restart the daemon"), Not(HasSubstr("--file"))));
     const Diagnosis edited = check_conf_copies("f", old_text + "\n", old_text);
     EXPECT_EQ(edited.level, Level::Problem);
     EXPECT_THAT(edited.text, HasSubstr("cfsgate cluster edit --file f;"));

@@ -158,8 +158,11 @@ TEST(FindingsTest, AGuestThatMayExistOnlyInAForkIsMergedBeforeItIsKilled) {
         R"({"cluster": {"forks": [{"node": 2}], "stray_guests": [{"vmid": 500, "node": 2}]}})");
     const std::string remedy = health::find_problems(status).at(0).remedy;
     EXPECT_LT(remedy.find("cfsgate merge on n2"), remedy.find("--kill"));
-    EXPECT_THAT(health::find_problems(status_of_member(patches_by_finding().at("guest-running-twice"))).at(0).remedy,
-                HasSubstr("cfsgate undo --guest 100"));
+    EXPECT_THAT(
+        health::find_problems(status_of_member(patches_by_finding().at("guest-running-twice")))
+            .at(0)
+            .remedy,
+        HasSubstr("cfsgate undo --guest 100"));
 }
 
 TEST(FindingsTest, AnotherNodesFindingIsShownOnce) {
