@@ -1,12 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "clients/diagnosis/host_findings.h"
 
+#include <chrono>
+#include <filesystem>
+#include <system_error>
 #include <utility>
 
 #include "clients/cluster/model/operation_record.h"
 #include "clients/diagnosis/ssh_record.h"
 #include "clients/mirror/progress.h"
 #include "store/base/files.h"
+#include "store/base/process.h"
+#include "store/base/quoting.h"
 #include "store/model/limits.h"
 
 namespace cfsgate::clients {
@@ -38,6 +43,27 @@ health::Finding judge_mirror(const mirror::MirrorStatus& mirror) {
                                 "; to delete its copy: cfsgate mirror --remove " + mirror.name);
 }
 
+/// The mount units that are enabled with the daemon's service, but neither mounted nor about to be.
+void check_mount_units(const std::string& service, health::Report& report) {
+    constexpr std::chrono::seconds kSystemctlTimeout{5};
+    std::error_code none_enabled;
+    for (const auto& link : std::filesystem::directory_iterator(
+             "/etc/systemd/system/" + service + ".service.wants", none_enabled)) {
+        if (link.path().extension() != ".mount") continue;
+        const std::string unit = link.path().filename();
+        const auto shown = read_program(
+            {"systemctl", "show", "--property=ActiveState,Job", "--", unit}, kSystemctlTimeout);
+        // Without an answer from systemd, nothing is known against the unit.
+        const std::string state = shown ? "\n" + shown->output : "";
+        const auto has = [&](const char* line) { return state.find(line) != std::string::npos; };
+        if (!has("\nJob=\n") || !(has("\nActiveState=inactive\n") || has("\nActiveState=failed\n")))
+            continue;
+        report.add("exports",
+                   health::warning("mount-unit-stopped", unit + " is enabled, but not mounted",
+                                   "To mount it, run: systemctl start " + shell_quote(unit)));
+    }
+}
+
 }  // namespace
 
 void check_operation_logs(const std::string& state_directory, health::Report& report) {
@@ -55,6 +81,7 @@ health::Findings find_own_problems(const std::string& control, const responses::
     for (const mirror::MirrorStatus& mirror : mirror::read_mirror_statuses(control)) {
         if (!mirror.problem.empty()) report.add("mirror", judge_mirror(mirror));
     }
+    if (status.service) check_mount_units(*status.service, report);
     return report.take();
 }
 

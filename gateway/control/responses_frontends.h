@@ -65,14 +65,27 @@ struct NetworkServer {
     }
 };
 
+/// A mount of this host that still calls a port that the export has left.
+struct StaleMount {
+    std::uint64_t port = 0;
+    std::string point;  ///< empty if it is detached, or only in a container
+
+    static void fields(auto& self, auto&& field) {
+        field("port", self.port);
+        field("point", self.point);
+    }
+};
+
 struct NfsServer : NetworkServer {
     std::uint64_t bad_arguments = 0;
     std::uint64_t repeats_replayed = 0;
     std::uint64_t repeats_dropped = 0;
     std::uint64_t late = 0;
+    std::vector<StaleMount> stale_mounts;
 
     static void fields(auto& self, auto&& field) {
         NetworkServer::fields(self, field);
+        field("stale_mounts", self.stale_mounts);
         if (!self.on) return;
         field("bad_arguments", self.bad_arguments);
         field("repeats_replayed", self.repeats_replayed);

@@ -58,7 +58,7 @@ Daemon::Daemon(Options options, StartReport report, Handover& handover)
     handover_.configure({.mount_point = options_.mount_point,
                          .over_nfs = options_.mount_type == MountType::Nfs,
                          .deadline = options_.deadline,
-                         .last_export_port = last_export_port(options_),
+                         .export_ports = recorded_export_ports(options_),
                          .pid_file = options_.pid_file,
                          .run_directory = options_.run_directory,
                          .take_over = options_.take_over,
@@ -247,22 +247,14 @@ Status Daemon::start_interfaces() {
     nfs_ = &components_.add<NfsComponent>(core_->files(), options_, logging_.part("nfs")).service();
     phase_ = "starting 9P";
     components_.add<P9Component>(core_->files(), options_.p9, logging_.part("9p"));
-    const auto former_port = last_export_port(options_);
+    Ports former = awaited_export_ports(recorded_export_ports(options_));
+    const auto port = export_port(options_.nfs, nfs_->addresses());
+    if (port) former.erase(*port);
     // Only `cfsgate --instance` and srv-pve.mount need it, so a failure does not prevent the start.
-    if (const Status written = write_instance_file(options_, node_.name, nfs_->addresses());
-        !written) {
+    if (const Status written = write_instance_file(options_, node_.name, port, former); !written) {
         log_->warn("{}", written.error().detail);
     }
-    if (former_port && former_port != last_export_port(options_)) {
-        auto refusal = std::make_shared<std::jthread>(refuse_former_export(*former_port, log_));
-        if (refusal->joinable()) {
-            log_->warn(
-                "NFS export no longer on port {}: restart or stop srv-pve.mount and the "
-                "containers that use it",
-                *former_port);
-        }
-        components_.on_stop("the former NFS port", [refusal] { *refusal = {}; });
-    }
+    components_.add<FormerPortsComponent>(former, log_);
 
     phase_ = "starting the control socket";
     auto& control = components_.add<ControlComponent>(components_, *core_, options_, node_);

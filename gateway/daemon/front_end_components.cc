@@ -149,6 +149,25 @@ Status NfsComponent::report(responses::Status& status) const {
     return {};
 }
 
+FormerPortsComponent::FormerPortsComponent(Ports ports, const Logger& log)
+    : ports_(std::move(ports)) {
+    for (const std::uint16_t port : ports_) {
+        log->warn("NFS export no longer on port {}, which a mount uses; see cfsgate status", port);
+        refusals_.push_back(refuse_former_export(port, log));
+    }
+}
+
+Status FormerPortsComponent::report(responses::Status& status) const {
+    for (const std::uint16_t port : awaited_export_ports(ports_)) {
+        // Without the table, the mount is reported like a detached one.
+        auto points = find_mounts_on(read_mount_table().value_or(MountTable()), port);
+        if (points.empty()) points.emplace_back();
+        for (std::string& point : points)
+            status.nfs.stale_mounts.push_back({port, std::move(point)});
+    }
+    return {};
+}
+
 // --- 9P ---
 
 P9Component::P9Component(FileSystem& files, const P9Options& options, const Logger& log)

@@ -5,6 +5,8 @@
 
 #include <memory>
 #include <string>
+#include <thread>
+#include <vector>
 
 #include "gateway/daemon/file_system_component.h"
 #include "gateway/daemon/handover/handover.h"
@@ -79,6 +81,21 @@ public:
 private:
     const bool enabled_;
     std::unique_ptr<NfsService> service_;
+};
+
+/// Fails the calls of local mounts on ports that the export has left, which would otherwise wait
+/// forever, and reports those mounts.
+class FormerPortsComponent final : public Component {
+public:
+    FormerPortsComponent(Ports ports, const Logger& log);
+
+    const char* name() const override { return "the former NFS ports"; }
+    void stop() override { refusals_.clear(); }
+    Status report(responses::Status& status) const override;
+
+private:
+    const Ports ports_;
+    std::vector<std::jthread> refusals_;
 };
 
 class P9Component final : public Component {

@@ -3,6 +3,7 @@
 
 #include <charconv>
 #include <filesystem>
+#include <sstream>
 #include <string_view>
 
 #include "store/base/config_file.h"
@@ -13,24 +14,33 @@ namespace cfsgate::gateway::daemon {
 namespace {
 
 constexpr std::string_view kPortAssignment = "CFSGATE_NFS_PORT=";
+constexpr std::string_view kFormerPortComment = "# former port: ";
 
 std::string nfs_env_path(const Options& options) {
     return std::filesystem::path(options.control).replace_filename("nfs.env");
 }
 
-/// Empty if the export is disabled, or has not been assigned a port yet.
-std::string export_port(const NfsOptions& options, const std::string& addresses) {
-    // The port of the first address, which is that of IPv4: with port 0 each address has its own.
-    const std::string first = addresses.substr(0, addresses.find(' '));
-    if (!first.empty()) return first.substr(first.rfind(':') + 1);
-    // The export starts when the port becomes free.
-    return options.on && options.port != 0 ? std::to_string(options.port) : "";
+/// The port after `prefix`, if `line` has one.
+std::optional<std::uint16_t> port_after(std::string_view prefix, std::string_view line) {
+    if (!line.starts_with(prefix)) return std::nullopt;
+    std::uint16_t port = 0;
+    const auto read = std::from_chars(line.data() + prefix.size(), line.data() + line.size(), port);
+    return read.ec == std::errc() ? std::optional(port) : std::nullopt;
 }
 
 }  // namespace
 
+std::optional<std::uint16_t> export_port(const NfsOptions& options, const std::string& addresses) {
+    // The port of the first address, which is that of IPv4: with port 0 each address has its own.
+    const std::string first = addresses.substr(0, addresses.find(' '));
+    if (!first.empty()) return port_after(":", first.substr(first.rfind(':')));
+    // The export starts when the port becomes free.
+    return options.on && options.port != 0 ? std::optional(options.port) : std::nullopt;
+}
+
 Status write_instance_file(const Options& options, const std::string& node,
-                           const std::string& nfs_addresses) {
+                           std::optional<std::uint16_t> port,
+                           const std::set<std::uint16_t>& former) {
     std::string text = "# Written by cfsgated at each start, for cfsgate --instance.\n";
     const auto add = [&](const char* key, const std::string& value) {
         text += std::string(key) + " = " + quote_config_value(value) + "\n";
@@ -40,24 +50,32 @@ Status write_instance_file(const Options& options, const std::string& node,
     add("mount", options.mount_point);
     add("pid-file", options.pid_file);
     add("corosync-conf", options.corosync_conf);
-    const std::string port = export_port(options.nfs, nfs_addresses);
-    if (!port.empty()) add("nfs-port", port);
+    std::string environment;
+    if (port) {
+        add("nfs-port", std::to_string(*port));
+        environment = std::string(kPortAssignment) + std::to_string(*port) + "\n";
+    }
+    for (const std::uint16_t one : former)
+        environment += std::string(kFormerPortComment) + std::to_string(one) + "\n";
     // First, because this needs no space on the state directory's disk.
-    const Status for_units = write_file_atomically(
-        nfs_env_path(options), port.empty() ? "" : std::string(kPortAssignment) + port + "\n", 0644,
-        Flush::No);
+    const Status for_units =
+        write_file_atomically(nfs_env_path(options), environment, 0644, Flush::No);
     CFSGATE_TRY(write_file_atomically(options.state_directory + "/" + kInstanceFile, text, 0600,
                                       Flush::No));
     return for_units;
 }
 
-std::optional<std::uint16_t> last_export_port(const Options& options) {
+std::set<std::uint16_t> recorded_export_ports(const Options& options) {
+    std::set<std::uint16_t> ports;
     const auto text = read_small_file(nfs_env_path(options));
-    if (!text) return options.nfs.on ? std::optional(options.nfs.port) : std::nullopt;
-    if (!text->starts_with(kPortAssignment)) return std::nullopt;
-    std::uint16_t port = 0;
-    std::from_chars(text->data() + kPortAssignment.size(), text->data() + text->size(), port);
-    return port;
+    if (!text && options.nfs.on) ports.insert(options.nfs.port);
+    std::istringstream lines(text.value_or(""));
+    for (std::string line; std::getline(lines, line);) {
+        for (const std::string_view prefix : {kPortAssignment, kFormerPortComment}) {
+            if (const auto port = port_after(prefix, line)) ports.insert(*port);
+        }
+    }
+    return ports;
 }
 
 }  // namespace cfsgate::gateway::daemon

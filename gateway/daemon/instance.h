@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <string>
 
 #include "gateway/daemon/options.h"
@@ -10,14 +11,19 @@
 
 namespace cfsgate::gateway::daemon {
 
-/// Records the daemon's node name and addresses in the state directory (store/base/instance_file.h), and the NFS
-/// port for srv-pve.mount in nfs.env next to the control socket. `nfs_addresses`: as returned by
+/// Empty if the export is disabled, or has not been assigned a port yet. `addresses`: as returned by
 /// NfsService::addresses().
-Status write_instance_file(const Options& options, const std::string& node,
-                           const std::string& nfs_addresses);
+std::optional<std::uint16_t> export_port(const NfsOptions& options, const std::string& addresses);
 
-/// The port that local mounts of the export use: that of the last daemon, whatever the configuration
-/// says now. The configured port if no daemon has run since boot. Empty if the export was disabled.
-std::optional<std::uint16_t> last_export_port(const Options& options);
+/// Records the daemon's node name and addresses in the state directory (store/base/instance_file.h), and the NFS
+/// port for srv-pve.mount in nfs.env next to the control socket. `former` are the ports that the
+/// export has left and mounts still use; each later daemon must fail their calls too.
+Status write_instance_file(const Options& options, const std::string& node,
+                           std::optional<std::uint16_t> port,
+                           const std::set<std::uint16_t>& former);
+
+/// The ports that local mounts of the export may use: those that the last daemon recorded, whatever
+/// the configuration says now. The configured port if no daemon has run since boot.
+std::set<std::uint16_t> recorded_export_ports(const Options& options);
 
 }  // namespace cfsgate::gateway::daemon

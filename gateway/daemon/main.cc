@@ -68,7 +68,8 @@ int unmount_dead(const daemon_ns::Options& options) {
 int refuse_nfs(const daemon_ns::Options& options) {
     daemon_ns::Logging logging(options.identity, true, options.debug);
     const cfsgate::Logger log = logging.part("nfs");
-    const auto done = daemon_ns::refuse_local_nfs_calls(daemon_ns::last_export_port(options), log);
+    const auto done =
+        daemon_ns::refuse_local_nfs_calls(daemon_ns::recorded_export_ports(options), log);
     if (done) return 0;
     log->error("{}", done.error().detail);
     return daemon_ns::kExitStartFailed;

@@ -3,6 +3,7 @@
 
 #include "gateway/health/areas.h"
 #include "store/base/display.h"
+#include "store/base/quoting.h"
 
 namespace cfsgate::health {
 namespace {
@@ -159,7 +160,23 @@ void check_daemon(const responses::Status& status, Report& report) {
     }
 }
 
+Finding judge_stale_mount(const responses::Status& status, const responses::StaleMount& mount) {
+    std::string remedy = "Restart the containers and programs that still use it";
+    if (mount.point == "/srv/pve" && status.service) {
+        remedy = status.nfs.on ? "To mount it again, run: systemctl restart srv-pve.mount"
+                               : "To unmount it, run: systemctl disable --now srv-pve.mount";
+    } else if (!mount.point.empty()) {
+        remedy = "To unmount it, run: cfsgate mount-nfs --unmount " + shell_quote(mount.point);
+    }
+    return problem("nfs-mount-stale",
+                   (mount.point.empty() ? "A detached NFS mount" : "The mount at " + mount.point) +
+                       " fails, because the NFS export has left port " + std::to_string(mount.port),
+                   remedy);
+}
+
 void check_front_ends(const responses::Status& status, Report& report) {
+    for (const responses::StaleMount& mount : status.nfs.stale_mounts)
+        report.add("exports", judge_stale_mount(status, mount));
     if (status.nfs.has_failed()) {
         report.add("exports",
                    problem("nfs-unavailable", "The NFS export is unavailable: " + status.nfs.error,

@@ -289,7 +289,7 @@ Status Handover::back_off(handover::Duration time) {
 
 /// Releases the ports before the start continues, which needs them.
 Status Handover::back_off_failing_nfs_calls(handover::Duration time) {
-    const std::jthread refusal = start_refusing_nfs_calls(options_.last_export_port, options_.log);
+    const std::jthread refusal = start_refusing_nfs_calls(options_.export_ports, options_.log);
     return back_off(time);
 }
 

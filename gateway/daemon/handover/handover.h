@@ -29,7 +29,7 @@ struct HandoverOptions {
     std::string mount_point;
     bool over_nfs = false;
     std::chrono::milliseconds deadline{};  ///< of a change over NFS
-    std::optional<std::uint16_t> last_export_port;
+    Ports export_ports;                    ///< that local mounts of the export may use
     std::string pid_file;
     std::string run_directory;
     bool take_over = false;

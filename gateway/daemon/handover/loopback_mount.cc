@@ -31,6 +31,8 @@ constexpr std::string_view kLoopbackHostPrefix = "cfsgate-";
 /// Below the source ports of the kernel's NFS client, which begin at 665.
 constexpr std::uint16_t kLoopbackPortFirst = 640;
 constexpr std::uint16_t kLoopbackPortLast = 659;
+/// The mount table omits it.
+constexpr std::uint16_t kStandardNfsPort = 2049;
 
 /// The number at the start of `text`, or 0.
 template <class Number>
@@ -45,7 +47,7 @@ SocketAddress loopback_address(std::uint16_t port) { return {IpAddress::v4({127,
 std::uint16_t server_port_of(const MountEntry& mount) {
     constexpr std::string_view kOption = ",port=";
     const std::size_t at = mount.options.find(kOption);
-    if (at == std::string::npos) return 0;
+    if (at == std::string::npos) return kStandardNfsPort;
     return leading_number<std::uint16_t>(mount.options.substr(at + kOption.size()), 10);
 }
 
@@ -127,9 +129,15 @@ std::vector<UniqueFd> listen_as_servers(const ServerFilter& is_wanted, const Log
     return listeners;
 }
 
-ServerFilter own_servers(std::optional<std::uint16_t> export_port) {
-    return [export_port](std::string_view host, std::uint16_t port) {
-        return port == export_port || host.starts_with(kLoopbackHostPrefix);
+ServerFilter own_servers(const Ports& export_ports) {
+    return [export_ports](std::string_view host, std::uint16_t port) {
+        return export_ports.contains(port) || host.starts_with(kLoopbackHostPrefix);
+    };
+}
+
+ServerFilter export_servers(const Ports& ports) {
+    return [ports](std::string_view host, std::uint16_t port) {
+        return ports.contains(port) && !host.starts_with(kLoopbackHostPrefix);
     };
 }
 
@@ -159,21 +167,38 @@ bool has_server(const MountEntry& mount) {
     return !listen_at(loopback_address(server_port_of(mount))).has_value();
 }
 
-Status refuse_local_nfs_calls(std::optional<std::uint16_t> export_port, const Logger& log) {
-    const ServerFilter is_ours = own_servers(export_port);
+Status refuse_local_nfs_calls(const Ports& export_ports, const Logger& log) {
+    const ServerFilter is_ours = own_servers(export_ports);
     const auto listeners = listen_as_servers(is_ours, log);
     return nfs::refuse_calls(
         listeners, [&] { return !listeners.empty() && !find_awaited_servers(is_ours).empty(); });
 }
 
-std::jthread start_refusing_nfs_calls(std::optional<std::uint16_t> export_port, const Logger& log) {
-    return refuse_in_background(own_servers(export_port), log);
+std::jthread start_refusing_nfs_calls(const Ports& export_ports, const Logger& log) {
+    return refuse_in_background(own_servers(export_ports), log);
+}
+
+Ports awaited_export_ports(const Ports& ports) {
+    Ports awaited;
+    if (ports.empty()) return awaited;
+    for (const SocketAddress& address : find_awaited_servers(export_servers(ports)))
+        awaited.insert(address.port);
+    return awaited;
+}
+
+std::vector<std::string> find_mounts_on(const MountTable& table, std::uint16_t port) {
+    std::vector<std::string> found;
+    for (const MountEntry& mount : table) {
+        const bool is_local =
+            mount.options.ends_with(",addr=127.0.0.1") || mount.options.ends_with(",addr=::1");
+        if (mount.type == "nfs" && is_local && server_port_of(mount) == port)
+            found.push_back(mount.mount_point);
+    }
+    return found;
 }
 
 std::jthread refuse_former_export(std::uint16_t port, const Logger& log) {
-    const ServerFilter is_former = [port](std::string_view host, std::uint16_t awaited) {
-        return awaited == port && !host.starts_with(kLoopbackHostPrefix);
-    };
+    const ServerFilter is_former = export_servers({port});
     return refuse_in_background(is_former, log,
                                 [is_former] { return !find_awaited_servers(is_former).empty(); });
 }

@@ -5,9 +5,10 @@
 #include <chrono>
 #include <cstdint>
 #include <memory>
-#include <optional>
+#include <set>
 #include <string>
 #include <thread>
+#include <vector>
 
 #include "gateway/daemon/probe.h"
 #include "gateway/nfs/server.h"
@@ -23,12 +24,18 @@ bool is_loopback_mount(const MountEntry& mount);
 /// Whether a process listens on the port of a loopback mount.
 bool has_server(const MountEntry& mount);
 
-/// Fails the calls of this host's NFS mounts until the last of them is gone: those of loopback
-/// mounts, and those of the export on `export_port`.
-Status refuse_local_nfs_calls(std::optional<std::uint16_t> export_port, const Logger& log);
-/// The same until the returned thread is destroyed; it is empty if there is no such mount.
-std::jthread start_refusing_nfs_calls(std::optional<std::uint16_t> export_port, const Logger& log);
+using Ports = std::set<std::uint16_t>;
 
+/// Fails the calls of this host's NFS mounts until the last of them is gone: those of loopback
+/// mounts, and those of the export on `export_ports`.
+Status refuse_local_nfs_calls(const Ports& export_ports, const Logger& log);
+/// The same until the returned thread is destroyed; it is empty if there is no such mount.
+std::jthread start_refusing_nfs_calls(const Ports& export_ports, const Logger& log);
+
+/// Those of `ports` that a mount on this host uses, other than a loopback mount.
+Ports awaited_export_ports(const Ports& ports);
+/// The mount points of those in `table` that use `port`.
+std::vector<std::string> find_mounts_on(const MountTable& table, std::uint16_t port);
 /// Fails the calls of this host's mounts of the export, which has left `port`, until they are gone.
 std::jthread refuse_former_export(std::uint16_t port, const Logger& log);
 

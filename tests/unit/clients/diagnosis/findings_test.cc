@@ -63,6 +63,7 @@ std::map<std::string, std::string> patches_by_finding() {
         {"internal-error", R"({"internal_errors": 1})"},
         {"status-unreadable", R"({"pid": "x"})"},
         {"nfs-unavailable", R"({"nfs": {"on": false, "why": "port 2049 is taken"}})"},
+        {"nfs-mount-stale", R"({"nfs": {"stale_mounts": [{"port": 2049, "point": "/mnt"}]}})"},
         {"9p-unavailable", R"({"9p": {"on": false, "why": "no socket"}})"},
         {"mount-unresponsive", R"({"probe": {"ok": false}})"},
         {"certificate-expiring", R"({"certificates": [{"path": "a.pem", "end": 1000001}]})"},
@@ -131,7 +132,8 @@ TEST(FindingsTest, StatusDoctorTheMetricAndTheConsoleAgreeOnEachOne) {
 }
 
 TEST(FindingsTest, TheReferenceListsExactlyThese) {
-    std::set<std::string> expected{"mirror-behind", "operation-unfinished", "ssh-failed"};
+    std::set<std::string> expected{"mirror-behind", "mount-unit-stopped", "operation-unfinished",
+                                   "ssh-failed"};
     for (const auto& entry : patches_by_finding()) expected.insert(entry.first);
     std::ifstream page(test::data_path("../../docs/reference/diagnostics.md"));
     std::set<std::string> listed;
