@@ -27,6 +27,14 @@ def test_broken_ssh_is_reported_and_does_not_delay_corosync(debian):
     assert "SSH" not in n1("cfsgate status")
 
 
+def test_members_that_are_off_are_asked_once_before_corosync_starts(debian):
+    n1, n2 = scenarios.start(debian, scenarios.two_nodes, "n1", "n2")
+    n2.power_off()
+    n1("""printf '#!/bin/sh\\necho >>/run/attempts; exec /usr/bin/ssh "$@"\\n' >/usr/local/bin/ssh
+          chmod +x /usr/local/bin/ssh; ip neighbour flush all; systemctl restart corosync""")
+    assert n1("wc -l </run/attempts") == "1"
+
+
 def test_a_node_that_was_off_during_a_join_returns(lab):
     n1, n2 = scenarios.start(lab, scenarios.two_nodes, "n1", "n2")
     n3, = lab.boot("n3")

@@ -22,10 +22,11 @@
 namespace cfsgate::clients {
 namespace {
 
-/// How long to retry members that are unreachable. All are queried in parallel.
-constexpr std::chrono::seconds kForAnyMember{8};
-/// The same once the network is known to work.
-constexpr std::chrono::seconds kForMemberWithQuorum{3};
+/// How long to retry members, which are queried in parallel. The kernel needs slightly longer to
+/// find that a host on the same network is off, so such a member is tried once.
+constexpr std::chrono::milliseconds kForMember{2500};
+/// The same while this host has no route to them. corosync could not reach them either.
+constexpr std::chrono::milliseconds kForOwnNetwork{8000};
 
 /// The exit code with which corosync's unit does not start: etc/corosync.service.conf.in.
 constexpr int kIsNoMember = 6;
@@ -59,10 +60,9 @@ Result<CorosyncFiles> ask_for_files(Environment& environment, const ListedNode& 
         if (files) heard.compare_exchange_strong(nobody, Heard::Somebody);
         if (files && files->quorate) heard = Heard::Quorum;
         if (!files && is_ssh_rejection(files.error().detail)) return files;
-        // The network works, so at most sshd is still starting.
-        const bool is_refused = !files && files.error().detail.ends_with("Connection refused");
-        const bool is_waiting_for_network = heard == Heard::Nobody && !is_refused;
-        const auto limit = is_waiting_for_network ? kForAnyMember : kForMemberWithQuorum;
+        const bool has_no_route =
+            !files && files.error().detail.ends_with("Network is unreachable");
+        const auto limit = heard == Heard::Nobody && has_no_route ? kForOwnNetwork : kForMember;
         const bool is_late = environment.clock().elapsed() > start + limit;
         if (files || heard == Heard::Quorum || is_late) return files;
         environment.clock().sleep(kRetryInterval);
