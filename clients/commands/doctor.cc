@@ -7,6 +7,7 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <chrono>
 #include <cstdio>
 #include <ctime>
 
@@ -30,6 +31,7 @@
 #include "clients/terminal/output.h"
 #include "store/base/base64.h"
 #include "store/base/files.h"
+#include "store/base/process.h"
 #include "store/model/corosync_conf.h"
 #include "store/model/digest.h"
 #include "store/model/limits.h"
@@ -71,6 +73,7 @@ public:
         look_at_daemon();
         found_.push_back(check_space(arguments_.state, free_bytes(arguments_.state)));
         look_under_mounts();
+        if (status_ && status_->ipc) look_at_pve_cluster();
         if (is_in_cluster()) {
             found_.push_back(check_node_name(name_, resolve(name_)));
             look_at_corosync();
@@ -100,6 +103,21 @@ private:
                                status_ ? status_->p9.socket : ""));
     }
 
+    void look_at_pve_cluster() {
+        constexpr std::chrono::seconds kTimeout{5};
+        const auto shown = read_program(
+            {"dpkg-query", "--show", "--showformat=${db:Status-Status} ${Version}", "pve-cluster"},
+            kTimeout);
+        constexpr std::string_view kInstalled = "installed ";
+        if (!shown || !shown->output.starts_with(kInstalled)) return;
+        const std::string version = shown->output.substr(kInstalled.size());
+        const auto compared = read_program(
+            {"dpkg", "--compare-versions", version, "gt", kImplementedPveCluster}, kTimeout);
+        found_.push_back(
+            compared ? check_pve_cluster(version, compared->code == 0)
+                     : Diagnosis{Level::NotChecked, "pve-cluster", compared.error().detail});
+    }
+
     void add_findings() {
         if (!status_) {
             health::Report report(name_);
@@ -120,7 +138,7 @@ private:
     void look_at_daemon() {
         StatusAnswer answer = ask_status(arguments_.control);
         if (!answer.status) {
-            found_.push_back({Level::Problem, "daemon", answer.error.text});
+            found_.push_back({Level::Problem, "daemon", answer.error.text, "daemon-unreachable"});
             return;
         }
         status_ = std::move(answer.status);
@@ -154,7 +172,8 @@ private:
         const auto text = read_small_file(path, limits::kFileBytesMax);
         if (!text) {
             found_.push_back({Level::Problem, "corosync.conf",
-                              text.error().detail + "; restart the daemon to recreate it"});
+                              text.error().detail + "; restart the daemon to recreate it",
+                              "corosync-conf-invalid"});
             return;
         }
         const auto faults = faults_of(*text);
@@ -171,11 +190,13 @@ private:
         }
         if (!listens) {
             for (const std::string& fault : faults)
-                found_.push_back({Level::Problem, "start of corosync", fault});
+                found_.push_back(
+                    {Level::Problem, "start of corosync", fault, "corosync-conf-invalid"});
         }
         const auto parsed = parse_corosync_conf(*text);
         if (!parsed) {
-            found_.push_back({Level::Problem, "corosync.conf", path + " " + parsed.error().detail});
+            found_.push_back({Level::Problem, "corosync.conf", path + " " + parsed.error().detail,
+                              "corosync-conf-invalid"});
             return;
         }
         look_at_settings(corosync_settings(*parsed));
@@ -226,7 +247,8 @@ private:
             !saved) {
             found_.push_back(
                 {Level::Warning, "SSH",
-                 "cannot save the result for 'cfsgate status': " + saved.error().detail});
+                 "cannot save the result for 'cfsgate status': " + saved.error().detail,
+                 "ssh-result-unsaved"});
         }
     }
 

@@ -33,16 +33,18 @@ Diagnosis check_node_name(const std::string& name,
     const std::string cure = "; map it to the node's address in /etc/hosts on every node";
     if (!addresses) {
         return {Level::Problem, "node name",
-                "cannot resolve " + name + " (" + addresses.error().detail + ")" + cure};
+                "cannot resolve " + name + " (" + addresses.error().detail + ")" + cure,
+                "name-unresolved"};
     }
     const auto loopbacks = std::count_if(addresses->begin(), addresses->end(), is_loopback);
     const std::string found = name + " resolves to " + joined(*addresses);
     if (loopbacks == std::ssize(*addresses)) {
-        return {Level::Problem, "node name", found + ", which other nodes cannot reach" + cure};
+        return {Level::Problem, "node name", found + ", which other nodes cannot reach" + cure,
+                "name-loopback"};
     }
     if (loopbacks > 0) {
         return {Level::Warning, "node name",
-                found + "; remove the loopback address from /etc/hosts"};
+                found + "; remove the loopback address from /etc/hosts", "name-loopback"};
     }
     return {Level::Ok, "node name", found};
 }
@@ -56,7 +58,8 @@ Diagnosis check_node_list(const std::string& name, const CorosyncSettings& setti
     }
     return {Level::Problem, "node list",
             name + " is not in the node list of corosync.conf (" + joined(names) +
-                "); node names must match the host names"};
+                "); node names must match the host names",
+            "name-not-listed"};
 }
 
 Diagnosis check_links(const std::string& name, const std::vector<OwnLink>& links,
@@ -67,7 +70,8 @@ Diagnosis check_links(const std::string& name, const std::vector<OwnLink>& links
         if (!link.is) {
             return {Level::Problem, "links",
                     where + "cannot resolve " + link.address + " (" + link.is.error().detail +
-                        "), so corosync cannot start; use an IP address in corosync.conf"};
+                        "), so corosync cannot start; use an IP address in corosync.conf",
+                    "link-address-missing"};
         }
         const bool is_here =
             std::any_of(link.is->begin(), link.is->end(), [&](const std::string& one) {
@@ -78,7 +82,8 @@ Diagnosis check_links(const std::string& name, const std::vector<OwnLink>& links
                     where + "no interface of this host has " + link.address +
                         ", so corosync cannot reach the other nodes; restore the address, or "
                         "change it from another member: cfsgate cluster link-address " +
-                        std::to_string(link.number) + " " + name + "=ADDRESS"};
+                        std::to_string(link.number) + " " + name + "=ADDRESS",
+                    "link-address-missing"};
         }
         found += (found.empty() ? "" : ", ") + link.address;
     }
@@ -101,25 +106,30 @@ Diagnosis check_key(const CorosyncSettings& settings, const Result<KeyFile>& key
     const std::string& path = settings.key_file;
     if (!settings.encrypted) {
         return {Level::Warning, "key",
-                "corosync.conf does not enable encryption, so any host on the network can join"};
+                "corosync.conf does not enable encryption, so any host on the network can join",
+                "authkey-exposed"};
     }
     if (settings.key_in_text) {
         return {Level::Warning, "key",
-                "the key is stored in corosync.conf, which other users can read; use a keyfile"};
+                "the key is stored in corosync.conf, which other users can read; use a keyfile",
+                "authkey-exposed"};
     }
     if (!key) {
         return {Level::Problem, "key",
-                key.error().detail + "; copy it from another member (0400, root)"};
+                key.error().detail + "; copy it from another member (0400, root)",
+                "authkey-unusable"};
     }
     if (key->bytes < kKeyBytesMin) {
         return {Level::Problem, "key",
                 path + " has " + std::to_string(key->bytes) + " bytes, but corosync requires " +
-                    std::to_string(kKeyBytesMin) + "; copy it from another member"};
+                    std::to_string(kKeyBytesMin) + "; copy it from another member",
+                "authkey-unusable"};
     }
     if (key->owner != 0 || is_open_to_others(key->mode)) {
         return {Level::Warning, "key",
                 path + " has mode " + octal(key->mode) + " and owner " +
-                    std::to_string(key->owner) + "; chown root and chmod 0400"};
+                    std::to_string(key->owner) + "; chown root and chmod 0400",
+                "authkey-exposed"};
     }
     return {Level::Ok, "key",
             path + " has fingerprint " + key->fingerprint +
@@ -131,7 +141,7 @@ Diagnosis check_space(const std::string& directory, const Result<std::uint64_t>&
     const std::string found = std::to_string(*free_bytes / kMebibyte) + " MiB free in " + directory;
     if (*free_bytes >= kFreeWarning) return {Level::Ok, "disk", found};
     return {*free_bytes < kFreeProblem ? Level::Problem : Level::Warning, "disk",
-            found + "; free up space before writes start to fail"};
+            found + "; free up space before writes start to fail", "disk-low"};
 }
 
 bool corosync_listens(std::string_view sockets) {
@@ -149,11 +159,13 @@ Diagnosis check_corosync(bool listens, responses::GroupState state) {
     if (!listens) {
         return {Level::Problem, "corosync",
                 "not running; see 'journalctl -u corosync'. If corosync.conf is the cause: cfsgate "
-                "doctor --fix"};
+                "doctor --fix",
+                "corosync-stopped"};
     }
     if (state == responses::GroupState::Disconnected) {
         return {Level::Problem, "corosync",
-                "running, but the daemon is not connected; check the daemon's log"};
+                "running, but the daemon is not connected; check the daemon's log",
+                "corosync-disconnected"};
     }
     return {Level::Ok, "corosync",
             state == responses::GroupState::Unknown ? "running"
@@ -167,12 +179,25 @@ Diagnosis check_clock(const ClockState& clock) {
                     std::to_string(clock.newest - clock.now) +
                     " s in the future: this node's clock is behind, or another node's is ahead; "
                     "run an NTP "
-                    "service on every node"};
+                    "service on every node",
+                "clock-skewed"};
     }
     if (!clock.synchronised) {
-        return {Level::Warning, "clock", "not synchronized; run an NTP service on every node"};
+        return {Level::Warning, "clock", "not synchronized; run an NTP service on every node",
+                "clock-unsynchronized"};
     }
     return {Level::Ok, "clock", "synchronized; no modification times in the future"};
+}
+
+Diagnosis check_pve_cluster(const std::string& version, bool is_newer) {
+    const std::string found =
+        "version " + version + " is installed, and cfsgate implements " + kImplementedPveCluster;
+    if (!is_newer) return {Level::Ok, "pve-cluster", found};
+    return {Level::Warning, "pve-cluster",
+            found +
+                ", so newer features of Proxmox VE may fail; upgrade cfsgate, or revert to "
+                "pmxcfs: apt remove cfsgate-pmxcfs",
+            "pve-cluster-newer"};
 }
 
 Diagnosis to_diagnosis(const std::string& check, const health::Finding& finding) {
@@ -185,7 +210,8 @@ std::vector<Diagnosis> check_conf_text(std::string_view text) {
     for (const Misreading& misreading : find_misreadings(text)) {
         found.push_back({Level::Warning, "settings",
                          "corosync.conf " + located_text(misreading) +
-                             "; with 'cfsgate cluster edit', " + misreading.remedy});
+                             "; with 'cfsgate cluster edit', " + misreading.remedy,
+                         "setting-misread"});
     }
     return found;
 }

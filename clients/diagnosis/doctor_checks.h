@@ -64,6 +64,11 @@ struct ClockState {
 };
 Diagnosis check_clock(const ClockState& clock);
 
+/// `version`: that of the installed pve-cluster package. Newer programs may send unknown requests.
+Diagnosis check_pve_cluster(const std::string& version, bool is_newer);
+/// The release of pve-cluster whose behavior the daemon implements.
+inline constexpr const char* kImplementedPveCluster = "9.1.15";
+
 Diagnosis to_diagnosis(const std::string& check, const health::Finding& finding);
 
 /// A warning for each setting that corosync or Proxmox VE misreads.

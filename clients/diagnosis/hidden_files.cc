@@ -58,7 +58,8 @@ Diagnosis report_hidden_names(const std::string& place, std::vector<std::string>
             "the mount at " + place + " hides " + joined(names) + more +
                 "; such files are on the local disk, not in the cluster file system. To list them, "
                 "run: unshare --mount sh -c 'umount -cl " +
-                place + "; ls -lAR " + place + "'"};
+                place + "; ls -lAR " + place + "'",
+            "files-hidden"};
 }
 
 Diagnosis report_not_inspected(const std::string& place, const Error& error) {

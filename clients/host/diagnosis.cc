@@ -32,7 +32,8 @@ Diagnosis check_timeouts(const CorosyncSettings& settings) {
     return {sum < kWatchdogMs ? Level::Warning : Level::Problem, "timeouts",
             found +
                 ": a node failure would stall the cluster for more than half of the 60 s watchdog "
-                "timeout; lower token or token_coefficient (125) in /etc/pve/corosync.conf"};
+                "timeout; lower token or token_coefficient (125) in /etc/pve/corosync.conf",
+            "timeouts-long"};
 }
 
 }  // namespace cfsgate::clients

@@ -18,7 +18,7 @@ struct Diagnosis {
     Level level = Level::Ok;
     std::string check;    ///< what was looked at, in a word or two
     std::string text;     ///< what is there and, where it is not well, what to do
-    std::string id = {};  ///< of the finding, unless only `doctor` makes this check
+    std::string id = {};  ///< of the finding, for a warning or a problem
 };
 
 /// How long a lost member can stop all others, against a watchdog of 60 s.

@@ -36,7 +36,8 @@ std::optional<Diagnosis> check_nfs_port(const NfsPortFacts& facts) {
         .text = "the cfsgate export and the host's nfs-server.service both use TCP port 2049; " +
                 effect +
                 ". Set nfs-port = 12049 or nfs = off in /etc/cfsgate/cfsgate.conf, then restart "
-                "the daemon and nfs-server"};
+                "the daemon and nfs-server",
+        .id = "nfs-port-conflict"};
 }
 
 }  // namespace cfsgate::clients
