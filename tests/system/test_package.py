@@ -60,7 +60,7 @@ def folder(tmp_path_factory):
     for name in ("cfsgate", "cfsgate-pmxcfs"):
         shutil.copy(packages.find(name), f"{path}/{name}.deb")
         packages.repack(f"{path}/{name}.deb", f"{path}/{name}-next.deb", "+next")
-    for version in ("9.0", "9.1"):
+    for version in ("9.0", "9.1", "9.2"):
         packages.build_pve_cluster(f"{path}/original-{version}.deb", version)
     make_config_db(f"{path}/config.db", "datacenter.cfg", b"keyboard: de\n")
     return path
@@ -500,12 +500,57 @@ def test_an_nfs_mount_does_not_hang_after_a_configuration_error(host, place):
 def test_an_nfs_mount_does_not_hang_after_the_export_has_left_its_port(host):
     mount_over_nfs(host, "/srv/pve", port=12049)
     host("echo kept >/srv/pve/state")
-    for setting in ("nfs-port = 700", "nfs = off"):
-        host("systemctl restart srv-pve.mount")
+    for setting, mounted in (("nfs-port = 700", "nfs"), ("nfs = off", "")):
         assert host("cat /srv/pve/state") == "kept"
         host(f"sed -i '/^nfs-port/d' /etc/cfsgate/cfsgate.conf; sed -i '1i {setting}' "
-             "/etc/cfsgate/cfsgate.conf; systemctl restart cfsgated")
-        assert "Input/output error" in read_error(host, "/srv/pve/state", 60)
+             "/etc/cfsgate/cfsgate.conf")
+        for _ in range(2):
+            host("systemctl restart cfsgated")
+            assert "Input/output error" in read_error(host, "/srv/pve/state", 60)
+        follow_remedy(host, "nfs-mount-stale")
+        assert host.mounted("/srv/pve") == mounted
+
+
+def follow_remedy(host, name):
+    def remedies():
+        findings = json.loads(host("cfsgate status --json || true"))["findings"]
+        return [finding["remedy"] for finding in findings if finding["id"] == name]
+
+    remedy, = remedies()
+    host(remedy.split("run: ")[1])
+    cfs.wait_for(lambda: not remedies(), f"{name} has cleared", 30, every=0.5)
+
+
+def test_a_stopped_mount_unit_is_reported(host):
+    mount_over_nfs(host, "/srv/pve")
+    host("umount /srv/pve")
+    host.await_state("srv-pve.mount", "inactive")
+    follow_remedy(host, "mount-unit-stopped")
+    assert host.mounted("/srv/pve") == "nfs"
+
+
+def test_no_unit_outlives_a_revert_or_a_purge(host):
+    def left():
+        return host("systemctl list-units --plain --no-legend --state=active,activating,failed "
+                    "--type=service,timer,mount 'cfsgate*' 'srv-pve*'")
+
+    def enable_units():
+        host("""mkdir -p /etc/cfsgate/mirrors; echo 'path = datacenter.cfg' >/etc/cfsgate/mirrors/web.conf
+            systemctl enable --now cfsgate-mirror@web cfsgate-backup.timer srv-pve.mount""")
+        assert host.fails("systemctl start cfsgate-mirror@undeclared")
+
+    host(f"{APT} /host/original-9.2.deb /host/cfsgate.deb /host/cfsgate-pmxcfs.deb")
+    assert "pve-cluster: version 9.2 is installed" in host("cfsgate doctor | grep ^warning")
+    enable_units()
+    assert "enable --now cfsgate-mirror@web" in host("apt-get remove --yes cfsgate-pmxcfs")
+    assert left() == ""
+    assert host("find /etc/systemd/system/*.target.wants -name 'cfsgate*'") == ""
+
+    host("apt-get purge --yes pve-cluster; systemctl enable --now cfsgated")
+    enable_units()
+    host("apt-get purge --yes cfsgate")
+    cfs.wait_for(lambda: left() == "", "no unit is left", 30, every=0.5)
+    assert host("find /etc/systemd /var/lib/systemd -name '*cfsgate*' -o -name 'srv-pve*'") == ""
 
 
 NFS_PLACES = ("/etc/pve", "/srv/pve")
