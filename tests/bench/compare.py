@@ -24,7 +24,6 @@ PARTS = ("save", "start", "bytes")
 MIB = 1 << 20
 FILES, FILE_BYTES, DIRECTORIES = 5000, 2048, 20
 STARTS_PER_ROUND = 5
-RATIO_MAX = 1.1
 
 # The HA resource manager writes its status every 5 s and the cluster manager every 10 s. Each
 # also renews its lock.
@@ -88,12 +87,11 @@ def comparison_row(what, old, new):
     """`old` and `new` hold one time per round."""
     ratios = [ours / theirs for ours, theirs in zip(new, old)]
     return [what, report.number(statistics.median(old)), report.number(statistics.median(new)),
-            report.ratio_text(ratios),
-            report.verdict(statistics.median(ratios), RATIO_MAX, at_most=True)]
+            report.ratio_text(ratios)]
 
 
 def comparison_table(rows):
-    return report.table(["", OLD, NEW, "new : old", "within 10%"], rows)
+    return report.table(["", OLD, NEW, "new : old"], rows)
 
 
 def measure_saves(options, text):
@@ -217,8 +215,7 @@ def show_bytes(text, results):
           *(report.number(value / MIB) for value in (*day.values(), totals[name]))]
          for name, day in results.items()]))
     if ORIGINAL in totals:
-        below = report.verdict(totals[NEW], totals[ORIGINAL], at_most=True)
-        text.add(f"New : pmxcfs = {totals[NEW] / totals[ORIGINAL]:.2f}. Below pmxcfs: {below}\n")
+        text.add(f"New : pmxcfs = {totals[NEW] / totals[ORIGINAL]:.2f}\n")
 
 
 def main():

@@ -19,10 +19,9 @@ from servers import DURABLE, ORIGINAL, say
 
 GUESTS = 5000
 RATE = "per_second"
-# (workload, clients): what is aimed at against the original
-AIMS = {("version", 1): (1, RATE), ("version", 4): (1, RATE), ("guests", 1): (2, RATE),
-        ("property", 1): (3, RATE), ("connect", 1): (5, RATE), ("connect", 4): (5, RATE),
-        ("connect", 32): (5, RATE)}
+# workload, clients
+CASES = [("version", 1), ("version", 4), ("guests", 1), ("property", 1), ("connect", 1),
+         ("connect", 4), ("connect", 32)]
 
 
 def arguments():
@@ -87,7 +86,7 @@ def measure(options, subjects):
     wanted = options.cases.split(",") if options.cases else None
     results = {}
     for number in range(options.rounds):
-        for case in AIMS:
+        for case in CASES:
             if wanted and case[0] not in wanted:
                 continue
             turn = number % len(subjects)
@@ -114,7 +113,7 @@ def main():
     text.add("Daemon CPU time per request, in µs.\n")
     text.add(report.processor_times(results, names))
     if ORIGINAL in names:
-        text.add(report.comparison(results, DURABLE, ORIGINAL, AIMS))
+        text.add(report.comparison(results, DURABLE, ORIGINAL))
     text.write("ipc")
 
 

@@ -29,36 +29,16 @@ CASES = [("create", 1), ("create", 8), ("create", 32), ("create-shared", 8), ("o
          ("fdatasync", 1), ("fdatasync", 8)]
 READ_ONLY = ["read", "stat", "readdir-1000", "readdir-10000", "grep"]
 
-RATE = "per_second"
-AIMS = {("create", 1): (0.8, RATE), ("create", 8): (2, RATE), ("create", 32): (4, RATE),
-        ("create-shared", 8): (None, RATE), ("overwrite-4k", 1): (1, RATE),
-        ("overwrite-4k", 8): (3, RATE), ("overwrite-1m", 1): (10, RATE),
-        ("overwrite-1m", 8): (None, RATE), ("rename", 1): (1, RATE), ("rename", 8): (None, RATE),
-        ("mkdir", 1): (None, RATE), ("mkdir", 8): (None, RATE), ("lock", 1): (1, RATE),
-        ("lock", 8): (1, RATE), ("mixed", 8): (None, RATE),
-        ("read", 1): (1.5, RATE), ("read", 8): (3, RATE), ("read", 32): (None, RATE),
-        ("stat", 1): (None, RATE), ("stat", 8): (None, RATE), ("readdir-1000", 1): (None, RATE),
-        ("readdir-10000", 1): (10, RATE), ("grep", 1): (1.5, RATE)}
-RELAXED_AIMS = {("create", 1): (2, RATE), ("create", 8): (3, RATE), ("create", 32): (None, RATE),
-                ("overwrite-4k", 1): (None, RATE), ("overwrite-4k", 8): (None, RATE),
-                ("rename", 1): (None, RATE), ("mkdir", 1): (None, RATE)}
-EMPTY_AIMS = {("read", 1): (0.85, RATE), ("read", 8): (0.85, RATE), ("read", 32): (None, RATE),
-              ("stat", 1): (None, RATE), ("create", 1): (None, RATE),
-              ("overwrite-4k", 1): (None, RATE), ("readdir-10000", 1): (None, RATE)}
-# Beside a server that does the least.
-CHANGES = {(what, threads): (None, RATE) for what in ("create", "overwrite-4k", "rename", "mkdir")
-           for threads in (1, 8, 32)}
-
 KIB = 1024
-# what, operations, arguments of fs_load, most bytes for each operation
+# what, operations, arguments of fs_load
 LONG = ["--seconds", "300"]
-WRITTEN = [("create", 20000, ["create", *LONG], 8 * KIB),
-           ("create, 8 threads", 10000, ["create", "--threads", "8", *LONG], None),
-           ("create, 4 a second", 120, ["create", "--rate", "4", *LONG], 16 * KIB),
-           ("overwrite-4k", 5000, ["overwrite-4k", *LONG], 12 * KIB),
-           ("overwrite-1m", 100, ["overwrite-1m", *LONG], 2.5 * KIB * KIB),
-           ("rename", 5000, ["rename", *LONG], None),
-           ("mkdir", 5000, ["mkdir", *LONG], None)]
+WRITTEN = [("create", 20000, ["create", *LONG]),
+           ("create, 8 threads", 10000, ["create", "--threads", "8", *LONG]),
+           ("create, 4 a second", 120, ["create", "--rate", "4", *LONG]),
+           ("overwrite-4k", 5000, ["overwrite-4k", *LONG]),
+           ("overwrite-1m", 100, ["overwrite-1m", *LONG]),
+           ("rename", 5000, ["rename", *LONG]),
+           ("mkdir", 5000, ["mkdir", *LONG])]
 
 
 def arguments():
@@ -101,14 +81,13 @@ def show_speed(text, results):
     text.add("Daemon CPU time per operation, in µs.\n")
     text.add(report.processor_times(results, [name for name in names if name != DISK]))
     text.plot("speed", "Operations per second", report.bars(results, names), (12, 5.5))
-    for ours, theirs, aims in ((DURABLE, ORIGINAL, AIMS), (RELAXED, ORIGINAL, RELAXED_AIMS),
-                               (DURABLE, EMPTY, EMPTY_AIMS), (DURABLE, EMPTY_DURABLE, CHANGES),
-                               (EMPTY_DURABLE, ORIGINAL, CHANGES)):
+    for ours, theirs in ((DURABLE, ORIGINAL), (RELAXED, ORIGINAL), (DURABLE, EMPTY),
+                         (DURABLE, EMPTY_DURABLE), (EMPTY_DURABLE, ORIGINAL)):
         if theirs in names:
-            text.add(report.comparison(results, ours, theirs, aims))
+            text.add(report.comparison(results, ours, theirs))
     if ORIGINAL in names:
         text.plot("ratios", "cfsgate, durable, relative to pmxcfs",
-                  report.ratio_bars(results, DURABLE, ORIGINAL, AIMS), (9, 6))
+                  report.ratio_bars(results, DURABLE, ORIGINAL), (9, 6))
     for case in (("create", 1), ("create", 8), ("overwrite-4k", 1), ("read", 1)):
         if case in results:
             text.plot(f"latency-{case[0]}-{case[1]}", f"Latency: {report.case_name(case)}",
@@ -197,26 +176,20 @@ def show_start(text, results, files):
         return report.statistics.median(values) if values else None
 
     rows = []
-    for what, key, index, unit, most, ratio in (
-            ("first response", "start", None, 1000, 50, 20),
-            ("first response after SIGKILL", "start after SIGKILL", None, 1000, None, None),
-            ("grep -r, the first time", "grep -r, first", None, 1000, None, 1.5),
-            ("grep -r, again", "grep -r, again", None, 1000, None, 1.5),
-            ("private memory", "memory", 0, 1, 24, 5),
-            ("private memory right after the start", "memory at start", 0, 1, None, None),
-            ("resident memory", "memory", 1, 1, None, None)):
+    for what, key, index, unit in (
+            ("first response", "start", None, 1000),
+            ("first response after SIGKILL", "start after SIGKILL", None, 1000),
+            ("grep -r, the first time", "grep -r, first", None, 1000),
+            ("grep -r, again", "grep -r, again", None, 1000),
+            ("private memory", "memory", 0, 1),
+            ("private memory right after the start", "memory at start", 0, 1),
+            ("resident memory", "memory", 1, 1)):
         ours, theirs = middle(DURABLE, key, index), middle(ORIGINAL, key, index)
         suffix = "ms" if unit == 1000 else "MiB"
-        aims = [f"≤ {most} {suffix}"] if most else []
-        met = [ours * unit <= most] if most else []
-        if ratio and theirs:
-            aims.append(f"≥ {ratio}×")
-            met.append(theirs / ours >= ratio)
         rows.append([what, f"{report.number(ours * unit)} {suffix}",
                      f"{report.number(theirs * unit)} {suffix}" if theirs else "–",
-                     f"{theirs / ours:.2f}×" if theirs else "–", ", ".join(aims),
-                     ("yes" if all(met) else "**no**") if met else ""])
-    text.add(report.table(["", "cfsgate", "pmxcfs", "better by", "target", "met"], rows))
+                     f"{theirs / ours:.2f}×" if theirs else "–"])
+    text.add(report.table(["", "cfsgate", "pmxcfs", "better by"], rows))
 
 
 # --- Bytes ---
@@ -266,7 +239,7 @@ def bytes_written(options, text):
             disk = stack.enter_context(servers.loop_disk(options))
             pairs.append((stack.enter_context(servers.box(name, options, disk.path)), disk))
         results = {}
-        for what, operations, words, _ in WRITTEN:
+        for what, operations, words in WRITTEN:
             results[what] = written_by(options, pairs, what, operations, words)
             say(f"bytes: {what}: " + ", ".join(
                 f"{name} {value / KIB:.1f} KiB" for name, value in results[what].items()))
@@ -278,15 +251,11 @@ def bytes_written(options, text):
 def show_bytes(text, results, names):
     def size(value):
         return f"{value / KIB / KIB:.2f} MiB" if value >= KIB * KIB else f"{value / KIB:.1f} KiB"
-    rows = [[what, *(size(results[what][name]) for name in names),
-             f"≤ {size(most)}" if most else "",
-             report.verdict(results[what][DURABLE], most, at_most=True)]
-            for what, _, _, most in WRITTEN]
-    rows.append(["idle for 30 s", *(size(results["idle"][name]) for name in names), "0",
-                 report.verdict(results["idle"][DURABLE], 0, at_most=True)])
+    rows = [[what, *(size(results[what][name]) for name in names)] for what, _, _ in WRITTEN]
+    rows.append(["idle for 30 s", *(size(results["idle"][name]) for name in names)])
     text.add("## Bytes written per operation\n\nEach server has its own ext4 device, which is "
              "flushed before counting.\n")
-    text.add(report.table(["", *(report.NAMES[name] for name in names), "target", "met"], rows))
+    text.add(report.table(["", *(report.NAMES[name] for name in names)], rows))
 
 
 def main():

@@ -94,15 +94,6 @@ class Subject:
         return found
 
 
-def commands_for(options, count):
-    commands = {"default": rings.cfsgated(options)}
-    if count > 1:
-        commands["delivery"] = rings.cfsgated(options, "--ack", "delivery")
-    commands["relaxed"] = rings.cfsgated(options, "--ack", "delivery", "--durability", "relaxed")
-    commands = {name: [*command, "--config-db", "keep"] for name, command in commands.items()}
-    return commands | ({rings.PMXCFS: rings.pmxcfs(options)} if options.peer else {})
-
-
 def flush_ms(directory):
     """The floor of a durable save: one flush of a block that is already allocated."""
     path = os.path.join(directory, "flush-probe")
@@ -131,7 +122,7 @@ def run_period(subjects):
 def measure(options, count):
     with contextlib.ExitStack() as stack:
         subjects = {name: Subject(stack, options, command, count)
-                    for name, command in commands_for(options, count).items()}
+                    for name, command in rings.commands_for(options, count).items()}
         run_period(subjects.values())  # creates the RRD files
         for subject in subjects.values():
             subject.forget()

@@ -55,14 +55,6 @@ def ratio_text(found):
     return f"**{statistics.median(found):.2f}** ({min(found):.2f}–{max(found):.2f})"
 
 
-def verdict(value, aim, at_most=False):
-    """How a figure compares with what was aimed at."""
-    if aim is None or value is None:
-        return ""
-    good = value <= aim if at_most else value >= aim
-    return "yes" if good else "**no**"
-
-
 def table(head, rows):
     lines = ["| " + " | ".join(head) + " |", "| " + " | ".join("---" for _ in head) + " |"]
     lines += ["| " + " | ".join(str(cell) for cell in row) + " |" for row in rows]
@@ -99,18 +91,17 @@ def processor_times(results, names):
     return table(["workload, threads"] + [NAMES[name] for name in names], rows)
 
 
-def comparison(results, ours, theirs, aims):
-    """`aims`: {case: (least ratio, key)}, in the order shown; key as in ratios()."""
-    rows = []
-    for case, (aim, key) in aims.items():
-        found = results.get(case, {})
-        if ours not in found or theirs not in found:
-            continue
-        by_round = ratios(found[ours], found[theirs], key)
-        what = case_name(case) + ("" if key == "per_second" else f", {key[:3]}")
-        rows.append([what, ratio_text(by_round), f"≥ {aim}" if aim else "",
-                     verdict(statistics.median(by_round) if by_round else None, aim)])
-    return table(["workload, threads", f"{NAMES[ours]} : {NAMES[theirs]}", "target", "met"], rows)
+def ratios_by_case(results, ours, theirs):
+    """Of the cases in which both were measured."""
+    found = {case_name(case): ratios(both.get(ours, []), both.get(theirs, []))
+             for case, both in results.items()}
+    return {name: by_round for name, by_round in found.items() if by_round}
+
+
+def comparison(results, ours, theirs):
+    return table(["workload, threads", f"{NAMES[ours]} : {NAMES[theirs]}"],
+                 [[name, ratio_text(by_round)]
+                  for name, by_round in ratios_by_case(results, ours, theirs).items()])
 
 
 # --- The machine ---
@@ -209,26 +200,15 @@ def bars(results, names):
     return draw
 
 
-def ratio_bars(results, ours, theirs, aims):
-    """One line for each case: median, lowest and highest round, and the aim."""
-    found = []
-    for case, (aim, key) in aims.items():
-        both = results.get(case, {})
-        if ours in both and theirs in both:
-            by_round = ratios(both[ours], both[theirs], key)
-            if by_round:
-                found.append((case_name(case) + ("" if key == "per_second" else f" {key[:3]}"), aim,
-                              by_round))
-    found.reverse()
+def ratio_bars(results, ours, theirs):
+    """One line for each case: median, lowest and highest round."""
+    found = list(ratios_by_case(results, ours, theirs).items())[::-1]
 
     def draw(axes):
-        for position, (_, aim, by_round) in enumerate(found):
+        for position, (_, by_round) in enumerate(found):
             middle = statistics.median(by_round)
-            colour = "#999999" if aim is None else "#1b6ca8" if middle >= aim else "#b03a2e"
-            axes.barh(position, middle, color=colour)
+            axes.barh(position, middle, color="#1b6ca8" if middle >= 1 else "#b03a2e")
             axes.plot([min(by_round), max(by_round)], [position, position], color="black", lw=1)
-            if aim is not None:
-                axes.plot([aim, aim], [position - 0.45, position + 0.45], color="black", lw=2.5)
         axes.set_xscale("log")
         marks = [0.1, 0.2, 0.5, 1, 2, 5, 10, 20, 50, 100]
         low, high = axes.get_xlim()
@@ -236,8 +216,8 @@ def ratio_bars(results, ours, theirs, aims):
         axes.set_xticks(marks, [f"{mark:g}×" for mark in marks])
         axes.set_xticks([], minor=True)
         axes.axvline(1, color="black", lw=0.8)
-        axes.set_yticks(range(len(found)), [name for name, _, _ in found], fontsize=8)
-        axes.set_xlabel(f"{NAMES[ours]} : {NAMES[theirs]}; thick mark: target; red: missed; gray: no target")
+        axes.set_yticks(range(len(found)), [name for name, _ in found], fontsize=8)
+        axes.set_xlabel(f"{NAMES[ours]} : {NAMES[theirs]}; red: slower")
         axes.grid(axis="x", alpha=0.3)
     return draw
 

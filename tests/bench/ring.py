@@ -29,19 +29,13 @@ import servers
 from servers import DURABLE, EMPTY_DURABLE, ORIGINAL, RING, cluster_lab, say, wait_for
 
 PARTS = ["speed", "join", "partition", "nodes", "entries"]
-RATE, P50, P99 = "per_second", "p50_us", "p99_us"
+P50, P99 = "p50_us", "p99_us"
 
 CASES = [("create", 1), ("create", 8), ("create", 32), ("overwrite-4k", 1), ("overwrite-1m", 1),
          ("rename", 1), ("rename", 8), ("mkdir", 1), ("mixed", 8)]
 WINDOWS = (1, 8, 32)
 EVERYWHERE = ("create on three nodes", 24)  # 8 on each
 PROPAGATION = ("propagation", 1)
-AIMS = {("create", 1): (1.2, RATE), ("create", 8): (3, RATE), ("create", 32): (4, RATE),
-        EVERYWHERE: (3, RATE), ("overwrite-4k", 1): (None, RATE), ("overwrite-1m", 1): (5, RATE),
-        ("rename", 1): (1.5, RATE), ("rename", 8): (None, RATE), ("mkdir", 1): (None, RATE),
-        ("mixed", 8): (None, RATE)}
-# Beside a server that does the least.
-CHANGES = {case: (None, RATE) for case in CASES}
 
 
 def arguments():
@@ -243,22 +237,20 @@ def show_speed(options, text, results):
         for (_, window), found in alone.items()]))
     text.add("CPU time of all daemons and corosync processes per operation, in µs.\n")
     text.add(report.processor_times({case: results[case] for case in CASES}, [*names, EMPTY_DURABLE]))
-    text.add(report.comparison(rates, DURABLE, EMPTY_DURABLE, CHANGES))
+    text.add(report.comparison(rates, DURABLE, EMPTY_DURABLE))
     text.plot("ring-speed", "Operations a second, three nodes", report.bars(rates, names), (10, 5))
     if ORIGINAL not in names:
         return
-    text.add(report.comparison(rates, EMPTY_DURABLE, ORIGINAL, CHANGES))
-    text.add(report.comparison(rates, DURABLE, ORIGINAL, AIMS))
+    text.add(report.comparison(rates, EMPTY_DURABLE, ORIGINAL))
+    text.add(report.comparison(rates, DURABLE, ORIGINAL))
     rows = []
-    for key, most in ((P50, 1), (P99, 0.5)):
+    for key in (P50, P99):
         shares = [1 / ratio for ratio in report.ratios(
             results[PROPAGATION][DURABLE], results[PROPAGATION][ORIGINAL], key)]
-        middle = statistics.median(shares)
-        rows.append([f"propagation, {key[:3]}", report.ratio_text(shares), f"≤ {most}",
-                     report.verdict(middle, most, at_most=True)])
-    text.add(report.table(["time", "cfsgate, durable : pmxcfs", "target", "met"], rows))
+        rows.append([f"propagation, {key[:3]}", report.ratio_text(shares)])
+    text.add(report.table(["time", "cfsgate, durable : pmxcfs"], rows))
     text.plot("ring-ratios", "cfsgate, durable, relative to pmxcfs, three nodes",
-              report.ratio_bars(rates, DURABLE, ORIGINAL, AIMS), (9, 4.5))
+              report.ratio_bars(rates, DURABLE, ORIGINAL), (9, 4.5))
     for case in (("create", 8), PROPAGATION):
         text.plot(f"ring-latency-{case[0]}", f"Latency, three nodes: {report.case_name(case)}",
                   report.distributions(results, case, names), (7, 4))
@@ -309,22 +301,20 @@ def join(options, text):
     text.add(f"## Join\n\nNode 3 starts empty and receives {files} files, {files * size >> 20} MiB, "
              "while 8 threads on node 1 create 300 files per second. The time is measured from process "
              "start until node 3 serves the files.\n")
-    text.add(seconds_table(results, (("time until synced", "join", 1), ("longest write stall",
-                                                                       "stall", 0.3))))
+    text.add(seconds_table(results, (("time until synced", "join"),
+                                     ("longest write stall", "stall"))))
 
 
 def seconds_table(results, lines):
     rows = []
-    for what, key, most in lines:
+    for what, key in lines:
         cells = []
         for name in (DURABLE, ORIGINAL):
             values = [found[key] for found in results.get(name, [])]
             cells.append(f"{statistics.median(values):.3f} s ({min(values):.3f}–{max(values):.3f})"
                          if values else "–")
-        ours = statistics.median(found[key] for found in results[DURABLE])
-        rows.append([what, *cells, f"≤ {most} s" if most else "",
-                     report.verdict(ours, most, at_most=True)])
-    return report.table(["", "cfsgate, durable", "pmxcfs", "target", "met"], rows)
+        rows.append([what, *cells])
+    return report.table(["", "cfsgate, durable", "pmxcfs"], rows)
 
 
 # --- Partitions ---
@@ -386,7 +376,7 @@ def partition(options, text):
     text.add(f"## After a partition\n\nNode 1 is isolated while {files} files are changed on the "
              "others. Ring: from the end of the partition until every corosync reports three members. "
              "Sync: from then until node 1 shows the last change.\n")
-    text.add(seconds_table(results, (("ring", "ring", None), ("sync", "sync", 0.3))))
+    text.add(seconds_table(results, (("ring", "ring"), ("sync", "sync"))))
 
 
 # --- Growth ---

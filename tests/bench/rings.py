@@ -22,6 +22,15 @@ def pmxcfs(options):
     return cluster_lab.forking(options.peer)
 
 
+def commands_for(options, count):
+    commands = {"default": cfsgated(options)}
+    if count > 1:
+        commands["delivery"] = cfsgated(options, "--ack", "delivery")
+    commands["relaxed"] = cfsgated(options, "--ack", "delivery", "--durability", "relaxed")
+    commands = {name: [*command, "--config-db", "keep"] for name, command in commands.items()}
+    return commands | ({PMXCFS: pmxcfs(options)} if options.peer else {})
+
+
 def write_cluster_database(path, ring, guests):
     """Guests are spread over the nodes. One node alone has no corosync.conf, as in local mode."""
     rows = [(2, 0, 4, "nodes", None)]

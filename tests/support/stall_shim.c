@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Preloaded into the daemon, it plays a disk that stalls: while the file named by STALL_FILE
 // exists, a flush does not return, and while there is one with ".writes" behind its name, no write either.
+// With FLUSH_DELAY_MS, every flush takes that much longer.
 #define _GNU_SOURCE
 #include <dlfcn.h>
 #include <stdio.h>
@@ -21,6 +22,8 @@ static void wait_while_stalled(const char* what) {
 }
 
 static int stalled_flush(const char* name, int fd) {
+    const char* delay = getenv("FLUSH_DELAY_MS");
+    if (delay != NULL) usleep(1000 * (useconds_t)atoi(delay));
     wait_while_stalled("");
     flush_function real = NULL;
     *(void**)&real = dlsym(RTLD_NEXT, name);

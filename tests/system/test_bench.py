@@ -196,24 +196,23 @@ def test_a_ratio_is_that_of_a_round():
     assert report.ratios(ours, theirs, "p50_us") == pytest.approx([2, 3, 0.5])
 
 
-def test_a_report_says_which_aims_are_met(tmp_path):
+def test_a_report_compares_what_both_have_measured(tmp_path):
     class Options:
         directory, rounds, seconds, report = str(tmp_path), 2, 1, str(tmp_path / "out")
     os.mkdir(Options.report)
     results = {("create", 1): {"durable": fake(100, 300), "original": fake(50, 100)},
-               ("read", 8): {"durable": fake(100, 100), "original": fake(100, 50)}}
-    aims = {("create", 1): (2.5, "per_second"), ("read", 8): (1.6, "per_second"),
-            ("not", 1): (1, "per_second")}
+               ("read", 8): {"durable": fake(100, 100), "original": fake(100, 50)},
+               ("not", 1): {"durable": fake(100, 100)}}
     text = report.Report(Options, "A title")
-    compared = report.comparison(results, "durable", "original", aims)
-    assert "| create, 1 | **2.50** (2.00–3.00) | ≥ 2.5 | yes |" in compared
-    assert "| read, 8 | **1.50** (1.00–2.00) | ≥ 1.6 | **no** |" in compared
+    compared = report.comparison(results, "durable", "original")
+    assert "| create, 1 | **2.50** (2.00–3.00) |" in compared
+    assert "| read, 8 | **1.50** (1.00–2.00) |" in compared
     assert "not, 1" not in compared
     text.add(compared)
     text.add(report.rates(results, ["durable", "empty"]))
     names = ["durable", "original"]
     text.plot("one", "First", report.bars(results, names))
-    text.plot("two", "Second", report.ratio_bars(results, *names, aims))
+    text.plot("two", "Second", report.ratio_bars(results, *names))
     text.plot("three", "Third", report.distributions(results, ("create", 1), names))
     text.plot("four", "Fourth", report.curves({"durable": ([1, 10], [3, 2])}, "x", "y", True))
     text.write("outcome")
