@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "replication/apply/applier.h"
 
+#include <algorithm>
+#include <iterator>
 #include <type_traits>
 #include <utility>
 
@@ -21,6 +23,17 @@ void drop_one(Work& work) {
     }
 }
 
+/// A slow disk gets seals faster than it can record them, and the last one covers the others.
+bool begins_with_superseded_seal(const std::deque<Work>& works) {
+    const auto* const first = std::get_if<Seal>(&works.front());
+    if (first == nullptr) return false;
+    const auto next = std::find_if(std::next(works.begin()), works.end(), [](const Work& work) {
+        return !std::holds_alternative<OrderedChange>(work);
+    });
+    const Seal* const later = next != works.end() ? std::get_if<Seal>(&*next) : nullptr;
+    return later != nullptr && later->id == first->id && later->version >= first->version;
+}
+
 }  // namespace
 
 std::optional<FlushWaiter> answer_caller(OrderedChange& change) {
@@ -28,7 +41,8 @@ std::optional<FlushWaiter> answer_caller(OrderedChange& change) {
         return FlushWaiter{change.result->sequence,
                            [flushed = std::move(change.flushed)](const Status& status) {
                                if (status) flushed();
-                           }};
+                           },
+                           true};
     }
     if (!change.own) return {};
     const Need need = change.own->need;
@@ -54,8 +68,12 @@ Applier::Applier(TreeApplier& tree, Callbacks callbacks, Logger log, LineageKeep
 
 std::vector<OrderedChange> Applier::perform_next(std::deque<Work>& works) {
     std::vector<OrderedChange> changes;
-    while (!works.empty() && std::holds_alternative<OrderedChange>(works.front())) {
-        changes.push_back(std::get<OrderedChange>(std::move(works.front())));
+    while (!works.empty()) {
+        if (auto* const change = std::get_if<OrderedChange>(&works.front())) {
+            changes.push_back(std::move(*change));
+        } else if (!begins_with_superseded_seal(works)) {
+            break;
+        }
         works.pop_front();
     }
     if (!changes.empty()) {

@@ -19,6 +19,7 @@ class LineageKeeper;
 struct FlushWaiter {
     Sequence upto;
     SyncCompletion done;
+    bool is_report = false;  ///< to the other members; a later report makes it needless
 };
 
 /// Answers the caller of a change that was performed or given up, if there is one. Returns what is left to

@@ -166,7 +166,11 @@ EpochProtocol::Output EpochProtocol::on_event(const EpochEvent& event) {
     } else if (const auto* const flushed = std::get_if<Flushed>(&event); is_current(flushed)) {
         payload.put(flushed->version.value());
         payload.put(flushed->confirmed.value());
-        output.asides.push_back(aside(AsideKind::Report, payload));
+        if (flushed->is_own_change) {
+            on_report(self_, payload.bytes(), output);
+        } else {
+            output.asides.push_back(aside(AsideKind::Report, payload));
+        }
     } else if (const auto* const seal = std::get_if<SealWanted>(&event); is_current(seal)) {
         payload.put(seal->version.value());
         output.asides.push_back(aside(AsideKind::Seal, payload));
@@ -222,7 +226,8 @@ void EpochProtocol::on_report(const Member& from, std::string_view payload, Outp
     if (sealed == Version()) return;
     Version by_all = progress_.size() == current_->members.size() ? progress.flushed : Version();
     for (const auto& other : progress_) by_all = std::min(by_all, other.second.flushed);
-    output.effects.emplace_back(Confirmed{current_->id, std::max(sealed, by_all), by_all});
+    output.effects.emplace_back(Confirmed{current_->id, std::max(sealed, by_all), by_all,
+                                          majority_version(&Progress::flushed)});
 }
 
 void EpochProtocol::on_seal(const Member& from, std::string_view payload, Output& output) {

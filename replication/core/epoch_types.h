@@ -56,6 +56,7 @@ struct Flushed {
     std::uint64_t id = 0;
     Version version;
     Version confirmed;
+    bool is_own_change = false;  ///< no other member waits for that, so it is counted but not sent
 };
 /// Not all members have flushed this version, so a majority is to seal it.
 struct SealWanted {
@@ -88,7 +89,8 @@ struct Seal {
 struct Confirmed {
     std::uint64_t id = 0;
     Version version;
-    Version by_all;  ///< flushed on every member
+    Version by_all;            ///< flushed on every member
+    Version by_majority = {};  ///< flushed on a majority, so a seal can confirm it
 };
 /// This node's own request to seal has come back, so the ring was intact when it was sent.
 struct SealEchoed {};

@@ -10,6 +10,8 @@ namespace {
 
 /// The wait for the last member, after which a majority is asked to seal. That costs another flush.
 constexpr std::chrono::milliseconds kWaitForAll{100};
+/// The same once a majority has flushed.
+constexpr std::chrono::milliseconds kWaitAfterMajority{5};
 constexpr std::chrono::seconds kWaitForMajority{2};
 /// The first can return to a node that was cut off after sending it. The second cannot.
 constexpr unsigned kProbesOfTheRing = 2;
@@ -39,7 +41,7 @@ void MajorityGate::wait(Sequence own, Sequence upto, Answer answer, SteadyTime n
     if (lost_.contains(own)) return answer(unconfirmed_change(kReplacedState));
     const auto later = unconfirmed_.upper_bound(upto);
     if (later == unconfirmed_.begin()) return answer({});
-    waiters_.push_back({std::prev(later)->second, now, std::move(answer)});
+    waiters_.push_back({std::prev(later)->second, now, now + kWaitForAll, std::move(answer)});
 }
 
 void MajorityGate::expect(const EpochStart& start) {
@@ -53,6 +55,7 @@ void MajorityGate::suspend() {
     reported_ = seal_asked_ = {};
     echoes_due_ = probes_ = 0;
     stalled_at_.reset();
+    has_slow_member_ = false;
 }
 
 void MajorityGate::begin(const EpochBegun& begun) {
@@ -89,6 +92,7 @@ void MajorityGate::release(Version upto) {
             waiters_.push_back(std::move(waiter));
         } else {
             probes_ = 0;
+            has_slow_member_ = waiter.version > confirmed_.by_all;
             waiter.answer({});
         }
     }
@@ -129,13 +133,19 @@ std::vector<EpochEvent> MajorityGate::ask_group(const Conditions& conditions) {
     std::vector<EpochEvent> events;
     const Version newest = std::ranges::max(waiters_, {}, &Waiter::version).version;
     if (newest > reported_ && begun_.is_recorded)
-        events.emplace_back(Flushed{begun_.id, newest, {}});
+        events.emplace_back(
+            Flushed{.id = begun_.id, .version = newest, .confirmed = {}, .is_own_change = true});
     reported_ = std::max(reported_, newest);
 
+    const Confirmed known = confirmed_.id == begun_.id ? confirmed_ : Confirmed();
+    for (Waiter& waiter : waiters_) {
+        if (waiter.version <= known.by_majority)
+            waiter.seal_at = std::min(waiter.seal_at, conditions.now + kWaitAfterMajority);
+    }
     const auto waited = conditions.now - waiters_.front().since;
-    const Version by_all = confirmed_.id == begun_.id ? confirmed_.by_all : Version();
-    const bool has_laggard = by_all < seal_asked_;
-    const bool must_seal = newest > seal_asked_ && (has_laggard || waited >= kWaitForAll);
+    const bool has_laggard = has_slow_member_ || known.by_all < seal_asked_;
+    const auto due = next_due();
+    const bool must_seal = due && (has_laggard || conditions.now >= *due);
     const bool must_probe =
         conditions.may_fall_back && waited >= kWaitForMajority && echoes_due_ == 0;
     if (!must_seal && !must_probe) return events;
@@ -148,10 +158,13 @@ std::vector<EpochEvent> MajorityGate::ask_group(const Conditions& conditions) {
 
 /// The longer timeouts are left to the node's tick.
 std::optional<SteadyTime> MajorityGate::next_due() const {
-    const bool has_unasked = std::ranges::any_of(
-        waiters_, [this](const Waiter& waiter) { return waiter.version > seal_asked_; });
-    if (!has_unasked || current_ != begun_.id) return {};
-    return waiters_.front().since + kWaitForAll;
+    std::optional<SteadyTime> due;
+    if (current_ != begun_.id) return due;
+    for (const Waiter& waiter : waiters_) {
+        if (waiter.version > seal_asked_)
+            due = std::min(due.value_or(waiter.seal_at), waiter.seal_at);
+    }
+    return due;
 }
 
 }  // namespace cfsgate::replication

@@ -56,6 +56,7 @@ private:
     struct Waiter {
         Version version;
         SteadyTime since;
+        SteadyTime seal_at;  ///< when it stops waiting for all members
         Answer answer;
     };
 
@@ -82,6 +83,8 @@ private:
     Confirmed confirmed_;
     Version reported_;
     Version seal_asked_;
+    /// The last change was sealed before all members had flushed it, so the next does not wait for them.
+    bool has_slow_member_ = false;
     unsigned echoes_due_ = 0;
     unsigned probes_ = 0;
     std::optional<Version> stalled_at_;

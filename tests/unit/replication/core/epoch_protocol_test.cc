@@ -93,5 +93,15 @@ TEST_F(EpochProtocolTest, ConfirmsWhatAMajorityHasSealedOrAllHaveFlushed) {
     EXPECT_EQ(confirmed(report(3, 15)), 15U);
 }
 
+TEST_F(EpochProtocolTest, CountsTheFlushOfAnOwnChangeWithoutAMessage) {
+    begin();
+    for (const std::uint32_t node : {1U, 2U, 3U}) report(node, 10, 10);
+    report(2, 11);
+    report(3, 11);
+    const auto output = protocol.on_event(Flushed{start.id, Version(11), {}, true});
+    EXPECT_TRUE(output.asides.empty());
+    EXPECT_EQ(std::get<Confirmed>(output.effects.at(0)).version, Version(11));
+}
+
 }  // namespace
 }  // namespace cfsgate::replication

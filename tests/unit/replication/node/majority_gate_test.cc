@@ -73,6 +73,26 @@ TEST_F(MajorityGateTest, ReportsAtOnceAndAsksForASealIfAMemberIsLate) {
     EXPECT_EQ(std::get<SealWanted>(pass(0).at(1)).version, Version(12)) << "it is still late";
 }
 
+TEST_F(MajorityGateTest, DoesNotWaitForAMemberThatWasSlowerThanASeal) {
+    const auto asks_for_seal = [](const std::vector<EpochEvent>& events) {
+        return !events.empty() && std::holds_alternative<SealWanted>(events.back());
+    };
+    save(11);
+    gate.confirm({1, Version(10), Version(10), Version(11)});
+    EXPECT_FALSE(asks_for_seal(pass(0)));
+    EXPECT_TRUE(asks_for_seal(pass(5))) << "soon after a majority has flushed";
+    gate.confirm({1, Version(11), Version(10), Version(11)});
+    pass(0);
+    confirm(11);
+
+    save(12);
+    EXPECT_TRUE(asks_for_seal(pass(0))) << "although that member has caught up";
+    confirm(12);
+    save(13);
+    EXPECT_FALSE(asks_for_seal(pass(0))) << "it was faster than the last seal";
+    EXPECT_EQ(acknowledged, (Numbers{11, 12}));
+}
+
 TEST_F(MajorityGateTest, FailsAtTheDeadline) {
     save(11);
     pass(29'999);
