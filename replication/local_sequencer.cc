@@ -14,6 +14,7 @@
 #include "store/base/contain.h"
 #include "store/base/mutex.h"
 #include "store/base/worker.h"
+#include "store/model/path_rules.h"
 
 namespace cfsgate::replication {
 namespace {
@@ -205,7 +206,8 @@ private:
         const Need need = item.submission.need;
         if (need != Need::Durable) {
             complete(item.done, std::move(item.result));
-            if (need == Need::Soon) return leave_unattended(upto);
+            if (need == Need::Soon && !is_volatile(item.submission.operation))
+                return leave_unattended(upto);
             if (need != Need::Flushing) return;
             MutexLock lock(mutex_);
             // The next one is begun by who closes, and serves more of them then.

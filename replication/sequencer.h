@@ -19,7 +19,7 @@ namespace cfsgate::replication {
 /// The condition for an answer to the caller.
 enum class Need : std::uint8_t {
     Applied,   ///< readable on this node, and it survives the end of the process
-    Soon,      ///< the same; it is flushed by itself if nothing has done so within kSoon
+    Soon,      ///< the same; unless it is_volatile(), a flush follows within kSoon
     Flushing,  ///< the same; a flush begins, unless one is running
     Agreed,    ///< as Applied; with --ack=rotation another member has it, too
     Durable,   ///< also on stable storage, as the store's durability mode has it

@@ -19,6 +19,7 @@
 #include "store/model/cluster_id.h"
 #include "store/model/digest.h"
 #include "store/model/path.h"
+#include "store/model/path_rules.h"
 #include "store/tree/file_text.h"
 
 namespace cfsgate::store {
@@ -105,7 +106,9 @@ public:
             return store_.journal_->appended();
         }
         published_.entries_after = tree_->usage().entries - 1;
-        if (const auto published = store_.publish(std::move(tree_), last_, inodes_); !published) {
+        if (const auto published =
+                store_.publish(std::move(tree_), last_, inodes_, has_configuration_);
+            !published) {
             forget();
             return tl::unexpected(published.error());
         }
@@ -127,6 +130,7 @@ private:
         for (const Change& change : applied.changes) inodes_.push_back(change.inode);
         if (applied.ok && applied.version != before) {
             remember_removal(operation, applied.inode);
+            has_configuration_ = has_configuration_ || changes_configuration(operation);
             const std::string note = annotate ? annotate(*tree_, applied) : std::string();
             last_ = store_.journal_->add(
                 encode_journal_record(applied.version, stamp, operation, note));
@@ -168,6 +172,7 @@ private:
     RemovalGuard::Published published_;
     ChangeCounters counters_;  // of this batch alone
     bool changed_ = false;
+    bool has_configuration_ = false;
 };
 
 Result<std::unique_ptr<Store::Batch>> StoreImpl::begin() {
@@ -187,10 +192,11 @@ Result<std::unique_ptr<Store::Batch>> StoreImpl::begin() {
 }
 
 Status StoreImpl::publish(std::unique_ptr<TreeWriter> tree, Sequence last,
-                          const std::vector<InodeNumber>& changed) {
+                          const std::vector<InodeNumber>& changed, bool has_configuration) {
     std::optional<Status> done;
-    const bool whole = contain("storing changes",
-                               [&] { done = write_and_commit(std::move(tree), last, changed); });
+    const bool whole = contain("storing changes", [&] {
+        done = write_and_commit(std::move(tree), last, changed, has_configuration);
+    });
     if (whole) return std::move(*done);
     // Journal and tree may be at odds. The way back to service begins with a snapshot of the tree.
     journal_->discard();
@@ -199,7 +205,8 @@ Status StoreImpl::publish(std::unique_ptr<TreeWriter> tree, Sequence last,
 }
 
 Status StoreImpl::write_and_commit(std::unique_ptr<TreeWriter> tree, Sequence last,
-                                   const std::vector<InodeNumber>& changed) {
+                                   const std::vector<InodeNumber>& changed,
+                                   bool has_configuration) {
     tree->set_journal(last);
     const bool in_memory = tree->is_in_memory();
     if (const auto written = journal_->write(); !written) {
@@ -223,7 +230,7 @@ Status StoreImpl::write_and_commit(std::unique_ptr<TreeWriter> tree, Sequence la
         return committed;
     }
     if (health_.end_trouble()) log_->info("store writes have resumed");
-    checkpoints_.committed(last, in_memory);
+    checkpoints_.committed(last, in_memory, has_configuration);
     if (journal_->spare_wanted() || journal_->flush_wanted() || past_.needs_snapshot() ||
         tree_.digests().is_behind()) {
         maintenance_.wake();
@@ -281,7 +288,7 @@ Result<TakeoverReport> StoreImpl::perform(const Takeover& takeover) {
         if (report.lost_total > 0) report.snapshot = CFSGATE_TRY(past_.keep_tree(report.diverged));
         CFSGATE_TRY(observe_takeover(*before, plan, removal_observer_));
         report.sequence = journal_->add(std::move(record));
-        CFSGATE_TRY(publish(std::move(tree), report.sequence, inodes));
+        CFSGATE_TRY(publish(std::move(tree), report.sequence, inodes, true));
         if (past_.note_removals(std::move(published)) || report.snapshot) maintenance_.wake();
     }
     log_->info(

@@ -7,6 +7,7 @@
 #include "store/model/limits.h"
 #include "store/model/name.h"
 #include "store/model/path.h"
+#include "store/model/path_rules.h"
 
 namespace cfsgate::gateway {
 
@@ -238,6 +239,7 @@ Result<Submission> Submissions::rename(const Caller& caller, FileId parent, cons
     }
     Submission submission;
     submission.operation = Rename{from.path, to.path};
+    if (is_volatile(submission.operation)) submission.need = Need::Agreed;
     submission.parent = from.directory;
     submission.target_parent = to.directory;
     submission.check = kinds_of_rename(from.existing->number);

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "store/base/contain.h"
+#include "store/model/path_rules.h"
 
 namespace cfsgate::replication {
 namespace {
@@ -22,6 +23,13 @@ std::size_t bytes_of(const Work& work) {
     const auto* const operation = std::get_if<Operation>(&change->what.operation);
     const auto* const write = operation != nullptr ? std::get_if<WriteFile>(operation) : nullptr;
     return sizeof(Work) + (write != nullptr ? write->data.size() : 0);
+}
+
+/// How long the change may stay unflushed if no caller waits for it. Empty: until the kernel writes it.
+std::optional<std::chrono::milliseconds> flush_limit_of(const OrderedChange& change) {
+    const auto* const operation = std::get_if<Operation>(&change.what.operation);
+    if (operation == nullptr || is_volatile(*operation)) return {};
+    return change.own && change.own->need == Need::Soon ? kSoon : kFlushWithin;
 }
 
 }  // namespace
@@ -143,9 +151,10 @@ void ApplierThread::answer(std::vector<OrderedChange> changes) {
         const MutexLock lock(mutex_);
         ++status_.batches;
     }
-    bool soon = false;
+    std::optional<std::chrono::milliseconds> within;
     for (OrderedChange& change : changes) {
-        soon = soon || (change.own && change.own->need == Need::Soon);
+        if (const auto limit = flush_limit_of(change))
+            within = std::min(within.value_or(*limit), *limit);
         contain("completing a change", [&] {
             auto waiter = answer_caller(change);
             if (!waiter) return;
@@ -154,16 +163,16 @@ void ApplierThread::answer(std::vector<OrderedChange> changes) {
             durable_.push_back(std::move(*waiter));
         });
     }
-    arrange_flush(soon ? kSoon : kFlushWithin);
+    arrange_flush(within);
 }
 
-void ApplierThread::arrange_flush(std::chrono::milliseconds within) {
+void ApplierThread::arrange_flush(std::optional<std::chrono::milliseconds> within) {
     std::vector<FlushWaiter> waiters;
     bool tell = false;
     {
         const MutexLock lock(mutex_);
-        if (durable_.empty()) {
-            const SteadyTime by = std::chrono::steady_clock::now() + within;
+        if (durable_.empty() && within) {
+            const SteadyTime by = std::chrono::steady_clock::now() + *within;
             flush_by_ = std::min(flush_by_.value_or(by), by);
         }
         // With nothing else to do, without another thread's wake-up.
@@ -248,7 +257,9 @@ void ApplierThread::flush_once(std::vector<FlushWaiter> waiters) {
         more = flush_must_be_told();
     }
     if (more) to_flush_.notify_one();
+    auto reports = std::ranges::count(waiters, true, &FlushWaiter::is_report);
     for (FlushWaiter& waiter : waiters) {
+        if (waiter.is_report && --reports > 0) continue;
         contain("completing a change", [&] { waiter.done(status); });
     }
     if (!status) broken_(status.error());

@@ -51,7 +51,7 @@ private:
     void run_flush() CFSGATE_EXCLUDES(mutex_);
     void answer(std::vector<OrderedChange> changes) CFSGATE_EXCLUDES(mutex_);
     /// The journal has new records, which are flushed within that time though nobody waits for it.
-    void arrange_flush(std::chrono::milliseconds within) CFSGATE_EXCLUDES(mutex_);
+    void arrange_flush(std::optional<std::chrono::milliseconds> within) CFSGATE_EXCLUDES(mutex_);
     bool flush_is_due() const CFSGATE_REQUIRES(mutex_);
     bool flush_must_be_told() const CFSGATE_REQUIRES(mutex_);
     void flush_once(std::vector<FlushWaiter> waiters);

@@ -8,6 +8,8 @@ namespace cfsgate::store {
 namespace {
 
 constexpr std::chrono::seconds kRetriedEvery{10};
+/// Few enough for the memory layers, so that no writer has to wait for a checkpoint.
+constexpr std::uint64_t kRuntimeRecordsMax = 256;
 
 }  // namespace
 
@@ -17,12 +19,13 @@ void Checkpoints::start(Sequence last, std::function<Status()> mend) {
     worker_.start("checkpoint", "writing a checkpoint", [this] { run(); });
 }
 
-void Checkpoints::committed(Sequence record, bool is_in_memory) {
+void Checkpoints::committed(Sequence record, bool is_in_memory, bool has_configuration) {
     if (!is_in_memory) {
         written_ = record.value();
-    } else if (!awaited_.exchange(true)) {
-        worker_.wake();
+        return;
     }
+    const bool is_due = has_configuration || record.value() >= written_ + kRuntimeRecordsMax;
+    if (is_due && !awaited_.exchange(true)) worker_.wake();
 }
 
 Status Checkpoints::write() {

@@ -25,8 +25,9 @@ public:
     void start(Sequence last, std::function<Status()> mend);
     void stop() { worker_.stop(); }
 
-    /// A change was committed, to memory or to tree.mdb itself.
-    void committed(Sequence record, bool is_in_memory);
+    /// A change was committed, to memory or to tree.mdb itself. Runtime state alone starts a checkpoint
+    /// only after many records, because each checkpoint rewrites a dozen pages.
+    void committed(Sequence record, bool is_in_memory, bool has_configuration);
     /// All that was committed before the call is in tree.mdb afterwards. Errors: those of Environment::checkpoint().
     Status write();
 

@@ -79,9 +79,9 @@ private:
     /// Writes what the journal has collected, then makes the tree the published one. On an error
     /// nothing of it happened.
     Status publish(std::unique_ptr<TreeWriter> tree, Sequence last,
-                   const std::vector<InodeNumber>& changed);
+                   const std::vector<InodeNumber>& changed, bool has_configuration);
     Status write_and_commit(std::unique_ptr<TreeWriter> tree, Sequence last,
-                            const std::vector<InodeNumber>& changed);
+                            const std::vector<InodeNumber>& changed, bool has_configuration);
     /// Writes snapshots, makes the next journal segment, and looks for damage, so that no caller has to.
     void maintain();
     /// After a checkpoint that failed.

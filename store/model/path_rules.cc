@@ -39,7 +39,7 @@ constexpr auto make_path_rules() {
     // The first match applies.
     // clang-format off
     return std::to_array<PathRule>({
-        {"nodes/*/lrm_status", Runtime},
+        {"nodes/*/lrm_status", Runtime, trait_set(Heartbeat)},
         {"ha/manager_status", Runtime, kIdentity, "domain-ha"},
         {"ha/crm_commands", Runtime, 0, "domain-ha"},
         {"ha/*", Configuration, 0, "domain-ha"},
@@ -159,6 +159,17 @@ bool changes_configuration(const Operation& operation) {
     const auto* const rename = std::get_if<Rename>(&operation);
     return (rename != nullptr && counts(rename->target)) ||
            std::visit([&](const auto& one) { return counts(one.path); }, operation);
+}
+
+bool is_volatile(const Operation& operation) {
+    const auto qualifies = [](std::string_view path) {
+        if (is_below_lock_directory(path)) return true;
+        if (is_temporary_name(split_path(path).name)) path = path.substr(0, path.rfind(".tmp."));
+        return has_trait(path, PathTrait::Heartbeat);
+    };
+    const auto* const rename = std::get_if<Rename>(&operation);
+    return (rename == nullptr || qualifies(rename->target)) &&
+           std::visit([&](const auto& one) { return qualifies(one.path); }, operation);
 }
 
 bool has_trait(std::string_view path, PathTrait trait) {

@@ -33,15 +33,19 @@ enum class PathClass : std::uint8_t {
 PathClass classify_path(std::string_view path);
 /// Whether the operation affects anything but runtime state.
 bool changes_configuration(const Operation& operation);
+/// Whether it affects only locks and paths with the trait Heartbeat, or their temporary files. Such a
+/// change causes no flush: a power failure may bring back an older state.
+bool is_volatile(const Operation& operation);
 
 enum class PathTrait : std::uint8_t {
-    Routine = 1,     ///< services rewrite it by themselves, so a difference is no fork
-    OnlyByName = 2,  ///< not changed as part of its directory, whatever the options
-    Fixed = 4,       ///< no command changes it
-    OnlyGrows = 8,   ///< a list of numbers from which none may be removed
-    OfCluster = 16,  ///< identifies the cluster, so a node that leaves drops it
-    Lasting = 32,    ///< a directory that services expect; below nodes/, for members only
-    Issued = 64,     ///< valid only with the current kAuthorityKeyFile
+    Routine = 1,      ///< services rewrite it by themselves, so a difference is no fork
+    OnlyByName = 2,   ///< not changed as part of its directory, whatever the options
+    Fixed = 4,        ///< no command changes it
+    OnlyGrows = 8,    ///< a list of numbers from which none may be removed
+    OfCluster = 16,   ///< identifies the cluster, so a node that leaves drops it
+    Lasting = 32,     ///< a directory that services expect; below nodes/, for members only
+    Issued = 64,      ///< valid only with the current kAuthorityKeyFile
+    Heartbeat = 128,  ///< rewritten every few seconds from what its writer knows anyway
 };
 bool has_trait(std::string_view path, PathTrait trait);
 /// Runtime state, and the paths with the trait Routine.

@@ -119,13 +119,14 @@ def write_and_fsync(path):
         os.fsync(file.fileno())
 
 
-# Each call starts in a directory that has the file `f`, the directory `d` and `priv/lock`.
+# Each call starts in a directory that has the file `f`, and the directories of prepare_calls().
 ACKNOWLEDGING = {
     "close": lambda root: cfs.write(f"{root}/f", b"new"),
     "truncation": lambda root: os.truncate(f"{root}/f", 0),
     "fsync": lambda root: write_and_fsync(f"{root}/f"),
     "fsync of a temporary file": lambda root: write_and_fsync(f"{root}/f.tmp.1"),
     "save": lambda root: cfs.replace(f"{root}/f", b"new"),
+    "manager status": lambda root: cfs.replace(f"{root}/ha/manager_status", b"new"),
     "mkdir": lambda root: os.mkdir(f"{root}/new"),
     "rename": lambda root: os.rename(f"{root}/f", f"{root}/new"),
     "unlink": lambda root: os.unlink(f"{root}/f"),
@@ -135,6 +136,7 @@ ACKNOWLEDGING = {
 FLUSHED_LATER = {
     "lock": lambda root: os.mkdir(f"{root}/priv/lock/held"),
     "temporary file": lambda root: cfs.write(f"{root}/f.tmp.1", b"new"),
+    "heartbeat": lambda root: cfs.replace(f"{root}/nodes/n1/lrm_status", b"new"),
 }
 
 
@@ -144,8 +146,8 @@ def is_flushed(daemon):
 
 
 def prepare_calls(daemon):
-    os.makedirs(daemon.path("priv/lock"))
-    os.mkdir(daemon.path("d"))
+    for directory in ("priv/lock", "nodes/n1", "ha", "d"):
+        os.makedirs(daemon.path(directory))
     cfs.write(daemon.path("f"), b"old")
 
 
