@@ -33,7 +33,8 @@ health::Finding judge_mirror(const mirror::MirrorStatus& mirror) {
     const std::string unit = "cfsgate-mirror@" + mirror.name;
     return health::problem(
         "mirror-behind", "The mirror " + mirror.name + " is behind: " + mirror.problem,
-        mirror.is_running ? "See: systemctl status " + unit
+        mirror.is_running ? "Find the cause with systemctl status " + unit +
+                                "; if it hangs: systemctl restart " + unit
                           : "To start it: systemctl start " + unit +
                                 "; to delete its copy: cfsgate mirror --remove " + mirror.name);
 }

@@ -87,8 +87,9 @@ void check_reload(const responses::Cluster& cluster, const responses::CorosyncCo
 std::string remedy_for_differing_copies(const ConfMismatch& mismatch, const std::string& restart,
                                         const std::string& fault) {
     if (mismatch.local_version > mismatch.stored_version) {
-        return "The daemon does not overwrite a newer local file; save the correct configuration "
-               "as /etc/pve/corosync.conf with a higher config_version";
+        return "The daemon does not overwrite a newer local file. To distribute it: cfsgate "
+               "cluster edit --file " +
+               mismatch.path + "; to discard it: cp /etc/pve/corosync.conf " + mismatch.path;
     }
     if (mismatch.local_version < mismatch.stored_version) {
         return "The local file was replaced, or the daemon could not update it; check the daemon's "

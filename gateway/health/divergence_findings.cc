@@ -94,8 +94,10 @@ void check_replicas(const responses::Status& status, Report& report) {
                 "cfsgate merge on " +
                 node + " brings its configuration back. " + finding.remedy;
         } else if (!guest.owner) {
-            finding.remedy = "If its configuration was deleted by mistake: cfsgate undo --guest " +
-                             std::to_string(guest.vmid) + ". " + finding.remedy;
+            finding.remedy =
+                "If its configuration was deleted by mistake, run on a node that was online then: "
+                "cfsgate undo --guest " +
+                std::to_string(guest.vmid) + ". " + finding.remedy;
         }
         report.add("divergence", std::move(finding), node);
     }
@@ -125,7 +127,7 @@ void check_unowned_guests(const responses::Status& status, const responses::Unow
             "guests",
             warning("guests-unowned", summary + ", which is not a member of the cluster",
                     "If that host is permanently off or was renamed: cfsgate guests recover " +
-                        guests.node),
+                        guests.node + " --allow unfenced-node"),
             guests.node);
     }
     const std::string rename = "cfsgate cluster rename-node " + guests.node + " " + status.node;

@@ -27,18 +27,31 @@ std::string how_to_restart(const std::optional<std::string>& service) {
     return service ? "systemctl restart " + *service : "restart the daemon";
 }
 
+namespace {
+
+/// A member through which a removed node can join again.
+std::string join_target(const responses::Status& status) {
+    for (const responses::Node& node : status.cluster->nodes) {
+        if (node.id != status.cluster->node_id && node.name != status.node) return node.name;
+    }
+    return "HOST";
+}
+
+}  // namespace
+
 Findings find_problems(const responses::Status& status) {
     Report report(status.node);
     check_node(status, report);
     if (status.cluster && status.cluster->is_removed()) {
         // It has no quorum and misses the others, but must not be told to force quorum.
-        report.add(
-            "membership",
-            problem("not-a-member",
-                    status.node + " is not in the node list: it was removed from the "
-                                  "cluster, or its host name has changed",
-                    "To rejoin: cfsgate cluster join HOST; to use it standalone: cfsgate "
-                    "cluster clean; if the host name was changed by mistake, change it back"));
+        report.add("membership",
+                   problem("not-a-member",
+                           status.node + " is not in the node list: it was removed from the "
+                                         "cluster, or its host name has changed",
+                           "If the host name was changed by mistake, change it back. Otherwise, to "
+                           "use it standalone: cfsgate cluster clean --allow unreachable-cluster; "
+                           "to rejoin after that: cfsgate cluster join " +
+                               join_target(status)));
     } else if (status.cluster) {
         check_membership(*status.cluster, report);
         check_corosync(status, report);

@@ -48,10 +48,14 @@ Finding judge_missing_quorum(const responses::Cluster& cluster) {
     return finding;
 }
 
+bool is_forced_here(const responses::Cluster& cluster) {
+    return cluster.forced_quorum && !cluster.forced_quorum->ended;
+}
+
 /// Only a node that ran `force-quorum` knows until when. corosync does not say who lowered the votes.
 void check_forced_quorum(const responses::Cluster& cluster, Report& report) {
     std::string summary;
-    if (cluster.forced_quorum && !cluster.forced_quorum->ended) {
+    if (is_forced_here(cluster)) {
         summary = "Quorum is forced until " + time_text(cluster.forced_quorum->until) +
                   ": missing nodes are not counted";
     } else if (cluster.quorate && cluster.has_lowered_expected_votes()) {
@@ -61,9 +65,9 @@ void check_forced_quorum(const responses::Cluster& cluster, Report& report) {
     } else {
         return;
     }
-    report.add("quorum",
-               problem("quorum-forced", summary,
-                       "Keep them powered off. To end it now: cfsgate cluster force-quorum --end"));
+    report.add("quorum", problem("quorum-forced", summary,
+                                 "Keep them powered off until they can reach this node. To end it "
+                                 "now: cfsgate cluster force-quorum --end"));
 }
 
 /// Not without quorum, whose finding names the missing votes; and not while this node is outside the
@@ -71,15 +75,37 @@ void check_forced_quorum(const responses::Cluster& cluster, Report& report) {
 void check_offline_nodes(const responses::Cluster& cluster, Report& report) {
     const responses::Node* const self = cluster.find_node(cluster.node_id);
     if (self == nullptr || !self->online || !cluster.quorate) return;
+    // Nodes that start apart from a forced quorum can form a second one.
+    const std::string start =
+        is_forced_here(cluster) || cluster.has_lowered_expected_votes()
+            ? "Quorum is forced, so keep it powered off until it can reach this node"
+            : "Start it";
     for (const responses::Node& node : cluster.nodes) {
         if (node.online) continue;
         report.add(
             "members",
             problem("node-offline", node.name + " is offline",
-                    "Start it; if it is permanently lost, remove it: cfsgate cluster remove " +
+                    start + "; if it is permanently lost, remove it: cfsgate cluster remove " +
                         node.name),
             node.name);
     }
+}
+
+std::string how_to_rejoin(const responses::Group& group) {
+    if (group.newer_protocol) return "It rejoins after the upgrade";
+    if (!group.waits_for)
+        return "It rejoins automatically; if this persists, check the daemon's log";
+    return "All nodes are waiting for " + *group.waits_for +
+           "; if this persists, restart the daemon or corosync on that node";
+}
+
+/// Only the member with the lowest node ID can start a verification.
+std::string verifying_node(const responses::Cluster& cluster) {
+    const responses::Node* lowest = nullptr;
+    for (const responses::Node& node : cluster.nodes) {
+        if (node.online && (lowest == nullptr || node.id < lowest->id)) lowest = &node;
+    }
+    return lowest != nullptr ? lowest->name : "the member with the lowest node ID";
 }
 
 void check_sync(const responses::Cluster& cluster, Report& report) {
@@ -95,10 +121,7 @@ void check_sync(const responses::Cluster& cluster, Report& report) {
                 "not-in-sync",
                 "This node is not in sync with the cluster: " + group_state_text(group.state) +
                     (group.last_leave ? "; it left the group because: " + *group.last_leave : ""),
-                group.waits_for
-                    ? "All nodes are waiting for " + *group.waits_for +
-                          "; if this persists, restart the daemon or corosync on that node"
-                    : "It rejoins automatically; if this persists, check the daemon's log"));
+                how_to_rejoin(group)));
     }
     if (cluster.apply_lag_ms > kApplyLagMsMax) {
         report.add("synchronisation",
@@ -113,7 +136,8 @@ void check_sync(const responses::Cluster& cluster, Report& report) {
             problem("replica-differed",
                     "This node's replica differed from the cluster's at " + time_text(last->at),
                     "The node resyncs and saves its previous state; see cfsgate snapshot "
-                    "list. To compare again: cfsgate verify"));
+                    "list. To compare again, run on " +
+                        verifying_node(cluster) + ": cfsgate verify"));
     }
 }
 

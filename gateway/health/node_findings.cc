@@ -100,14 +100,17 @@ Finding judge_other_trial(const responses::Trial& trial) {
         return warning("trial-rolled-back", text,
                        "cfsgate history shows the changes. This note ends after a day");
     }
+    // Without the option, both commands would end this node's own trial, or refuse to choose.
+    const std::string option = " --node " + trial.node;
     if (trial.seconds_left == 0) {
         return warning("trial-overdue",
                        subject + " has expired, but that node has not rolled it back",
-                       "Run cfsgate try --rollback, or cfsgate confirm to keep the changes");
+                       "Run cfsgate try --rollback" + option +
+                           "; to keep the changes, run cfsgate confirm" + option);
     }
     return warning("trial-pending",
                    subject + " will be rolled back in " + std::to_string(trial.seconds_left) + " s",
-                   "To keep the changes, run cfsgate confirm");
+                   "To keep the changes, run cfsgate confirm" + option);
 }
 
 Finding judge_own_trial(const responses::Trial& trial) {
@@ -123,7 +126,7 @@ Finding judge_own_trial(const responses::Trial& trial) {
                    "To keep them, run cfsgate confirm");
 }
 
-void check_shadow(const responses::Shadow& shadow, Report& report) {
+void check_shadow(const responses::Shadow& shadow, const std::string& directory, Report& report) {
     if (shadow.failure) {
         report.add("shadow", problem("shadow-not-recording",
                                      "The shadow is not recording: " + *shadow.failure,
@@ -131,11 +134,13 @@ void check_shadow(const responses::Shadow& shadow, Report& report) {
     }
     if (shadow.is_wal_deleted) report.add("shadow", deleted_wal_finding());
     if (shadow.differences > 0) {
-        report.add("shadow", warning("shadow-differs",
-                                     "cfsgate's result differed from pmxcfs's for " +
-                                         counted(shadow.differences, "change"),
-                                     "The history is not affected; please report the output of "
-                                     "cfsgate shadow status"));
+        report.add("shadow",
+                   warning("shadow-differs",
+                           "cfsgate's result differed from pmxcfs's for " +
+                               counted(shadow.differences, "change"),
+                           "The history is not affected; please report the output of "
+                           "cfsgate shadow status. To reset the count afterwards, delete " +
+                               directory + "/shadow.json while the shadow is stopped"));
     }
 }
 
@@ -180,6 +185,14 @@ void check_front_ends(const responses::Status& status, Report& report) {
     }
 }
 
+std::string how_to_renew(const responses::Status& status, const std::string& path) {
+    if (path.ends_with("/pveproxy-ssl.pem"))
+        return "This is a custom certificate; renew it over ACME or install a new one";
+    // A shadow refuses cluster commands.
+    return std::string("If it is from another CA, install a new one; otherwise run ") +
+           (status.shadow ? "pvecm updatecerts --force" : "cfsgate cluster updatecerts");
+}
+
 void check_ages(const responses::Status& status, std::int64_t now, Report& report) {
     for (const auto& certificate :
          status.certificates.value_or(std::vector<responses::Certificate>())) {
@@ -189,8 +202,7 @@ void check_ages(const responses::Status& status, std::int64_t now, Report& repor
                            "The certificate " + certificate.path +
                                (certificate.end < now ? " expired at " : " expires at ") +
                                time_text(certificate.end),
-                           "Run cfsgate cluster updatecerts on its node; replace a custom "
-                           "certificate manually"));
+                           how_to_renew(status, certificate.path)));
     }
     if (status.backup && now - status.backup->time > kBackupAgeSecondsMax &&
         now - status.started > kBackupGraceSeconds) {
@@ -218,7 +230,7 @@ void check_node(const responses::Status& status, Report& report) {
     for (const responses::Trial& trial : status.other_trials)
         report.add("trial", judge_other_trial(trial), trial.node);
     if (status.trial) report.add("trial", judge_own_trial(*status.trial));
-    if (status.shadow) check_shadow(*status.shadow, report);
+    if (status.shadow) check_shadow(*status.shadow, status.store.directory, report);
     check_daemon(status, report);
     check_front_ends(status, report);
     if (status.time) check_ages(status, static_cast<std::int64_t>(*status.time), report);

@@ -3,21 +3,48 @@
 
 #include <algorithm>
 #include <chrono>
+#include <cstddef>
 #include <utility>
+#include <vector>
 
 namespace cfsgate::gateway::daemon {
 namespace {
 
 constexpr const char* kHealthKey = "cfsgate.health";
 constexpr std::chrono::seconds kHealthInterval{2};
+/// With this limit, one finding of every ID fits into a value.
+constexpr std::size_t kShortSummaryBytes = 200;
+
+std::string health_text(const responses::NodeHealth& health) {
+    return responses::encode(health).dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
+}
+
+/// One short finding for each ID, which refers to its node for the rest.
+std::vector<responses::Finding> summarized(const std::vector<responses::Finding>& findings) {
+    std::vector<responses::Finding> result;
+    for (const responses::Finding& finding : findings) {
+        const auto known = std::ranges::find(result, finding.id, &responses::Finding::id);
+        if (known != result.end()) {
+            if (finding.is_problem()) known->severity = finding.severity;
+            continue;
+        }
+        responses::Finding& first = result.emplace_back(finding);
+        if (first.summary.size() > kShortSummaryBytes) {
+            first.summary.resize(kShortSummaryBytes);
+            first.summary += "...";
+        }
+        const auto more = std::ranges::count(findings, finding.id, &responses::Finding::id) - 1;
+        if (more > 0) first.summary += " (and " + std::to_string(more) + " more)";
+        first.remedy = "Run cfsgate status on " + finding.node + " for the details and the remedy";
+    }
+    return result;
+}
 
 std::string health_value(responses::NodeHealth health) {
-    while (true) {
-        std::string text = responses::encode(health).dump(-1, ' ', false,
-                                                          nlohmann::json::error_handler_t::replace);
-        if (text.size() <= replication::kValueBytesMax || health.findings.empty()) return text;
-        health.findings.pop_back();
-    }
+    std::string text = health_text(health);
+    if (text.size() <= replication::kValueBytesMax) return text;
+    health.findings = summarized(health.findings);
+    return health_text(health);
 }
 
 }  // namespace

@@ -2,7 +2,8 @@
 // Publishes this node's version and findings through the values group, and reads those of the others.
 //
 // The value is a responses::NodeHealth as JSON. It has only the findings that concern its node, since
-// every node makes the others itself. pmxcfs members store the value and publish none.
+// every node makes the others itself. pmxcfs members store the value and publish none. Findings
+// that exceed the size limit of a value are summarized.
 #pragma once
 
 #include <functional>
