@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """Checks what the documents say of the code: links, names of files, numbers, requests of the control socket,
-keys of the status, and files of the state directory.
+keys of the status, files of the state directory, and findings.
 
 A number is compared where its place in the code is named, in one of two ways:
   in text     30 s<!-- gateway/daemon/options.h deadline -->
@@ -199,6 +199,31 @@ def check_catalog(source, text):
             for name in sorted(wanted.keys() | listed.keys()) if wanted.get(name) != listed.get(name)]
 
 
+def check_findings(source, text, tests):
+    """Each finding needs a row in docs/reference/diagnostics.md, and a test that sees it appear and end.
+
+    If its remedy is a command, the test must run that (tests/system/harness/findings.py).
+    """
+    names = set(re.findall(r'\b(?:problem|warning)\(\s*"([a-z0-9-]+)",', source))
+    remedies = dict(re.findall(r"^\| `([\w-]+)` \|.*\| (Command|Person|Automatic) \|$", text, re.MULTILINE))
+    calls = set(re.findall(r'\bfindings\.(cure|shown)\(\s*[^,()]+,\s*"([\w-]+)"', tests))
+    found = [f"`{name}` has a row, but no source file reports it" for name in sorted(remedies.keys() - names)]
+    for name in sorted(names):
+        if name not in remedies:
+            found.append(f"`{name}` is a finding without a row")
+        if ("cure", name) in calls:
+            continue
+        if remedies.get(name) == "Command":
+            found.append(f"`{name}` has no system test that runs its command with findings.cure()")
+        elif ("shown", name) not in calls:
+            found.append(f"`{name}` has no system test that produces it in findings.shown()")
+    return [(1, wrong) for wrong in found]
+
+
+def read_files(*patterns):
+    return "\n".join(read_file(name) for pattern in patterns for name in glob.glob(pattern, recursive=True))
+
+
 def read_file(path):
     with open(path, encoding="utf-8") as file:
         return file.read()
@@ -216,6 +241,9 @@ def check_all():
     found += [(page, *wrong) for wrong in check_status(read_file(STATUS), read_file(page))]
     page = "docs/reference/files.md"
     found += [(page, *wrong) for wrong in check_catalog(read_file(CATALOG), read_file(page))]
+    page = "docs/reference/diagnostics.md"
+    source, tests = read_files("gateway/**/*.cc", "clients/**/*.cc"), read_files("tests/system/**/test_*.py")
+    found += [(page, *wrong) for wrong in check_findings(source, read_file(page), tests)]
     for name, line, wrong in found:
         print(f"{name}:{line}: {wrong}")
     print(f"{len(documents)} documents, {len(found)} mistakes")
@@ -268,6 +296,12 @@ constexpr int kOther = kBytes;
     wrong = check_catalog(catalog, "## State directory\n| `a`, `b`, `d` | No | Kept | |\n")
     if [message.split()[0] for _, message in wrong] != ["`b`", "`c`", "`d`"]:
         sys.exit(f"self-test: catalog {wrong}")
+    rows = {"a": "Command", "b": "Command", "c": "Person", "d": "Automatic", "f": "Person"}
+    wrong = check_findings(" ".join(f'problem(\n"{name}", "text",' for name in "abcde"),
+                           "".join(f"| `{name}` | Problem | When | {kind} |\n" for name, kind in rows.items()),
+                           'findings.cure(n[1], "a", "x") ' + " ".join(f'findings.shown(n, "{name}")' for name in "bce"))
+    if [message.split()[0] for _, message in wrong] != ["`f`", "`b`", "`d`", "`e`"]:
+        sys.exit(f"self-test: findings {wrong}")
     return 0
 
 

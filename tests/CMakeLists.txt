@@ -66,7 +66,7 @@ elseif(CFSGATE_SANITIZE)
   set(tests_here ${mounted_tests} ${unit_tests} fault_shim)
 else()
   set(tests_here programs empty_fuse fs_load ring_load group_probe simulate simulate_cluster stall_shim fault_shim ghost_shim throw_shim
-    power_disk history_year random_acts ipc_load ipc_intruder sent_shim step_shim winner_probe)
+    power_disk history_year random_acts ipc_load ipc_intruder sent_shim step_shim clock_shim winner_probe)
 endif()
 add_custom_target(ci_tests DEPENDS ${tests_here})
 add_custom_target(unit_tests DEPENDS ${unit_tests} cfsgated cfsgate)

@@ -4,6 +4,7 @@ add_library(stall_shim SHARED ${PROJECT_SOURCE_DIR}/tests/support/stall_shim.c)
 target_link_libraries(stall_shim PRIVATE ${CMAKE_DL_LIBS})
 add_library(fault_shim SHARED ${PROJECT_SOURCE_DIR}/tests/support/fault_shim.c)
 target_link_libraries(fault_shim PRIVATE ${CMAKE_DL_LIBS})
+add_library(clock_shim SHARED ${PROJECT_SOURCE_DIR}/tests/support/clock_shim.c)
 add_library(ghost_shim SHARED ${PROJECT_SOURCE_DIR}/tests/support/ghost_shim.c)
 target_link_libraries(ghost_shim PRIVATE ${CMAKE_DL_LIBS})
 add_library(sent_shim SHARED ${PROJECT_SOURCE_DIR}/tests/support/sent_shim.c)
@@ -12,7 +13,7 @@ add_library(step_shim SHARED ${PROJECT_SOURCE_DIR}/tests/support/step_shim.c)
 target_link_libraries(step_shim PRIVATE ${CMAKE_DL_LIBS})
 add_library(throw_shim SHARED ${PROJECT_SOURCE_DIR}/tests/support/throw_shim.cc)
 target_link_libraries(throw_shim PRIVATE cfsgate_options)
-set_target_properties(stall_shim fault_shim ghost_shim sent_shim step_shim throw_shim PROPERTIES
+set_target_properties(stall_shim fault_shim clock_shim ghost_shim sent_shim step_shim throw_shim PROPERTIES
   PREFIX "" LIBRARY_OUTPUT_DIRECTORY ${CMAKE_CURRENT_BINARY_DIR})
 
 # A disk whose power can be cut.

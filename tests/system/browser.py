@@ -10,6 +10,8 @@ Waiting is always for what a person would see. Nothing leaves this machine.
 """
 import base64
 import ctypes
+import hashlib
+import hmac
 import json
 import os
 import re
@@ -190,6 +192,12 @@ class Browser:
 
 class BrowserError(Exception):
     """What the driver says."""
+
+
+def proof(entered, count, call, body):
+    """As the page makes it. `entered`: the answer to its ticket."""
+    text = f"{count} /api/{call} {json.dumps(body)}"
+    return f"{entered['page']} {count} {hmac.digest(entered['key'].encode(), text.encode(), hashlib.sha256).hex()}"
 
 
 class Console:

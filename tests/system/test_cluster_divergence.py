@@ -2,7 +2,6 @@
 """Replicas that diverge, on real corosync: who wins, what is reported, and cfsgate merge."""
 import json
 import os
-import re
 import shutil
 import sys
 
@@ -10,6 +9,7 @@ import pytest
 
 import cfs
 import cluster
+from harness import findings
 from harness.forks import (await_forks, await_group, cfsgate, cluster_status, content,
                            force_quorum, restart_daemon, save)
 
@@ -268,11 +268,14 @@ def test_guests_that_run_without_their_configuration_are_reported_until_they_sto
     printed = cfsgate(ring[3], "status", code=1)
     assert "400 may be running twice: it runs on n3, but its configuration is on n1" in printed
     assert "lxc-stop --kill -n 403" in printed
-    ring[3].exec("sh", "-c", re.search(r"on n3: (kill \d+)", printed)[1], check=True)
+    twice, _ = sorted(findings.current(ring[3], "guest-running-twice"),
+                            key=lambda finding: finding["summary"])
+    findings.run(ring[3], findings.command(twice, "kill "))
     await_strays({403: None})
+    findings.cure(ring[3], "guest-running-twice", "cfsgate undo", about="n3", on=ring[1])
+    await_strays({})
     for guest in guests:
         guest.end()
-    await_strays({})
 
 
 def test_forced_changes_are_not_merged_into_a_side_that_stayed_quorate(ring):
@@ -311,9 +314,8 @@ def test_a_store_of_another_cluster_stays_out_until_the_administrator_chooses(ri
     save(ring[3], "corosync.conf", ring.corosync_conf())
     restart_daemon(ring[3])
     cfs.wait_for(lambda: cluster_status(ring[3]).get("is_foreign"), "n3 stays out", 30, every=0.1)
-    assert "cfsgate merge --rejoin" in cfsgate(ring[3], "status", code=1)
     assert os.path.exists(f"{ring[3].tree}/theirs.cfg") and content(ring[1], "theirs.cfg") is None
-    cfsgate(ring[3], "merge", "--rejoin")
+    findings.cure(ring[3], "stays-out", "cfsgate merge", about="n3")
     await_group(*ring.nodes)
     assert content(ring[3], "ours.cfg") == "ours"
     cfsgate(ring[3], "merge")

@@ -14,6 +14,7 @@ import pytest
 
 import cfs
 import cluster
+from harness import findings
 from harness.forks import await_group, cfsgate, cluster_status, content, restart_daemon, save
 
 pytestmark = [pytest.mark.needs(cluster.why_not), pytest.mark.lane("cluster")]
@@ -163,8 +164,9 @@ def test_stalled_disks_and_missing_daemons(tmp_path):
         save(ring[1], "two-stalled", "saved")
         cfs.wait_for(lambda: "not flushing their disks" in cfsgate(ring[1], "status", code=None),
                      "the weaker guarantee is shown", every=0.1)
-        for name in ("n2", "n3"):
-            (tmp_path / name).unlink()
+        with findings.shown(ring[3], "apply-lag"):
+            for name in ("n2", "n3"):
+                (tmp_path / name).unlink()
         await_group(*ring.nodes, ack_limit="none")
         assert missing(ring[3], acknowledged) == []
 
@@ -178,7 +180,8 @@ def test_stalled_disks_and_missing_daemons(tmp_path):
             save(ring[1], "alone", "refused")
         save(ring[1], "nodes/n1/lrm_status", "2")
         assert "Configuration changes are refused" in cfsgate(ring[1], "status", code=1)
-        ring[2].start_daemon()
+        with findings.shown(ring[1], "no-majority"):
+            ring[2].start_daemon()
         await_group(ring[1], ring[2], ack_limit="none")
         save(ring[1], "again", "saved")
         assert content(ring[2], "alone") == "saved"

@@ -11,6 +11,7 @@ import pytest
 
 import cfs
 import cluster
+from harness import findings
 from harness.forks import (await_forks, await_group, cfsgate, cluster_status, content,
                            force_quorum, restart_daemon, save)
 
@@ -147,7 +148,7 @@ def test_nodes_with_acknowledged_changes_stay_out_of_a_running_survivor(ring):
     renew_lock(ring[3])
 
     for number in (1, 2):
-        cfsgate(ring[number], "merge", "--rejoin")
+        findings.cure(ring[number], "stays-out", "cfsgate merge", about=f"n{number}")
     await_group(*ring.nodes, ack_limit="none")
     renew_lock(ring[3])
     cfsgate(ring[1], "merge")

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """config.db as the live database that administrators take it for: copied, edited with sqlite3,
 replaced and deleted."""
+import contextlib
 import json
 import os
 import shutil
@@ -9,7 +10,7 @@ import pytest
 
 import cfs
 import cluster
-from harness import released_build
+from harness import findings, released_build
 from harness.forks import cfsgate
 from harness.kept_config_db import KeptDaemon, contents, sqlite3
 
@@ -49,16 +50,17 @@ def test_the_bare_file_follows_changes_without_temporary_files(node, tmp_path):
 
 
 def test_a_long_reader_delays_only_the_copy(node, tmp_path):
-    with node.long_reader():
+    with contextlib.ExitStack() as reader:
+        reader.enter_context(node.long_reader())
         node.save(c="1")
         node.wait_for_failure("reader")
         node.save(d="1")
-        assert node.client("status", check=False).returncode == 1
         shutil.copy(node.database, tmp_path / "bare.db")
         assert contents(tmp_path / "bare.db") == {"a": "1", "b": "1"}
+        with findings.shown(node, "config-db-outdated"):
+            reader.close()
     node.save_and_wait(e="1")
     assert contents(node.database) == node.served()
-    cfs.wait_for(lambda: not node.report()["config_db"]["failure"], "the report ends")
 
 
 def test_a_purge_erases_the_content_from_the_file_and_its_wal(node):
@@ -119,7 +121,7 @@ def test_a_conflict_keeps_both_versions_until_it_is_acknowledged(node):
         assert part in status.stdout
     assert "\ncfsgate_notices 1\n" in node.client("metrics").stdout
     assert node.client("acknowledge", "../state", check=False).returncode == 1
-    node.client("acknowledge", notice["id"])
+    findings.cure(node, "data-set-aside", "cfsgate acknowledge")
     assert node.status()["notices"] == [] and os.path.exists(notice["location"])
 
 
@@ -265,7 +267,10 @@ def test_an_edit_on_a_member_reaches_the_other_node():
         ring[1].stop_daemon()
         sqlite3(ring[1].disk() + "/config.db", "UPDATE tree SET data = '2' WHERE name = 'edited'")
         cfs.write(second + "later", b"1")
+        ring[1].kill_corosync()
         ring[1].start_daemon()
+        with findings.shown(ring[1], "config-db-unmerged"):
+            ring[1].start_corosync()
         cfs.wait_for(lambda: cfs.read(second + "edited") == b"2", "the edit is replicated", 30)
         assert cfs.read(first + "later") == cfs.read(second + "later") == b"1"
 

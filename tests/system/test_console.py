@@ -5,8 +5,6 @@ CFSGATE_PICTURES=DIR keeps a picture of each view there: those of docs/monitorin
 """
 import contextlib
 import glob
-import hashlib
-import hmac
 import http.client
 import http.server
 import itertools
@@ -21,7 +19,7 @@ import browser
 import cfs
 import cluster
 import machines
-from browser import Browser, Console
+from browser import Browser, Console, proof
 
 pytestmark = pytest.mark.needs(browser.why_not)
 
@@ -88,12 +86,6 @@ def post(port, call, body, **headers):
     connection.request("POST", f"/api/{call}", json.dumps(body), headers)
     answer = connection.getresponse()
     return answer.status, answer.headers, json.load(answer)
-
-
-def proof(entered, count, call, body):
-    """As the page makes it. `entered`: the answer to its ticket."""
-    text = f"{count} /api/{call} {json.dumps(body)}"
-    return f"{entered['page']} {count} {hmac.digest(entered['key'].encode(), text.encode(), hashlib.sha256).hex()}"
 
 
 def test_only_the_browser_with_the_address_may_ask(places):

@@ -10,6 +10,7 @@ import pytest
 import cfs
 import cluster
 import machines
+from harness import findings
 
 pytestmark = [pytest.mark.needs(machines.why_not), pytest.mark.lane("cluster"),
               pytest.mark.seconds(400)]
@@ -62,8 +63,9 @@ def test_a_rejected_reload_and_a_removed_node():
             await_problem(second, "corosync rejected the last reload")
             assert metric(second, "cfsgate_corosync_conf_applied") == "0"
             assert status(first)[0] == 0
-            local.write_text(good)
-            first.exec("corosync-cfgtool", "-R", check=True)
+            with findings.shown(second, "reload-rejected") as finding:
+                local.write_text(good)
+                findings.run(second, findings.command(finding, "corosync-cfgtool"))
             await_health(second)
             assert metric(second, "cfsgate_corosync_conf_applied") == "1"
 
@@ -92,7 +94,7 @@ def test_copies_of_corosync_conf_that_differ():
             destroy()
             assert status(node)[0] == 1
             await_problem(node, "/etc/pve/corosync.conf is empty or missing")
-            node.cfsgate("doctor", "--fix")
+            findings.cure(node, "corosync-conf-lost", "cfsgate doctor")
             assert "cluster_name: lab" in stored.read_text() and status(node)[0] == 0
 
 
@@ -133,7 +135,8 @@ def test_a_disconnected_link():
         assert status(first)[0] == status(second)[0] == 0
         second.exec("ip", "route", "add", "blackhole", "10.88.0.1", check=True)
         await_problem(first, "Link 1 to n2 is disconnected")
-        second.exec("ip", "route", "del", "blackhole", "10.88.0.1", check=True)
+        with findings.shown(first, "link-down"):
+            second.exec("ip", "route", "del", "blackhole", "10.88.0.1", check=True)
         await_health(first)
 
 
@@ -155,6 +158,8 @@ def test_a_dead_qdevice():
         await_health(second)
         qnetd.end(signal.SIGKILL)
         await_problem(first, f"corosync-qnetd runs on {server.address}")
+        with findings.shown(first, "qdevice-not-voting"):
+            server.spawn("corosync-qnetd", "-f", log="qnetd")
 
 
 def test_guests_under_a_former_host_name(daemon):

@@ -17,6 +17,7 @@ import cfs
 import cluster
 import nfs_rpc
 from cluster import cluster_lab
+from harness import findings
 
 NAME_BYTES = 16
 # The thread on which the daemon starts and ends waits in between.
@@ -120,6 +121,8 @@ def test_no_exception_in_any_thread_takes_the_tree_away(make_daemon, tmp_path):
                      f"changes are taken again after exceptions in {thread}", 60)
         assert cfs.read(daemon.path("after")) == thread.encode()
     assert hit >= {"fuse-loop", "nfs-loop", "nfs-changes", "control peer"}, hit
+    with findings.shown(daemon, "internal-error"):
+        daemon.restart()
     daemon.stop()
     daemon.check()
 

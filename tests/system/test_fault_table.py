@@ -14,6 +14,7 @@ import pytest
 import cfs
 import disks
 from cfs import MIB
+from harness import findings
 
 pytestmark = pytest.mark.lane("alone")
 
@@ -216,9 +217,10 @@ def test_a_full_disk(make_daemon, tmp_path, kind):
         assert "No space left" in status["trouble"] and status["failure"] is None, status
         assert "No space left" in node.daemon.log()
         node.check_content()
-        os.unlink(f"{disk}/filler")
-        with cfs.faster_than(2, "there is room again"):
-            node.wait_for_service()
+        with findings.shown(node.daemon, "write-failed"):
+            os.unlink(f"{disk}/filler")
+            with cfs.faster_than(2, "there is room again"):
+                node.wait_for_service()
         node.check_over_restarts()
 
 
@@ -285,7 +287,8 @@ def test_a_state_directory_whose_disk_is_detached(make_daemon, tmp_path):
         cfs.run("umount", "-l", disk, check=True)
         assert set(node.refused()) <= {"EIO", "EROFS"}
         node.check_reads()
-        cfs.run("mount", device, disk, check=True)
+        with findings.shown(node.daemon, "store-failed"):
+            cfs.run("mount", device, disk, check=True)
         node.wait_for_service()
         node.check_over_restarts()
 

@@ -1,17 +1,24 @@
 # SPDX-License-Identifier: Apache-2.0
 """A real fault gives the same finding everywhere, and the command in its remedy clears it."""
 import json
+import os
 import pathlib
 import re
+import signal
+import subprocess
 
 import pytest
 
 import cfs
 import cluster
-from harness.forks import await_group, cfsgate, force_quorum, restart_daemon, save
+import machines
+from harness import findings
+from harness.forks import await_group, cfsgate, content, force_quorum, restart_daemon, save
 
-pytestmark = [pytest.mark.needs(cluster.why_not), pytest.mark.lane("cluster"),
+pytestmark = [pytest.mark.needs(machines.why_not), pytest.mark.lane("cluster"),
               pytest.mark.seconds(300)]
+
+CONF = "/etc/corosync/corosync.conf"
 
 
 @pytest.fixture(scope="module")
@@ -22,38 +29,9 @@ def ring():
         yield made
 
 
-def findings(node, name):
-    status = json.loads(cfsgate(node, "status", "--json"))
-    return [one for one in status["findings"] if one["id"] == name]
-
-
-def await_finding(node, name):
-    cfs.wait_for(lambda: findings(node, name), f"{node.name} reports {name}", 60, every=0.2)
-    return findings(node, name)[0]
-
-
-def check_agreement(node, name, concerned):
-    finding = await_finding(node, name)
-    assert (finding["node"], finding["reporter"]) == (concerned, node.name)
-    assert finding["remedy"] in cfsgate(node, "status", code=int(finding["severity"] == "problem"))
-    diagnoses = json.loads(cfsgate(node, "doctor", "--json", code=None))["findings"]
-    assert [one["level"] for one in diagnoses if one["id"] == name] == [finding["severity"]]
-    labels = f'id="{name}",severity="{finding["severity"]}",node="{concerned}"'
-    assert f"cfsgate_finding{{{labels}}} 1" in cfsgate(node, "metrics")
-    return finding
-
-
-def run_remedy(ring, node, finding):
-    """A remedy ends with its command."""
-    words = re.split(r": |, run ", finding["remedy"])[-1].split()
-    done = node.exec(cfs.program(words[0]) if words[0] == "cfsgate" else words[0], *words[1:])
-    assert done.returncode == 0, done.stdout
-    await_cleared(ring, finding["id"])
-
-
-def await_cleared(ring, name):
-    cfs.wait_for(lambda: not any(findings(node, name) for node in ring.nodes),
-                 f"no node reports {name}", 60, every=0.2)
+def await_end_everywhere(ring, name):
+    for node in ring.nodes:
+        findings.await_end(node, name)
 
 
 def check_sample(page, prompt, output):
@@ -66,20 +44,45 @@ def check_sample(page, prompt, output):
         assert re.search(f"^{pattern}$", output, re.M), f"{line}\n{output}"
 
 
-def test_a_trial(ring):
-    cfsgate(ring[1], "try", "--for", "1h", "storage.cfg")
-    run_remedy(ring, ring[2], check_agreement(ring[2], "trial-pending", "n1"))
+def test_each_trial_is_confirmed_by_its_own_remedy(ring):
+    for node in ring.nodes:
+        cfsgate(node, "try", "--for", "1h", f"{node.name}.cfg")
+    for name in ("n1", "n2", "n3"):
+        findings.cure(ring[2], "trial-pending", "cfsgate confirm", about=name)
+    await_end_everywhere(ring, "trial-pending")
 
 
 def test_a_local_fault_is_shown_on_the_other_nodes(ring):
-    local = pathlib.Path(ring[2].root + "/etc/corosync/corosync.conf")
+    local = pathlib.Path(ring[2].root + CONF)
     local.write_text(re.sub(r"cluster_name: \S+", "cluster_name: other", local.read_text()))
-    finding = check_agreement(ring[2], "corosync-conf-foreign", "n2")
-    assert await_finding(ring[1], "corosync-conf-foreign") == finding
+    finding = findings.await_report(ring[2], "corosync-conf-foreign", about="n2")
+    cfs.wait_for(lambda: findings.current(ring[1], finding["id"]) == [finding], "n1 shows it", 60,
+                 every=0.2)
     assert cfsgate(ring[1], "status").startswith("n1: healthy; problems on n2\n")
     status = json.loads(cfsgate(ring[1], "status", "--json"))
     assert {node["version"] for node in status["cluster"]["nodes"]} == {status["version"]}
-    run_remedy(ring, ring[2], finding)
+    findings.cure(ring[2], "corosync-conf-foreign", "cp ")
+    await_end_everywhere(ring, "corosync-conf-foreign")
+
+
+def test_findings_too_large_to_publish_are_summarized(ring):
+    notices = [pathlib.Path(ring[2].disk(), f"notice.{number}") for number in range(100)]
+    for notice in notices:
+        notice.write_text(f"format 1\nedit-conflict\n1\n\n{'A long message. ' * 40}\n")
+    local = pathlib.Path(ring[2].root + CONF)
+    good = local.read_text()
+    local.write_text(re.sub(r"cluster_name: \S+", "cluster_name: other", good))
+    try:
+        cfs.wait_for(lambda: findings.current(ring[1], "corosync-conf-foreign"),
+                     "n1 shows the finding that follows the notices", 30, every=0.2)
+        summary, = findings.current(ring[1], "data-set-aside")
+        assert "99 more" in summary["summary"] and "cfsgate status on n2" in summary["remedy"]
+    finally:
+        local.write_text(good)
+        for notice in notices:
+            notice.unlink()
+    for name in ("data-set-aside", "corosync-conf-foreign"):
+        await_end_everywhere(ring, name)
 
 
 def test_unmerged_changes(ring):
@@ -87,27 +90,178 @@ def test_unmerged_changes(ring):
         save(ring[3], path, "ancestor")
     restart_daemon(ring[3], "--local")
     await_group(ring[1], ring[2])
-    check_agreement(ring[3], "local-mode", "n3")
-    check_agreement(ring[1], "node-offline", "n3")
-    check_sample("monitoring.md", "root@n1:~# cfsgate doctor", cfsgate(ring[1], "doctor", code=1))
-    for path in ("datacenter.cfg", "storage.cfg"):
-        save(ring[3], path, "local")
-    save(ring[1], "storage.cfg", "majority")
-    restart_daemon(ring[3])
-    await_group(*ring.nodes)
-    for name in ("local-mode", "node-offline"):
-        await_cleared(ring, name)
-    check_agreement(ring[1], "unmerged-changes", "n3")
+    with (findings.shown(ring[3], "local-mode", about="n3"),
+          findings.shown(ring[1], "node-offline", about="n3")):
+        check_sample("monitoring.md", "root@n1:~# cfsgate doctor",
+                     cfsgate(ring[1], "doctor", code=1))
+        for path in ("datacenter.cfg", "storage.cfg"):
+            save(ring[3], path, "local")
+        save(ring[1], "storage.cfg", "majority")
+        restart_daemon(ring[3])
+        await_group(*ring.nodes)
+    finding = findings.await_report(ring[1], "unmerged-changes", about="n3")
     check_sample("cluster.md", "root@n3:~# cfsgate merge --dry-run",
-                 cfsgate(ring[3], "merge", "--dry-run"))
+                 findings.run(ring[3], findings.command(finding, "cfsgate merge --dry-run")))
     save(ring[3], "storage.cfg", "local")  # resolves the conflict
-    run_remedy(ring, ring[3], check_agreement(ring[3], "unmerged-changes", "n3"))
+    findings.cure(ring[3], "unmerged-changes", "cfsgate merge (?!--)", about="n3")
+    await_end_everywhere(ring, "unmerged-changes")
 
 
 def test_missing_and_forced_quorum(ring):
     ring.partition([1, 2], [3])
-    check_agreement(ring[3], "no-quorum", "n3")
-    force_quorum(ring[3])
-    run_remedy(ring, ring[3], check_agreement(ring[3], "quorum-forced", "n3"))
+    with findings.shown(ring[3], "no-quorum", about="n3"):
+        force_quorum(ring[3])
+        offline = findings.await_report(ring[3], "node-offline", about="n1")
+        assert "Start it" not in offline["remedy"], "quorum-forced says the opposite"
+        findings.cure(ring[3], "quorum-forced", "cfsgate cluster force-quorum", about="n3")
+        ring.heal()
+    await_group(*ring.nodes)
+
+
+FLIPPED = "before the flipped bit " * 10
+
+
+@pytest.fixture
+def flip_back(ring):
+    """Flips a bit of a file in the tree.mdb of n3, and returns the function that reverts it."""
+    def overwrite(first):
+        with open(f"{ring[3].disk()}/tree.mdb", "r+b") as tree:
+            for found in re.finditer(b"[Bb]" + FLIPPED[1:].encode(), tree.read()):
+                os.pwrite(tree.fileno(), first, found.start())
+
+    save(ring[1], "flipped.cfg", FLIPPED)
+    await_group(*ring.nodes)
+    restart_daemon(ring[3])  # so that it reads the file from tree.mdb
+    await_group(*ring.nodes)
+    overwrite(b"B")
+    cfsgate(ring[1], "verify")
+    findings.await_report(ring[3], "replica-differed", about="n3")
+    await_group(*ring.nodes)
+    yield lambda: overwrite(b"b")
+    overwrite(b"b")
+
+
+def test_a_replica_that_differed_is_verified_again(ring, flip_back):
+    flip_back()
+    finding = findings.cure(ring[3], "replica-differed", "cfsgate verify", on=ring[1])
+    assert "run on n1:" in finding["remedy"]
+
+
+@pytest.mark.long
+@pytest.mark.xfail(reason="the state sync after a failed verification keeps the corrupt content")
+def test_a_replica_that_differs_is_repaired(ring, flip_back):
+    try:
+        assert cfsgate(ring[3], "cat", "flipped.cfg") == FLIPPED
+    finally:
+        flip_back()
+        restart_daemon(ring[3])
+        await_group(*ring.nodes)
+
+
+def test_a_member_with_a_newer_protocol(ring):
+    """Read as a message header, any text has a high protocol version."""
+    newer = ring[3].spawn(cfs.program("group_probe"), "pve_dcdb_v1", stdin=subprocess.PIPE,
+                          stdout=subprocess.PIPE)
+    with newer.popen.stdin as commands, newer.popen.stdout as events:
+        assert b"joined\n" in events
+        commands.write(b"size 64 newer\n")
+        commands.flush()
+        with findings.shown(ring[1], "newer-protocol"):
+            waiting = findings.await_report(ring[1], "not-in-sync")
+            assert "automatically" not in waiting["remedy"], "it stays out until its restart"
+            newer.end()
+            for node in ring.nodes:
+                restart_daemon(node)
+    await_group(*ring.nodes)
+
+
+@pytest.mark.long
+def test_a_state_sync_that_waits_for_a_hung_daemon(ring):
+    ring[2].stop_daemon()
+    ring[3].pause_daemon()
+    ring[2].start_daemon()
+    cfs.wait_for(lambda: "waiting for node 3" in cfsgate(ring[1], "status", code=None),
+                 "n1 names the hung node", 60, every=0.2)
+    with findings.shown(ring[1], "not-in-sync"):
+        ring[3].kill_daemon()
+        ring[3].start_daemon()
+    await_group(*ring.nodes)
+
+
+@pytest.mark.long
+def test_overdue_trials(ring):
+    for node in ring.nodes[:2]:
+        cfsgate(node, "try", "--for", "1h" if node is ring[1] else "10s", f"{node.name}.cfg")
+    ring[2].stop_daemon()
+    findings.cure(ring[1], "trial-overdue", "cfsgate try --rollback", about="n2")
+    ring[2].start_daemon()
+    findings.cure(ring[1], "trial-pending", "cfsgate confirm", about="n1")
+
+    await_group(*ring.nodes)
+    cfsgate(ring[3], "try", "--for", "10s", "n3.cfg")
+    save(ring[3], "n3.cfg", "kept")
+    ring.partition([1, 2], [3])
+    findings.cure(ring[3], "trial-overdue", "cfsgate confirm", about="n3")
+    findings.cure(ring[1], "trial-overdue", "cfsgate confirm", about="n3")
     ring.heal()
-    await_cleared(ring, "no-quorum")
+    await_group(*ring.nodes)
+    assert content(ring[1], "n3.cfg") == "kept"
+
+
+# --- Remedies of the cluster manager ---
+
+@pytest.fixture(scope="module")
+def pair():
+    with machines.Machines(2) as hosts:
+        hosts[1].cfsgate("cluster", "create", "lab")
+        hosts[2].cfsgate("cluster", "join", "n1", "--allow", "latency", "--allow", "loss")
+        yield hosts.nodes
+
+
+def with_next_version(text):
+    return re.sub(r"(?<=config_version: )\d+", lambda found: str(int(found[0]) + 1), text)
+
+
+@pytest.mark.long
+def test_a_configuration_that_corosync_has_not_loaded(pair):
+    """A daemon that finds the local file current has no reason to reload it."""
+    text = with_next_version(content(pair[0], "corosync.conf"))
+    for node in pair:
+        node.write_corosync_conf(text)
+    save(pair[0], "corosync.conf", text)
+    findings.cure(pair[0], "reload-missing", "corosync-cfgtool")
+    findings.await_end(pair[1], "reload-missing")
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("version", ["same", "higher"])
+def test_a_local_edit_of_corosync_conf_is_distributed(pair, version):
+    text = content(pair[1], "corosync.conf")
+    token = f"token: {3100 if version == 'same' else 3200}"
+    text = re.sub(r"\n *token: \d+", "", text).replace("totem {", f"totem {{\n  {token}")
+    pair[1].write_corosync_conf(text if version == "same" else with_next_version(text))
+    findings.cure(pair[1], "corosync-conf-differs", "cfsgate cluster edit")
+    assert token in content(pair[0], "corosync.conf")
+
+
+@pytest.mark.long
+def test_guests_of_a_host_that_is_not_a_member(pair):
+    save(pair[0], "nodes/former/qemu-server/100.conf", "memory: 512\n")
+    findings.cure(pair[0], "guests-unowned", "cfsgate guests recover", about="former")
+    assert content(pair[1], "nodes/n1/qemu-server/100.conf") == "memory: 512\n"
+
+
+@pytest.mark.long
+def test_a_killed_cluster_command(pair):
+    machines.run_until(pair[0], signal.SIGKILL, "[2/", "cluster", "rekey")
+    with findings.shown(pair[0], "operation-unfinished"):
+        pair[0].cfsgate("cluster", "rekey")
+
+
+@pytest.mark.long
+def test_a_node_that_was_edited_out_of_the_node_list(pair):
+    text = with_next_version(content(pair[0], "corosync.conf"))
+    save(pair[0], "corosync.conf", re.sub(r" *node \{[^}]*name: n2\n[^}]*\}\n", "", text))
+    finding = findings.cure(pair[1], "not-a-member", "cfsgate cluster clean")
+    findings.run(pair[1], findings.command(finding, "cfsgate cluster join"))
+    machines.agree(pair, {"n1": 1, "n2": 1})

@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from harness import outcomes, scenarios
+from harness import findings, outcomes, scenarios
 from harness.lab import PREREQUISITES, on_each
 from harness.manual import follow
 
@@ -84,6 +84,14 @@ def test_changes_that_would_kill_the_qdevice_are_refused(debian):
     lose_second_node(n1, n2)
     assert is_refused(n3, "join 192.0.2.1", [n1])
     assert outcomes.is_writable(n3) and not n3.succeeds("test -e /etc/pve/corosync.conf")
+
+
+@pytest.mark.package
+def test_the_remedy_starts_a_qdevice_that_has_reached_its_start_limit(debian):
+    n1, n2 = start(debian)
+    outcomes.wait_for(lambda: not n2.succeeds("systemctl restart corosync-qdevice"), "the limit")
+    findings.cure(n2, "qdevice-stopped", "systemctl")
+    await_votes([n1, n2], 3, 3)
 
 
 @pytest.mark.package

@@ -16,7 +16,7 @@ import pytest
 
 import cfs
 import disks
-from harness import recordings
+from harness import findings, recordings
 from harness.shadows import STORE, Shadow
 from harness.sqlite_writer import DIRECTORY, FILE, NODE_ID, Row, SqliteWriter, read_rows
 
@@ -367,6 +367,11 @@ def test_another_result_than_ours_is_reported_without_its_content(pair):
     assert report.returncode == 1
     assert "write first" in report.stdout and f"writer {NODE_ID + 1}" in report.stdout
     assert "secret" not in report.stdout + shadow.log()
+    with findings.shown(shadow, "shadow-differs") as finding:
+        shadow.stop()
+        os.unlink(re.search(r"delete (/\S+)", finding["remedy"])[1])
+        shadow.start()
+    check_history(shadow, writer)
 
 
 @pytest.mark.seconds(300)
@@ -427,7 +432,8 @@ def test_recording_stops_before_the_disk_is_full():
             outdated = shadow.client(*reader, check=False)
             assert outdated.returncode == 5 and "may lack changes after" in outdated.stderr, reader
         assert shadow.client("cat", "first", check=False).stdout == "1"
-        os.unlink(f"{disk}/filler")
+        with findings.shown(shadow, "shadow-not-recording"):
+            os.unlink(f"{disk}/filler")
         check_history(shadow, writer)
         assert shadow.client("status").returncode == 0
 

@@ -1,0 +1,149 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Remedies that need systemd or OpenSSH, run unchanged on real hosts."""
+import shutil
+
+import pytest
+
+import cfs
+from harness import findings, outcomes, scenarios
+from harness.clock import DAY
+from harness.host import SHARE
+from harness.lab import PREREQUISITES
+from harness.manual import ANSWER_SSH_PROMPTS, follow
+
+pytest_plugins = ["harness.lab_fixtures"]
+pytestmark = [pytest.mark.package, pytest.mark.lane("cluster"), pytest.mark.needs(*PREREQUISITES),
+              pytest.mark.seconds(900)]
+
+CONF = "/etc/corosync/corosync.conf"
+DATABASE = "/var/lib/pve-cluster/config.db"
+SETTINGS = "/etc/cfsgate/cfsgate.conf"
+# Replaces a certificate by one with the same subject and key that is valid for three days.
+SHORTEN = """cd /etc/pve
+openssl x509 -x509toreq -copy_extensions copy -in {0} -key {1} -out /run/request.pem
+openssl x509 -req -copy_extensions copy -in /run/request.pem -days 3 -CA pve-root-ca.pem \\
+    -CAkey priv/pve-root-ca.key -set_serial 7 -out /run/short.pem
+cat /run/short.pem >{0}"""
+NODE_CERTIFICATE = ("local/pve-ssl.pem", "local/pve-ssl.key")
+CA_CERTIFICATE = ("pve-root-ca.pem", "priv/pve-root-ca.key")
+
+
+def one_host(lab):
+    scenarios.install_cfsgate(lab, lab.add("n1"))
+
+
+@pytest.fixture
+def n1(lab):
+    lab.restore(one_host)
+    return lab.boot("n1")[0]
+
+
+def override(host, unit, *lines):
+    host(f"mkdir -p /run/systemd/system/{unit}.service.d; "
+         f"cat >/run/systemd/system/{unit}.service.d/test.conf; systemctl daemon-reload",
+         "\n".join(["[Service]", *lines, ""]))
+
+
+def test_an_edit_of_config_db(lab, n1):
+    n1(f"""apt install sqlite3; sed -i '1i config-db = keep' {SETTINGS}; echo 1 >/etc/pve/edited
+           systemctl restart {lab.profile.unit}
+           sqlite3 -cmd '.timeout 10000' {DATABASE} "UPDATE tree SET data = '2' WHERE name = 'edited'"
+           date >/etc/pve/later""")
+    findings.cure(n1, "config-db-edited", "systemctl")
+    assert n1("cat /etc/pve/edited") == "2"
+
+
+def test_an_old_backup(lab, n1):
+    shutil.copy(cfs.program("clock_shim.so"), lab.share)
+    override(n1, lab.profile.unit, f"Environment=LD_PRELOAD={SHARE}/clock_shim.so",
+             "Environment=CLOCK_BEHIND_FILE=/run/behind")
+    n1(f"""apt install openssl; mkdir /srv/backups
+           openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=backups -keyout backup.key \\
+               -out backup.pem
+           printf '%s\\n' 'certificate = /root/backup.pem' 'directory = /srv/backups' >>{SETTINGS}
+           systemctl start cfsgate-backup; touch -d '3 days ago' /var/lib/pve-cluster/last-backup
+           echo {DAY} >/run/behind; systemctl restart {lab.profile.unit}; rm /run/behind""")
+    findings.cure(n1, "backup-old", "systemctl")
+
+
+def test_a_mirror_that_has_stopped_or_hangs(n1):
+    n1("""echo 1 >/etc/pve/mirrored; echo 'path = mirrored' >/etc/cfsgate/mirrors/web.conf
+          systemctl start cfsgate-mirror@web; systemctl stop cfsgate-mirror@web""")
+    findings.cure(n1, "mirror-behind", "systemctl start")
+    n1("systemctl kill --signal STOP cfsgate-mirror@web; echo 2 >/etc/pve/mirrored")
+    findings.cure(n1, "mirror-behind", "systemctl restart")
+    assert n1("cat /run/cfsgate-mirrors/web/mirrored") == "2"
+    n1("systemctl stop cfsgate-mirror@web")
+    findings.cure(n1, "mirror-behind", "cfsgate mirror")
+
+
+def test_guests_under_a_former_host_name(n1):
+    n1("""mkdir -p /etc/pve/nodes/former/qemu-server
+          echo 'memory: 512' >/etc/pve/nodes/former/qemu-server/100.conf""")
+    findings.cure(n1, "guests-unowned", "cfsgate cluster")
+    assert outcomes.guests(n1) == {100: "n1"}
+
+
+def test_expiring_certificates(n1):
+    n1("apt install openssl; cfsgate cluster updatecerts")
+    for files in (NODE_CERTIFICATE, CA_CERTIFICATE):
+        n1(SHORTEN.format(*files))
+        findings.cure(n1, "certificate-expiring", "cfsgate cluster")
+
+
+def test_a_local_corosync_conf_that_is_missing_or_edited(lab):
+    _, n2 = scenarios.start(lab, scenarios.two_nodes, "n1", "n2")
+    good = n2(f"cat {CONF}")
+    n2(f"rm {CONF}")
+    findings.cure(n2, "corosync-conf-unreadable", "systemctl")
+    assert n2(f"cat {CONF}") == good
+    for edit in (r"s/^totem {/&\n  token: 4000/", "s/config_version: .*/config_version: 1/"):
+        n2(f"sed -i '{edit}' {CONF}")
+        findings.cure(n2, "corosync-conf-differs", "systemctl")
+        assert n2(f"cat {CONF}") == good
+
+
+def test_a_failed_login_between_debian_hosts(debian):
+    n1, n2 = scenarios.start(debian, scenarios.two_nodes, "n1", "n2")
+    n2("rm .ssh/authorized_keys")
+    n1("cfsgate doctor", check=False)
+    with findings.shown(n1, "ssh-failed") as finding:
+        copy = ANSWER_SSH_PROMPTS + findings.command(finding, "ssh-copy-id")
+        assert not n1.succeeds(copy), "Debian's sshd does not accept root's password"
+        assert "authorized_keys" in finding["remedy"]
+        n2("echo 'PermitRootLogin yes' >/etc/ssh/sshd_config.d/root.conf; systemctl reload ssh")
+        n1(copy)
+        n1(findings.command(finding, "cfsgate doctor"), check=False)
+
+
+def test_a_failed_login_between_proxmox_ve_hosts(proxmox):
+    n1, n2 = scenarios.start(proxmox, scenarios.two_nodes, "n1", "n2")
+    n1("rm /etc/pve/nodes/n2/ssh_known_hosts; cfsgate doctor", check=False)
+    with findings.shown(n1, "ssh-failed") as finding:
+        for host in (n1, n2):
+            host(findings.command(finding, "pvecm"))
+        n1(findings.command(finding, "cfsgate doctor"), check=False)
+
+
+def test_remedies_in_shadow_mode(proxmox):
+    n1, = proxmox.add("n1")
+    n1("apt install sqlite3; systemctl restart pve-cluster")
+    follow(proxmox, "shadow.md#enable-shadow-mode", output_varies=True)
+
+    # The stand-in for pmxcfs writes config.db only when it stops.
+    n1(SHORTEN.format(*NODE_CERTIFICATE) + "; systemctl restart pve-cluster")
+    with findings.shown(n1, "certificate-expiring") as finding:
+        n1(findings.command(finding, "pvecm"))
+        n1("systemctl restart pve-cluster")
+
+    # sqlite3 takes the place of pmxcfs, and executes what is written to the FIFO.
+    n1("systemctl stop pve-cluster; mkfifo /run/sql")
+    change = ("UPDATE tree SET version = (SELECT max(version) + 1 FROM tree) "
+              "WHERE name IN ('__version__', 'storage.cfg');")
+    override(n1, "pve-cluster", "Type=simple", "PIDFile=", "ExecStart=",
+             f"ExecStart=/bin/sh -c 'exec sqlite3 {DATABASE} <>/run/sql'",
+             'ExecStartPost=/bin/sh -c "cat /run/first.sql >/run/sql"')
+    n1("cat >/run/first.sql; systemctl start pve-cluster", f"PRAGMA journal_mode = WAL; {change}\n")
+    outcomes.wait_for(lambda: n1.succeeds(f"test -s {DATABASE}-wal && cfsgate sync"), "a WAL")
+    n1(f"rm {DATABASE}-wal {DATABASE}-shm; cat >/run/sql", change + "\n")
+    findings.cure(n1, "pmxcfs-wal-deleted", "systemctl")
