@@ -118,44 +118,22 @@ def test_missing_and_forced_quorum(ring):
     await_group(*ring.nodes)
 
 
-FLIPPED = "before the flipped bit " * 10
-
-
-@pytest.fixture
-def flip_back(ring):
-    """Flips a bit of a file in the tree.mdb of n3, and returns the function that reverts it."""
-    def overwrite(first):
-        with open(f"{ring[3].disk()}/tree.mdb", "r+b") as tree:
-            for found in re.finditer(b"[Bb]" + FLIPPED[1:].encode(), tree.read()):
-                os.pwrite(tree.fileno(), first, found.start())
-
-    save(ring[1], "flipped.cfg", FLIPPED)
+def test_a_replica_that_differs(ring):
+    text = "before the flipped bit " * 10
+    save(ring[1], "flipped.cfg", text)
     await_group(*ring.nodes)
     restart_daemon(ring[3])  # so that it reads the file from tree.mdb
     await_group(*ring.nodes)
-    overwrite(b"B")
-    cfsgate(ring[1], "verify")
-    findings.await_report(ring[3], "replica-differed", about="n3")
+    with open(f"{ring[3].disk()}/tree.mdb", "r+b") as tree:
+        for found in re.finditer(text.encode(), tree.read()):
+            os.pwrite(tree.fileno(), b"B", found.start())
+    os.utime(f"{ring[1].tree}/flipped.cfg", (5, 5))  # discards the cached digest
     await_group(*ring.nodes)
-    yield lambda: overwrite(b"b")
-    overwrite(b"b")
-
-
-def test_a_replica_that_differed_is_verified_again(ring, flip_back):
-    flip_back()
-    finding = findings.cure(ring[3], "replica-differed", "cfsgate verify", on=ring[1])
-    assert "run on n1:" in finding["remedy"]
-
-
-@pytest.mark.long
-@pytest.mark.xfail(reason="the state sync after a failed verification keeps the corrupt content")
-def test_a_replica_that_differs_is_repaired(ring, flip_back):
-    try:
-        assert cfsgate(ring[3], "cat", "flipped.cfg") == FLIPPED
-    finally:
-        flip_back()
-        restart_daemon(ring[3])
-        await_group(*ring.nodes)
+    cfsgate(ring[1], "verify")
+    assert "run on n1:" in findings.await_report(ring[3], "replica-differed")["remedy"]
+    await_group(*ring.nodes)
+    assert content(ring[3], "flipped.cfg") == text
+    findings.cure(ring[3], "replica-differed", "cfsgate verify", on=ring[1])
 
 
 def test_a_member_with_a_newer_protocol(ring):
@@ -180,11 +158,14 @@ def test_a_state_sync_that_waits_for_a_hung_daemon(ring):
     ring[2].stop_daemon()
     ring[3].pause_daemon()
     ring[2].start_daemon()
-    cfs.wait_for(lambda: "waiting for node 3" in cfsgate(ring[1], "status", code=None),
-                 "n1 names the hung node", 60, every=0.2)
-    with findings.shown(ring[1], "not-in-sync"):
-        ring[3].kill_daemon()
-        ring[3].start_daemon()
+    try:
+        cfs.wait_for(lambda: "waiting for node 3" in cfsgate(ring[1], "status", code=None),
+                     "n1 names the hung node", 60, every=0.2)
+        with findings.shown(ring[1], "not-in-sync"):
+            ring[3].resume_daemon()
+            restart_daemon(ring[3])
+    finally:
+        ring[3].resume_daemon()
     await_group(*ring.nodes)
 
 
@@ -262,6 +243,9 @@ def test_a_killed_cluster_command(pair):
 def test_a_node_that_was_edited_out_of_the_node_list(pair):
     text = with_next_version(content(pair[0], "corosync.conf"))
     save(pair[0], "corosync.conf", re.sub(r" *node \{[^}]*name: n2\n[^}]*\}\n", "", text))
+    findings.await_report(pair[1], "not-a-member")
+    pair[1].exec("systemctl", "stop", "corosync", check=True)  # as `pvecm delnode` does next
+    cfs.wait_for(lambda: not machines.status(pair[1])["quorate"], "n2 has no quorum", 60, every=0.2)
     finding = findings.cure(pair[1], "not-a-member", "cfsgate cluster clean")
     findings.run(pair[1], findings.command(finding, "cfsgate cluster join"))
     machines.agree(pair, {"n1": 1, "n2": 1})

@@ -125,9 +125,9 @@ def test_a_failed_login_between_proxmox_ve_hosts(proxmox):
         n1(findings.command(finding, "cfsgate doctor"), check=False)
 
 
-def test_remedies_in_shadow_mode(proxmox):
+def test_an_expiring_certificate_in_shadow_mode(proxmox):
     n1, = proxmox.add("n1")
-    n1("apt install sqlite3; systemctl restart pve-cluster")
+    n1("systemctl restart pve-cluster")
     follow(proxmox, "shadow.md#enable-shadow-mode", output_varies=True)
 
     # The stand-in for pmxcfs writes config.db only when it stops.
@@ -135,15 +135,3 @@ def test_remedies_in_shadow_mode(proxmox):
     with findings.shown(n1, "certificate-expiring") as finding:
         n1(findings.command(finding, "pvecm"))
         n1("systemctl restart pve-cluster")
-
-    # sqlite3 takes the place of pmxcfs, and executes what is written to the FIFO.
-    n1("systemctl stop pve-cluster; mkfifo /run/sql")
-    change = ("UPDATE tree SET version = (SELECT max(version) + 1 FROM tree) "
-              "WHERE name IN ('__version__', 'storage.cfg');")
-    override(n1, "pve-cluster", "Type=simple", "PIDFile=", "ExecStart=",
-             f"ExecStart=/bin/sh -c 'exec sqlite3 {DATABASE} <>/run/sql'",
-             'ExecStartPost=/bin/sh -c "cat /run/first.sql >/run/sql"')
-    n1("cat >/run/first.sql; systemctl start pve-cluster", f"PRAGMA journal_mode = WAL; {change}\n")
-    outcomes.wait_for(lambda: n1.succeeds(f"test -s {DATABASE}-wal && cfsgate sync"), "a WAL")
-    n1(f"rm {DATABASE}-wal {DATABASE}-shm; cat >/run/sql", change + "\n")
-    findings.cure(n1, "pmxcfs-wal-deleted", "systemctl")

@@ -149,10 +149,12 @@ def test_a_deleted_wal_is_followed_until_the_writer_restarts(pair):
     for command in (["status"], ["shadow", "status"]):
         printed = cfs.cfsgate(*command, "--control", shadow.control).stdout
         assert "Warning: pmxcfs writes to a deleted WAL" in printed
-    writer.stop()
-    shadow.counts()
-    writer.start()
-    writer.save("after-restart", b"2")
+    with findings.shown(shadow, "pmxcfs-wal-deleted") as finding:
+        assert findings.command(finding, "systemctl") == "systemctl restart pve-cluster"
+        writer.stop()
+        shadow.counts()
+        writer.start()
+        writer.save("after-restart", b"2")
     assert not shadow.counts()["is_wal_deleted"]
     assert summary(shadow) == {"changes": writer.version - version}
     assert shadow.current_state() == writer.state()

@@ -112,7 +112,9 @@ def _disagreeing(place, finding):
     if not has_text(status.stdout) or (severity == "problem" and status.returncode != 1):
         wrong["status"] = status
     doctor = _attempt(place, "cfsgate doctor --json")
-    if (severity == "problem" and doctor.returncode != 1) or not any(
+    if "Shadow of pmxcfs" in status.stdout and not doctor.stdout:
+        assert "shadow" in doctor.stderr, "doctor refuses a host that pmxcfs serves, and says why"
+    elif (severity == "problem" and doctor.returncode != 1) or not any(
             map(is_diagnosed, json.loads(doctor.stdout)["findings"])):
         wrong["doctor"] = doctor
     metrics = re.findall("^cfsgate_finding.*", run(place, "cfsgate metrics"), re.MULTILINE)
