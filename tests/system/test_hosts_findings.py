@@ -47,7 +47,8 @@ def override(host, unit, *lines):
 def test_an_edit_of_config_db(lab, n1):
     n1(f"""apt install sqlite3; sed -i '1i config-db = keep' {SETTINGS}; echo 1 >/etc/pve/edited
            systemctl restart {lab.profile.unit}
-           sqlite3 -cmd '.timeout 10000' {DATABASE} "UPDATE tree SET data = '2' WHERE name = 'edited'"
+           sqlite3 -cmd '.timeout 10000' {DATABASE} \\
+               "UPDATE tree SET data = '2' WHERE name = 'edited'"
            date >/etc/pve/later""")
     findings.cure(n1, "config-db-edited", "systemctl")
     assert n1("cat /etc/pve/edited") == "2"
