@@ -25,7 +25,7 @@ CLIENT_LAYERS = ["terminal", "host", "cli", "instance", "cluster/formats", "clus
                  "cluster/plans", "cluster/node", "cluster/executor", "cluster/join_server",
                  "history", "mirror", "nfs", "diagnosis", "commands"]
 BELOW_CLIENTS = ["store/", "gateway/control/requests.h", "gateway/control/responses.h",
-                 "gateway/health/"]
+                 "gateway/control/responses_edits.h", "gateway/health/"]
 
 
 def clients_before(layer):

@@ -11,17 +11,10 @@
 #include "clients/history/position.h"
 #include "clients/instance/control_client.h"
 #include "clients/instance/tree_path.h"
-#include "clients/terminal/json_fields.h"
 #include "clients/terminal/output.h"
 
 namespace cfsgate::clients {
 namespace {
-
-using nlohmann::json;
-
-std::string kind_of(const json& entry) {
-    return entry.is_object() ? text_field(entry, {"kind"}) : "nothing";
-}
 
 constexpr Option kNames{.name = "names",
                         .help = "list the entries that differ, without their contents"};
@@ -40,8 +33,8 @@ int show_last_edit(const Arguments& arguments, const std::string& path) {
         arguments,
         with_path_hint(arguments, arguments.operands[0], ask(arguments.control, request)), code);
     if (!response || arguments.json) return code;
-    for (const json& edit : list_field(*response, {"edits"})) {
-        if (kind_of(field(edit, {"after"})) == "directory") {
+    for (const responses::EditedFile& edit : responses::decode_edits(*response).edits) {
+        if (side_kind(edit.after) == "directory") {
             return report(
                 {kUsage, "diff: missing position: '" + path +
                              "' is a directory; specify PATH@POSITION, or see cfsgate history -p"});
@@ -78,10 +71,10 @@ int run_diff(const Arguments& arguments) {
         arguments,
         with_path_hint(arguments, arguments.operands[0], ask(arguments.control, request)), code);
     if (!response || arguments.json) return code;
-    for (const json& change : list_field(*response, {"changes"})) {
+    for (const responses::Difference& change : responses::decode_differences(*response).changes) {
         if (request.names) {
-            print_line(text_field(change, {"path"}) + ": " + kind_of(field(change, {"before"})) +
-                       " -> " + kind_of(field(change, {"after"})));
+            print_line(change.path + ": " + side_kind(change.before) + " -> " +
+                       side_kind(change.after));
             continue;
         }
         print_patch(

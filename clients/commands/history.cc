@@ -11,7 +11,6 @@
 #include "clients/history/position.h"
 #include "clients/instance/control_client.h"
 #include "clients/instance/known_path.h"
-#include "clients/terminal/json_fields.h"
 #include "clients/terminal/output.h"
 #include "store/model/path_rules.h"
 
@@ -34,7 +33,7 @@ constexpr Option kEditsUntil{
     .name = "until", .value = "TIME", .help = "show edits at or before TIME"};
 constexpr Option kNoPager{.name = "no-pager", .help = "do not use a pager on a terminal"};
 
-std::string edits_as_text(const nlohmann::json::array_t& edits, bool with_patch) {
+std::string edits_as_text(const std::vector<responses::EditedFile>& edits, bool with_patch) {
     std::vector<TableRow> rows;
     rows.reserve(edits.size());
     for (std::size_t i = 0; i < edits.size(); ++i) {
@@ -80,19 +79,19 @@ ListedEdits list_edits(const Arguments& arguments, requests::History request, Pa
             listed.error = answer.error;
             break;
         }
-        for (const auto& gap : list_field(*answer.response, {"gaps"})) {
-            listed.gaps.insert(text_field(gap, {}));
-        }
-        nlohmann::json::array_t edits = list_field(*answer.response, {"edits"});
+        auto [edits, has_more, gaps] = responses::decode_edits(*answer.response);
+        listed.gaps.insert(gaps.begin(), gaps.end());
         if (edits.empty()) break;
-        request.before = number_field(edits.back(), {"sequence"}).value_or(0);
+        request.before = edits.back().sequence;
         cut_to_edits(edits, wanted);
         std::string text = arguments.json ? "" : edits_as_text(edits, request.patch);
-        for (const nlohmann::json& edit : edits) {
-            if (arguments.json) text += (listed.count == 0 ? "\n  " : ",\n  ") + compact_json(edit);
+        for (const responses::EditedFile& edit : edits) {
+            if (arguments.json)
+                text +=
+                    (listed.count == 0 ? "\n  " : ",\n  ") + compact_json(responses::encode(edit));
             listed.count += 1;
         }
-        more = out.write(text) && is_true(*answer.response, {"more"});
+        more = out.write(text) && has_more;
     }
     return listed;
 }

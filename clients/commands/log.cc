@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <algorithm>
 #include <cstdio>
-#include <ctime>
 #include <set>
 #include <utility>
 
@@ -12,7 +11,6 @@
 #include "clients/instance/known_path.h"
 #include "clients/instance/tree_path.h"
 #include "clients/terminal/change.h"
-#include "clients/terminal/json_fields.h"
 #include "clients/terminal/listing.h"
 #include "clients/terminal/output.h"
 #include "clients/terminal/table.h"
@@ -31,30 +29,27 @@ constexpr Option kSince{.name = "since", .value = "TIME", .help = "show changes 
 constexpr Option kUntil{.name = "until", .value = "TIME", .help = "show changes at or before TIME"};
 constexpr Option kReverse{.name = "reverse", .help = "start with the oldest change"};
 
-TableRow row_of(const json& record) {
-    const std::string who = who_text(record);
-    const std::string node = text_field(record, {"node_name"});
-    return {text_field(record, {"version"}),
-            "#" + text_field(record, {"sequence"}),
-            time_text(static_cast<std::time_t>(number_field(record, {"time"}).value_or(0))),
-            node.empty() ? "-" : node,
-            who.empty() ? "-" : who,
-            text_field(record, {"what"}),
+TableRow row_of(const responses::Record& record) {
+    return {std::to_string(record.version),
+            "#" + std::to_string(record.sequence),
+            time_text(record.time),
+            or_dash(record.node_name.value_or("")),
+            or_dash(who_text(record)),
+            record.what,
             change_text(record)};
 }
 
 /// The records that the journal has lost.
-std::string gap_text(const json& gap) {
-    const std::uint64_t first = number_field(gap, {"first"}).value_or(0);
-    const std::uint64_t last = number_field(gap, {"last"}).value_or(0);
+std::string gap_text(const responses::RecordGap& gap) {
+    const auto [first, last] = gap;
     const std::string end = "#" + std::to_string(last);
     if (first == last) return "record " + end;
     return "records " + (first == 0 ? "" : "#" + std::to_string(first) + " ") + "to " + end;
 }
 
-int report_gaps(const json& gaps) {
+int report_gaps(const std::vector<responses::RecordGap>& gaps) {
     int code = kOk;
-    for (const json& gap : gaps) {
+    for (const responses::RecordGap& gap : gaps) {
         code = report({kFailed, "the journal is corrupt: this list omits " + gap_text(gap)});
     }
     return code;
@@ -65,24 +60,24 @@ class LogPrinter {
 public:
     explicit LogPrinter(bool as_json) : as_json_(as_json) {}
 
-    void print(const json& records) {
+    void print(const std::vector<responses::Record>& records) {
         if (!as_json_) {
             std::vector<TableRow> rows;
-            for (const json& record : records) rows.push_back(row_of(record));
+            for (const responses::Record& record : records) rows.push_back(row_of(record));
             return print_lines(table_lines(std::move(rows)));
         }
         if (!std::exchange(started_, true)) std::fputs("{\n  \"records\": [", stdout);
-        for (const json& record : records) {
+        for (const responses::Record& record : records) {
             std::printf("%s\n    %s", std::exchange(separator_, ","),
-                        indented(record, "    ").c_str());
+                        indented(responses::encode(record), "    ").c_str());
         }
     }
 
     /// Closes the JSON object, if one was started.
-    void finish(const json& gaps, bool ok) const {
+    void finish(const std::vector<responses::RecordGap>& gaps, bool ok) const {
         if (!started_) return;
-        std::printf("\n  ],\n  \"gaps\": %s,\n  \"ok\": %s\n}\n", indented(gaps, "  ").c_str(),
-                    ok ? "true" : "false");
+        std::printf("\n  ],\n  \"gaps\": %s,\n  \"ok\": %s\n}\n",
+                    indented(responses::encode(gaps), "  ").c_str(), ok ? "true" : "false");
     }
 
 private:
@@ -102,7 +97,7 @@ private:
 
 int print_log(const Arguments& arguments, requests::Log request) {
     LogPrinter printer(arguments.json);
-    json gaps = json::array();
+    std::vector<responses::RecordGap> gaps;
     std::set<std::string> who_errors;
     bool found_path = false;
     for (std::uint64_t left = arguments.number(kCount); left > 0 && std::ferror(stdout) == 0;) {
@@ -112,12 +107,12 @@ int print_log(const Arguments& arguments, requests::Log request) {
             printer.finish(gaps, false);
             return report(answer.error);
         }
-        json page = list_field(*answer.response, {"records"});
-        for (const json& gap : list_field(*answer.response, {"gaps"})) {
+        auto [page, page_gaps] = responses::decode_log(*answer.response);
+        for (const responses::RecordGap& gap : page_gaps) {
             // Two pages can end in the same segment.
             if (std::find(gaps.begin(), gaps.end(), gap) == gaps.end()) gaps.push_back(gap);
         }
-        for (const json& record : page) found_path = found_path || record.contains("path");
+        for (const responses::Record& record : page) found_path = found_path || record.path;
         if (arguments.has(kWho)) {
             for (const std::string& why : ask_who(arguments, request.path.value_or(""), page)) {
                 if (who_errors.insert(why).second) report({kFailed, why});
@@ -126,7 +121,7 @@ int print_log(const Arguments& arguments, requests::Log request) {
         printer.print(page);
         left -= std::min<std::uint64_t>(left, page.size());
         if (page.size() < request.count) break;
-        request.from = number_field(page.back(), {"sequence"}).value_or(0);
+        request.from = page.back().sequence;
     }
     int code = kOk;
     if (gaps.empty() && !found_path && request.path) {

@@ -3,7 +3,6 @@
 #include <array>
 #include <chrono>
 #include <cstdio>
-#include <ctime>
 #include <string>
 #include <thread>
 
@@ -15,7 +14,6 @@
 #include "clients/instance/control_client.h"
 #include "clients/instance/tree_path.h"
 #include "clients/terminal/change.h"
-#include "clients/terminal/json_fields.h"
 #include "clients/terminal/listing.h"
 #include "clients/terminal/output.h"
 #include "store/base/files.h"
@@ -51,23 +49,27 @@ std::string json_line(const json& event) {
     return event.dump(-1, ' ', true, json::error_handler_t::replace) + "\n";
 }
 
-std::string text_line(const json& event) {
-    if (event.contains("saves")) return table_lines({edit_row(event)}).front() + "\n";
-    const std::string node = text_field(event, {"node_name"});
+std::string text_line(const responses::EditedFile& edit) {
+    return table_lines({edit_row(edit)}).front() + "\n";
+}
+
+std::string text_line(const responses::Record& event) {
     const std::string who = who_text(event);
-    const auto time = static_cast<std::time_t>(number_field(event, {"time"}).value_or(0));
-    return printable(time_text(time) + "  " + (node.empty() ? "-" : node) +
-                     (who.empty() ? "" : " (" + who + ")") + "  " + text_field(event, {"what"}) +
-                     " " + change_text(event)) +
+    return printable(time_text(event.time) + "  " + or_dash(event.node_name.value_or("")) +
+                     (who.empty() ? "" : " (" + who + ")") + "  " + event.what + " " +
+                     change_text(event)) +
            "\n";
 }
 
 /// Hands the changes on. False when nobody takes them any more.
-bool tell(const Arguments& arguments, const json::array_t& events) {
+template <class Event>
+bool tell(const Arguments& arguments, const std::vector<Event>& events) {
+    if (events.empty()) return true;
     std::string text;
     const std::string command = arguments.text(kExec);
     const bool as_json = arguments.json || !command.empty();
-    for (const json& event : events) text += as_json ? json_line(event) : text_line(event);
+    for (const Event& event : events)
+        text += as_json ? json_line(responses::encode(event)) : text_line(event);
     if (command.empty()) {
         return std::fwrite(text.data(), 1, text.size(), stdout) == text.size() &&
                std::fflush(stdout) == 0;
@@ -110,27 +112,26 @@ int watch(const Arguments& arguments, requests::Watch request) {
         request.wait_ms = edits.is_settled() ? requests::Watch::kWaitMsMax : kHeldEditWaitMs;
         const Answer answer = ask_until_there(arguments, request);
         if (!answer.response) return report(answer.error);
-        const json::array_t& records = list_field(*answer.response, {"events"});
+        const responses::Feed feed = responses::decode_feed(*answer.response);
         bool is_cut = false;
         bool is_told = true;
-        const auto pass_on = [&](json::array_t events) {
-            is_cut = arguments.has(kWatchSaves) && cut_to_edits(events, left);
-            if (!arguments.has(kWatchSaves)) left -= std::min<std::uint64_t>(left, events.size());
-            is_told = events.empty() || tell(arguments, events);
+        const auto pass_on = [&](std::vector<responses::EditedFile> entries) {
+            is_cut = cut_to_edits(entries, left);
+            is_told = tell(arguments, entries);
             return is_told && !is_cut;
         };
         if (arguments.has(kWatchSaves)) {
-            edits.note(records);
-            const bool is_behind = is_true(*answer.response, {"more"});
-            while (const auto error = is_behind ? std::nullopt : edits.report(pass_on)) {
+            edits.note(feed.events);
+            while (const auto error = feed.more ? std::nullopt : edits.report(pass_on)) {
                 if (!passes(*error)) return report(*error);
                 std::this_thread::sleep_for(kUntilNextTry);
             }
         } else {
-            pass_on(records);
+            left -= std::min<std::uint64_t>(left, feed.events.size());
+            is_told = tell(arguments, feed.events);
         }
         if (!is_told) return report({kFailed, "cannot write to standard output"});
-        request.since = text_field(*answer.response, {"cursor"});
+        request.since = feed.cursor;
         if (!file.empty() && saved != request.since && edits.is_settled() && !is_cut) {
             saved = *request.since;
             const Status kept = write_file_atomically(file, saved + "\n", 0600, Flush::Yes);

@@ -5,7 +5,6 @@
 
 #include "clients/terminal/change.h"
 #include "clients/terminal/diff.h"
-#include "clients/terminal/json_fields.h"
 #include "clients/terminal/listing.h"
 #include "clients/terminal/output.h"
 #include "store/base/base64.h"
@@ -13,19 +12,14 @@
 namespace cfsgate::clients {
 namespace {
 
-std::string side_kind(const nlohmann::json& entry) {
-    return entry.is_object() ? text_field(entry, {"kind"}) : "nothing";
-}
-
 /// Why the contents are not compared; empty if they are.
-std::string why_not_compared(const nlohmann::json& entry) {
-    if (side_kind(entry) != "file" || entry.contains("data")) return "";
-    return is_true(entry, {"purged"}) ? "was purged"
-                                      : "exceeds the size limit; compare a narrower path";
+std::string why_not_compared(const std::optional<responses::Side>& side) {
+    if (!side || side->data) return "";
+    return side->purged ? "was purged" : "exceeds the size limit; compare a narrower path";
 }
 
-std::string side_content(const nlohmann::json& entry) {
-    return decode_base64(text_field(entry, {"data"})).value_or("");
+std::string side_content(const std::optional<responses::Side>& side) {
+    return side ? decode_base64(side->data.value_or("")).value_or("") : "";
 }
 
 /// `in_hunk`: a removed line can begin with "--" too.
@@ -38,50 +32,46 @@ const char* color_of_line(std::string_view line, bool in_hunk) {
 
 }  // namespace
 
-std::string difference_text(const nlohmann::json& change, const std::string& at,
+std::string side_kind(const std::optional<responses::Side>& side) {
+    return side ? side->kind : "nothing";
+}
+
+std::string difference_text(const responses::Difference& change, const std::string& at,
                             const std::string& other_at) {
-    const std::string path = printable(text_field(change, {"path"}));
-    const std::string source = printable(text_field(change, {"moved_from"}));
-    const nlohmann::json& before = field(change, {"before"});
-    const nlohmann::json& after = field(change, {"after"});
+    const std::string path = printable(change.path);
+    const auto& before = change.before;
+    const auto& after = change.after;
     const std::string kinds = side_kind(before) + " -> " + side_kind(after);
     const bool files =
         kinds == "file -> file" || kinds == "file -> nothing" || kinds == "nothing -> file";
     if (!files) return path + ": " + kinds + "\n";
-    for (const nlohmann::json* side : {&before, &after}) {
+    for (const auto* side : {&before, &after}) {
         const std::string why = why_not_compared(*side);
         if (!why.empty()) return path + ": " + kinds + "; its content " + why + "\n";
     }
-    const std::string text = unified_diff(
-        side_content(before), side_content(after),
-        before.is_object() ? (source.empty() ? path : source) + "@" + at : "/dev/null",
-        after.is_object() ? path + (other_at.empty() ? "" : "@" + other_at) : "/dev/null");
+    const std::string text =
+        unified_diff(side_content(before), side_content(after),
+                     before ? printable(change.moved_from.value_or(path)) + "@" + at : "/dev/null",
+                     after ? path + (other_at.empty() ? "" : "@" + other_at) : "/dev/null");
     return text.empty() ? path + ": " + kinds + ", empty\n" : text;
 }
 
-std::string edit_patch(const nlohmann::json& edit) {
-    const nlohmann::json& before = field(edit, {"before"});
-    const nlohmann::json& after = field(edit, {"after"});
-    if (text_field(edit, {"what"}) == "move" &&
-        (!before.is_object() || !after.is_object() || before == after)) {
+std::string edit_patch(const responses::EditedFile& edit) {
+    if (edit.what == "move" && (!edit.before || !edit.after || edit.before == edit.after))
         return "";
-    }
-    if (is_true(edit, {"hidden"})) {
-        return printable(text_field(edit, {"path"})) +
-               ": a credential; name its path to see the contents\n";
-    }
-    if (edit.contains("previous_version"))
-        return difference_text(edit, text_field(edit, {"previous_version"}),
-                               text_field(edit, {"version"}));
-    return difference_text(edit, text_field(edit, {"previous"}),
-                           "#" + text_field(edit, {"sequence"}));
+    if (edit.hidden)
+        return printable(edit.path) + ": a credential; name its path to see the contents\n";
+    if (!edit.previous_version)
+        return difference_text(edit, edit.previous, "#" + std::to_string(edit.sequence));
+    return difference_text(edit, std::to_string(*edit.previous_version),
+                           std::to_string(edit.version));
 }
 
-bool is_same_edit(const nlohmann::json& one, const nlohmann::json& other) {
-    return field(one, {"sequence"}) == field(other, {"sequence"}) && !is_true(one, {"transferred"});
+bool is_same_edit(const responses::EditedFile& one, const responses::EditedFile& other) {
+    return one.sequence == other.sequence && !one.transferred;
 }
 
-bool cut_to_edits(nlohmann::json::array_t& entries, std::uint64_t& count) {
+bool cut_to_edits(std::vector<responses::EditedFile>& entries, std::uint64_t& count) {
     for (std::size_t i = 0; i < entries.size(); ++i) {
         if (i > 0 && is_same_edit(entries[i - 1], entries[i])) continue;
         if (count == 0) {
@@ -93,17 +83,17 @@ bool cut_to_edits(nlohmann::json::array_t& entries, std::uint64_t& count) {
     return false;
 }
 
-TableRow edit_row(const nlohmann::json& edit) {
-    const bool is_directory = side_kind(field(edit, {"before"})) == "directory" ||
-                              side_kind(field(edit, {"after"})) == "directory";
-    std::string path = text_field(edit, {"path"}) + (is_directory ? "/" : "");
-    if (edit.contains("moved_from")) path = text_field(edit, {"moved_from"}) + " -> " + path;
-    if (edit.contains("moved_to")) path += " -> " + text_field(edit, {"moved_to"});
-    return {text_field(edit, {"version"}),
-            time_text(static_cast<std::time_t>(number_field(edit, {"time"}).value_or(0))),
-            or_dash(text_field(edit, {"node_name"})),
-            is_true(edit, {"transferred"}) ? "state transfer" : or_dash(who_text(edit)),
-            text_field(edit, {"what"}),
+TableRow edit_row(const responses::EditedFile& edit) {
+    const bool is_directory =
+        side_kind(edit.before) == "directory" || side_kind(edit.after) == "directory";
+    std::string path = edit.path + (is_directory ? "/" : "");
+    if (edit.moved_from) path = *edit.moved_from + " -> " + path;
+    if (edit.moved_to) path += " -> " + *edit.moved_to;
+    return {std::to_string(edit.version),
+            time_text(edit.time),
+            or_dash(edit.node_name.value_or("")),
+            edit.transferred ? "state transfer" : or_dash(who_text(edit)),
+            edit.what,
             path};
 }
 

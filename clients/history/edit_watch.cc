@@ -8,21 +8,18 @@
 #include <ctime>
 #include <memory>
 
-#include "clients/terminal/json_fields.h"
 #include "store/model/path_rules.h"
 
 namespace cfsgate::clients {
 namespace {
 
-bool is_runtime_event(const nlohmann::json& event) {
-    const auto is_runtime = [&](const char* key) {
-        return classify_path(text_field(event, {key})) == PathClass::Runtime;
-    };
-    return is_runtime("path") && (!event.contains("target") || is_runtime("target"));
-}
+using responses::EditedFile;
 
-std::uint64_t sequence_of(const nlohmann::json& entry) {
-    return number_field(entry, {"sequence"}).value_or(0);
+bool is_runtime_event(const responses::Record& event) {
+    const auto is_runtime = [](const std::string& path) {
+        return classify_path(path) == PathClass::Runtime;
+    };
+    return event.path && is_runtime(*event.path) && (!event.target || is_runtime(*event.target));
 }
 
 }  // namespace
@@ -31,16 +28,16 @@ std::uint64_t sequence_of(const nlohmann::json& entry) {
 /// backlog can be reported in the opposite order.
 class EditWatch::Spool {
 public:
-    bool add(const nlohmann::json& entry) {
+    bool add(const EditedFile& entry) {
         if (!file_) file_.reset(std::tmpfile());
-        const std::vector<std::uint8_t> bytes = nlohmann::json::to_cbor(entry);
-        places_.push_back({sequence_of(entry), end_, bytes.size()});
+        const std::vector<std::uint8_t> bytes = nlohmann::json::to_cbor(responses::encode(entry));
+        places_.push_back({entry.sequence, end_, bytes.size()});
         end_ += static_cast<off_t>(bytes.size());
         return file_ && std::fwrite(bytes.data(), 1, bytes.size(), file_.get()) == bytes.size();
     }
 
     /// Oldest first, until `take` returns false. False if the file cannot be read.
-    bool replay(const std::function<bool(nlohmann::json)>& take) {
+    bool replay(const std::function<bool(EditedFile)>& take) {
         if (file_ && std::fflush(file_.get()) != 0) return false;
         std::ranges::stable_sort(places_, {}, &Place::sequence);
         for (const Place& place : places_) {
@@ -49,7 +46,8 @@ public:
                 std::ssize(bytes)) {
                 return false;
             }
-            if (!take(nlohmann::json::from_cbor(bytes, true, false))) break;
+            if (!take(responses::decode_edited_file(nlohmann::json::from_cbor(bytes, true, false))))
+                break;
         }
         return true;
     }
@@ -69,10 +67,10 @@ private:
     off_t end_ = 0;
 };
 
-void EditWatch::note(const nlohmann::json::array_t& events) {
-    for (const nlohmann::json& event : events) {
+void EditWatch::note(const std::vector<responses::Record>& events) {
+    for (const responses::Record& event : events) {
         if (is_runtime_event(event)) continue;
-        upto_ = std::max<std::uint64_t>(sequence_of(event), 1);
+        upto_ = std::max<std::uint64_t>(event.sequence, 1);
         if (!after_) after_ = upto_ - 1;
         is_stale_ = true;
     }
@@ -85,8 +83,9 @@ std::optional<AskError> EditWatch::fetch(Spool& spool) {
         for (bool more = true; more;) {
             const Answer answer = ask(control_, request);
             if (!answer.response) return answer.error;
-            for (const nlohmann::json& entry : list_field(*answer.response, {"edits"})) {
-                const EditKey key{sequence_of(entry), text_field(entry, {"path"})};
+            const responses::Edits page = responses::decode_edits(*answer.response);
+            for (const EditedFile& entry : page.edits) {
+                const EditKey key{entry.sequence, entry.path};
                 request.before = key.first;
                 if (key.first > upto_ || reported_.contains(key) ||
                     (paths_.size() > 1 && !seen.insert(key).second)) {
@@ -95,17 +94,16 @@ std::optional<AskError> EditWatch::fetch(Spool& spool) {
                 if (!spool.add(entry))
                     return AskError{kFailed, "cannot write a temporary file", "NoAccess"};
             }
-            more = is_true(*answer.response, {"more"});
+            more = page.more;
         }
     }
     return {};
 }
 
-bool EditWatch::must_wait(const EditKey& key, const nlohmann::json& entry,
+bool EditWatch::must_wait(const EditKey& key, const EditedFile& entry,
                           std::map<EditKey, Clock::time_point>& held) const {
-    const std::uint64_t open = number_field(entry, {"open_seconds"}).value_or(0);
-    const std::uint64_t end = number_field(entry, {"time"}).value_or(0) + open;
-    if (open == 0 || end < static_cast<std::uint64_t>(std::time(nullptr))) return false;
+    const std::int64_t open = entry.open_seconds;
+    if (open == 0 || entry.time + open < std::time(nullptr)) return false;
     const auto known = held_.find(key);
     const auto until =
         known != held_.end() ? known->second : Clock::now() + std::chrono::seconds(open + 1);
@@ -119,17 +117,17 @@ std::optional<AskError> EditWatch::report(const Sink& sink) {
     Spool spool;
     if (auto error = fetch(spool)) return error;
     std::map<EditKey, Clock::time_point> held;
-    std::map<EditKey, nlohmann::json> waiting;
-    nlohmann::json::array_t batch;
+    std::map<EditKey, EditedFile> waiting;
+    std::vector<EditedFile> batch;
     bool goes_on = true;
-    const auto release = [&](const EditKey& key, nlohmann::json entry) {
-        if (batch.size() >= requests::Watch::kCountMax && sequence_of(batch.back()) != key.first)
+    const auto release = [&](const EditKey& key, EditedFile entry) {
+        if (batch.size() >= requests::Watch::kCountMax && batch.back().sequence != key.first)
             goes_on = goes_on && sink(std::exchange(batch, {}));
         batch.push_back(std::move(entry));
         if (!held.empty()) reported_.insert(key);
     };
-    const bool is_read = spool.replay([&](nlohmann::json entry) {
-        const EditKey key{sequence_of(entry), text_field(entry, {"path"})};
+    const bool is_read = spool.replay([&](EditedFile entry) {
+        const EditKey key{entry.sequence, entry.path};
         // A later edit of the same file shows that this one has ended.
         const auto earlier = std::ranges::find(waiting, key.second,
                                                [](const auto& one) { return one.first.second; });
@@ -146,7 +144,7 @@ std::optional<AskError> EditWatch::report(const Sink& sink) {
         return goes_on;
     });
     if (!is_read) return AskError{kFailed, "cannot read a temporary file", "NoAccess"};
-    if (goes_on && !batch.empty()) sink(batch);
+    if (goes_on && !batch.empty()) sink(std::move(batch));
     is_stale_ = false;
     held_ = std::move(held);
     after_ = held_.empty() ? std::nullopt : std::optional(held_.begin()->first.first - 1);

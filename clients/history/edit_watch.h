@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "clients/instance/control_client.h"
-#include "store/base/json.h"
+#include "gateway/control/responses_edits.h"
 
 namespace cfsgate::clients {
 
@@ -22,14 +22,14 @@ namespace cfsgate::clients {
 class EditWatch {
 public:
     /// Gets the entries of whole edits, oldest first. Returns false to stop.
-    using Sink = std::function<bool(const nlohmann::json::array_t& entries)>;
+    using Sink = std::function<bool(std::vector<responses::EditedFile> entries)>;
 
     /// `paths`: as in the request `watch`.
     EditWatch(std::string control, std::vector<std::string> paths)
         : control_(std::move(control)), paths_(std::move(paths)) {}
 
     /// Takes the events of one response.
-    void note(const nlohmann::json::array_t& events);
+    void note(const std::vector<responses::Record>& events);
     /// Reports the edits that are complete. It reads all history since the oldest unreported event, so
     /// call it only after catching up. After an error, call it again; no edit is lost.
     std::optional<AskError> report(const Sink& sink);
@@ -42,7 +42,7 @@ private:
     class Spool;
 
     std::optional<AskError> fetch(Spool& spool);
-    bool must_wait(const EditKey& key, const nlohmann::json& entry,
+    bool must_wait(const EditKey& key, const responses::EditedFile& entry,
                    std::map<EditKey, Clock::time_point>& held) const;
 
     std::string control_;

@@ -11,7 +11,6 @@
 #include "clients/cluster/node/ssh.h"
 #include "clients/host/command_process.h"
 #include "clients/instance/status_client.h"
-#include "clients/terminal/json_fields.h"
 #include "clients/terminal/listing.h"
 #include "store/base/numbers.h"
 
@@ -19,6 +18,7 @@ namespace cfsgate::clients {
 namespace {
 
 using nlohmann::json;
+using responses::Record;
 
 constexpr std::chrono::seconds kForOneNode{30};
 /// The other node may have records that this one has not, of changes before a state sync. It
@@ -27,9 +27,7 @@ constexpr std::size_t kMore = 5000;
 
 /// The same change has the same of these on every node.
 using ChangeKey = std::pair<std::uint64_t, std::string>;
-ChangeKey key_of(const json& record) {
-    return {number_field(record, {"version"}).value_or(0), text_field(record, {"path"})};
-}
+ChangeKey key_of(const Record& record) { return {record.version, record.path.value_or("")}; }
 
 /// The address under which the others reach it, else its name.
 std::string address_of(const responses::Status& status, const std::string& node) {
@@ -40,15 +38,15 @@ std::string address_of(const responses::Status& status, const std::string& node)
 }
 
 struct LogQuestion {
-    std::vector<json*> records;
-    std::uint64_t since = UINT64_MAX;
-    std::uint64_t until = 0;
+    std::vector<Record*> records;
+    std::int64_t since = INT64_MAX;
+    std::int64_t until = 0;
 };
 
 /// Empty if it has answered.
 std::string ask_node(const SshClient& ssh, const std::string& host, const std::string& path,
                      const LogQuestion& question, std::size_t count) {
-    const auto moment = [](std::uint64_t time) { return "@" + std::to_string(time); };
+    const auto moment = [](std::int64_t time) { return "@" + std::to_string(time); };
     const auto done = ssh.run(host,
                               {"cfsgate", "log", "--json", "--since", moment(question.since),
                                "--until", moment(question.until), "--count", std::to_string(count),
@@ -62,13 +60,13 @@ std::string ask_node(const SshClient& ssh, const std::string& host, const std::s
                    ? "the command failed with exit code " + std::to_string(done->code)
                    : done->errors;
     }
-    std::map<ChangeKey, json> known;
-    for (const json& record : list_field(answer, {"records"})) {
-        if (const json& by = field(record, {"by"}); !by.is_null()) known[key_of(record)] = by;
+    std::map<ChangeKey, responses::Author> known;
+    for (const Record& record : responses::decode_log(answer).records) {
+        if (record.by) known[key_of(record)] = *record.by;
     }
-    for (json* record : question.records) {
+    for (Record* record : question.records) {
         if (const auto found = known.find(key_of(*record)); found != known.end()) {
-            (*record)["by"] = found->second;
+            record->by = found->second;
         }
     }
     return "";
@@ -77,16 +75,14 @@ std::string ask_node(const SshClient& ssh, const std::string& host, const std::s
 }  // namespace
 
 std::vector<std::string> ask_who(const Arguments& arguments, const std::string& path,
-                                 json& records) {
+                                 std::vector<Record>& records) {
     std::map<std::string, LogQuestion> questions;
-    for (json& record : records) {
-        const std::string node = text_field(record, {"node_name"});
-        if (number_field(record, {"node"}).value_or(0) == 0 || record.contains("by")) continue;
-        LogQuestion& question = questions[node];
-        const std::uint64_t time = number_field(record, {"time"}).value_or(0);
+    for (Record& record : records) {
+        if (record.node.value_or(0) == 0 || record.by) continue;
+        LogQuestion& question = questions[record.node_name.value_or("")];
         question.records.push_back(&record);
-        question.since = std::min(question.since, time);
-        question.until = std::max(question.until, time);
+        question.since = std::min(question.since, record.time);
+        question.until = std::max(question.until, record.time);
     }
     if (questions.empty()) return {};
     const auto status = ask_status(arguments.control).status;

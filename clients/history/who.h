@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "clients/cli/arguments.h"
-#include "store/base/json.h"
+#include "gateway/control/responses_edits.h"
 
 namespace cfsgate::clients {
 
@@ -16,6 +16,6 @@ inline constexpr Option kWho{
 /// `path`: of the records; empty: everything. Asks the nodes that the changes came from, and completes the records. Returns why some stay as they are,
 /// a line for each node.
 std::vector<std::string> ask_who(const Arguments& arguments, const std::string& path,
-                                 nlohmann::json& records);
+                                 std::vector<responses::Record>& records);
 
 }  // namespace cfsgate::clients

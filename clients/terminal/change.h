@@ -4,13 +4,13 @@
 
 #include <string>
 
-#include "store/base/json.h"
+#include "gateway/control/responses_edits.h"
 
 namespace cfsgate::clients {
 
 /// The one who made it, such as "kim@pve, pvedaemon". Empty if this node does not know.
-std::string who_text(const nlohmann::json& record);
+std::string who_text(const responses::Occurrence& change);
 /// The path and the extent: "etc/x (12 bytes at 0, the whole content)".
-std::string change_text(const nlohmann::json& record);
+std::string change_text(const responses::Record& record);
 
 }  // namespace cfsgate::clients

@@ -51,41 +51,42 @@ json to_json(const Inode& inode) {
             {"writer", inode.writer.value()}};
 }
 
-json to_json(const store::Origin& origin) {
-    json who = {{"door", std::string(to_string(origin.door))}, {"uid", origin.uid}};
-    const auto add = [&](const char* name, const std::string& text) {
-        if (!text.empty()) who[name] = text;
+std::optional<responses::Author> describe_author(const store::Origin& origin) {
+    if (origin.door == store::Door::Unknown) return {};
+    const auto if_known = [](const std::string& text) {
+        return text.empty() ? std::nullopt : std::optional(text);
     };
-    add("program", origin.program);
-    add("login", origin.login);
-    add("user", origin.user);
-    add("host", origin.host);
-    add("task", origin.mark.task);
-    return who;
+    return responses::Author{.door = std::string(to_string(origin.door)),
+                             .uid = origin.uid,
+                             .program = if_known(origin.program),
+                             .login = if_known(origin.login),
+                             .user = if_known(origin.user),
+                             .host = if_known(origin.host),
+                             .task = if_known(origin.mark.task)};
 }
 
-json to_json(const ControlContext& context, const HistoryRecord& record) {
+responses::Record describe_change(const ControlContext& context, const HistoryRecord& record) {
     const bool is_takeover = record.kind == HistoryRecord::Kind::Takeover;
-    json entry = {{"sequence", record.sequence.value()},
-                  {"version", record.version.value()},
-                  {"node", record.stamp.node.value()},
-                  {"node_name", is_takeover ? "" : node_name(context, record.stamp.node)},
-                  {"time", record.stamp.time},
-                  {"what", std::string(to_string(record.kind))}};
-    if (record.origin.door != store::Door::Unknown) entry["by"] = to_json(record.origin);
+    responses::Record entry{{.sequence = record.sequence.value(),
+                             .version = record.version.value(),
+                             .time = record.stamp.time,
+                             .what = std::string(to_string(record.kind)),
+                             .node = record.stamp.node.value(),
+                             .node_name = is_takeover ? "" : node_name(context, record.stamp.node),
+                             .by = describe_author(record.origin)}};
     if (is_takeover) {
-        entry["from"] = record.from;
-        entry["removed"] = record.removed;
-        entry["entries"] = record.put;
+        entry.from = record.from;
+        entry.removed = record.removed;
+        entry.entries = record.put;
         return entry;
     }
-    entry["path"] = record.path;
-    if (record.kind == HistoryRecord::Kind::Rename) entry["target"] = record.target;
-    if (record.kind == HistoryRecord::Kind::SetMtime) entry["mtime"] = record.mtime;
+    entry.path = record.path;
+    if (record.kind == HistoryRecord::Kind::Rename) entry.target = record.target;
+    if (record.kind == HistoryRecord::Kind::SetMtime) entry.mtime = record.mtime;
     if (record.kind == HistoryRecord::Kind::Write) {
-        entry["offset"] = record.offset;
-        entry["bytes"] = record.bytes;
-        entry["truncate"] = record.truncate;
+        entry.offset = record.offset;
+        entry.bytes = record.bytes;
+        entry.truncate = record.truncate;
     }
     return entry;
 }

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "gateway/control/command.h"
+#include "gateway/control/responses_edits.h"
 #include "store/base/json.h"
 #include "store/history/history.h"
 
@@ -11,7 +12,9 @@ namespace cfsgate::gateway::daemon {
 /// By the cluster's node list. Local mode stamps changes with 0.
 std::string node_name(const ControlContext& context, NodeId id);
 nlohmann::json to_json(const Inode& inode);
-nlohmann::json to_json(const store::Origin& origin);
-nlohmann::json to_json(const ControlContext& context, const store::HistoryRecord& record);
+/// None if it was not recorded.
+std::optional<responses::Author> describe_author(const store::Origin& origin);
+responses::Record describe_change(const ControlContext& context,
+                                  const store::HistoryRecord& record);
 
 }  // namespace cfsgate::gateway::daemon

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// The JSON codec of the status response. Its templates are instantiated only here.
+// The JSON codec of the typed responses. Its templates are instantiated only here.
 #include "gateway/control/responses.h"
 
 #include <concepts>
@@ -7,6 +7,7 @@
 #include <type_traits>
 #include <utility>
 
+#include "gateway/control/responses_edits.h"
 #include "gateway/control/responses_legacy.h"
 
 namespace cfsgate::responses {
@@ -169,6 +170,18 @@ json encode(const Restored& restored) { return encode_value(restored); }
 
 json encode(const Merged& merged) { return encode_value(merged); }
 
+json encode(const Record& record) { return encode_value(record); }
+
+json encode(const std::vector<RecordGap>& gaps) { return encode_value(gaps); }
+
+json encode(const Log& log) { return encode_value(log); }
+
+json encode(const Feed& feed) { return encode_value(feed); }
+
+json encode(const EditedFile& file) { return encode_value(file); }
+
+json encode(const Edits& edits) { return encode_value(edits); }
+
 NodeHealth decode_node_health(const json& value) { return decode_leniently<NodeHealth>(value); }
 
 Restored decode_restored(const json& response) { return decode_leniently<Restored>(response); }
@@ -176,6 +189,18 @@ Restored decode_restored(const json& response) { return decode_leniently<Restore
 Merged decode_merged(const json& response) { return decode_leniently<Merged>(response); }
 
 Trial decode_trial(const json& response) { return decode_leniently<Trial>(response); }
+
+Log decode_log(const json& response) { return decode_leniently<Log>(response); }
+
+Feed decode_feed(const json& response) { return decode_leniently<Feed>(response); }
+
+Differences decode_differences(const json& response) {
+    return decode_leniently<Differences>(response);
+}
+
+EditedFile decode_edited_file(const json& value) { return decode_leniently<EditedFile>(value); }
+
+Edits decode_edits(const json& response) { return decode_leniently<Edits>(response); }
 
 Status decode_status(const json& response) {
     Status status;

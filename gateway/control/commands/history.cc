@@ -17,60 +17,56 @@
 namespace cfsgate::gateway::daemon {
 namespace {
 
-nlohmann::json edit_side(const std::optional<store::SavedEntry>& entry, bool with_data) {
+std::optional<responses::Side> edit_side(const std::optional<store::SavedEntry>& entry,
+                                         bool with_data) {
     if (!entry) return {};
-    nlohmann::json side{{"kind", entry->is_directory() ? "directory" : "file"},
-                        {"size", entry->size}};
-    if (entry->purged) side["purged"] = true;
-    if (with_data && entry->content) side["data"] = encode_base64(*entry->content);
+    responses::Side side{entry->is_directory() ? "directory" : "file", entry->size};
+    if (entry->purged) side.purged = true;
+    if (with_data && entry->content) side.data = encode_base64(*entry->content);
     return side;
 }
 
-nlohmann::json describe_file(const store::FileEdit& file, const requests::History& request) {
+/// `entry` has what belongs to the whole edit.
+responses::EditedFile describe_file(responses::EditedFile entry, const store::FileEdit& file,
+                                    const requests::History& request) {
     const bool is_hidden =
         request.hide_credentials && (classify_path(file.path) == PathClass::Credentials ||
                                      classify_path(file.moved_from) == PathClass::Credentials);
-    const bool with_data = request.patch && !is_hidden;
-    nlohmann::json entry{
-        {"path", file.path},
-        {"what", std::string(to_string(file.kind()))},
-        {"private", is_private_path(file.path) || is_private_path(file.moved_from)},
-        {"previous", "#" + std::to_string(file.previous.value())},
-        {"saves", file.saves},
-        {"locked", file.leaves_guest_locked()},
-        {"before", edit_side(file.before, with_data)},
-        {"after", edit_side(file.after, with_data)}};
-    if (file.previous_version != Version())
-        entry["previous_version"] = file.previous_version.value();
-    if (is_hidden && request.patch) entry["hidden"] = true;
-    if (!file.moved_from.empty()) entry["moved_from"] = file.moved_from;
-    if (!file.moved_to.empty()) entry["moved_to"] = file.moved_to;
+    entry.path = file.path;
+    entry.what = to_string(file.kind());
+    entry.is_private = is_private_path(file.path) || is_private_path(file.moved_from);
+    entry.previous = "#" + std::to_string(file.previous.value());
+    entry.saves = file.saves;
+    entry.locked = file.leaves_guest_locked();
+    entry.before = edit_side(file.before, request.patch && !is_hidden);
+    entry.after = edit_side(file.after, request.patch && !is_hidden);
+    if (file.previous_version != Version()) entry.previous_version = file.previous_version.value();
+    if (is_hidden && request.patch) entry.hidden = true;
+    if (!file.moved_from.empty()) entry.moved_from = file.moved_from;
+    if (!file.moved_to.empty()) entry.moved_to = file.moved_to;
     return entry;
 }
 
-/// Adds one entry for each file. They repeat what belongs to the whole edit.
+/// Adds one entry for each file.
 void describe_edit(const ControlContext& context, const store::Edit& edit,
-                   const requests::History& request, nlohmann::json& entries) {
-    std::uint32_t open_seconds = 0;
+                   const requests::History& request, std::vector<responses::EditedFile>& entries) {
+    responses::EditedFile shared;
+    shared.sequence = edit.sequence.value();
+    shared.version = edit.version.value();
+    shared.time = edit.time;
+    shared.node = edit.node.value();
+    shared.node_name = edit.transferred ? "" : node_name(context, edit.node);
+    shared.by = describe_author(edit.origin);
+    shared.transferred = edit.transferred;
+    shared.inferred = edit.is_inferred();
+    shared.files = edit.files.size();
     for (const store::FileEdit& file : edit.files) {
-        if (!edit.transferred)
-            open_seconds =
-                std::max(open_seconds, store::continuation_seconds(file.path, file.after));
+        if (edit.transferred) break;
+        shared.open_seconds =
+            std::max(shared.open_seconds, store::continuation_seconds(file.path, file.after));
     }
-    nlohmann::json shared{{"sequence", edit.sequence.value()},
-                          {"version", edit.version.value()},
-                          {"time", edit.time},
-                          {"node", edit.node.value()},
-                          {"node_name", edit.transferred ? "" : node_name(context, edit.node)},
-                          {"transferred", edit.transferred},
-                          {"inferred", edit.is_inferred()},
-                          {"files", edit.files.size()},
-                          {"open_seconds", open_seconds}};
-    if (edit.origin.door != store::Door::Unknown) shared["by"] = to_json(edit.origin);
-    for (const store::FileEdit& file : edit.files) {
-        entries.push_back(describe_file(file, request));
-        entries.back().update(shared);
-    }
+    for (const store::FileEdit& file : edit.files)
+        entries.push_back(describe_file(shared, file, request));
 }
 
 /// Continues the search of the previous page if it was kept. That one holds no pin, so it is started
@@ -124,9 +120,9 @@ Result<nlohmann::json> answer_history(ControlContext& context, const requests::H
     } else {
         found = CFSGATE_TRY(next_page(context, source, query, request.count));
     }
-    nlohmann::json edits = nlohmann::json::array();
-    for (const store::Edit& edit : found.edits) describe_edit(context, edit, request, edits);
-    return nlohmann::json{{"edits", std::move(edits)}, {"more", found.more}, {"gaps", found.gaps}};
+    responses::Edits page{{}, found.more, std::move(found.gaps)};
+    for (const store::Edit& edit : found.edits) describe_edit(context, edit, request, page.edits);
+    return responses::encode(page);
 }
 
 }  // namespace

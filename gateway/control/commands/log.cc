@@ -27,16 +27,15 @@ Result<json> answer_log(ControlContext& context, const requests::Log& request,
     if (request.from) query.from = Sequence(*request.from);
     query.most = request.count;
     const auto history = CFSGATE_TRY(store::History::open(context.state_directory));
-    json records = json::array();
+    responses::Log log;
     std::vector<store::HistoryGap> found_gaps;
     for (const HistoryRecord& record : CFSGATE_TRY(history.find(query, &found_gaps))) {
-        records.push_back(to_json(context, record));
+        log.records.push_back(describe_change(context, record));
     }
-    json gaps = json::array();
     for (const store::HistoryGap& gap : found_gaps) {
-        gaps.push_back({{"first", gap.first.value()}, {"last", gap.last.value()}});
+        log.gaps.push_back({gap.first.value(), gap.last.value()});
     }
-    return json{{"records", std::move(records)}, {"gaps", std::move(gaps)}};
+    return responses::encode(log);
 }
 
 }  // namespace

@@ -34,7 +34,8 @@ json last_change(const ControlContext& context, const std::string& path, const I
         const auto records = history->find(query);
         if (!records) return {};
         for (const store::HistoryRecord& record : *records) {
-            if (record.version == inode.version) return to_json(context, record);
+            if (record.version == inode.version)
+                return responses::encode(describe_change(context, record));
         }
         return {};
     };

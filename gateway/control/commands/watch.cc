@@ -70,18 +70,17 @@ Result<std::unique_ptr<store::ChangeFeed>> open_feed(ControlContext& context,
 
 /// The changes of a state sync, with paths. Its record has only the numbers of entries. `before_it`: the
 /// record that was told last.
-Result<json> net_differences(ControlContext& context, const HistoryRecord& takeover,
-                             Sequence before_it) {
+Result<std::vector<responses::Record>> net_differences(ControlContext& context,
+                                                       const HistoryRecord& takeover,
+                                                       Sequence before_it) {
     const MutexLock lock(context.past_mutex);
     const TreeThen before = CFSGATE_TRY(tree_at(context, store::Position(before_it)));
     const TreeThen after = CFSGATE_TRY(tree_at(context, store::Position(takeover.sequence)));
-    json changes = json::array();
+    std::vector<responses::Record> changes;
     const auto add = [&](const char* what, const std::string& path) {
-        changes.push_back({{"version", takeover.version.value()},
-                           {"sequence", takeover.sequence.value()},
-                           {"time", takeover.stamp.time},
-                           {"what", what},
-                           {"path", path}});
+        changes.push_back(
+            {{takeover.sequence.value(), takeover.version.value(), takeover.stamp.time, what},
+             path});
     };
     const store::PathListing from = CFSGATE_TRY(before.list());
     const store::PathListing to = CFSGATE_TRY(after.list());
@@ -109,33 +108,33 @@ public:
     /// `before`: the last record before this answer.
     void add(const HistoryRecord& record, Sequence before) {
         if (!concerns(record, paths_)) return;
-        events_.push_back(to_json(context_, record));
+        events_.push_back(describe_change(context_, record));
         if (record.kind == HistoryRecord::Kind::Takeover) add_replacement(record, before);
         // The events of one record belong together: only the last one says where to go on.
-        events_.back()["cursor"] =
+        events_.back().cursor =
             to_string(store::Cursor{record.version, record.sequence, record.stamp.time});
     }
     bool empty() const { return events_.empty(); }
-    json take() { return std::move(events_); }
+    std::vector<responses::Record> take() { return std::move(events_); }
 
 private:
     void add_replacement(const HistoryRecord& takeover, Sequence before) {
-        events_.back()["what"] = "replaced";
+        events_.back().what = "replaced";
         auto changes = net_differences(context_, takeover, before);
         if (!changes) {
-            events_.back()["unknown"] = changes.error().detail;
+            events_.back().unknown = changes.error().detail;
             return;
         }
-        for (json& change : *changes) {
+        for (responses::Record& change : *changes) {
             HistoryRecord one;
-            one.path = change["path"].get<std::string>();
+            one.path = change.path.value_or("");
             if (concerns(one, paths_)) events_.push_back(std::move(change));
         }
     }
 
     ControlContext& context_;
     std::vector<std::string> paths_;
-    json events_ = json::array();
+    std::vector<responses::Record> events_;
 };
 
 Result<json> answer_watch(ControlContext& context, const requests::Watch& request,
@@ -170,7 +169,7 @@ Result<json> answer_watch(ControlContext& context, const requests::Watch& reques
     }
     const std::string cursor = to_string(feed->cursor());
     context.feeds.keep(std::move(feed));
-    return json{{"events", events.take()}, {"cursor", cursor}, {"more", is_behind}};
+    return responses::encode(responses::Feed{events.take(), cursor, is_behind});
 }
 
 }  // namespace
