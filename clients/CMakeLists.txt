@@ -143,6 +143,7 @@ add_library(cfsgate_client_parts STATIC
   history/plain_files.cc
   history/position.cc
   history/review.cc
+  history/spool.cc
   history/who.cc
   mirror/declaration.cc
   mirror/follower.cc

@@ -12,12 +12,30 @@
 #include "clients/instance/control_client.h"
 #include "clients/instance/tree_path.h"
 #include "clients/terminal/output.h"
+#include "store/model/path_rules.h"
 
 namespace cfsgate::clients {
 namespace {
 
 constexpr Option kNames{.name = "names",
                         .help = "list the entries that differ, without their contents"};
+
+constexpr Option kDiffExitCode{.name = "exit-code",
+                               .help =
+                                   "exit with 1 if there are differences, and omit the files that "
+                                   "services rewrite by themselves"};
+
+/// HA status and the daily rotation of the ticket key are no drift, unless `path` names them.
+void drop_routine_changes(const std::string& path, nlohmann::json& response) {
+    if (is_routine_path(path)) return;
+    const responses::Differences found = responses::decode_differences(response);
+    nlohmann::json kept = nlohmann::json::array();
+    for (std::size_t i = 0; i < found.changes.size(); ++i) {
+        if (!is_routine_path(found.changes[i].path))
+            kept.push_back(std::move(response["changes"][i]));
+    }
+    response["changes"] = std::move(kept);
+}
 
 void print_patch(const std::string& patch) {
     const std::string text =
@@ -53,7 +71,8 @@ int run_diff(const Arguments& arguments) {
     const PathAt& one = *first;
     PathAt other = *second;
     if (!has_second || arguments.operands[1].starts_with('@')) other.path = one.path;
-    if (one.position.empty() && !has_second && !arguments.has(kNames))
+    if (one.position.empty() && !has_second && !arguments.has(kNames) &&
+        !arguments.has(kDiffExitCode))
         return show_last_edit(arguments, one.path);
     if (one.position.empty() || (has_second && other.position.empty())) {
         return report({kUsage,
@@ -66,12 +85,17 @@ int run_diff(const Arguments& arguments) {
                            .other_at = {},
                            .names = arguments.has(kNames)};
     if (!other.position.empty()) request.other_at = other.position;
-    int code = kOk;
-    const auto response = report(
-        arguments,
-        with_path_hint(arguments, arguments.operands[0], ask(arguments.control, request)), code);
-    if (!response || arguments.json) return code;
-    for (const responses::Difference& change : responses::decode_differences(*response).changes) {
+    Answer answer =
+        with_path_hint(arguments, arguments.operands[0], ask(arguments.control, request));
+    if (!answer.response) return report(answer.error);
+    if (arguments.has(kDiffExitCode)) drop_routine_changes(request.path, *answer.response);
+    const responses::Differences found = responses::decode_differences(*answer.response);
+    const int code = arguments.has(kDiffExitCode) && !found.changes.empty() ? kFailed : kOk;
+    if (arguments.json) {
+        print_json(*answer.response);
+        return code;
+    }
+    for (const responses::Difference& change : found.changes) {
         if (request.names) {
             print_line(change.path + ": " + side_kind(change.before) + " -> " +
                        side_kind(change.after));
@@ -81,7 +105,7 @@ int run_diff(const Arguments& arguments) {
             difference_text(change, position_label(one.position), position_label(other.position)));
     }
     if (std::fflush(stdout) != 0) return report({kFailed, "cannot write to standard output"});
-    return kOk;
+    return code;
 }
 
 }  // namespace
@@ -96,8 +120,9 @@ const Command kDiffCommand{
                                "edit of PATH. Omit the first PATH to compare everything. ") +
                    kPositionHelp,
     .examples = {"cfsgate diff storage.cfg", "cfsgate diff storage.cfg@17",
-                 "cfsgate diff storage.cfg@17 @21", "cfsgate diff --names @before-upgrade"},
-    .options = {kNames},
+                 "cfsgate diff storage.cfg@17 @21", "cfsgate diff --names @before-upgrade",
+                 "cfsgate diff --exit-code @approved"},
+    .options = {kNames, kDiffExitCode},
     .run = run_diff,
 };
 

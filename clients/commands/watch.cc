@@ -39,6 +39,11 @@ constexpr Option kChangesMax{
 constexpr Option kWatchSaves{
     .name = "saves",
     .help = "report edits as cfsgate history lists them, instead of journal records"};
+constexpr Option kWatchPatch{
+    .name = "patch,p",
+    .help = "with --saves, include the differences, except those of credentials"};
+constexpr Option kExecText{.name = "text",
+                           .help = "pass the changes to --exec as text instead of JSON"};
 constexpr std::uint64_t kRecordsPerEditPage = 1000;
 constexpr std::uint64_t kHeldEditWaitMs = 250;
 constexpr std::chrono::seconds kUntilNextTry{1};
@@ -50,7 +55,11 @@ std::string json_line(const json& event) {
 }
 
 std::string text_line(const responses::EditedFile& edit) {
-    return table_lines({edit_row(edit)}).front() + "\n";
+    std::string row = table_lines({edit_row(edit)}).front() + "\n";
+    if (!edit.diff) return row;
+    // A note starts with a file name, and mail programs obey a line that starts with a tilde.
+    const bool is_note = !edit.diff->empty() && !edit.diff->starts_with("--- ");
+    return row + (is_note ? "  " : "") + patch_for_terminal(*edit.diff, false) + "\n";
 }
 
 std::string text_line(const responses::Record& event) {
@@ -67,7 +76,7 @@ bool tell(const Arguments& arguments, const std::vector<Event>& events) {
     if (events.empty()) return true;
     std::string text;
     const std::string command = arguments.text(kExec);
-    const bool as_json = arguments.json || !command.empty();
+    const bool as_json = arguments.json || (!command.empty() && !arguments.has(kExecText));
     for (const Event& event : events)
         text += as_json ? json_line(responses::encode(event)) : text_line(event);
     if (command.empty()) {
@@ -104,7 +113,7 @@ Answer ask_until_there(const Arguments& arguments, const requests::Watch& reques
 int watch(const Arguments& arguments, requests::Watch request) {
     const std::string file = arguments.text(kCursorFile);
     std::uint64_t left = arguments.has(kChangesMax) ? arguments.number(kChangesMax) : UINT64_MAX;
-    EditWatch edits(arguments.control, request.paths);
+    EditWatch edits(arguments.control, request.paths, arguments.has(kWatchPatch));
     std::string saved = request.since.value_or("");
     while (left > 0) {
         request.count = std::min(arguments.has(kWatchSaves) ? kRecordsPerEditPage : left,
@@ -142,6 +151,10 @@ int watch(const Arguments& arguments, requests::Watch request) {
 }
 
 int run_watch(const Arguments& arguments) {
+    if (arguments.has(kWatchPatch) && !arguments.has(kWatchSaves))
+        return report({kUsage, "watch: --patch requires --saves"});
+    if (arguments.has(kExecText) && arguments.json)
+        return report({kUsage, "watch: --text and --json cannot be combined"});
     requests::Watch request;
     for (const std::string& operand : arguments.operands) {
         request.paths.push_back(tree_path(arguments, operand));
@@ -172,8 +185,9 @@ const Command kWatchCommand{
     .description =
         "Reports each change from any node, in order, once it is durable on this node. Continues "
         "across daemon restarts.",
-    .examples = {"cfsgate watch nodes", "cfsgate watch --exec 'logger -t pve-change' storage.cfg"},
-    .options = {kWatchSaves, kSinceCursor, kCursorFile, kExec, kChangesMax},
+    .examples = {"cfsgate watch nodes", "cfsgate watch --saves -p",
+                 "cfsgate watch --exec 'logger -t pve-change' storage.cfg"},
+    .options = {kWatchSaves, kWatchPatch, kSinceCursor, kCursorFile, kExec, kExecText, kChangesMax},
     .run = run_watch,
 };
 

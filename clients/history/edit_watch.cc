@@ -1,13 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "clients/history/edit_watch.h"
 
-#include <unistd.h>
-
 #include <algorithm>
 #include <cstdio>
 #include <ctime>
-#include <memory>
 
+#include "clients/history/edit_text.h"
+#include "store/base/quoting.h"
 #include "store/model/path_rules.h"
 
 namespace cfsgate::clients {
@@ -22,50 +21,17 @@ bool is_runtime_event(const responses::Record& event) {
     return event.path && is_runtime(*event.path) && (!event.target || is_runtime(*event.target));
 }
 
+/// Replaces the contents. An earlier daemon sends those of credentials too.
+void add_diff(EditedFile& entry) {
+    if (is_secret_path(entry.path) || is_secret_path(entry.moved_from.value_or("")))
+        entry.hidden = true;
+    entry.diff = entry.hidden ? printable(entry.path) + ": a credential; its contents are hidden\n"
+                              : edit_patch(entry);
+    if (entry.before) entry.before->data.reset();
+    if (entry.after) entry.after->data.reset();
+}
+
 }  // namespace
-
-/// The daemon lists the newest edits first. This keeps the entries in a temporary file, so that a long
-/// backlog can be reported in the opposite order.
-class EditWatch::Spool {
-public:
-    bool add(const EditedFile& entry) {
-        if (!file_) file_.reset(std::tmpfile());
-        const std::vector<std::uint8_t> bytes = nlohmann::json::to_cbor(responses::encode(entry));
-        places_.push_back({entry.sequence, end_, bytes.size()});
-        end_ += static_cast<off_t>(bytes.size());
-        return file_ && std::fwrite(bytes.data(), 1, bytes.size(), file_.get()) == bytes.size();
-    }
-
-    /// Oldest first, until `take` returns false. False if the file cannot be read.
-    bool replay(const std::function<bool(EditedFile)>& take) {
-        if (file_ && std::fflush(file_.get()) != 0) return false;
-        std::ranges::stable_sort(places_, {}, &Place::sequence);
-        for (const Place& place : places_) {
-            std::vector<std::uint8_t> bytes(place.size);
-            if (::pread(::fileno(file_.get()), bytes.data(), bytes.size(), place.offset) !=
-                std::ssize(bytes)) {
-                return false;
-            }
-            if (!take(responses::decode_edited_file(nlohmann::json::from_cbor(bytes, true, false))))
-                break;
-        }
-        return true;
-    }
-
-private:
-    struct Place {
-        std::uint64_t sequence;
-        off_t offset;
-        std::size_t size;
-    };
-    struct Closer {
-        void operator()(std::FILE* file) const { std::fclose(file); }
-    };
-
-    std::unique_ptr<std::FILE, Closer> file_;
-    std::vector<Place> places_;
-    off_t end_ = 0;
-};
 
 void EditWatch::note(const std::vector<responses::Record>& events) {
     for (const responses::Record& event : events) {
@@ -79,20 +45,24 @@ void EditWatch::note(const std::vector<responses::Record>& events) {
 std::optional<AskError> EditWatch::fetch(Spool& spool) {
     std::set<EditKey> seen;  // paths can overlap
     for (const std::string& path : paths_.empty() ? std::vector<std::string>{""} : paths_) {
-        requests::History request{.path = path, .after = after_.value_or(0)};
+        requests::History request{.path = path,
+                                  .after = after_.value_or(0),
+                                  .patch = with_diff_,
+                                  .hide_credentials = true};
         for (bool more = true; more;) {
             const Answer answer = ask(control_, request);
             if (!answer.response) return answer.error;
-            const responses::Edits page = responses::decode_edits(*answer.response);
-            for (const EditedFile& entry : page.edits) {
+            responses::Edits page = responses::decode_edits(*answer.response);
+            for (EditedFile& entry : page.edits) {
                 const EditKey key{entry.sequence, entry.path};
                 request.before = key.first;
                 if (key.first > upto_ || reported_.contains(key) ||
                     (paths_.size() > 1 && !seen.insert(key).second)) {
                     continue;
                 }
-                if (!spool.add(entry))
-                    return AskError{kFailed, "cannot write a temporary file", "NoAccess"};
+                if (with_diff_) add_diff(entry);
+                if (const Status added = spool.add(key.first, responses::encode(entry)); !added)
+                    return AskError{kFailed, added.error().detail, "NoAccess"};
             }
             more = page.more;
         }
@@ -114,7 +84,7 @@ std::optional<AskError> EditWatch::report(const Sink& sink) {
     const bool is_due =
         std::ranges::any_of(held_, [](const auto& one) { return one.second <= Clock::now(); });
     if (!is_stale_ && !is_due) return {};
-    Spool spool;
+    Spool spool(P_tmpdir);
     if (auto error = fetch(spool)) return error;
     std::map<EditKey, Clock::time_point> held;
     std::map<EditKey, EditedFile> waiting;
@@ -126,7 +96,8 @@ std::optional<AskError> EditWatch::report(const Sink& sink) {
         batch.push_back(std::move(entry));
         if (!held.empty()) reported_.insert(key);
     };
-    const bool is_read = spool.replay([&](EditedFile entry) {
+    const Status read = spool.replay([&](const nlohmann::json& value) -> Result<bool> {
+        EditedFile entry = responses::decode_edited_file(value);
         const EditKey key{entry.sequence, entry.path};
         // A later edit of the same file shows that this one has ended.
         const auto earlier = std::ranges::find(waiting, key.second,
@@ -143,7 +114,7 @@ std::optional<AskError> EditWatch::report(const Sink& sink) {
         }
         return goes_on;
     });
-    if (!is_read) return AskError{kFailed, "cannot read a temporary file", "NoAccess"};
+    if (!read) return AskError{kFailed, read.error().detail, "NoAccess"};
     if (goes_on && !batch.empty()) sink(std::move(batch));
     is_stale_ = false;
     held_ = std::move(held);

@@ -12,6 +12,7 @@
 #include <utility>
 #include <vector>
 
+#include "clients/history/spool.h"
 #include "clients/instance/control_client.h"
 #include "gateway/control/responses_edits.h"
 
@@ -24,9 +25,9 @@ public:
     /// Gets the entries of whole edits, oldest first. Returns false to stop.
     using Sink = std::function<bool(std::vector<responses::EditedFile> entries)>;
 
-    /// `paths`: as in the request `watch`.
-    EditWatch(std::string control, std::vector<std::string> paths)
-        : control_(std::move(control)), paths_(std::move(paths)) {}
+    /// `paths`: as in the request `watch`. `with_diff` adds each entry's `diff`, without credentials.
+    EditWatch(std::string control, std::vector<std::string> paths, bool with_diff)
+        : control_(std::move(control)), paths_(std::move(paths)), with_diff_(with_diff) {}
 
     /// Takes the events of one response.
     void note(const std::vector<responses::Record>& events);
@@ -39,7 +40,6 @@ public:
 private:
     using EditKey = std::pair<std::uint64_t, std::string>;  ///< last record and path
     using Clock = std::chrono::steady_clock;
-    class Spool;
 
     std::optional<AskError> fetch(Spool& spool);
     bool must_wait(const EditKey& key, const responses::EditedFile& entry,
@@ -47,6 +47,7 @@ private:
 
     std::string control_;
     std::vector<std::string> paths_;
+    bool with_diff_;
     std::optional<std::uint64_t> after_;  ///< the record before the first unreported event
     std::uint64_t upto_ = 0;
     bool is_stale_ = false;

@@ -172,7 +172,8 @@ struct EditedFile : Occurrence, Difference {
     std::optional<std::uint64_t> previous_version;
     std::uint32_t saves = 0;
     bool locked = false;
-    std::optional<bool> hidden;  ///< set if the contents are omitted as credentials
+    std::optional<bool> hidden;       ///< set if the contents are omitted as credentials
+    std::optional<std::string> diff;  ///< added by `watch --saves -p`
 
     static void fields(auto& self, auto&& field) {
         Occurrence::fields(self, field);
@@ -187,6 +188,7 @@ struct EditedFile : Occurrence, Difference {
         field("saves", self.saves);
         field("locked", self.locked);
         field.omit_if_empty("hidden", self.hidden);
+        field.omit_if_empty("diff", self.diff);
     }
 };
 

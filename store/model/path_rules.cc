@@ -152,6 +152,10 @@ PathClass classify_path(std::string_view path) {
     return rule_for(path).rule.kind;
 }
 
+bool is_secret_path(std::string_view path) {
+    return classify_path(path) == PathClass::Credentials || is_private_path(path);
+}
+
 bool changes_configuration(const Operation& operation) {
     const auto counts = [](const std::string& path) {
         return !path.starts_with("../") && classify_path(path) != PathClass::Runtime;

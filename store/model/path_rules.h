@@ -31,6 +31,8 @@ enum class PathClass : std::uint8_t {
 /// Runtime takes precedence: `priv/token.cfg.tmp.7` is runtime state. Access rights do not depend on
 /// the class; see is_private_path().
 PathClass classify_path(std::string_view path);
+/// Credentials, and any other private path. Its contents stay out of exports and notifications.
+bool is_secret_path(std::string_view path);
 /// Whether the operation affects anything but runtime state.
 bool changes_configuration(const Operation& operation);
 

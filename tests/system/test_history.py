@@ -206,6 +206,25 @@ def test_show_and_diff(daemon):
     assert not glob.glob(f"{daemon.state}/past.*")
 
 
+def test_diff_exit_code_reports_drift_but_not_routine_changes(daemon):
+    def drift(*words):
+        done = ask(daemon, "diff", "--exit-code", *words, check=False)
+        return done.returncode, done.stdout
+    os.mkdir(daemon.path("ha"))
+    daemon.put("user.cfg", b"one\n")
+    ask(daemon, "snapshot", "create", "approved")
+    daemon.put("ha/manager_status", b"{}")
+    daemon.put("authkey.pub", b"rotated")
+    assert drift("@approved") == (0, "")
+    assert drift("authkey.pub@approved")[0] == 1
+    daemon.put("user.cfg", b"two\n")
+    assert drift("--names", "@approved") == (1, "user.cfg: file -> file\n")
+    code, output = drift("--json", "@approved")
+    assert code == 1 and [change["path"] for change in json.loads(output)["changes"]] == ["user.cfg"]
+    assert drift("user.cfg")[0] == 2
+    ask(daemon, "diff", "@approved")
+
+
 def test_search_finds_names_and_lines_now_and_then(daemon):
     os.makedirs(daemon.path("nodes/n9/priv"))
     os.mkdir(daemon.path("priv"))

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-"""cfsgate watch: every change once and in order, over restarts, kills and state syncs, and its three uses in
+"""cfsgate watch: every change once and in order, over restarts, kills and state syncs, and its uses in
 docs/monitoring.md."""
+import http.server
 import json
 import os
 import re
@@ -21,6 +22,7 @@ with socket.socket(socket.AF_UNIX) as control:
     control.sendall(b'{"command": "watch"}\n')
     print(json.loads(control.makefile().readline())["cursor"])
 """
+SECRET = b"Tr0ub4dor&3-is-the-secret"
 REPOSITORY = os.path.dirname(os.path.dirname(cfs.HERE))
 
 
@@ -164,14 +166,14 @@ def uses():
     return dict(re.findall(r"^### (.+?)\n.*?```sh\n(.*?)```", text, re.M | re.S))
 
 
-def run_use(daemon, title, replace):
+def run_use(daemon, title, replace, **variables):
     """A use as documented, for this daemon and with paths and programs of this test."""
     script = uses()[title]
     for old, new in replace.items():
         assert old in script, (title, old)
         script = script.replace(old, new)
     script = script.replace("cfsgate ", f"{cfs.program('cfsgate')} ")
-    environment = dict(os.environ, CFSGATE_INSTANCE=daemon.state)
+    environment = dict(os.environ, CFSGATE_INSTANCE=daemon.state, **variables)
     return subprocess.Popen(["sh", "-c", f"exec {script}"], env=environment)
 
 
@@ -195,42 +197,60 @@ def test_use_reload_a_program(daemon):
         ended(popen)
 
 
-def test_use_mirror_into_git(daemon):
-    mirror = f"{daemon.base}/mirror"
-    subprocess.run(["git", "init", "-q", mirror], check=True)
-    for key, value in (("user.name", "x"), ("user.email", "x@x")):
-        subprocess.run(["git", "-C", mirror, "config", key, value], check=True)
-    popen = run_use(daemon, "Mirror the configuration into Git",
-                    {"/srv/pve-history": mirror, "/etc/pve/": f"{daemon.mount}/"})
+def edit_with_secrets(daemon):
+    """Ends with an edit of user.cfg."""
+    cfs.wait_for(lambda: os.path.exists(f"{daemon.base}/at"), "it watches")
+    os.mkdir(daemon.path("priv"))
+    for name in ("priv/one", "priv/two", "pve-www.key"):
+        daemon.put(name, SECRET)
+    daemon.put("existing", b"harmless\n")
+    daemon.client("mv", "priv/one", "out")
+    daemon.client("mv", "priv/two", "existing")
+    daemon.client("rm", "pve-www.key")
+    os.mkdir(daemon.path("~!command"))
+    daemon.put("user.cfg", b"user:kim@pve:1:0:::\x1b[2J::\n")
 
-    def committed():
-        done = subprocess.run(["git", "-C", mirror, "show", "HEAD:storage.cfg"], capture_output=True, check=False)
-        return done.stdout == b"dir: local\n"
+
+def test_use_report_by_mail(daemon, tmp_path):
+    mail = tmp_path / "sent"
+    (tmp_path / "mail").write_text(f'#!/bin/sh\n{{ echo "$@"; cat; }} >>{mail}\n')
+    (tmp_path / "mail").chmod(0o755)
+    popen = run_use(daemon, "Send each edit by mail", {"/var/lib/cfsgate-mail": f"{daemon.base}/at"},
+                    PATH=f"{tmp_path}:{os.environ['PATH']}")
     try:
-        cfs.wait_for(lambda: os.path.exists(f"{mirror}/.git/cfsgate-cursor"), "it watches")
-        os.makedirs(daemon.path("nodes/n1/priv"))
-        for name in ("nodes/n1/pve-ssl.key", "nodes/n1/priv/secret", "pve-www.key"):
-            cfs.write(daemon.path(name), b"secret")
-        cfs.write(daemon.path("storage.cfg"), b"dir: local\n")
-        cfs.wait_for(committed, "the change is in git")
-        files = subprocess.run(["git", "-C", mirror, "ls-tree", "-r", "--name-only", "HEAD"], check=True,
-                               capture_output=True, text=True).stdout.split()
-        assert files == ["cluster-id", "storage.cfg"]
+        edit_with_secrets(daemon)
+        cfs.wait_for(lambda: mail.exists() and b"\n+user:kim@pve:1:0:::\\x1b" in mail.read_bytes(), "the mail")
     finally:
         ended(popen)
+    assert b"pve-www.key: a credential" in mail.read_bytes()
+    assert SECRET not in mail.read_bytes() and b"\n~" not in mail.read_bytes()
 
 
-def test_use_report_by_mail(daemon):
-    mail = f"{daemon.base}/mail"
-    popen = run_use(daemon, "Send mail when users change",
-                    {"mail -s 'Users changed' root": f"cat >>{mail}",
-                     "/var/lib/cfsgate-users": f"{daemon.base}/at"})
-    try:
-        cfs.wait_for(lambda: os.path.exists(f"{daemon.base}/at"), "it watches")
-        cfs.write(daemon.path("user.cfg"), b"user:root@pam:1:0:::::\n")
-        cfs.wait_for(lambda: os.path.exists(mail) and b"user.cfg" in cfs.read(mail), "the mail is sent")
-    finally:
-        ended(popen)
+def test_use_call_a_webhook(daemon):
+    """The first request fails, and is repeated."""
+    bodies = []
+
+    class Hook(http.server.BaseHTTPRequestHandler):
+        def do_POST(self):
+            bodies.append(self.rfile.read(int(self.headers["Content-Length"])))
+            self.send_response(503 if len(bodies) == 1 else 204)
+            self.end_headers()
+
+    with http.server.HTTPServer(("127.0.0.1", 0), Hook) as server:
+        threading.Thread(target=server.serve_forever).start()
+        popen = run_use(daemon, "Call a webhook",
+                        {"/var/lib/cfsgate-hook": f"{daemon.base}/at",
+                         "https://hooks.example.org": f"http://127.0.0.1:{server.server_port}"}, no_proxy="*")
+        try:
+            edit_with_secrets(daemon)
+            cfs.wait_for(lambda: any(b"user.cfg" in body for body in bodies[1:]), "the request", 20)
+        finally:
+            ended(popen)
+            server.shutdown()
+    assert bodies[0] == bodies[1]
+    edits = {edit["path"]: edit for edit in map(json.loads, b"".join(bodies).splitlines())}
+    assert "\n+user:kim@pve" in edits["user.cfg"]["diff"] and edits["existing"]["hidden"]
+    assert not any(SECRET in body or b'"data"' in body for body in bodies)
 
 
 @pytest.mark.needs(cluster.why_not)

@@ -30,8 +30,8 @@ std::optional<responses::Side> edit_side(const std::optional<store::SavedEntry>&
 responses::EditedFile describe_file(responses::EditedFile entry, const store::FileEdit& file,
                                     const requests::History& request) {
     const bool is_hidden =
-        request.hide_credentials && (classify_path(file.path) == PathClass::Credentials ||
-                                     classify_path(file.moved_from) == PathClass::Credentials);
+        request.hide_credentials &&
+        (classify_path(file.path) == PathClass::Credentials || file.was_credential);
     entry.path = file.path;
     entry.what = to_string(file.kind());
     entry.is_private = is_private_path(file.path) || is_private_path(file.moved_from);

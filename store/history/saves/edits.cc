@@ -6,6 +6,7 @@
 #include <set>
 #include <utility>
 
+#include "store/model/path_rules.h"
 #include "store/pve/guest_progress.h"
 
 namespace cfsgate::store {
@@ -59,10 +60,12 @@ public:
 private:
     void note_arrival(FileEdit& file, const Save& save) {
         file.moved_from = save.other_path;
+        if (classify_path(save.other_path) == PathClass::Credentials) file.was_credential = true;
         const auto source = latest_.find(save.other_path);
         if (source == latest_.end()) return;
         // It has only passed through that path.
         const FileEdit& through = files_[source->second];
+        if (through.was_credential) file.was_credential = true;
         if (!through.before) file.moved_from = through.moved_from;
     }
 

@@ -31,6 +31,7 @@ struct FileEdit {
     std::uint32_t saves = 0;
     std::string guest_lock = {};  ///< that the edit set, even if it removed it again
     bool is_in_place = true;      ///< no save used a temporary file, as Proxmox VE does
+    bool was_credential = false;  ///< a credential was renamed to this path, even over another file
 
     EditKind kind() const;
     bool leaves_guest_locked() const { return !guest_lock_in(path, after).empty(); }
