@@ -136,6 +136,10 @@ add_library(cfsgate_client_parts STATIC
   diagnosis/hidden_files.cc
   diagnosis/host_findings.cc
   diagnosis/ssh_record.cc
+  git/commits.cc
+  git/outcomes.cc
+  git/repository.cc
+  git/update.cc
   history/edit_text.cc
   history/edit_watch.cc
   history/guest_locks.cc
@@ -212,6 +216,7 @@ add_library(cfsgate_clients STATIC
   commands/diff.cc
   commands/doctor.cc
   commands/export.cc
+  commands/git_export.cc
   commands/history.cc
   commands/history_purge.cc
   commands/import.cc

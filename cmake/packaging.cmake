@@ -46,8 +46,9 @@ foreach(unit cfsgated pve-cluster)
 endforeach()
 
 install(TARGETS cfsgated cfsgate RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR} COMPONENT cfsgate)
-# Neither the mounts nor the timer are enabled: whoever wants them does it.
+# Neither the mounts nor the timers are enabled: whoever wants them does it.
 configure_file(etc/cfsgate-backup.service.in ${generated}/cfsgate-backup.service @ONLY)
+configure_file(etc/cfsgate-git-export.service.in ${generated}/cfsgate-git-export.service @ONLY)
 configure_file(etc/cfsgate-shadow.service.in ${generated}/cfsgate-shadow.service @ONLY)
 configure_file("etc/cfsgate-mirror@.service.in" "${generated}/cfsgate-mirror@.service" @ONLY)
 configure_file("etc/cfsgate-mount-point@.service.in" "${generated}/cfsgate-mount-point@.service" @ONLY)
@@ -60,7 +61,7 @@ install(FILES ${generated}/cfsgated.service ${generated}/cfsgate-backup.service
     "${generated}/cfsgate-mirror@.service" ${generated}/cfsgate-shadow.service
     ${generated}/cfsgated/srv-pve.mount ${generated}/cfsgated/srv-pve9p.mount
     "${generated}/cfsgate-mount-point@.service" ${generated}/cfsgate-refuse-nfs.service
-    etc/cfsgate-backup.timer
+    etc/cfsgate-backup.timer ${generated}/cfsgate-git-export.service etc/cfsgate-git-export.timer
   DESTINATION ${unit_folder} COMPONENT cfsgate)
 configure_file(etc/corosync.service.conf.in ${generated}/corosync.service.conf @ONLY)
 # The generator activates this drop-in only on hosts where cfsgate serves /etc/pve.
@@ -194,7 +195,7 @@ set(CPACK_DEBIAN_CFSGATE_PACKAGE_SHLIBDEPS ON)
 # The daemon is root and mounts by itself; so no fusermount.
 set(CPACK_DEBIAN_CFSGATE_PACKAGE_DEPENDS "mount, passwd")
 set(CPACK_DEBIAN_CFSGATE_PACKAGE_RECOMMENDS "corosync, libcurl4, systemd")
-set(CPACK_DEBIAN_CFSGATE_PACKAGE_SUGGESTS "cfsgate-pmxcfs, netbase, nfs-common, rpcbind")
+set(CPACK_DEBIAN_CFSGATE_PACKAGE_SUGGESTS "cfsgate-pmxcfs, git, netbase, nfs-common, rpcbind")
 set(CPACK_COMPONENT_CFSGATE_DESCRIPTION
 "replicated configuration file system
 cfsgate is an independent implementation of pmxcfs, the Proxmox VE cluster

@@ -23,7 +23,7 @@ FACADE = ["gateway/file_system/file_system.h", "gateway/file_system/continuation
 # The directories of clients/. Each may include only those before it.
 CLIENT_LAYERS = ["terminal", "host", "cli", "instance", "cluster/formats", "cluster/model",
                  "cluster/plans", "cluster/node", "cluster/executor", "cluster/join_server",
-                 "history", "mirror", "nfs", "diagnosis", "commands"]
+                 "history", "git", "mirror", "nfs", "diagnosis", "commands"]
 BELOW_CLIENTS = ["store/", "gateway/control/requests.h", "gateway/control/responses.h",
                  "gateway/control/responses_edits.h", "gateway/health/"]
 

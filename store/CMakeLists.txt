@@ -119,6 +119,7 @@ add_library(cfsgate_store STATIC
   history/saves/condense.cc
   history/saves/edit_search.cc
   history/saves/edits.cc
+  history/saves/forward_saves.cc
   history/saves/grouping.cc
   history/saves/purge_saves.cc
   history/saves/reverse_saves.cc

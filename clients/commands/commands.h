@@ -28,6 +28,7 @@ extern const Command kSearchCommand;
 extern const Command kHistoryCommand;
 extern const Command kUndoCommand;
 extern const Command kCheckoutCommand;
+extern const Command kGitExportCommand;
 extern const Command kTryCommand;
 extern const Command kConfirmCommand;
 extern const Command kLogCommand;

@@ -2,6 +2,7 @@
 #include <cstdio>
 
 #include "clients/commands/commands.h"
+#include "clients/git/outcomes.h"
 #include "clients/instance/control_client.h"
 #include "clients/instance/known_path.h"
 #include "clients/instance/tree_path.h"
@@ -39,6 +40,11 @@ void print_purged(const Arguments& arguments, const json& answer, const std::str
         print_line("not purged, and may contain the data: " + file.get<std::string>() +
                    " in the state directory");
     }
+    for (const json& directory : list_field(answer, {"git_exports"})) {
+        print_line("not purged, and may contain the data: the Git export " +
+                   directory.get<std::string>());
+    }
+    std::puts("Git exports and their remotes were not purged.");
     if (!arguments.has(kAllNodes)) {
         return void(
             std::puts("Backups and other nodes were not purged. Repeat this on every node, or use "
@@ -85,6 +91,13 @@ int run_history_purge(const Arguments& arguments) {
         list_field(*response, {"snapshots"}).empty() && list_field(*response, {"saves"}).empty()) {
         code = require_known_path(arguments, path, arguments.operands[0]);
     }
+    (*response)["git_exports"] = json::array();
+    if (const auto exports = git::read_outcomes(arguments.control)) {
+        for (const git::Outcome& one : *exports)
+            (*response)["git_exports"].push_back(one.directory);
+    } else {
+        report({kFailed, "cannot list the Git exports: " + exports.error().detail});
+    }
     (*response)["ok"] = code == kOk;
     if (arguments.json) print_json(*response);
     if (!arguments.json && (code == kOk || arguments.has(kAllNodes)))
@@ -109,7 +122,7 @@ const Command kHistoryPurgeCommand{
         "Permanently erases the earlier contents of PATH, or of everything below it, from this "
         "node's history and snapshots. Current content is kept, so delete or replace the file "
         "first. Content that awaits cfsgate merge is kept too, and makes the command exit with 1. "
-        "Backups are not affected.",
+        "Backups and Git exports are not affected.",
     .examples = {"cfsgate history purge priv/leaked.key",
                  "cfsgate history purge --all-nodes priv/leaked.key"},
     .options = {kAllNodes},

@@ -5,8 +5,10 @@
 
 #include "clients/cluster/model/operation_record.h"
 #include "clients/diagnosis/ssh_record.h"
+#include "clients/git/outcomes.h"
 #include "clients/mirror/progress.h"
 #include "store/base/files.h"
+#include "store/base/quoting.h"
 #include "store/model/limits.h"
 
 namespace cfsgate::clients {
@@ -38,6 +40,24 @@ health::Finding judge_mirror(const mirror::MirrorStatus& mirror) {
                                 "; to delete its copy: cfsgate mirror --remove " + mirror.name);
 }
 
+void check_git_exports(const std::string& control, health::Report& report) {
+    const auto add = [&](std::string summary, std::string remedy) {
+        report.add("Git export",
+                   health::warning("git-export-failed", std::move(summary), std::move(remedy)));
+    };
+    const auto outcomes = git::read_outcomes(control);
+    if (!outcomes)
+        return add("Cannot check the Git exports: " + outcomes.error().detail, "Delete that file");
+    for (const git::Outcome& outcome : *outcomes) {
+        if (outcome.update_problem.empty() && outcome.push_problem.empty()) continue;
+        add("The Git export " + outcome.directory +
+                (outcome.update_problem.empty() ? " was not pushed to " + outcome.push_problem
+                                                : " was not updated: " + outcome.update_problem),
+            std::string("Fix the cause, then run: cfsgate git-export ") +
+                (outcome.push_problem.empty() ? "" : "--push ") + shell_quote(outcome.directory));
+    }
+}
+
 }  // namespace
 
 void check_operation_logs(const std::string& state_directory, health::Report& report) {
@@ -55,6 +75,7 @@ health::Findings find_own_problems(const std::string& control, const responses::
     for (const mirror::MirrorStatus& mirror : mirror::read_mirror_statuses(control)) {
         if (!mirror.problem.empty()) report.add("mirror", judge_mirror(mirror));
     }
+    check_git_exports(control, report);
     return report.take();
 }
 

@@ -45,6 +45,7 @@ constexpr auto kInstanceUseRules = std::to_array<InstanceUseRule>({
     {"doctor", {Reach::Daemon, InShadow::Refused}},
     {"export", {Reach::Store, InShadow::Reads}},
     {"get", {Reach::Store, InShadow::Reads}},
+    {"git-export", {Reach::Daemon, InShadow::Reads}},
     {"guests", {Reach::Daemon, InShadow::Refused}},
     {"history purge", {Reach::Socket, InShadow::Allowed}},
     {"history", {Reach::Daemon, InShadow::Reads}},

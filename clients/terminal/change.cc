@@ -21,12 +21,17 @@ std::string extent_of(const responses::Record& record) {
 
 }  // namespace
 
+std::string author_name(const responses::Author& by) {
+    const std::string who = by.user.value_or(by.login.value_or(std::to_string(by.uid)));
+    // The kernel and sudo may both have told a number.
+    const auto number = parse_number<std::uint32_t>(who);
+    return number ? user_text(*number) : who;
+}
+
 std::string who_text(const responses::Occurrence& change) {
     if (!change.by) return "";
     const responses::Author& by = *change.by;
-    std::string who = by.user.value_or(by.login.value_or(std::to_string(by.uid)));
-    // The kernel and sudo may both have told a number.
-    if (const auto number = parse_number<std::uint32_t>(who)) who = user_text(*number);
+    const std::string who = author_name(by);
     if (by.host) return who + ", " + by.door + " from " + *by.host;
     if (by.program) return who + ", " + *by.program;
     if (by.door == "9p") return who + ", 9p";

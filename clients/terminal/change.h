@@ -8,6 +8,8 @@
 
 namespace cfsgate::clients {
 
+/// The Proxmox VE user, else the user who logged in, else the process owner.
+std::string author_name(const responses::Author& by);
 /// The one who made it, such as "kim@pve, pvedaemon". Empty if this node does not know.
 std::string who_text(const responses::Occurrence& change);
 /// The path and the extent: "etc/x (12 bytes at 0, the whole content)".

@@ -43,6 +43,8 @@ extern const ControlCommand kRestore;
 extern const ControlCommand kMerge;
 extern const ControlCommand kHistory;
 extern const ControlCommand kCheckout;
+extern const ControlCommand kSavedState;
+extern const ControlCommand kSaves;
 extern const ControlCommand kTry;
 extern const ControlCommand kConfirm;
 extern const ControlCommand kRollback;
@@ -75,6 +77,7 @@ const std::array kCommands{
     &kCheckout,     &kTry,
     &kConfirm,      &kFetch,
     &kMerge,        &kRollback,
+    &kSavedState,   &kSaves,
 };
 
 Status require_in_sync(const replication::ClusterSequencer* cluster) {

@@ -249,6 +249,22 @@ struct History {
         field("last", self.last);
     }
 };
+/// The files after a journal record, or in the first later state that history has.
+struct SavedState {
+    static constexpr const char* kCommand = "saved-state";
+    static constexpr bool kReturnsPaths = true;
+    std::uint64_t from = 0;
+
+    static void fields(auto& self, auto&& field) { field("from", self.from); }
+};
+/// The next changes of those files, oldest first.
+struct Saves {
+    static constexpr const char* kCommand = "saves";
+    static constexpr bool kReturnsPaths = true;
+    std::uint64_t after = 0;  ///< a journal record
+
+    static void fields(auto& self, auto&& field) { field("after", self.after); }
+};
 struct Checkout {
     static constexpr const char* kCommand = "checkout";
     std::string at;
@@ -417,6 +433,7 @@ nlohmann::json encode(const Request& request) {
     });
     if constexpr (requires { request.path; }) object[kByteStrings] = true;
     if constexpr (requires { request.paths; }) object[kByteStrings] = true;
+    if constexpr (requires { Request::kReturnsPaths; }) object[kByteStrings] = true;
     return object;
 }
 

@@ -182,6 +182,10 @@ json encode(const EditedFile& file) { return encode_value(file); }
 
 json encode(const Edits& edits) { return encode_value(edits); }
 
+json encode(const SavedState& state) { return encode_value(state); }
+
+json encode(const Saves& saves) { return encode_value(saves); }
+
 NodeHealth decode_node_health(const json& value) { return decode_leniently<NodeHealth>(value); }
 
 Restored decode_restored(const json& response) { return decode_leniently<Restored>(response); }
@@ -201,6 +205,12 @@ Differences decode_differences(const json& response) {
 EditedFile decode_edited_file(const json& value) { return decode_leniently<EditedFile>(value); }
 
 Edits decode_edits(const json& response) { return decode_leniently<Edits>(response); }
+
+SavedState decode_saved_state(const json& response) {
+    return decode_leniently<SavedState>(response);
+}
+
+Saves decode_saves(const json& response) { return decode_leniently<Saves>(response); }
 
 Status decode_status(const json& response) {
     Status status;

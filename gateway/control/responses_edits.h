@@ -204,12 +204,79 @@ struct Edits {
     }
 };
 
+/// The state after a journal record.
+struct Point {
+    std::uint64_t sequence = 0;
+    std::uint64_t version = 0;
+    std::int64_t time = 0;
+
+    static void fields(auto& self, auto&& field) {
+        field("sequence", self.sequence);
+        field("version", self.version);
+        field("time", self.time);
+    }
+};
+
+struct SavedFile {
+    std::string path;
+    std::optional<std::uint64_t> inode;  ///< missing if the path is no longer a file
+    std::optional<std::string> data;     ///< in base64; also missing if it was purged
+
+    static void fields(auto& self, auto&& field) {
+        field("path", self.path);
+        field.omit_if_empty("inode", self.inode);
+        field.omit_if_empty("data", self.data);
+    }
+};
+
+struct SavedState {
+    std::uint64_t store = 0;    ///< its ID
+    std::uint64_t durable = 0;  ///< the records up to this one survive a power failure
+    Point point = {};
+    std::vector<SavedFile> files = {};
+
+    static void fields(auto& self, auto&& field) {
+        field("store", self.store);
+        field("durable", self.durable);
+        Point::fields(self.point, field);
+        field("files", self.files);
+    }
+};
+
+struct Save {
+    SavedFile file;
+    Point point;
+    bool was_credential = false;  ///< this record has renamed it from the path of one
+
+    static void fields(auto& self, auto&& field) {
+        SavedFile::fields(self.file, field);
+        Point::fields(self.point, field);
+        field("was_credential", self.was_credential);
+    }
+};
+
+struct Saves {
+    std::uint64_t store = 0;
+    std::uint64_t end = 0;  ///< the record after which the next page begins
+    bool more = false;
+    std::vector<Save> saves = {};
+
+    static void fields(auto& self, auto&& field) {
+        field("store", self.store);
+        field("end", self.end);
+        field("more", self.more);
+        field("saves", self.saves);
+    }
+};
+
 nlohmann::json encode(const Record& record);
 nlohmann::json encode(const std::vector<RecordGap>& gaps);
 nlohmann::json encode(const Log& log);
 nlohmann::json encode(const Feed& feed);
 nlohmann::json encode(const EditedFile& file);
 nlohmann::json encode(const Edits& edits);
+nlohmann::json encode(const SavedState& state);
+nlohmann::json encode(const Saves& saves);
 
 /// These are as lenient as decode_status().
 Log decode_log(const nlohmann::json& response);
@@ -217,5 +284,7 @@ Feed decode_feed(const nlohmann::json& response);
 Differences decode_differences(const nlohmann::json& response);
 EditedFile decode_edited_file(const nlohmann::json& value);
 Edits decode_edits(const nlohmann::json& response);
+SavedState decode_saved_state(const nlohmann::json& response);
+Saves decode_saves(const nlohmann::json& response);
 
 }  // namespace cfsgate::responses

@@ -28,7 +28,7 @@ Status prepare_shadow_request(const ControlContext& context, std::string_view co
     if (is_one_of({r::Log::kCommand, r::History::kCommand, r::Show::kCommand, r::Diff::kCommand,
                    r::Search::kCommand, r::Checkout::kCommand, r::Ls::kCommand, r::Get::kCommand,
                    r::Check::kCommand, r::SnapshotList::kCommand, r::SnapshotDelete::kCommand,
-                   r::HistoryPurge::kCommand})) {
+                   r::HistoryPurge::kCommand, r::SavedState::kCommand, r::Saves::kCommand})) {
         return {};
     }
     return current;

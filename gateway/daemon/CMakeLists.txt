@@ -33,6 +33,7 @@ add_library(cfsgate_daemon STATIC
   control/commands/put.cc
   control/commands/restore.cc
   control/commands/rm.cc
+  control/commands/saves.cc
   control/commands/search.cc
   control/commands/show.cc
   control/commands/snapshot.cc

@@ -171,7 +171,7 @@ def test_the_unit(host):
     """Readiness, sandbox, restart, watchdog; the mount is the host's at all times."""
     host(f"{APT} /host/cfsgate.deb")
     unit = "cfsgated.service"
-    assert host(f"systemd-analyze verify --man=no {unit} srv-pve.mount srv-pve9p.mount cfsgate-backup.timer 2>&1") == ""
+    assert host(f"systemd-analyze verify --man=no {unit} srv-pve.mount srv-pve9p.mount cfsgate-backup.timer cfsgate-git-export.timer 2>&1") == ""
     assert "OK" in host(f"systemd-analyze security --threshold=50 {unit} | tail -n 1")
     assert host.property(unit, "Type") == "notify"
     assert host.property(unit, "WatchdogUSec") == "1min"

@@ -1,0 +1,87 @@
+// SPDX-License-Identifier: Apache-2.0
+// Turns states, saves and edits into the commands of `git fast-import`, without I/O.
+// docs/internals/history.md specifies the commits.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <set>
+#include <span>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "gateway/control/responses_edits.h"
+#include "store/base/result.h"
+
+namespace cfsgate::clients::git {
+
+inline constexpr std::uint64_t kPositionFormat = 1;
+
+/// How far an export is. The last line of each commit message holds it, so it moves with the branch.
+struct ExportPosition {
+    std::uint64_t store = 0;
+    std::uint64_t sequence = 0;
+    std::uint64_t version = 0;
+    std::uint64_t digest = 0;  ///< of the commit's files
+    /// The inodes of credentials that were renamed to other paths.
+    std::set<std::uint64_t> withheld = {};
+};
+
+/// `tip` is from Repository::tip(). Errors: Invalid for a commit that the export did not write;
+/// NotSupported for a later format.
+Result<ExportPosition> read_position(std::string_view tip);
+
+/// Follows the saves, and writes a commit whenever asked. Each commit has the files as they are then.
+class CommitWriter {
+public:
+    /// Continues after `exported`, or starts a branch. Writes a commit of `state` unless it is exactly
+    /// what was exported. Errors of all methods: BadMessage for content that is not base64.
+    static Result<CommitWriter> start(const std::optional<ExportPosition>& exported,
+                                      responses::SavedState state);
+
+    void apply(responses::Save save);
+    /// Marks the next commit.
+    void note_gap(std::string why) { gaps_.push_back(std::move(why)); }
+    /// `files`: the entries of one edit, or those of one state transfer. Apply their saves first.
+    Status commit_edit(std::span<const responses::EditedFile> files);
+    /// Commits the saves after the last edit, if they change a file. A backup that unlocks its guest
+    /// after another edit leaves such saves.
+    Status commit_remainder();
+
+    std::size_t buffered_bytes() const { return commands_.size(); }
+    /// The complete input for one run of `git fast-import`.
+    std::string take_commands();
+    std::uint64_t commit_count() const { return commit_count_; }
+    std::uint64_t gap_count() const { return gap_count_; }
+    const ExportPosition& position() const { return position_; }
+
+private:
+    struct TreeChanges {
+        std::string commands;
+        std::vector<std::string> paths;
+        std::string trailers;
+    };
+
+    CommitWriter() = default;
+    /// Moves `pending_` into `digests_`.
+    Result<TreeChanges> settle();
+    /// `text` ends with its trailers, or with an empty line.
+    void commit(const std::string& author, std::string text, const responses::Point& point,
+                const TreeChanges& changes);
+
+    ExportPosition position_;
+    bool has_parent_ = false;
+    std::map<std::string, responses::SavedFile> pending_;
+    responses::Point last_save_;
+    std::map<std::string, std::uint64_t> digests_;   ///< of the files in the last commit
+    std::map<std::string, std::uint64_t> withheld_;  ///< inodes by path
+    std::vector<std::string> gaps_;
+    std::string commands_;
+    std::uint64_t commit_count_ = 0;
+    std::uint64_t gap_count_ = 0;
+};
+
+}  // namespace cfsgate::clients::git

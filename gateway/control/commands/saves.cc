@@ -1,0 +1,86 @@
+// SPDX-License-Identifier: Apache-2.0
+// History read forwards: a complete state, and the saves that follow it. Neither has credentials.
+#include <optional>
+#include <set>
+#include <utility>
+
+#include "gateway/changes/past_trees.h"
+#include "gateway/control/command.h"
+#include "gateway/control/responses_edits.h"
+#include "store/base/base64.h"
+#include "store/history/saves/forward_saves.h"
+#include "store/model/path_rules.h"
+#include "store/store.h"
+
+namespace cfsgate::gateway::daemon {
+namespace {
+
+bool is_file(const std::optional<store::SavedEntry>& entry) {
+    return entry && !entry->is_directory();
+}
+
+bool is_shareable(const store::SaveSource& source, const std::string& path) {
+    return !is_secret_path(path) && !source.ignored.contains(path);
+}
+
+responses::SavedFile describe_saved(const std::string& path,
+                                    const std::optional<store::SavedEntry>& entry) {
+    responses::SavedFile file;
+    file.path = path;
+    if (!is_file(entry)) return file;
+    file.inode = entry->inode.value();
+    if (!entry->purged) file.data = encode_base64(entry->text());
+    return file;
+}
+
+Result<nlohmann::json> answer_saved_state(ControlContext& context,
+                                          const requests::SavedState& request,
+                                          const std::stop_token&) {
+    const MutexLock lock(context.past_mutex);
+    const auto history = CFSGATE_TRY(store::History::open(context.state_directory));
+    const store::SaveSource source = save_source(context, history);
+    CFSGATE_TRY(context.store.sync(source.current));
+    const auto state = CFSGATE_TRY(store::first_state_from(source, Sequence(request.from)));
+    responses::SavedState response{
+        .store = source.files.ids.store,
+        .durable = source.current.value(),
+        .point = {state.point.sequence.value(), state.point.version.value(), state.point.time}};
+    for (const auto& [path, entry] : state.tree) {
+        if (!entry.is_directory() && is_shareable(source, path))
+            response.files.push_back(describe_saved(path, entry));
+    }
+    return responses::encode(response);
+}
+
+Result<nlohmann::json> answer_saves(ControlContext& context, const requests::Saves& request,
+                                    const std::stop_token&) {
+    const MutexLock lock(context.past_mutex);
+    const auto history = CFSGATE_TRY(store::History::open(context.state_directory));
+    const store::SaveSource source = save_source(context, history);
+    const auto slice = CFSGATE_TRY(store::read_saves_after(source, Sequence(request.after)));
+    responses::Saves response{.store = source.files.ids.store,
+                              .end = slice.end.value(),
+                              .more = slice.end < source.current};
+    // Inodes also reveal a rename within a state transfer, which names no other path.
+    std::set<std::pair<Sequence, InodeNumber>> credentials;
+    for (const store::Save& save : slice.saves) {
+        if (save.before && is_secret_path(save.path))
+            credentials.emplace(save.sequence, save.before->inode);
+    }
+    for (const store::Save& save : slice.saves) {
+        if ((!is_file(save.before) && !is_file(save.after)) || !is_shareable(source, save.path))
+            continue;
+        response.saves.push_back(
+            {describe_saved(save.path, save.after),
+             {save.sequence.value(), save.version.value(), save.stamp.time},
+             save.after && credentials.contains({save.sequence, save.after->inode})});
+    }
+    return responses::encode(response);
+}
+
+}  // namespace
+
+extern const ControlCommand kSavedState = serve(answer_saved_state);
+extern const ControlCommand kSaves = serve(answer_saves);
+
+}  // namespace cfsgate::gateway::daemon

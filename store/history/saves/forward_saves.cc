@@ -1,0 +1,78 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "store/history/saves/forward_saves.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "store/history/saves/condense.h"
+
+namespace cfsgate::store {
+namespace {
+
+constexpr std::uint64_t kForwardSliceBytes = 4ULL << 20;
+
+bool is_lost_state(const Error& error) {
+    return error.code == Errno::NotFound || error.code == Errno::Corrupt;
+}
+
+Result<SaveTracker> first_tracker_from(const SaveSource& source, const SaveLog& log,
+                                       Sequence from) {
+    const Sequence condensed =
+        log.parts().empty() ? Sequence() : log.parts().back().header.end.sequence;
+    if (from <= condensed) return tracker_after(source.files, log, source.ignored);
+    auto tracker = SaveTracker::open(source.files, from, source.ignored);
+    if (tracker || !is_lost_state(tracker.error())) return tracker;
+    return SaveTracker::open_oldest(source.files, from, source.ignored);
+}
+
+Result<SaveSlice> read_condensed_slice(const SaveLog& log, const SavesPart& part, Sequence after) {
+    SaveSlice slice{{}, part.header.end.sequence};
+    std::uint64_t bytes = 0;
+    const auto is_in_slice = [&](const Save& save) {
+        if (save.sequence <= after || save.sequence > slice.end) return false;
+        bytes += weight_of(save);
+        if (bytes > kForwardSliceBytes) slice.end = save.sequence;
+        return true;
+    };
+    slice.saves = CFSGATE_TRY(log.read(part, {.save = is_in_slice}));
+    return slice;
+}
+
+}  // namespace
+
+Result<SavedState> first_state_from(const SaveSource& source, Sequence from) {
+    from = std::min(from, source.current);
+    const SaveLog log = CFSGATE_TRY(SaveLog::open(source.files));
+    for (const SavesPart& part : log.parts()) {
+        if (part.header.end.sequence <= from) continue;
+        auto state = log.state_at(std::max(from, part.header.start.sequence));
+        if (state || !is_lost_state(state.error())) return state;
+    }
+    const SaveTracker tracker = CFSGATE_TRY(first_tracker_from(source, log, from));
+    return SavedState{tracker.point(), tracker.tree(), source.ignored};
+}
+
+Result<SaveSlice> read_saves_after(const SaveSource& source, Sequence after) {
+    const SaveLog log = CFSGATE_TRY(SaveLog::open(source.files));
+    for (const SavesPart& part : log.parts()) {
+        if (part.header.end.sequence <= after) continue;
+        if (part.header.start.sequence <= after) return read_condensed_slice(log, part, after);
+        return fail(Errno::NotFound, "the history no longer contains journal record " +
+                                         std::to_string(after.value() + 1));
+    }
+    SaveTracker tracker = CFSGATE_TRY(SaveTracker::open(source.files, after, source.ignored));
+    SaveSlice slice;
+    std::uint64_t bytes = 0;
+    const Status read = tracker.advance(source.current, [&](std::vector<Save>& saves) -> Status {
+        for (Save& save : saves) {
+            bytes += weight_of(save);
+            slice.saves.push_back(std::move(save));
+        }
+        return bytes > kForwardSliceBytes ? fail(Errno::Interrupted) : Status();
+    });
+    if (!read && bytes <= kForwardSliceBytes) return tl::unexpected(read.error());
+    slice.end = tracker.point().sequence;
+    return slice;
+}
+
+}  // namespace cfsgate::store

@@ -1,0 +1,391 @@
+# SPDX-License-Identifier: Apache-2.0
+"""cfsgate git-export: the commits are the edits of `history`, their trees are those of `checkout`,
+and no credential gets there."""
+import contextlib
+import glob
+import json
+import os
+import pathlib
+import shutil
+import signal
+import socket
+import subprocess
+
+import pytest
+
+import cfs
+import cluster
+from harness import recordings, replay
+from harness.shadows import Shadow
+from harness.sqlite_writer import SqliteWriter
+
+SECRET = b"Tr0ub4dor&3-is-the-secret"
+GUEST = "nodes/n1/qemu-server/100.conf"
+FORMAT_1 = pathlib.Path(cfs.HERE).parent / "data/formats/git-export-1"
+# What the recordings write of the rules table's credentials and runtime state.
+LEFT_OUT = ("priv/*", "nodes/*/priv/*", "*.key", "*.pem", "authkey.pub*", "nodes/*/ssh_known_hosts",
+            "nodes/*/lrm_status", "ha/manager_status", "ha/crm_commands", "sdn/.lock", "*~", "*.tmp.*",
+            ".*.sw?")
+
+
+class Export:
+    def __init__(self, daemon, directory=None):
+        self.daemon = daemon
+        self.directory = directory or f"{daemon.base}/git"
+
+    def command(self, *words):
+        return [cfs.program("cfsgate"), "git-export", "--control", self.daemon.control, "--state",
+                self.daemon.state, "--mount", self.daemon.mount, self.directory, *words]
+
+    def update(self, *words):
+        return json.loads(cfs.run(*self.command("--json", *words), check=True, timeout=100).stdout)
+
+    def refusal(self, *words):
+        done = cfs.run(*self.command(*words))
+        assert done.returncode == 1, done.stdout + done.stderr
+        return done.stderr
+
+    def git(self, *words, data=None):
+        return subprocess.run(["git", "--git-dir", self.directory, *words], input=data, check=True,
+                              stdout=subprocess.PIPE).stdout
+
+    def log(self, fields):
+        """Oldest first."""
+        return self.git("log", "--reverse", "-z", f"--format={fields}", "main").decode().split("\0")[:-1]
+
+    def trailers(self, key):
+        return [text.strip() for text in self.log(f"%(trailers:key={key},valueonly)") if text]
+
+    def files(self, commit="main"):
+        entries = [line.split(b"\t", 1) for line in self.git("ls-tree", "-rz", commit).split(b"\0")[:-1]]
+        rest = self.git("cat-file", "--batch", data=b"".join(e[0].split()[2] + b"\n" for e in entries))
+        files = {}
+        for _, path in entries:
+            header, _, rest = rest.partition(b"\n")
+            size = int(header.split()[2])
+            files[os.fsdecode(path)], rest = rest[:size], rest[size + 1:]
+        return files
+
+    def objects(self):
+        return self.git("cat-file", "--batch", "--batch-all-objects")
+
+    def checkout(self, version):
+        target = pathlib.Path(self.daemon.base, "checkout")
+        self.daemon.client("checkout", str(version), target)
+        files = {str(path.relative_to(target)): path.read_bytes() for path in target.rglob("*")
+                 if path.is_file() and "priv" not in path.relative_to(target).parts
+                 and not any(path.match(pattern) for pattern in LEFT_OUT)}
+        shutil.rmtree(target)
+        return files
+
+    def check_against_history(self):
+        """Returns the number of edits."""
+        listed = json.loads(self.daemon.client("history", "--json", "-n", "100000").stdout)["edits"]
+        edits = sorted({(edit["version"], edit["time"]) for edit in listed})
+        commits = [line.split() for line in self.log("%H %at %(trailers:key=Edit,valueonly)")[1:]]
+        assert [(int(version), int(time)) for _, time, version in commits] == edits
+        for commit, _, version in commits:
+            assert self.files(commit) == self.checkout(version), version
+        self.git("fsck", "--strict", "--no-progress")
+        return len(edits)
+
+
+@pytest.fixture(name="daemon")
+def _daemon():
+    with cfs.Daemon(node_name="n1") as instance:
+        yield instance
+
+
+@pytest.fixture(name="export")
+def _export(daemon):
+    return Export(daemon)
+
+
+def purge(daemon, path):
+    return cfs.cfsgate("history", "purge", path, "--control", daemon.control, "--state", daemon.state,
+                       "--mount", daemon.mount, check=True).stdout
+
+
+def export_findings(daemon):
+    findings = json.loads(daemon.client("status", "--json", check=False).stdout)["findings"]
+    return [finding for finding in findings if finding["id"] == "git-export-failed"]
+
+
+def test_the_recorded_operations(daemon, export):
+    # The user in a task's title counts only for a process without a login.
+    if cfs.read("/proc/self/loginuid") != b"4294967295":
+        pathlib.Path("/proc/self/loginuid").write_bytes(b"4294967295")
+    with replay.Player(daemon.mount, None) as player:
+        for number, recording in enumerate(map(recordings.load, recordings.names())):
+            replay.prepare(daemon.mount, recording.before)
+            os.makedirs(daemon.path("priv"), exist_ok=True)
+            cfs.replace(daemon.path("priv/planted"), SECRET + recording.name.encode())
+            player.play(recording)
+            if number == 10:
+                daemon.request("snapshot")  # the rest is read from the journal, this part condensed
+    daemon.put("last", b"ends every edit")
+    export.update()
+    assert export.check_against_history() > 50
+    assert not export.trailers("Gap") and not export.trailers("Concurrent")
+    assert "kim@pve <kim@pve>" in export.log("%an <%ae>")
+    assert SECRET not in export.objects() and b"planted" not in export.objects()
+
+
+def test_updates_give_the_commits_of_one_export(daemon, export):
+    for number in range(3):
+        daemon.put("a", b"%d\n" % number)
+        os.mkdir(daemon.path(f"d{number}"))
+        os.rename(daemon.path("a"), daemon.path(f"d{number}/a"))
+        export.update()
+        assert export.update()["commits"] == 0
+        daemon.request("snapshot")
+    os.unlink(daemon.path("d0/a"))
+    os.rmdir(daemon.path("d0"))
+    daemon.put("d0", b"a file in place of a directory")
+    export.update()
+    export.check_against_history()
+    assert export.log("%an|%s")[-1] == "root|create d0"
+
+
+def test_overlapping_operations(daemon, export):
+    """A backup holds a guest's lock while somebody else edits."""
+    os.makedirs(daemon.path("nodes/n1/qemu-server"))
+    cfs.replace(daemon.path(GUEST), b"memory: 512\n")
+    export.update()
+    with open(daemon.path(GUEST), "r+b", buffering=0) as guest:
+        guest.write(b"lock: backup\nmemory: 512\n")
+        waiting = export.update()
+        assert waiting["waiting"] and waiting["commits"] == 0
+        daemon.put("storage.cfg", b"dir: local\n")
+        guest.seek(0)
+        guest.truncate(guest.write(b"memory: 512\n"))
+    assert export.update()["commits"] == 2
+    assert export.trailers("Concurrent") == [GUEST]
+    assert export.files("main~") == export.checkout(export.trailers("Edit")[-1])
+    assert export.files()[GUEST] == b"memory: 512\n"
+    assert export.update()["commits"] == 0
+
+
+def test_a_renamed_credential_is_withheld_until_it_is_replaced(daemon, export):
+    os.mkdir(daemon.path("priv"))
+    for name in ("priv/one", "priv/two", "pve-www.key"):
+        daemon.put(name, SECRET)
+    for name in ("existing", "public"):
+        daemon.put(name, b"harmless")
+    export.update()
+    for old, new in (("priv/one", "out"), ("priv/two", "existing"), ("pve-www.key", "key.bak"),
+                     ("public", "priv/inside"), ("out", "further")):
+        os.rename(daemon.path(old), daemon.path(new))
+        export.update()
+    daemon.put("priv/inside", SECRET)
+    cfs.write(daemon.path("further"), b"appended", os.O_WRONLY | os.O_APPEND)
+    cfs.replace(daemon.path("existing"), b"new")
+    whole = Export(daemon, f"{daemon.base}/whole")
+    for one in (export, whole):
+        one.update()
+        assert SECRET not in one.objects() and b"priv" not in one.objects()
+        assert one.files().keys() == {cfs.CLUSTER_ID, "existing"} and not one.trailers("Gap")
+        assert "key.bak" in one.trailers("Withheld")
+
+
+def test_names_and_contents_stay_text(daemon, export):
+    content = b"\0\xff\ndone\ncommit refs/heads/other\n"
+    same = ['"quoted"', "back\\slash", "a b ", "line\nEdit: 1\n\nD x", "-rf", os.fsdecode(b"\xff\x1b[2J")]
+    encoded = {".git": "%2Egit", ".GIT.": "%2EGIT%2E", "git~1": "git%7E1", ".gitmodules": "%2Egitmodules",
+               ".g\u200cit": "%2Eg\u200cit", "a\\.git": "a\\%2Egit", "%2Egit": "%252Egit"}
+    for name in [*same, *encoded]:
+        cfs.replace(daemon.path(name), content)
+    export.update()
+    files = export.files()
+    del files[cfs.CLUSTER_ID]
+    assert files == dict.fromkeys([*same, *encoded.values()], content)
+    export.git("fsck", "--strict", "--no-progress")
+    assert "\x1b" not in "".join(export.log("%B")) and "1" not in export.trailers("Edit")
+    for name in [*same, *encoded]:
+        os.unlink(daemon.path(name))
+    assert export.update()["gaps"] == 0 and export.files().keys() == {cfs.CLUSTER_ID}
+
+
+def test_a_purge_is_a_gap_and_names_the_export(daemon, export):
+    cfs.replace(daemon.path("exported"), b"too late")
+    export.update()
+    cfs.replace(daemon.path("leak"), SECRET)
+    for name in ("leak", "exported"):
+        cfs.replace(daemon.path(name), b"harmless")
+        assert f"the Git export {export.directory}\n" in purge(daemon, name)
+    assert export.update()["gaps"] == 2
+    assert "the content of leak was purged" in export.trailers("Gap")
+    assert SECRET not in export.objects()
+    assert export.files()["leak"] == export.files()["exported"] == b"harmless"
+    assert export.update()["commits"] == 0
+
+
+def test_a_replaced_or_rolled_back_store_is_a_gap(daemon, export):
+    daemon.stop()
+    shutil.copytree(daemon.state, f"{daemon.base}/copy")
+    daemon.start()
+    daemon.put("lost", b"x")
+    export.update()
+    daemon.stop()
+    shutil.rmtree(daemon.state)
+    shutil.copytree(f"{daemon.base}/copy", daemon.state)
+    daemon.start()
+    export.update()
+    assert export.trailers("Gap") == ["the store was rolled back or repaired"]
+    assert "lost" not in export.files()
+    with cfs.Daemon() as other:
+        other.put("new", b"x")
+        Export(other, export.directory).update()
+    assert export.trailers("Gap")[1:] == ["the store was replaced"] and "new" in export.files()
+
+
+def test_lost_history_is_a_gap(daemon, export):
+    daemon.put("a", b"exported")
+    export.update()
+    for content in (b"expires", b"kept"):
+        daemon.put("a", content)
+        daemon.request("snapshot")
+    daemon.stop()
+    for name in glob.glob(f"{daemon.state}/saves.*"):
+        data = bytearray(cfs.read(name))
+        data[-10] ^= 0xff
+        cfs.write(name, data)
+    daemon.start()
+    daemon.put("b", b"later")
+    assert export.update()["commits"] == 2
+    assert export.trailers("Gap") == ["the edits up to this state have expired or are unreadable"]
+    assert export.files("main~")["a"] == b"kept" and export.files()["b"] == b"later"
+
+
+@pytest.mark.needs(cluster.why_not)
+def test_a_state_transfer_is_one_commit_and_a_gap():
+    with cluster.Cluster(3, agents=False) as ring:
+        ring.start_daemons()
+        ring.wait_quorate()
+        ring[3].stop_daemon()
+        for name in ("one", "two"):
+            cfs.write(os.path.join(ring[1].tree, name), b"x")
+        ring[3].start_daemon()
+        cfs.wait_for(lambda: os.path.exists(f"{ring[3].tree}/two"), "the state transfer", 60)
+        ring[3].exec(cfs.program("cfsgate"), "git-export", "/run/export", check=True)
+        shown = ring[3].exec("git", "-C", "/run/export", "log", "-1", "--name-only", "--grep", "^Gap:",
+                             "--format=%s", check=True).stdout.splitlines()
+        assert shown[0] == "state transfer" and {"one", "two"} <= set(shown)
+
+
+def fill(daemon, count):
+    """Enough for several pages of saves and several imports."""
+    for number in range(count):
+        daemon.request("put", path=f"f{number % 3}", data=b"%07d\n" % number * 65536)
+
+
+def test_killed_and_repeated(daemon, export, tmp_path):
+    """A stand-in for git kills the export at each of its calls in turn, and leaves git's locks."""
+    fill(daemon, 18)
+    (tmp_path / "git").write_text(f"""#!/bin/sh
+echo >>{tmp_path}/calls
+[ $(wc -l <{tmp_path}/calls) = $KILL_AT ] || exec {shutil.which("git")} "$@"
+touch {export.directory}/HEAD.lock
+[ ! -d {export.directory}/refs/heads ] || touch {export.directory}/refs/heads/main.lock
+kill -9 $PPID
+""")
+    (tmp_path / "git").chmod(0o755)
+    kills = 0
+    while True:
+        (tmp_path / "calls").write_text("")
+        done = cfs.run(*export.command(), timeout=100, env=dict(
+            os.environ, PATH=f"{tmp_path}:{os.environ['PATH']}", KILL_AT=str(kills + 1)))
+        if done.returncode != -signal.SIGKILL:
+            break
+        kills += 1
+    assert done.returncode == 0 and kills >= 4, done.stderr
+    export.check_against_history()
+
+
+def test_twice_at_once(daemon, export):
+    fill(daemon, 3)
+    runs = [subprocess.Popen(export.command("--json"), stdout=subprocess.PIPE) for _ in range(3)]
+    counts = sorted(json.loads(run.communicate(timeout=100)[0])["commits"] for run in runs)
+    assert counts == [0, 0, 1 + export.check_against_history()]
+
+
+def test_what_it_did_not_create_is_refused(daemon, export):
+    export.git("init", "-q", "--bare")
+    before = sorted(os.listdir(export.directory))
+    assert "cfsgate did not create it" in export.refusal()
+    assert sorted(os.listdir(export.directory)) == before
+    assert cfs.run(*Export(daemon, daemon.path("git")).command()).returncode == 2
+
+    shutil.rmtree(export.directory)
+    export.update()
+    own = export.git("rev-parse", "main").strip()
+    foreign = export.git("-c", "user.name=kim", "-c", "user.email=kim@example.org", "commit-tree", "-p",
+                         "main", "main^{tree}", data=export.log("%B")[-1].encode()).strip()
+    export.git("update-ref", "refs/heads/main", foreign)
+    daemon.put("a", b"x")
+    assert "not written by cfsgate" in export.refusal()
+    assert export.git("rev-parse", "main").strip() == foreign
+    assert "was not updated" in export_findings(daemon)[0]["summary"]
+    export.git("update-ref", "refs/heads/main", own)
+    assert export.update()["commits"] == 1 and not export_findings(daemon)
+
+
+def test_a_failed_push_shows_in_status_until_it_succeeds(daemon, export):
+    assert export.update("--push")["pushed"] == []
+    with socket.socket() as closed:
+        closed.bind(("127.0.0.1", 0))
+        export.git("remote", "add", "origin", f"git://127.0.0.1:{closed.getsockname()[1]}/pve")
+        daemon.put("a", b"x")
+        assert "cannot push to origin" in export.refusal("--push")
+    assert "a" in export.files()
+    export.update()
+    (finding,) = export_findings(daemon)
+    assert finding["remedy"].endswith(f"cfsgate git-export --push '{export.directory}'")
+
+    remote = Export(daemon, f"{daemon.base}/remote")
+    remote.git("init", "-q", "--bare")
+    export.git("remote", "set-url", "origin", remote.directory)
+    assert export.update("--push")["pushed"] == ["origin"]
+    assert remote.log("%H") == export.log("%H") and not export_findings(daemon)
+
+    remote.git("update-ref", "refs/heads/main", remote.git(
+        "-c", "user.name=kim", "-c", "user.email=kim@example.org", "commit-tree", "-m", "other",
+        "main^{tree}").strip())
+    export.refusal("--push")
+    assert remote.log("%s") == ["other"]
+    shutil.rmtree(export.directory)
+    assert not export_findings(daemon)
+
+
+def test_format_1_is_continued(export):
+    """The samples are never edited. They come from a store with the ID 7."""
+    stream = (FORMAT_1 / "commits").read_bytes()
+    export.git("init", "-q", "--bare")
+    pathlib.Path(export.directory, "cfsgate-export").touch()
+    export.git("fast-import", "--quiet", data=stream.replace(b"Position: 1 ", b"Position: 2 "))
+    assert "needs a newer cfsgate" in export.refusal()
+    export.git("fast-import", "--quiet", "--force", data=stream)
+    export.update()
+    assert export.trailers("Gap") == ["the store was replaced"]
+
+    (record,) = glob.glob(f"{export.daemon.control}.git-exports/*")
+    sample = (FORMAT_1 / "outcome").read_text()
+    pathlib.Path(record).write_text(sample.replace("/var/lib/cfsgate-git", export.directory))
+    assert "was not pushed to origin" in export_findings(export.daemon)[0]["summary"]
+
+
+def test_in_shadow_mode():
+    shadow = Shadow()
+    writer = SqliteWriter(shadow.source)
+    with contextlib.ExitStack() as stack:
+        stack.callback(shadow.remove)
+        stack.callback(writer.kill)
+        writer.prepare({"priv": recordings.DIRECTORY, "priv/key": SECRET, "user.cfg": b"one\n"})
+        shadow.start()
+        export = Export(shadow)
+        export.update()
+        writer.save("user.cfg", b"two\n")
+        writer.save("priv/key", SECRET + b"2")
+        export.update()
+        assert export.files() == {"user.cfg": b"two\n"} and SECRET not in export.objects()
+        assert export.log("%an|%s")[-2:] == ["unknown|modify user.cfg", "unknown|modify (a credential)"]
