@@ -15,7 +15,8 @@ namespace {
 
 /// Commands that the overview lists by name only, to fit on one screen.
 constexpr std::array<std::string_view, 3> kSharedHelpLines{
-    "metrics, sync, verify, values, clusterlog", "ls, cat, put, mkdir, mv, rm", "import, export"};
+    "metrics, sync, verify, values, clusterlog", "ls, cat, put, mkdir, mv, rm",
+    "import, export, git-export"};
 
 }  // namespace
 

@@ -64,7 +64,8 @@ Status Repository::prepare() const {
     if (!exists(packs)) return {};
     // A repeated import writes the same pack, and fails if that one is still marked.
     for (const std::string& name : CFSGATE_TRY(store::list_files(packs, "pack-"))) {
-        if (name.ends_with(".keep")) CFSGATE_TRY(store::remove_file(packs + name));
+        if (name.ends_with(".keep") && CFSGATE_TRY(read_small_file(packs + name)) == "fast-import")
+            CFSGATE_TRY(store::remove_file(packs + name));
     }
     return {};
 }
@@ -98,10 +99,13 @@ Result<ProgramOutput> Repository::run(std::vector<std::string> words,
                                       std::string_view input) const {
     // A push can leave an SSH master or a credential cache behind, which must not keep the lock.
     const bool is_push = words.front() == "push";
+    const bool is_import = words.front() == "fast-import";
     words.insert(words.begin(),
                  {"git", "--git-dir=" + directory_, "-c", "core.fsync=committed,reference", "-c",
                   "core.ignoreCase=false", "-c", "core.packedGitLimit=32m", "-c",
                   "gc.autoDetach=false", "-c", "gc.writeCommitGraph=false"});
+    // Otherwise glibc returns zlib's buffers to the kernel after each object, which takes most of the time.
+    if (is_import) words.insert(words.begin(), {"env", "MALLOC_TRIM_THRESHOLD_=4194304"});
     auto done = read_program(words, is_push ? kPushTimeout : kLocalTimeout, input,
                              {.reset_signals = true, .close_descriptors = is_push});
     if (!done && done.error().code == Errno::NotFound)

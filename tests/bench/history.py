@@ -1,11 +1,12 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: Apache-2.0
-"""Measures how much history a large cluster keeps, and how fast history and undo are on it."""
+"""Measures how much history a large cluster keeps, and how fast its commands are on it."""
 import argparse
 import json
 import os
 import pathlib
 import statistics
+import subprocess
 import sys
 import tempfile
 import time
@@ -50,6 +51,24 @@ def measure(daemon, rounds, idle_mib, *words):
           f"worst {max(seconds):.3f} s; {added:.0f} MiB above the daemon's {idle_mib:.0f} MiB")
 
 
+def measure_git_export(daemon, idle_mib):
+    """The whole history, then one more edit. The client's peak is its own or that of one git."""
+    with tempfile.TemporaryDirectory(dir="/var/tmp") as directory:
+        for _ in range(2):
+            pathlib.Path(f"/proc/{daemon.pid}/clear_refs").write_text("5", encoding="ascii")
+            daemon.put("datacenter.cfg", b"description: %d\n" % time.monotonic_ns())
+            start = time.monotonic()
+            with subprocess.Popen([cfs.program("cfsgate"), "git-export", "--json", "--control",
+                                   daemon.control, directory], stdout=subprocess.PIPE) as export:
+                result = json.load(export.stdout)
+                usage = os.wait4(export.pid, 0)[2]
+            assert result["ok"] and not result["gaps"], result
+            print(f"  cfsgate git-export, {result['commits']:,} commits: "
+                  f"{time.monotonic() - start:.1f} s; "
+                  f"{usage.ru_maxrss / 1024:.0f} MiB in the client, "
+                  f"{memory_mib(daemon.pid, 'VmHWM') - idle_mib:.0f} MiB more in the daemon")
+
+
 def fill_journal(daemon):
     """The worst case: the journal is almost due for the next snapshot."""
     daemon.client("snapshot")
@@ -77,6 +96,7 @@ def main():
                           ("history", "nodes/n1/qemu-server", "--until", "300d"),
                           ("undo", GUEST)):
                 measure(daemon, options.rounds, idle_mib, *words)
+            measure_git_export(daemon, idle_mib)
 
 
 if __name__ == "__main__":

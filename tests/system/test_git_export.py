@@ -24,8 +24,8 @@ GUEST = "nodes/n1/qemu-server/100.conf"
 FORMAT_1 = pathlib.Path(cfs.HERE).parent / "data/formats/git-export-1"
 # What the recordings write of the rules table's credentials and runtime state.
 LEFT_OUT = ("priv/*", "nodes/*/priv/*", "*.key", "*.pem", "authkey.pub*", "nodes/*/ssh_known_hosts",
-            "nodes/*/lrm_status", "ha/manager_status", "ha/crm_commands", "sdn/.lock", "*~", "*.tmp.*",
-            ".*.sw?")
+            "nodes/*/lrm_status", "ha/manager_status", "ha/crm_commands", "sdn/.lock", "*~",
+            "*.tmp.*", ".*.sw?")
 
 
 class Export:
@@ -51,14 +51,17 @@ class Export:
 
     def log(self, fields):
         """Oldest first."""
-        return self.git("log", "--reverse", "-z", f"--format={fields}", "main").decode().split("\0")[:-1]
+        listed = self.git("log", "--reverse", "-z", f"--format={fields}", "main")
+        return listed.decode().split("\0")[:-1]
 
     def trailers(self, key):
         return [text.strip() for text in self.log(f"%(trailers:key={key},valueonly)") if text]
 
     def files(self, commit="main"):
-        entries = [line.split(b"\t", 1) for line in self.git("ls-tree", "-rz", commit).split(b"\0")[:-1]]
-        rest = self.git("cat-file", "--batch", data=b"".join(e[0].split()[2] + b"\n" for e in entries))
+        lines = self.git("ls-tree", "-rz", commit).split(b"\0")[:-1]
+        entries = [line.split(b"\t", 1) for line in lines]
+        blobs = b"".join(details.split()[2] + b"\n" for details, _ in entries)
+        rest = self.git("cat-file", "--batch", data=blobs)
         files = {}
         for _, path in entries:
             header, _, rest = rest.partition(b"\n")
@@ -102,8 +105,8 @@ def _export(daemon):
 
 
 def purge(daemon, path):
-    return cfs.cfsgate("history", "purge", path, "--control", daemon.control, "--state", daemon.state,
-                       "--mount", daemon.mount, check=True).stdout
+    return cfs.cfsgate("history", "purge", path, "--control", daemon.control, "--state",
+                       daemon.state, "--mount", daemon.mount, check=True).stdout
 
 
 def export_findings(daemon):
@@ -190,9 +193,11 @@ def test_a_renamed_credential_is_withheld_until_it_is_replaced(daemon, export):
 
 def test_names_and_contents_stay_text(daemon, export):
     content = b"\0\xff\ndone\ncommit refs/heads/other\n"
-    same = ['"quoted"', "back\\slash", "a b ", "line\nEdit: 1\n\nD x", "-rf", os.fsdecode(b"\xff\x1b[2J")]
-    encoded = {".git": "%2Egit", ".GIT.": "%2EGIT%2E", "git~1": "git%7E1", ".gitmodules": "%2Egitmodules",
-               ".g\u200cit": "%2Eg\u200cit", "a\\.git": "a\\%2Egit", "%2Egit": "%252Egit"}
+    same = ['"quoted"', "back\\slash", "a b ", "line\nEdit: 1\n\nD x", "-rf",
+            os.fsdecode(b"\xff\x1b[2J")]
+    encoded = {".git": "%2Egit", ".GIT.": "%2EGIT%2E", "git~1": "git%7E1",
+               ".gitmodules": "%2Egitmodules", ".g\u200cit": "%2Eg\u200cit",
+               "a\\.git": "a\\%2Egit", "%2Egit": "%252Egit"}
     for name in [*same, *encoded]:
         cfs.replace(daemon.path(name), content)
     export.update()
@@ -268,8 +273,8 @@ def test_a_state_transfer_is_one_commit_and_a_gap():
         ring[3].start_daemon()
         cfs.wait_for(lambda: os.path.exists(f"{ring[3].tree}/two"), "the state transfer", 60)
         ring[3].exec(cfs.program("cfsgate"), "git-export", "/run/export", check=True)
-        shown = ring[3].exec("git", "-C", "/run/export", "log", "-1", "--name-only", "--grep", "^Gap:",
-                             "--format=%s", check=True).stdout.splitlines()
+        shown = ring[3].exec("git", "-C", "/run/export", "log", "-1", "--name-only", "--grep",
+                             "^Gap:", "--format=%s", check=True).stdout.splitlines()
         assert shown[0] == "state transfer" and {"one", "two"} <= set(shown)
 
 
@@ -319,8 +324,8 @@ def test_what_it_did_not_create_is_refused(daemon, export):
     shutil.rmtree(export.directory)
     export.update()
     own = export.git("rev-parse", "main").strip()
-    foreign = export.git("-c", "user.name=kim", "-c", "user.email=kim@example.org", "commit-tree", "-p",
-                         "main", "main^{tree}", data=export.log("%B")[-1].encode()).strip()
+    foreign = export.git("-c", "user.name=kim", "-c", "user.email=kim@example.org", "commit-tree",
+                         "-p", "main", "main^{tree}", data=export.log("%B")[-1].encode()).strip()
     export.git("update-ref", "refs/heads/main", foreign)
     daemon.put("a", b"x")
     assert "not written by cfsgate" in export.refusal()
@@ -388,4 +393,8 @@ def test_in_shadow_mode():
         writer.save("priv/key", SECRET + b"2")
         export.update()
         assert export.files() == {"user.cfg": b"two\n"} and SECRET not in export.objects()
-        assert export.log("%an|%s")[-2:] == ["unknown|modify user.cfg", "unknown|modify (a credential)"]
+        assert export.log("%an|%s")[-2:] == ["unknown|modify user.cfg",
+                                             "unknown|modify (a credential)"]
+        export.git("remote", "add", "origin", f"{shadow.base}/missing")
+        export.refusal("--push")
+        assert export_findings(shadow)
