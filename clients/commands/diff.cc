@@ -11,20 +11,31 @@
 #include "clients/history/position.h"
 #include "clients/instance/control_client.h"
 #include "clients/instance/tree_path.h"
-#include "clients/terminal/json_fields.h"
 #include "clients/terminal/output.h"
+#include "store/model/path_rules.h"
 
 namespace cfsgate::clients {
 namespace {
 
-using nlohmann::json;
-
-std::string kind_of(const json& entry) {
-    return entry.is_object() ? text_field(entry, {"kind"}) : "nothing";
-}
-
 constexpr Option kNames{.name = "names",
                         .help = "list the entries that differ, without their contents"};
+
+constexpr Option kDiffExitCode{.name = "exit-code",
+                               .help =
+                                   "exit with 1 if there are differences, and omit the files that "
+                                   "services rewrite by themselves"};
+
+/// HA status and the daily rotation of the ticket key are no drift, unless `path` names them.
+void drop_routine_changes(const std::string& path, nlohmann::json& response) {
+    if (is_routine_path(path)) return;
+    const responses::Differences found = responses::decode_differences(response);
+    nlohmann::json kept = nlohmann::json::array();
+    for (std::size_t i = 0; i < found.changes.size(); ++i) {
+        if (!is_routine_path(found.changes[i].path))
+            kept.push_back(std::move(response["changes"][i]));
+    }
+    response["changes"] = std::move(kept);
+}
 
 void print_patch(const std::string& patch) {
     const std::string text =
@@ -40,8 +51,8 @@ int show_last_edit(const Arguments& arguments, const std::string& path) {
         arguments,
         with_path_hint(arguments, arguments.operands[0], ask(arguments.control, request)), code);
     if (!response || arguments.json) return code;
-    for (const json& edit : list_field(*response, {"edits"})) {
-        if (kind_of(field(edit, {"after"})) == "directory") {
+    for (const responses::EditedFile& edit : responses::decode_edits(*response).edits) {
+        if (side_kind(edit.after) == "directory") {
             return report(
                 {kUsage, "diff: missing position: '" + path +
                              "' is a directory; specify PATH@POSITION, or see cfsgate history -p"});
@@ -60,7 +71,8 @@ int run_diff(const Arguments& arguments) {
     const PathAt& one = *first;
     PathAt other = *second;
     if (!has_second || arguments.operands[1].starts_with('@')) other.path = one.path;
-    if (one.position.empty() && !has_second && !arguments.has(kNames))
+    if (one.position.empty() && !has_second && !arguments.has(kNames) &&
+        !arguments.has(kDiffExitCode))
         return show_last_edit(arguments, one.path);
     if (one.position.empty() || (has_second && other.position.empty())) {
         return report({kUsage,
@@ -73,22 +85,27 @@ int run_diff(const Arguments& arguments) {
                            .other_at = {},
                            .names = arguments.has(kNames)};
     if (!other.position.empty()) request.other_at = other.position;
-    int code = kOk;
-    const auto response = report(
-        arguments,
-        with_path_hint(arguments, arguments.operands[0], ask(arguments.control, request)), code);
-    if (!response || arguments.json) return code;
-    for (const json& change : list_field(*response, {"changes"})) {
+    Answer answer =
+        with_path_hint(arguments, arguments.operands[0], ask(arguments.control, request));
+    if (!answer.response) return report(answer.error);
+    if (arguments.has(kDiffExitCode)) drop_routine_changes(request.path, *answer.response);
+    const responses::Differences found = responses::decode_differences(*answer.response);
+    const int code = arguments.has(kDiffExitCode) && !found.changes.empty() ? kFailed : kOk;
+    if (arguments.json) {
+        print_json(*answer.response);
+        return code;
+    }
+    for (const responses::Difference& change : found.changes) {
         if (request.names) {
-            print_line(text_field(change, {"path"}) + ": " + kind_of(field(change, {"before"})) +
-                       " -> " + kind_of(field(change, {"after"})));
+            print_line(change.path + ": " + side_kind(change.before) + " -> " +
+                       side_kind(change.after));
             continue;
         }
         print_patch(
             difference_text(change, position_label(one.position), position_label(other.position)));
     }
     if (std::fflush(stdout) != 0) return report({kFailed, "cannot write to standard output"});
-    return kOk;
+    return code;
 }
 
 }  // namespace
@@ -103,8 +120,9 @@ const Command kDiffCommand{
                                "edit of PATH. Omit the first PATH to compare everything. ") +
                    kPositionHelp,
     .examples = {"cfsgate diff storage.cfg", "cfsgate diff storage.cfg@17",
-                 "cfsgate diff storage.cfg@17 @21", "cfsgate diff --names @before-upgrade"},
-    .options = {kNames},
+                 "cfsgate diff storage.cfg@17 @21", "cfsgate diff --names @before-upgrade",
+                 "cfsgate diff --exit-code @approved"},
+    .options = {kNames, kDiffExitCode},
     .run = run_diff,
 };
 

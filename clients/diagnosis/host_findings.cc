@@ -8,6 +8,7 @@
 
 #include "clients/cluster/model/operation_record.h"
 #include "clients/diagnosis/ssh_record.h"
+#include "clients/git/outcomes.h"
 #include "clients/mirror/progress.h"
 #include "store/base/files.h"
 #include "store/base/process.h"
@@ -62,6 +63,21 @@ void check_mount_units(const std::string& service, health::Report& report) {
         report.add("exports",
                    health::warning("mount-unit-stopped", unit + " is enabled, but not mounted",
                                    "To mount it, run: systemctl start " + shell_quote(unit)));
+void check_git_exports(const std::string& control, health::Report& report) {
+    const auto add = [&](std::string summary, std::string remedy) {
+        report.add("Git export",
+                   health::warning("git-export-failed", std::move(summary), std::move(remedy)));
+    };
+    const auto outcomes = git::read_outcomes(control);
+    if (!outcomes)
+        return add("Cannot check the Git exports: " + outcomes.error().detail, "Delete that file");
+    for (const git::Outcome& outcome : *outcomes) {
+        if (outcome.update_problem.empty() && outcome.push_problem.empty()) continue;
+        add("The Git export " + outcome.directory +
+                (outcome.update_problem.empty() ? " was not pushed to " + outcome.push_problem
+                                                : " was not updated: " + outcome.update_problem),
+            std::string("Fix the cause, then run: cfsgate git-export ") +
+                (outcome.push_problem.empty() ? "" : "--push ") + shell_quote(outcome.directory));
     }
 }
 
@@ -83,6 +99,7 @@ health::Findings find_own_problems(const std::string& control, const responses::
         if (!mirror.problem.empty()) report.add("mirror", judge_mirror(mirror));
     }
     if (status.service) check_mount_units(*status.service, report);
+    check_git_exports(control, report);
     return report.take();
 }
 

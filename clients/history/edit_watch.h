@@ -12,8 +12,9 @@
 #include <utility>
 #include <vector>
 
+#include "clients/history/spool.h"
 #include "clients/instance/control_client.h"
-#include "store/base/json.h"
+#include "gateway/control/responses_edits.h"
 
 namespace cfsgate::clients {
 
@@ -22,14 +23,14 @@ namespace cfsgate::clients {
 class EditWatch {
 public:
     /// Gets the entries of whole edits, oldest first. Returns false to stop.
-    using Sink = std::function<bool(const nlohmann::json::array_t& entries)>;
+    using Sink = std::function<bool(std::vector<responses::EditedFile> entries)>;
 
-    /// `paths`: as in the request `watch`.
-    EditWatch(std::string control, std::vector<std::string> paths)
-        : control_(std::move(control)), paths_(std::move(paths)) {}
+    /// `paths`: as in the request `watch`. `with_diff` adds each entry's `diff`, without credentials.
+    EditWatch(std::string control, std::vector<std::string> paths, bool with_diff)
+        : control_(std::move(control)), paths_(std::move(paths)), with_diff_(with_diff) {}
 
     /// Takes the events of one response.
-    void note(const nlohmann::json::array_t& events);
+    void note(const std::vector<responses::Record>& events);
     /// Reports the edits that are complete. It reads all history since the oldest unreported event, so
     /// call it only after catching up. After an error, call it again; no edit is lost.
     std::optional<AskError> report(const Sink& sink);
@@ -39,14 +40,14 @@ public:
 private:
     using EditKey = std::pair<std::uint64_t, std::string>;  ///< last record and path
     using Clock = std::chrono::steady_clock;
-    class Spool;
 
     std::optional<AskError> fetch(Spool& spool);
-    bool must_wait(const EditKey& key, const nlohmann::json& entry,
+    bool must_wait(const EditKey& key, const responses::EditedFile& entry,
                    std::map<EditKey, Clock::time_point>& held) const;
 
     std::string control_;
     std::vector<std::string> paths_;
+    bool with_diff_;
     std::optional<std::uint64_t> after_;  ///< the record before the first unreported event
     std::uint64_t upto_ = 0;
     bool is_stale_ = false;
