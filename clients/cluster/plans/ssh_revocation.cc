@@ -36,8 +36,21 @@ public:
         for (const std::string& key : keys) revoke(node, key);
     }
 
-    const std::vector<Step>& steps() const { return steps_; }
-    const std::vector<std::string>& notes() const { return notes_; }
+    void revoke_former_keys() {
+        const std::string& node = state_->local.name;
+        const std::set<std::string> current = ssh_keys_in(state_->own_facts().ssh.public_keys);
+        for (const std::string& key : known_keys(node)) {
+            if (!current.contains(key)) revoke("the former " + node, key);
+        }
+    }
+
+    void add_to(Plan& plan) const {
+        const auto position =
+            std::find_if_not(plan.steps.begin(), plan.steps.end(),
+                             [](const Step& step) { return step.action.is<KeepSnapshot>(); });
+        plan.steps.insert(position, steps_.begin(), steps_.end());
+        append(plan.notes, notes_);
+    }
 
 private:
     const RootSsh* inspected(const std::string& node) const {
@@ -120,11 +133,14 @@ void add_ssh_revocation(const ClusterState& state, const std::vector<std::string
                         const SshKeyRecords& records, Plan& plan) {
     SshRevocation revocation(state, removed, records);
     for (const std::string& node : removed) revocation.revoke_keys_of(node);
-    const auto position =
-        std::find_if_not(plan.steps.begin(), plan.steps.end(),
-                         [](const Step& step) { return step.action.is<KeepSnapshot>(); });
-    plan.steps.insert(position, revocation.steps().begin(), revocation.steps().end());
-    append(plan.notes, revocation.notes());
+    revocation.add_to(plan);
+}
+
+void add_former_ssh_revocation(const ClusterState& state, const SshKeyRecords& records,
+                               Plan& plan) {
+    SshRevocation revocation(state, {}, records);
+    revocation.revoke_former_keys();
+    revocation.add_to(plan);
 }
 
 }  // namespace cfsgate::clients

@@ -24,4 +24,7 @@ struct SshKeyRecords {
 void add_ssh_revocation(const ClusterState& state, const std::vector<std::string>& removed,
                         const SshKeyRecords& records, Plan& plan);
 
+/// The same for the keys that this node no longer has, as after a reinstallation.
+void add_former_ssh_revocation(const ClusterState& state, const SshKeyRecords& records, Plan& plan);
+
 }  // namespace cfsgate::clients

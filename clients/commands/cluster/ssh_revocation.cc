@@ -34,4 +34,12 @@ Plan with_ssh_keys_revoked(Environment& environment, ClusterState& state,
     return plan;
 }
 
+Status revoke_former_ssh_keys(Environment& environment, ClusterState& state, Plan& plan) {
+    const SshKeyRecords records =
+        CFSGATE_TRY(read_ssh_key_records(environment.local().tree(), state, {state.local.name}));
+    inspect_hosts(environment, state.others_online(), state);
+    add_former_ssh_revocation(state, records, plan);
+    return {};
+}
+
 }  // namespace cfsgate::clients

@@ -14,4 +14,7 @@ namespace cfsgate::clients {
 Plan with_ssh_keys_revoked(Environment& environment, ClusterState& state,
                            const std::vector<std::string>& removed, Plan plan);
 
+/// The same with add_former_ssh_revocation(). Errors: those of reading the recorded keys.
+Status revoke_former_ssh_keys(Environment& environment, ClusterState& state, Plan& plan);
+
 }  // namespace cfsgate::clients

@@ -11,6 +11,7 @@
 #include "clients/commands/cluster/options.h"
 #include "clients/commands/cluster/own_names.h"
 #include "clients/commands/cluster/run.h"
+#include "clients/commands/cluster/ssh_revocation.h"
 #include "clients/commands/commands.h"
 
 namespace cfsgate::clients {
@@ -18,6 +19,9 @@ namespace {
 
 constexpr Option kNewCertificate{
     .name = "force", .help = "issue a new node certificate even if the current one is valid"};
+constexpr Option kRevokeFormerKeys{
+    .name = "revoke-former-keys",
+    .help = "revoke the SSH keys that root had on this node before it was reinstalled"};
 
 Result<NodeSshFiles> read_node_ssh_files(LocalNode& local, const std::string& node) {
     const TreeFiles tree = local.tree();
@@ -33,7 +37,7 @@ Result<NodeSshFiles> read_node_ssh_files(LocalNode& local, const std::string& no
 }  // namespace
 
 int run_cluster_updatecerts(const Arguments& arguments, Environment& environment) {
-    const ClusterState state = inspect_cluster(environment);
+    ClusterState state = inspect_cluster(environment);
     if (!state.has_daemon()) return refuse(arguments, "the daemon does not respond", kNotReachable);
     if (state.member && !state.in_sync) {
         return refuse(arguments,
@@ -55,6 +59,10 @@ int run_cluster_updatecerts(const Arguments& arguments, Environment& environment
     const auto ssh = read_node_ssh_files(environment.local(), state.local.name);
     if (!ssh) return refuse(arguments, ssh.error().detail, kFailed);
     add_node_setup(state, *ssh, *plan);
+    if (arguments.has(kRevokeFormerKeys)) {
+        const Status planned = revoke_former_ssh_keys(environment, state, *plan);
+        if (!planned) return refuse(arguments, planned.error().detail, kFailed);
+    }
     return run_plan(arguments, environment, state, *plan);
 }
 
@@ -67,7 +75,7 @@ const Command kClusterUpdateCertsCommand{
         "with a warning for each that does not verify. On Proxmox VE, also publishes "
         "this node's SSH keys, and reloads pvedaemon and pveproxy after a change.",
     .examples = {"cfsgate cluster updatecerts", "cfsgate cluster updatecerts --force"},
-    .options = change_options({kNewCertificate}),
+    .options = change_options({kNewCertificate, kRevokeFormerKeys}),
     .run = on_this_host<run_cluster_updatecerts>,
 };
 
