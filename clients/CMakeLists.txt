@@ -9,6 +9,8 @@ add_library(cfsgate_client_base STATIC
   host/corosync_settings.cc
   host/diagnosis.cc
   host/encryption.cc
+  host/host_files.cc
+  host/host_install.cc
   host/host_names.cc
   host/https.cc
   host/mount_place.cc
@@ -165,6 +167,7 @@ add_library(cfsgate_clients STATIC
   commands/backup.cc
   commands/backup_file.cc
   commands/backup_job.cc
+  commands/backup_source.cc
   commands/cat.cc
   commands/check.cc
   commands/checkout.cc
@@ -233,6 +236,7 @@ add_library(cfsgate_clients STATIC
   commands/overview.cc
   commands/put.cc
   commands/recover.cc
+  commands/recover_host_files.cc
   commands/repair.cc
   commands/restore.cc
   commands/rm.cc

@@ -19,22 +19,19 @@ constexpr Option kForce{.name = "force", .help = "overwrite FILE, unless the sto
 constexpr Option kCheck{.name = "check",
                         .help = "verify the backup in FILE and print its node and time"};
 
-int print_backup(const Arguments& arguments, const json& answer, const char* done) {
-    if (arguments.json) {
-        print_json(answer);
-        return kOk;
-    }
+void print_backup(const Arguments& arguments, const json& answer, const char* done) {
+    if (arguments.json) return print_json(answer);
     const std::string node = answer.value("node", "");
     const std::string cluster = answer.value("cluster", "");
     const std::string checksum = answer.value("checksum", "");
-    std::printf("%s: %s: %s%s%s, %s, version %s, %s entries, %s bytes%s%s\n",
+    std::printf("%s: %s: %s%s%s, %s, version %s, %s entries, %s bytes, %s%s%s\n",
                 answer.value("file", "").c_str(), done,
                 node.empty() ? "an unnamed node" : ("node " + node).c_str(),
                 cluster.empty() ? "" : " of cluster ", cluster.c_str(),
                 time_text(answer.value("time", 0U)).c_str(), answer["version"].dump().c_str(),
                 answer["entries"].dump().c_str(), answer["bytes"].dump().c_str(),
+                counted(answer.value("host_files", 0U), "host file").c_str(),
                 checksum.empty() ? "" : ", checksum ", checksum.c_str());
-    return kOk;
 }
 
 /// Nobody is kept waiting by a disk that hangs here: neither the daemon nor the store's lock.
@@ -73,15 +70,13 @@ int look_at(const Arguments& arguments, const std::string& file) {
     json answer = to_json(backup->header);
     answer["file"] = file;
     answer["checksum"] = to_hex(store::checksum_of(backup->tree));
-    store::SavedTree tree = backup->tree;
-    const store::Mending mending = store::mend_tree(tree);
-    if (!mending.nothing()) {
-        return report(
-            {kFailed, file + ": the file is intact, but the backed-up store was inconsistent: " +
-                          std::to_string(mending.taken_out.size() + mending.changed.size()) +
-                          " entries need repair, which 'cfsgate recover' performs"});
-    }
-    return print_backup(arguments, answer, "intact");
+    if (const Status consistent = require_consistent(*backup, file); !consistent)
+        return report({kFailed, consistent.error().detail});
+    const auto host = decode_host_files(backup->host_files);
+    if (!host) return report({kFailed, file + ": " + host.error().detail});
+    describe_host_files(*host, answer);
+    print_backup(arguments, answer, "intact");
+    return report_unreadable(*host);
 }
 
 int run_backup(const Arguments& arguments) {
@@ -95,10 +90,13 @@ int run_backup(const Arguments& arguments) {
         return report({kFailed, "cannot write backup to " + file + ": the file must be outside " +
                                     arguments.mount});
     }
-    Answer answer = take_backup(arguments);
+    HostFiles host;
+    Answer answer = take_backup(arguments, host);
     if (!answer.response) return report(answer.error);
     (*answer.response)["file"] = file;
-    return save(arguments, file, answer.body, *answer.response);
+    const int completeness = report_unreadable(host);
+    const int code = save(arguments, file, answer.body, *answer.response);
+    return code == kOk ? completeness : code;
 }
 
 }  // namespace
@@ -108,11 +106,12 @@ const Command kBackupCommand{
     .operands = "FILE",
     .summary = "Write a backup to a file, or verify one",
     .description =
-        "Writes a consistent copy of /etc/pve, whether or not the daemon is running. The file is "
+        "Writes a consistent copy of /etc/pve, whether or not the daemon is running, and the host "
+        "files that a recovery needs. The file is "
         "not encrypted and contains private keys; it must be outside /etc/pve. Exits with 5 if the "
-        "store is corrupt and the backup may be incomplete.",
+        "backup may be incomplete, because the store is corrupt or a host file is unreadable.",
     .examples = {"cfsgate backup /root/pve.backup", "cfsgate backup --check /root/pve.backup"},
-    .options = {kForce, kCheck, kBackupKey, kNodeOfBackup},
+    .options = {kForce, kCheck, kBackupKey, kIncludedPaths, kHostRoot, kNodeOfBackup},
     .run = run_backup,
 };
 

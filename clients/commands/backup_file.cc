@@ -1,9 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "clients/commands/backup_file.h"
 
+#include <algorithm>
 #include <ctime>
+#include <filesystem>
 #include <utility>
 
+#include "clients/cli/settings.h"
 #include "clients/host/encryption.h"
 #include "clients/host/host_names.h"
 #include "clients/instance/offline_store.h"
@@ -15,18 +18,10 @@ namespace cfsgate::clients {
 
 using nlohmann::json;
 
-json to_json(const store::BackupHeader& header) {
-    return {{"ok", true},
-            {"node", header.node},
-            {"cluster", header.cluster},
-            {"program", header.program},
-            {"time", header.time},
-            {"version", header.head.version.value()},
-            {"entries", header.entries},
-            {"bytes", header.content_bytes}};
-}
+namespace {
 
-Answer take_backup(const Arguments& arguments) {
+/// Only the response for a store without a daemon has the field "damaged".
+Answer take_tree(const Arguments& arguments) {
     // The mount may hang; it is not looked at.
     OfflineTree offline = read_state(arguments, store::Loss::Accept);
     if (!offline.store) {
@@ -49,6 +44,92 @@ Answer take_backup(const Arguments& arguments) {
     json answer = to_json(header);
     answer["damaged"] = !offline.store->is_well();
     return {std::move(answer), {}, std::move(*bytes)};
+}
+
+/// A store that is named on the command line can be that of another host.
+bool is_store_of_this_host(const Arguments& arguments) {
+    return arguments.source(kStateOption) <= Source::ConfigFile ||
+           arguments.state == default_paths::kState;
+}
+
+Result<HostFiles> read_host_files(const Arguments& arguments, bool has_daemon) {
+    HostFileSearch search{host_root(arguments, kHostRoot), arguments.texts(kIncludedPaths), {}};
+    std::erase(search.required, "");
+    if (!arguments.has(kHostRoot) && !has_daemon && !is_store_of_this_host(arguments)) {
+        if (arguments.source(kIncludedPaths) != Source::CommandLine) return HostFiles();
+        return fail(Errno::Invalid, arguments.state +
+                                        " may belong to another host; specify the root directory "
+                                        "of that host with --host-root");
+    }
+    std::error_code error;
+    if (!std::filesystem::is_directory(search.root + "/", error))
+        return fail_posix(error ? error.value() : ENOTDIR, search.root);
+    for (const std::string& directory : {arguments.mount, arguments.state}) {
+        const std::string path = std::filesystem::absolute(directory, error).lexically_normal();
+        if (error) return fail_posix(error.value(), directory);
+        search.skipped.push_back(CFSGATE_TRY(host_path(path)));
+    }
+    return collect_host_files(search);
+}
+
+}  // namespace
+
+json to_json(const store::BackupHeader& header) {
+    return {{"ok", true},
+            {"node", header.node},
+            {"cluster", header.cluster},
+            {"program", header.program},
+            {"time", header.time},
+            {"version", header.head.version.value()},
+            {"entries", header.entries},
+            {"bytes", header.content_bytes}};
+}
+
+std::string host_root(const Arguments& arguments, const Option& option) {
+    std::string root = arguments.text(option);
+    while (root.ends_with('/')) root.pop_back();
+    return root;
+}
+
+int report_unreadable(const HostFiles& host) {
+    for (const auto& entry : host.unreadable) {
+        report({kLost, "warning: a host file is missing from the backup: " + entry.second});
+    }
+    return host.unreadable.empty() ? kOk : kLost;
+}
+
+void describe_host_files(const HostFiles& host, json& answer) {
+    answer["host_files"] = std::ranges::count_if(
+        host.files, [](const auto& entry) { return !entry.second.is_directory(); });
+    answer["unreadable"] = json::array();
+    for (const auto& entry : host.unreadable) answer["unreadable"].push_back(entry.first);
+}
+
+Answer take_backup(const Arguments& arguments, HostFiles& host) {
+    Answer answer = take_tree(arguments);
+    if (!answer.response) return answer;
+    const Status added = [&]() -> Status {
+        const bool has_daemon = !answer.response->contains("damaged");
+        host = CFSGATE_TRY(read_host_files(arguments, has_daemon));
+        if (host.files.empty() && host.unreadable.empty()) return {};
+        store::Backup backup = CFSGATE_TRY(store::decode_backup(answer.body, arguments.state));
+        backup.host_files = encode_host_files(host);
+        answer.body = store::encode_backup(backup);
+        return {};
+    }();
+    if (!added) return {{}, {kFailed, "cannot back up host files: " + added.error().detail}};
+    describe_host_files(host, *answer.response);
+    return answer;
+}
+
+Status require_consistent(const store::Backup& backup, const std::string& file) {
+    store::SavedTree tree = backup.tree;
+    const store::Mending mending = store::mend_tree(tree);
+    if (mending.nothing()) return {};
+    return fail(Errno::Corrupt,
+                file + ": the file is intact, but the backed-up store was inconsistent: " +
+                    std::to_string(mending.taken_out.size() + mending.changed.size()) +
+                    " entries need repair, which 'cfsgate recover' performs");
 }
 
 Result<store::Backup> open_backup(const Arguments& arguments, const std::string& file) {

@@ -134,7 +134,8 @@ int run_backup_job(const Arguments& arguments) {
     }
     const auto certificate = read_pem_file(arguments.text(kCertificate));
     if (!certificate) return report({kFailed, certificate.error().detail});
-    Answer backup = take_backup(arguments);
+    HostFiles host;
+    Answer backup = take_backup(arguments, host);
     if (!backup.response) return report(backup.error);
     if (backup.response->value("damaged", false)) {
         return report({kFailed, arguments.state +
@@ -167,12 +168,12 @@ int run_backup_job(const Arguments& arguments) {
     answer["removed"] = removed;
     if (arguments.json) {
         print_json(answer);
-        return kOk;
+        return report_unreadable(host);
     }
     print_line(name + ": " + std::to_string(sealed->size()) + " bytes, " +
                (directory.empty() ? "passed to the backup command" : "in " + directory) +
                (removed == 0 ? "" : "; old backups deleted: " + std::to_string(removed)));
-    return kOk;
+    return report_unreadable(host);
 }
 
 }  // namespace
@@ -183,9 +184,11 @@ const Command kBackupJobCommand{
     .description =
         "Encrypts a backup and either stores it in a directory, deleting the oldest ones, or pipes "
         "it to a command. The options default to the [backup] section of cfsgate.conf. "
-        "cfsgate-backup.timer runs this daily.",
+        "cfsgate-backup.timer runs this daily. Exits with 5 if the backup lacks an unreadable host "
+        "file.",
     .examples = {"cfsgate backup-job --directory /mnt/backup --certificate /root/backup.crt"},
-    .options = {kDirectory, kTakenBy, kCertificate, kKept, kNodeOfBackup},
+    .options = {kDirectory, kTakenBy, kCertificate, kKept, kIncludedPaths, kHostRoot,
+                kNodeOfBackup},
     .run = run_backup_job,
 };
 

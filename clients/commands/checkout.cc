@@ -2,6 +2,7 @@
 #include <filesystem>
 #include <set>
 
+#include "clients/commands/backup_source.h"
 #include "clients/commands/commands.h"
 #include "clients/history/plain_files.h"
 #include "clients/history/position.h"
@@ -13,30 +14,19 @@
 namespace cfsgate::clients {
 namespace {
 
-int run_checkout(const Arguments& arguments) {
-    const std::string& directory = arguments.operands[1];
-    const auto position = daemon_position(arguments, arguments.operands[0]);
-    if (!position) return report({kUsage, position.error().detail});
-    std::error_code unknown;  // then creating the directory fails too
-    if (path_below(arguments.mount,
-                   std::filesystem::weakly_canonical(directory, unknown).string())) {
-        return report(
-            {kUsage, "cannot check out into " + arguments.mount +
-                         ", where private files would become readable; name another directory"});
-    }
-    Answer answer = ask(arguments.control, requests::Checkout{*position});
-    if (!answer.response) return report(answer.error);
-    const auto state = store::decode_backup(answer.body, "the daemon's response");
-    if (!state) return report({kFailed, state.error().detail});
+/// `response` has the "position" of the tree, and the inodes whose content was "purged".
+int check_out(const Arguments& arguments, const store::SavedTree& tree,
+              const nlohmann::json& response) {
+    const std::string& directory = arguments.operands.back();
     std::set<InodeNumber> purged;
-    for (const nlohmann::json& inode : list_field(*answer.response, {"purged"})) {
+    for (const nlohmann::json& inode : list_field(response, {"purged"})) {
         purged.emplace(number_field(inode, {}).value_or(0));
     }
-    const auto written = write_plain_files(state->tree, purged, directory);
+    const auto written = write_plain_files(tree, purged, directory);
     if (!written) return report({kFailed, "cannot check out: " + written.error().detail});
     if (arguments.json) {
         print_json({{"ok", true},
-                    {"position", field(*answer.response, {"position"})},
+                    {"position", field(response, {"position"})},
                     {"files", written->files},
                     {"purged", written->purged}});
         return kOk;
@@ -44,21 +34,53 @@ int run_checkout(const Arguments& arguments) {
     for (const std::string& path : written->purged) {
         print_line("skipped: " + path + " (the content of this version has been purged)");
     }
-    print_line("checked out version " + text_field(*answer.response, {"position", "version"}) +
-               " into " + directory + ": " + std::to_string(written->files) + " files");
+    print_line("checked out version " + text_field(response, {"position", "version"}) + " into " +
+               directory + ": " + std::to_string(written->files) + " files");
     return kOk;
+}
+
+int run_checkout(const Arguments& arguments) {
+    if (arguments.operands.size() != (has_from(arguments) ? 1U : 2U)) {
+        return report(
+            {kUsage,
+             "checkout: wrong number of arguments: expected POSITION DIR, or --from FILE DIR"});
+    }
+    const std::string& directory = arguments.operands.back();
+    std::error_code unknown;  // then creating the directory fails too
+    if (path_below(arguments.mount,
+                   std::filesystem::weakly_canonical(directory, unknown).string())) {
+        return report(
+            {kUsage, "cannot check out into " + arguments.mount +
+                         ", where private files would become readable; name another directory"});
+    }
+    if (has_from(arguments)) {
+        const auto backup = open_source(arguments);
+        if (!backup) return report({kFailed, backup.error().detail});
+        const TreeHead& head = backup->header.head;
+        return check_out(arguments, backup->tree,
+                         {{"position", {{"version", head.version.value()}, {"time", head.mtime}}}});
+    }
+    const auto position = daemon_position(arguments, arguments.operands[0]);
+    if (!position) return report({kUsage, position.error().detail});
+    const Answer answer = ask(arguments.control, requests::Checkout{*position});
+    if (!answer.response) return report(answer.error);
+    const auto state = store::decode_backup(answer.body, "the daemon's response");
+    if (!state) return report({kFailed, state.error().detail});
+    return check_out(arguments, state->tree, *answer.response);
 }
 
 }  // namespace
 
 const Command kCheckoutCommand{
     .name = "checkout",
-    .operands = "POSITION DIR",
+    .operands = "[POSITION] DIR",
+    .forms = {"POSITION DIR", "--from FILE DIR"},
     .summary = "Write an earlier state as plain files",
     .description = std::string("DIR must be new or empty. Private files are readable by root only. "
                                "cfsgate restore --from DIR is the counterpart. ") +
                    kPositionHelp,
     .examples = {"cfsgate checkout yesterday /root/pve-yesterday"},
+    .options = {kFromBackup, kBackupKey},
     .run = run_checkout,
 };
 

@@ -6,6 +6,7 @@
 #include <cstdio>
 #include <string_view>
 
+#include "clients/commands/backup_source.h"
 #include "clients/commands/commands.h"
 #include "clients/history/edit_text.h"
 #include "clients/history/position.h"
@@ -53,7 +54,8 @@ int show_last_edit(const Arguments& arguments, const std::string& path) {
 }
 
 int run_diff(const Arguments& arguments) {
-    const auto first = resolve_path_at(arguments, arguments.operands[0]);
+    const auto first = has_from(arguments) ? path_in_backup(arguments)
+                                           : resolve_path_at(arguments, arguments.operands[0]);
     const bool has_second = arguments.operands.size() > 1;
     const auto second = has_second ? resolve_path_at(arguments, arguments.operands[1]) : PathAt();
     if (!first || !second) return report({kUsage, (first ? second : first).error().detail});
@@ -73,10 +75,11 @@ int run_diff(const Arguments& arguments) {
                            .other_at = {},
                            .names = arguments.has(kNames)};
     if (!other.position.empty()) request.other_at = other.position;
+    const Answer answer = has_from(arguments) ? diff_with_backup(arguments, request)
+                                              : ask(arguments.control, request);
     int code = kOk;
-    const auto response = report(
-        arguments,
-        with_path_hint(arguments, arguments.operands[0], ask(arguments.control, request)), code);
+    const auto response =
+        report(arguments, with_path_hint(arguments, arguments.operands[0], answer), code);
     if (!response || arguments.json) return code;
     for (const json& change : list_field(*response, {"changes"})) {
         if (request.names) {
@@ -96,7 +99,7 @@ int run_diff(const Arguments& arguments) {
 const Command kDiffCommand{
     .name = "diff",
     .operands = "PATH[@POSITION] [PATH@POSITION]",
-    .forms = {"PATH", "PATH@POSITION [PATH@POSITION]"},
+    .forms = {"PATH", "PATH@POSITION [PATH@POSITION]", "--from FILE PATH"},
     .summary = "Compare two versions of a file or directory",
     .description = std::string("Prints a unified diff between two positions, or between one "
                                "position and the current state. Without a position, shows the last "
@@ -104,7 +107,7 @@ const Command kDiffCommand{
                    kPositionHelp,
     .examples = {"cfsgate diff storage.cfg", "cfsgate diff storage.cfg@17",
                  "cfsgate diff storage.cfg@17 @21", "cfsgate diff --names @before-upgrade"},
-    .options = {kNames},
+    .options = {kNames, kFromBackup, kBackupKey, kForeignBackup},
     .run = run_diff,
 };
 

@@ -3,11 +3,13 @@
 
 #include <sys/stat.h>
 
+#include <algorithm>
 #include <cstdio>
 #include <ctime>
 
 #include "clients/commands/backup_file.h"
 #include "clients/commands/commands.h"
+#include "clients/commands/recover_host_files.h"
 #include "clients/host/host_names.h"
 #include "clients/instance/offline_store.h"
 #include "clients/terminal/listing.h"
@@ -76,8 +78,10 @@ std::vector<std::string> advice(const Arguments& arguments, const store::BackupH
 }
 
 int print_recover(const Arguments& arguments, const store::BackupHeader& header,
-                  const store::RecoverReport& done) {
+                  const store::RecoverReport& done, bool has_host_files) {
     auto lines = advice(arguments, header, done);
+    if (has_host_files)
+        lines.emplace_back("the backup also has host files; see --list, --extract and --install");
     const std::string aside = done.aside.empty() ? "" : arguments.state + "/" + done.aside;
     if (!aside.empty()) lines.insert(lines.begin(), "the previous store was moved to " + aside);
     if (arguments.json) {
@@ -129,11 +133,12 @@ Status make_room(const Arguments& arguments, store::RecoverOptions& options) {
     return {};
 }
 
-int run_recover(const Arguments& arguments) {
+int recover_store(const Arguments& arguments) {
     const std::string& file = arguments.operands[0];
     auto backup = open_backup(arguments, file);
     if (!backup) return report({kFailed, backup.error().detail});
     const store::BackupHeader header = backup->header;
+    const bool has_host_files = !backup->host_files.empty();
     if (arguments.has(kAuthoritative) && store::cluster_of(backup->tree).empty()) {
         return report(
             {kFailed, file + " is not from a cluster, so --authoritative does not apply"});
@@ -162,7 +167,29 @@ int run_recover(const Arguments& arguments) {
     }
     const auto done = store::recover(options, std::move(*backup));
     if (!done) return report({kFailed, done.error().detail});
-    return print_recover(arguments, header, *done);
+    return print_recover(arguments, header, *done, has_host_files);
+}
+
+int run_recover(const Arguments& arguments) {
+    const auto count = [&](std::initializer_list<Option> options) {
+        return std::ranges::count_if(options, [&](const Option& option) {
+            return arguments.source(option) == Source::CommandLine;
+        });
+    };
+    const auto refuse = [](const std::string& why) {
+        return report({kUsage, "recover: " + why + "; see cfsgate recover --help"});
+    };
+    for (const Option& option : {kExtractHostFiles, kInstallRoot}) {
+        if (count({option}) > 0 && !arguments.has(option))
+            return refuse(std::string("--") + option.name + " needs a path");
+    }
+    if (count({kOverwriteHostFiles, kInstallRoot}) > 0 && count({kInstallHostFiles}) == 0)
+        return refuse("--overwrite and --host-root require --install");
+    const auto forms = count({kListHostFiles, kExtractHostFiles, kInstallHostFiles});
+    if (forms == 0) return recover_store(arguments);
+    if (forms > 1 || count({kReplace, kNewNodeName, kAuthoritative}) > 0)
+        return refuse("run --list, --extract, --install and the recovery of a store separately");
+    return recover_host_files(arguments);
 }
 
 }  // namespace
@@ -170,14 +197,19 @@ int run_recover(const Arguments& arguments) {
 const Command kRecoverCommand{
     .name = "recover",
     .operands = "FILE",
-    .summary = "Create a store from a backup",
+    .forms = {"FILE", "(--list | --extract DIR | --install PATH) FILE"},
+    .summary = "Create a store or restore host files from a backup",
     .description =
-        "The daemon must be stopped. Refuses to replace an existing store or config.db without "
+        "To create a store, the daemon must be stopped. Refuses to replace an existing store or "
+        "config.db without "
         "--replace. If other members of the cluster are still running, rejoin the cluster instead, "
-        "or roll all of them back with --authoritative.",
+        "or roll all of them back with --authoritative. --list, --extract and --install handle the "
+        "host files, such as the corosync authkey, and leave the store alone.",
     .examples = {"cfsgate recover /root/pve.backup",
-                 "cfsgate recover --replace --key /root/backup.key /mnt/backup/n1.cfsgate"},
-    .options = {kBackupKey, kReplace, kNewNodeName, kAuthoritative},
+                 "cfsgate recover --replace --key /root/backup.key /mnt/backup/n1.cfsgate",
+                 "cfsgate recover --install /etc/corosync/authkey /root/pve.backup"},
+    .options = {kBackupKey, kReplace, kNewNodeName, kAuthoritative, kListHostFiles,
+                kExtractHostFiles, kInstallHostFiles, kOverwriteHostFiles, kInstallRoot},
     .run = run_recover,
 };
 

@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
+#include <sys/mman.h>
 #include <unistd.h>
 
-#include <csignal>
+#include <cerrno>
 #include <ctime>
 #include <filesystem>
 #include <optional>
 #include <utility>
 
+#include "clients/commands/backup_source.h"
 #include "clients/commands/commands.h"
 #include "clients/history/plain_files.h"
 #include "clients/history/position.h"
@@ -15,7 +17,7 @@
 #include "clients/terminal/json_fields.h"
 #include "clients/terminal/listing.h"
 #include "clients/terminal/moment.h"
-#include "store/base/files.h"
+#include "store/files/file_io.h"
 #include "store/rescue/backup.h"
 
 namespace cfsgate::clients {
@@ -36,9 +38,10 @@ constexpr Option kMoveGuests{
 constexpr Option kCredentials{
     .name = "credentials",
     .help = "also overwrite and delete existing keys, certificates and private files"};
-constexpr Option kFromDirectory{.name = "from",
-                                .value = "DIR",
-                                .help = "restore from the plain files in DIR, such as a checkout"};
+constexpr Option kFromSource{
+    .name = "from",
+    .value = "SOURCE",
+    .help = "restore from a backup file, or from a directory such as a checkout"};
 
 /// Nothing, with a message, where the command line does not say what to do.
 std::optional<requests::Restore> make_request(const Arguments& arguments) {
@@ -48,7 +51,7 @@ std::optional<requests::Restore> make_request(const Arguments& arguments) {
         report({kUsage, "restore: " + why + "; see cfsgate restore --help"});
         return {};
     };
-    if (arguments.has(kFromDirectory)) {
+    if (has_from(arguments)) {
         if (arguments.has(kAt) || arguments.has(kVersion))
             return refuse("--from cannot be combined with --at or --version");
         request.all = arguments.operands.empty();
@@ -95,47 +98,50 @@ std::optional<requests::Restore> make_request(const Arguments& arguments) {
     return request;
 }
 
-void remove_on_signal(const std::string& path) {
-    static std::string doomed;
-    doomed = path;
-    for (const int number : {SIGINT, SIGHUP, SIGTERM}) {
-        std::signal(number, [](int received) {
-            ::unlink(doomed.c_str());
-            std::signal(received, SIG_DFL);
-            std::raise(received);
-        });
-    }
+/// Hands the tree to the daemon as a file in memory. A request cannot hold it, and on disk its
+/// secrets would outlast a killed command.
+int restore_from_tree(const Arguments& arguments, requests::Restore request,
+                      const std::string& operand, const store::Backup& backup,
+                      const std::string& source) {
+    const UniqueFd memory(::memfd_create("cfsgate-restore", MFD_CLOEXEC));
+    const Status written =
+        memory.valid() ? store::write_all(memory.get(), store::encode_backup(backup), 0, "memory")
+                       : fail_posix(errno, "memory");
+    if (!written) return report({kFailed, "cannot restore: " + written.error().detail});
+    request.file = "/proc/" + std::to_string(::getpid()) + "/fd/" + std::to_string(memory.get());
+    return run_restore_request(arguments, request, operand, source);
 }
 
-/// Hands the files to the daemon as a backup beside its socket: a request cannot hold them, and the
-/// daemon may not see the directory.
 int restore_from_directory(const Arguments& arguments, requests::Restore request,
                            const std::string& operand) {
-    auto tree = read_plain_files(arguments.text(kFromDirectory));
+    auto tree = read_plain_files(arguments.text(kFromSource));
     if (!tree) return report({kFailed, "cannot restore: " + tree.error().detail});
     request.purged = std::move(tree->purged);
     store::Backup backup{{}, std::move(tree->tree)};
     backup.header.head = backup.tree.head;
     backup.header.entries = backup.tree.entries.size();
     backup.header.content_bytes = store::content_bytes_of(backup.tree);
-    std::error_code unknown;  // then the daemon rejects the path
-    request.file = std::filesystem::absolute(arguments.control, unknown).string() + ".restore." +
-                   std::to_string(::getpid());
-    remove_on_signal(*request.file);
-    const Status written =
-        write_file_atomically(*request.file, store::encode_backup(backup), 0600, Flush::No);
-    if (!written) return report({kFailed, "cannot restore: " + written.error().detail});
-    const int code = run_restore_request(arguments, request, operand);
-    if (::unlink(request.file->c_str()) == 0) return code;
-    return report({kFailed, "cannot remove " + *request.file + ", which contains private files"});
+    return restore_from_tree(arguments, request, operand, backup, "the directory");
+}
+
+int restore_from_backup(const Arguments& arguments, const requests::Restore& request,
+                        const std::string& operand) {
+    const auto opened = open_own_source(arguments);
+    if (const auto* error = std::get_if<AskError>(&opened)) return report(*error);
+    const store::Backup& backup = std::get<ComparedBackup>(opened).backup;
+    return restore_from_tree(arguments, request, operand, backup,
+                             "the backup of " + time_text(backup.header.time));
 }
 
 int run_restore(const Arguments& arguments) {
     const auto request = make_request(arguments);
     if (!request) return kUsage;
     const std::string operand = request->path ? arguments.operands[0] : "/";
-    if (arguments.has(kFromDirectory)) return restore_from_directory(arguments, *request, operand);
-    return run_restore_request(arguments, *request, operand);
+    if (!has_from(arguments)) return run_restore_request(arguments, *request, operand);
+    std::error_code unknown;  // then opening it as a backup reports the cause
+    return std::filesystem::is_directory(arguments.text(kFromSource), unknown)
+               ? restore_from_directory(arguments, *request, operand)
+               : restore_from_backup(arguments, *request, operand);
 }
 
 }  // namespace
@@ -144,7 +150,7 @@ const Command kRestoreCommand{
     .name = "restore",
     .operands = "[PATH@POSITION]",
     .forms = {"PATH@POSITION", "@POSITION", "--all (--at TIME | --version POSITION)",
-              "--from DIR [PATH]"},
+              "--from SOURCE [PATH]"},
     .summary = "Restore files to an earlier version",
     .description =
         std::string("@POSITION restores everything. Restoring a directory deletes files created in "
@@ -153,9 +159,10 @@ const Command kRestoreCommand{
                     "locks, is replicated like any other change and requires quorum. Before "
                     "everything is restored, the previous state is saved as a snapshot. ") +
         kPositionHelp,
-    .examples = {"cfsgate restore storage.cfg@17", "cfsgate restore --all --at 2h --dry-run"},
-    .options = {kWholeTree, kAt, kVersion, kFromDirectory, kCredentials, kMoveGuests, kForceChange,
-                kWithoutAsking, kDryRun},
+    .examples = {"cfsgate restore storage.cfg@17", "cfsgate restore --all --at 2h --dry-run",
+                 "cfsgate restore --from /root/pve.backup storage.cfg"},
+    .options = {kWholeTree, kAt, kVersion, kFromSource, kBackupKey, kForeignBackup, kCredentials,
+                kMoveGuests, kForceChange, kWithoutAsking, kDryRun},
     .run = run_restore,
 };
 

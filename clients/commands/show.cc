@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <cstdio>
 
+#include "clients/commands/backup_source.h"
 #include "clients/commands/commands.h"
 #include "clients/history/position.h"
 #include "clients/instance/control_client.h"
@@ -39,7 +40,8 @@ void print_directory(const json& directory) {
 }
 
 int run_show(const Arguments& arguments) {
-    const auto resolved = resolve_path_at(arguments, arguments.operands[0]);
+    const auto resolved = has_from(arguments) ? path_in_backup(arguments)
+                                              : resolve_path_at(arguments, arguments.operands[0]);
     if (!resolved) return report({kUsage, resolved.error().detail});
     const PathAt& wanted = *resolved;
     if (wanted.position.empty()) {
@@ -50,9 +52,10 @@ int run_show(const Arguments& arguments) {
     int code = kOk;
     const requests::Show request{
         .path = wanted.path, .at = wanted.position, .change = arguments.json};
-    const auto response = report(
-        arguments,
-        with_path_hint(arguments, arguments.operands[0], ask(arguments.control, request)), code);
+    const Answer answer =
+        has_from(arguments) ? show_in_backup(arguments, request) : ask(arguments.control, request);
+    const auto response =
+        report(arguments, with_path_hint(arguments, arguments.operands[0], answer), code);
     if (!response || arguments.json) return code;
     if (text_field(*response, {"kind"}) == "file") return print_file(*response, wanted.path);
     print_directory(*response);
@@ -64,9 +67,12 @@ int run_show(const Arguments& arguments) {
 const Command kShowCommand{
     .name = "show",
     .operands = "PATH@POSITION",
+    .forms = {"PATH@POSITION", "--from FILE PATH"},
     .summary = "Print an earlier version of a file or directory",
     .description = kPositionHelp,
-    .examples = {"cfsgate show storage.cfg@17", "cfsgate show nodes@before-upgrade"},
+    .examples = {"cfsgate show storage.cfg@17", "cfsgate show nodes@before-upgrade",
+                 "cfsgate show --from /root/pve.backup storage.cfg"},
+    .options = {kFromBackup, kBackupKey},
     .run = run_show,
 };
 

@@ -83,7 +83,8 @@ std::string operation_line(const responses::PlannedOperation& operation) {
     return operation.what + " " + operation.path + (detail.empty() ? "" : " " + detail);
 }
 
-std::string restore_result(const responses::Restored& done, const requests::Restore& request) {
+std::string restore_result(const responses::Restored& done, const requests::Restore& request,
+                           const std::string& file_label) {
     const responses::Position& position = done.position;
     const std::string time = " (" + time_text(position.time) + ")";
     const std::string unchanged = done.dry_run ? "; nothing was changed" : "";
@@ -92,7 +93,7 @@ std::string restore_result(const responses::Restored& done, const requests::Rest
                std::to_string(position.edit_version.value_or(0)) + time + unchanged;
     }
     const std::string source =
-        request.file ? "the directory" : "version " + std::to_string(position.version) + time;
+        request.file ? file_label : "version " + std::to_string(position.version) + time;
     if (done.total == 0) return "nothing to restore from " + source + "; nothing was changed";
     return (done.dry_run ? "would restore " : "restored ") + source + ": " +
            std::to_string(done.total) + (done.total == 1 ? " operation" : " operations") +
@@ -100,7 +101,7 @@ std::string restore_result(const responses::Restored& done, const requests::Rest
 }
 
 Preview preview_restore(const Arguments& arguments, const requests::Restore& request,
-                        const responses::Restored& done) {
+                        const responses::Restored& done, const std::string& file_label) {
     Preview preview{done};
     auto operations = done.operations.value_or(std::vector<responses::PlannedOperation>());
     const auto deletions =
@@ -123,7 +124,7 @@ Preview preview_restore(const Arguments& arguments, const requests::Restore& req
     }
     if (done.snapshot)
         preview.result.push_back("saved the previous state as snapshot " + *done.snapshot);
-    preview.result.push_back(restore_result(done, request));
+    preview.result.push_back(restore_result(done, request, file_label));
     return preview;
 }
 
@@ -162,7 +163,7 @@ int run_reviewed(const Arguments& arguments, const ReviewedCommand& command) {
 }
 
 int run_restore_request(const Arguments& arguments, const requests::Restore& request,
-                        const std::string& operand) {
+                        const std::string& operand, const std::string& file_label) {
     const auto ask_daemon = [&](const std::optional<nlohmann::json>& response) {
         const auto preview =
             response ? std::optional(responses::decode_restored(*response)) : std::nullopt;
@@ -172,9 +173,9 @@ int run_restore_request(const Arguments& arguments, const requests::Restore& req
         return with_path_hint(arguments, operand, ask(arguments.control, next));
     };
     return run_reviewed(arguments, {ask_daemon, [&](const nlohmann::json& response) {
-                                        return preview_restore(
-                                            arguments, request,
-                                            responses::decode_restored(response));
+                                        return preview_restore(arguments, request,
+                                                               responses::decode_restored(response),
+                                                               file_label);
                                     }});
 }
 

@@ -50,8 +50,9 @@ void set_review_fields(Request& request, const Arguments& arguments,
         request.guests.push_back(guest.key);
 }
 
-/// For `restore` and `undo`. `operand`: the request's path as typed, or empty.
+/// For `restore` and `undo`. `operand`: the request's path as typed, or empty. `file_label`: what
+/// the result calls the request's `file`.
 int run_restore_request(const Arguments& arguments, const requests::Restore& request,
-                        const std::string& operand);
+                        const std::string& operand, const std::string& file_label = {});
 
 }  // namespace cfsgate::clients

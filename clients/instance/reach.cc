@@ -10,7 +10,7 @@ namespace {
 struct InstanceUseRule {
     std::string_view command;  ///< a full name, or the first word of a group
     InstanceUse use;
-    const char* with_switch = nullptr;  ///< the rule applies only if this switch is set
+    const char* with_switch = nullptr;  ///< the rule applies only if this option is given
 };
 
 /// The first rule that matches applies.
@@ -22,6 +22,7 @@ constexpr auto kInstanceUseRules = std::to_array<InstanceUseRule>({
     {"backup-job", {Reach::Store, InShadow::NeedsCurrent}},
     {"cat", {Reach::Store, InShadow::Reads}},
     {"check", {Reach::Store, InShadow::Allowed}},
+    {"checkout", {Reach::None, InShadow::Allowed}, "from"},
     {"checkout", {Reach::Daemon, InShadow::Reads}},
     {"choose", {Reach::Files, InShadow::Refused}},
     {"cluster invitations", {Reach::Daemon, InShadow::Refused}},
@@ -63,6 +64,9 @@ constexpr auto kInstanceUseRules = std::to_array<InstanceUseRule>({
     {"nfs clients", {Reach::Socket, InShadow::Allowed}},
     {"nfs", {Reach::Export, InShadow::Allowed}},
     {"put", {Reach::Socket, InShadow::Allowed}},
+    {"recover", {Reach::None, InShadow::Allowed}, "extract"},
+    {"recover", {Reach::None, InShadow::Allowed}, "install"},
+    {"recover", {Reach::None, InShadow::Allowed}, "list"},
     {"recover", {Reach::Files, InShadow::Refused}},
     {"repair", {Reach::Files, InShadow::Allowed}},
     {"restore", {Reach::Socket, InShadow::Allowed}},
@@ -71,6 +75,7 @@ constexpr auto kInstanceUseRules = std::to_array<InstanceUseRule>({
     {"shadow adopt", {Reach::Files, InShadow::Allowed}},
     {"shadow status", {Reach::Socket, InShadow::Allowed}},
     {"shadow", {Reach::Host, InShadow::Allowed}},
+    {"show", {Reach::None, InShadow::Allowed}, "from"},
     {"show", {Reach::Daemon, InShadow::Reads}},
     {"snapshot", {Reach::Socket, InShadow::Allowed}},
     {"status", {Reach::Socket, InShadow::Allowed}},

@@ -33,7 +33,7 @@ std::string unavailable_in_shadow(const Command& command) {
         {"cluster", "use pvecm"},
         {"doctor", "use cfsgate shadow status"},
         {"guests", "use Proxmox VE's tools"},
-        {"recover", "use cfsgate restore with the backup"}};
+        {"recover", "use cfsgate restore --from with the backup"}};
     const auto alternative = alternatives.find(first_word(command.name));
     return "'" + command.name +
            "' is not available in shadow mode: pmxcfs serves /etc/pve and runs the cluster on this "

@@ -348,7 +348,7 @@ Options to_options(const po::variables_map& values, const CommandLine& line) {
 }
 
 /// The keys of the configuration file: the settings, the two modes that make sense in it, and what only
-/// `cfsgate backup-job` reads.
+/// `cfsgate backup` and `cfsgate backup-job` read.
 po::options_description config_keys() {
     auto keys = settings();
     add_aliases(keys);
@@ -356,6 +356,7 @@ po::options_description config_keys() {
     for (const char* key : {"directory", "command", "certificate", "keep"}) {
         keys.add_options()((std::string("backup.") + key).c_str(), po::value<std::string>());
     }
+    keys.add_options()("backup.include", po::value<std::vector<std::string>>());
     return keys;
 }
 

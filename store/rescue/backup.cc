@@ -26,6 +26,8 @@ constexpr std::uint32_t kBackupFormat = 1;
 constexpr std::size_t kBackupChunkBytes = 1 << 20;
 constexpr std::uint32_t kFormerMax = 64;
 constexpr std::string_view kBackupLineageTag = "\nlineage ";
+constexpr InodeNumber kHostFilesInode(UINT64_MAX);
+constexpr InodeNumber kHostFilesParent(UINT64_MAX - 1);
 
 /// The header must fit in the first chunk, so an excessive lineage is left out.
 std::string program_with_lineage(const BackupHeader& header) {
@@ -97,6 +99,26 @@ BackupHeader take_header(ByteReader& in) {
 
 void put_digest(ByteWriter& out, const Digest& digest) {
     for (const unsigned char byte : digest) out.put(std::uint8_t{byte});
+}
+
+/// Only older releases show the name.
+Inode host_files_inode(std::size_t size) {
+    Inode inode;
+    inode.number = kHostFilesInode;
+    inode.parent = kHostFilesParent;
+    inode.size = static_cast<std::uint32_t>(size);
+    inode.name = "host files (cfsgate 0.2 or later reads them)";
+    return inode;
+}
+
+void split_off_host_files(Backup& backup) {
+    std::vector<Entry>& entries = backup.tree.entries;
+    if (entries.empty() || entries.back().inode != host_files_inode(entries.back().content.size()))
+        return;
+    backup.host_files = std::move(entries.back().content);
+    entries.pop_back();
+    backup.header.entries -= 1;
+    backup.header.content_bytes -= backup.host_files.size();
 }
 
 std::string parent_directory(const std::string& path) {
@@ -243,6 +265,7 @@ Result<Backup> decode_backup(std::string_view bytes, const std::string& path) {
     if (content_bytes_of(backup.tree) != backup.header.content_bytes) {
         return damaged("totals do not match the entries");
     }
+    split_off_host_files(backup);
     return backup;
 }
 
@@ -270,9 +293,14 @@ Result<Backup> read_backup(const std::string& path) {
 }
 
 std::string encode_backup(const Backup& backup) {
+    const std::string& host_files = backup.host_files;
+    BackupHeader header = backup.header;
+    header.entries += host_files.empty() ? 0U : 1U;
+    header.content_bytes += host_files.size();
     ByteWriter out;
-    put_header(out, backup.header);
+    put_header(out, header);
     for (const Entry& entry : backup.tree.entries) put_entry(out, entry.inode, entry.content);
+    if (!host_files.empty()) put_entry(out, host_files_inode(host_files.size()), host_files);
     const Digest digest = Sha256::of(out.bytes());
     put_digest(out, digest);
     return out.take();

@@ -9,6 +9,9 @@
 // A lineage follows `program` in the same text, as "\nlineage " and hexadecimal digits. Older releases
 // only display that text, and would refuse another format or field.
 //
+// Host files are the content of a last entry that has no parent, and count in the header's totals.
+// Older releases therefore recover the tree, and report that entry as omitted.
+//
 // It holds what only root may read.
 #pragma once
 
@@ -39,6 +42,7 @@ struct BackupHeader {
 struct Backup {
     BackupHeader header;
     SavedTree tree;
+    std::string host_files = {};  ///< in the format of clients/host/host_files.h; empty without any
 };
 
 /// Told the bytes written so far, and of all; its error ends the backup.
@@ -72,7 +76,7 @@ Result<BackupHeader> write_backup(const BackupTarget& target, BackupHeader heade
 Result<Backup> decode_backup(std::string_view bytes, const std::string& path);
 /// Checks the header and the size first, so that a large unrelated file is not read into memory.
 Result<Backup> read_backup(const std::string& path);
-/// The bytes that write_backup() writes.
+/// The counterpart of decode_backup().
 std::string encode_backup(const Backup& backup);
 
 /// The cluster that the tree's corosync.conf names, or "".

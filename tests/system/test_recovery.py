@@ -357,8 +357,10 @@ def section(name):
 def test_every_section_is_tried():
     """Those of a cluster need one."""
     tests = cfs.read(os.path.abspath(__file__)) + cfs.read(os.path.join(cfs.HERE, "test_cluster.py"))
+    on_hosts = cfs.read(os.path.join(cfs.HERE, "test_hosts_recovery.py")).decode()
     untried = [name for name in page_sections()
-               if f'section("{name}")'.encode() not in tests
+               if "backup.md#" + name.lower().replace("'", "").replace(" ", "-") not in on_hosts
+               and f'section("{name}")'.encode() not in tests
                and f'page_sections()["{name}"]'.encode() not in tests]
     assert not untried
 
@@ -394,8 +396,14 @@ def test_before_it_happens(night):
 def test_a_wrong_change(night):
     page = section("Restore a single file")
     text, codes = night.run("echo wrong >/etc/pve/storage.cfg", page,
-                            "grep -q 'nodes n1' /etc/pve/storage.cfg; test ! -e /root/inspect")
-    assert codes == [0] * 6, text
+                            "grep -q 'nodes n1' /etc/pve/storage.cfg")
+    assert codes == [0] * 3, text
+
+
+def test_a_lost_host_file(night):
+    text, codes = night.run("cp /etc/hosts /root/hosts; echo wrong >/etc/hosts", section("Restore host files"),
+                            "cmp /etc/hosts /root/hosts; cmp /etc/hosts /root/host-files/etc/hosts")
+    assert codes == [0] * 3, text
 
 
 def test_the_mount_hangs(night):

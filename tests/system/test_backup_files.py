@@ -1,0 +1,166 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Host files in a backup, and a backup as the source of show, diff, checkout and restore."""
+import hashlib
+import json
+import os
+import pathlib
+import stat
+import struct
+
+import pytest
+
+import cfs
+
+SAMPLE = pathlib.Path(cfs.HERE).parent / "data/formats/host-files-1"
+AUTHKEY = "etc/corosync/authkey"
+
+
+def run(*words, code=0):
+    done = cfs.cfsgate(*words)
+    assert done.returncode == code, done.stdout + done.stderr
+    return done.stdout + done.stderr
+
+
+def entries(root):
+    """The mode, owner and content of everything below `root`."""
+    def describe(path):
+        info = path.lstat()
+        content = (os.readlink(path) if path.is_symlink() else
+                   path.read_bytes() if path.is_file() else None)
+        return info.st_mode, info.st_uid, info.st_gid, content
+    return {str(path.relative_to(root)): describe(path) for path in root.rglob("*")}
+
+
+@pytest.fixture
+def host(tmp_path):
+    """The root directory from which SAMPLE was made."""
+    root = tmp_path / "host"
+    for path, mode in ((AUTHKEY, 0o400), ("etc/corosync/qdevice/key\x1b.db", 0o640),
+                       ("etc/ssh/ssh_host_rsa_key", 0o600), ("etc/hosts", 0o644)):
+        (root / path).parent.mkdir(parents=True, exist_ok=True)
+        (root / path).parent.chmod(0o755)
+        (root / path).write_text(f"test data in {path}")
+        (root / path).chmod(mode)
+    (root / "etc/corosync/link").symlink_to("/etc/shadow")
+    (root / "etc/corosync/qdevice").chmod(0o750)
+    os.chown(root / "etc/corosync/qdevice/key\x1b.db", 12, 34)
+    return root
+
+
+@pytest.fixture
+def target(tmp_path):
+    (tmp_path / "target").mkdir()
+    return tmp_path / "target"
+
+
+def install(target, *words, backup=SAMPLE, code=0):
+    return run("recover", "--host-root", target, "--install", *words, backup, code=code)
+
+
+def test_host_files_keep_their_owners_and_modes(daemon, host, tmp_path):
+    daemon.client("backup", "--host-root", host, tmp_path / "backup")
+    for backup in (tmp_path / "backup", SAMPLE):
+        listing = run("recover", "--list", backup)
+        assert "/etc/corosync/link -> /etc/shadow" in listing and "key\\x1b.db" in listing
+        copy = tmp_path / f"{backup.name}.files"
+        run("recover", "--extract", copy, backup)
+        assert entries(copy) == entries(host)
+        assert stat.S_IMODE(copy.stat().st_mode) == 0o700
+        run("recover", "--extract", copy, backup, code=1)
+
+
+def test_only_what_is_asked_for_is_installed(target):
+    install(target, f"/{AUTHKEY}")
+    assert set(entries(target)) == {"etc", "etc/corosync", AUTHKEY}
+    assert "already match" in install(target, f"/{AUTHKEY}")
+    (target / AUTHKEY).write_text("newer")
+    before = entries(target)
+    assert "--overwrite" in install(target, "/etc", code=1)
+    assert "has no /etc/fstab" in install(target, "/etc/hosts", "--install", "/etc/fstab", code=1)
+    install(target, "/etc/../etc", code=2)
+    assert entries(target) == before
+    install(target, "/etc/corosync", "--overwrite")
+    assert (target / AUTHKEY).read_text() == f"test data in {AUTHKEY}"
+
+
+def test_no_link_in_the_target_is_followed(target, tmp_path):
+    outside = tmp_path / "outside"
+    outside.mkdir()
+    (target / "etc").mkdir()
+    (target / "etc/corosync").symlink_to(outside)
+    (target / "etc/hosts").symlink_to(outside / "hosts")
+    install(target, f"/{AUTHKEY}", "--overwrite", code=1)
+    install(target, "/etc/hosts", code=1)
+    install(target, "/etc/hosts", "--overwrite")
+    assert not entries(outside) and not (target / "etc/hosts").is_symlink()
+
+
+@pytest.mark.parametrize("path", [b"/../../escaped-from-target", b"etc/ssh/ssh_host_rsa_key_",
+                                  b"/etc/corosync/link/through"])
+def test_a_path_that_leaves_the_target_is_refused(tmp_path, path):
+    original = b"/etc/ssh/ssh_host_rsa_key"
+    length = struct.pack("<I", len(original))
+    body = SAMPLE.read_bytes()[:-32].replace(length + original, length + path[:len(original)])
+    (tmp_path / "backup").write_bytes(body + hashlib.sha256(body).digest())
+    assert "invalid host file" in run("recover", "--extract", tmp_path / "out", tmp_path / "backup",
+                                      code=1)
+    assert os.listdir(tmp_path) == ["backup"]
+
+
+def test_what_cannot_be_read_is_reported(daemon, host, tmp_path):
+    os.mkfifo(host / "etc/hostname")
+    (host / "added").write_text("added")
+    config = tmp_path / "cfsgate.conf"
+    config.write_text("[backup]\ninclude = /added\ninclude = /mistyped\n")
+    backup = tmp_path / "backup"
+    for words in (["backup", "--config", config, "--control", daemon.control, "--host-root", host],
+                  ["backup", "--check"], ["recover", "--list"]):
+        text = run(*words, backup, code=5)
+        assert "/etc/hostname: not a regular file" in text and "/mistyped" in text
+    assert " /added\n" in text
+
+
+def test_the_store_of_another_host_gets_no_files_of_this_one(tmp_path):
+    run("recover", "--state", tmp_path / "state", SAMPLE)
+    made = run("backup", "--json", "--state", tmp_path / "state", tmp_path / "backup")
+    assert json.loads(made)["host_files"] == 0
+
+
+@pytest.mark.parametrize("encrypted", [False, True])
+def test_a_backup_is_a_source(make_daemon, tmp_path, encrypted):
+    daemon = make_daemon().start()
+    os.mkdir(daemon.path("d"))
+    cfs.write(daemon.path("d/file"), b"old\n")
+    source = ["--from", tmp_path / "backup"]
+    if encrypted:
+        key, certificate = tmp_path / "key", tmp_path / "certificate"
+        cfs.run("openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-subj", "/CN=backups",
+                "-keyout", key, "-out", certificate, check=True)
+        daemon.client("backup-job", "--certificate", certificate, "--command", f"cat >{source[1]}")
+        assert "--key" in run("show", *source, "d/file", code=1)
+        source += ["--key", key]
+    else:
+        daemon.client("backup", source[1])
+    cfs.write(daemon.path("d/file"), b"new\n")
+    cfs.write(daemon.path("later"), b"kept\n")
+
+    assert run("show", *source, "d/file") == "old\n"
+    assert " d/\n" in run("show", *source, "/") and "file" not in run("show", *source, "/")
+    run("show", *source, "later", code=1)
+    run("checkout", *source, tmp_path / "checkout")
+    assert (tmp_path / "checkout/d/file").read_text() == "old\n"
+    assert daemon.client("diff", *source, "d/file").stdout.splitlines()[-2:] == ["-old", "+new"]
+    assert "restored the backup" in daemon.client("restore", *source, "d/file").stdout
+    assert daemon.client("diff", "--names", *source, "/").stdout == "later: nothing -> file\n"
+
+
+def test_a_corrupt_or_foreign_backup_changes_nothing(daemon, tmp_path):
+    (tmp_path / "corrupt").write_bytes(SAMPLE.read_bytes()[:-1])
+    checksum = daemon.checksum()
+    for backup, error in ((tmp_path / "corrupt", "checksum mismatch"), (SAMPLE, "--foreign")):
+        for command in ("restore", "diff"):
+            done = daemon.client(command, "--from", backup, "storage.cfg", check=False)
+            assert done.returncode == 1 and error in done.stderr, done.stderr
+    assert daemon.checksum() == checksum
+    daemon.client("restore", "--foreign", "--from", SAMPLE, "storage.cfg")
+    assert cfs.read(daemon.path("storage.cfg")) == b"dir: local\n"
