@@ -26,6 +26,10 @@ cfsgate checkout round checkout
 cfsgate snapshot delete round
 cfsgate watch -n 1
 cfsgate backup backup
+cfsgate recover --list backup
+cfsgate show --from backup datacenter.cfg
+cfsgate diff --from backup datacenter.cfg
+cfsgate restore --from backup --dry-run datacenter.cfg
 test -e /run/round.pem ||
     openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=t -keyout /run/round.key -out /run/round.pem
 mkdir backups; cfsgate backup-job --directory "$PWD/backups" --certificate /run/round.pem
