@@ -117,6 +117,7 @@ add_library(cfsgate_store STATIC
   history/removal_guard.cc
   history/replaced_file.cc
   history/saves/condense.cc
+  history/saves/edit_follower.cc
   history/saves/edit_search.cc
   history/saves/edits.cc
   history/saves/grouping.cc

@@ -165,6 +165,19 @@ Status SaveTracker::advance(Sequence upto, const Sink& sink) {
     }
 }
 
+Status SaveTracker::apply_record(Sequence sequence, std::string_view payload,
+                                 std::vector<Save>& saves) {
+    const Status applied =
+        is_takeover_record(payload)
+            ? apply_transfer(sequence, CFSGATE_TRY(decode_takeover_record(payload)), saves)
+            : apply_operation(sequence, CFSGATE_TRY(decode_journal_record(payload)), saves);
+    if (!applied) {
+        return fail(Errno::Corrupt,
+                    record_text(sequence) + " does not apply to the preceding state");
+    }
+    return {};
+}
+
 PathTree SaveTracker::tree() const {
     PathTree tree;
     for (const auto& [path, entry] : tree_) tree.emplace(path, *as_of(entry, point_.sequence));
@@ -179,23 +192,17 @@ Status SaveTracker::replay(Sequence upto, const Sink& sink, bool& sink_failed) {
     };
     const auto journal = CFSGATE_TRY(JournalReader::open(source_.directory, source_.ids.store));
     std::vector<Save> saves;
-    CFSGATE_TRY(journal.read(
-        point_.sequence, upto, [&](Sequence sequence, std::string_view payload) -> Status {
-            if (sequence.value() != point_.sequence.value() + 1) return missing();
-            saves.clear();
-            const Status applied =
-                is_takeover_record(payload)
-                    ? apply_transfer(sequence, CFSGATE_TRY(decode_takeover_record(payload)), saves)
-                    : apply_operation(sequence, CFSGATE_TRY(decode_journal_record(payload)), saves);
-            if (!applied) {
-                return fail(Errno::Corrupt,
-                            record_text(sequence) + " does not apply to the preceding state");
-            }
-            if (saves.empty() || !sink) return {};
-            Status taken = sink(saves);
-            sink_failed = !taken;
-            return taken;
-        }));
+    CFSGATE_TRY(journal.read(point_.sequence, upto,
+                             [&](Sequence sequence, std::string_view payload) -> Status {
+                                 if (sequence.value() != point_.sequence.value() + 1)
+                                     return missing();
+                                 saves.clear();
+                                 CFSGATE_TRY(apply_record(sequence, payload, saves));
+                                 if (saves.empty() || !sink) return {};
+                                 Status taken = sink(saves);
+                                 sink_failed = !taken;
+                                 return taken;
+                             }));
     if (point_.sequence != upto) return missing();
     return {};
 }

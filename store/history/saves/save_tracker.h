@@ -33,6 +33,9 @@ public:
     /// Moves to the record `upto`. Missing or corrupt records are bridged by the differences to the
     /// next snapshot. Errors: NotFound or Corrupt if no snapshot follows them; those of the sink.
     Status advance(Sequence upto, const Sink& sink);
+    /// Moves to the next record, which the caller has read, and appends its saves. Errors: Corrupt,
+    /// BadMessage.
+    Status apply_record(Sequence sequence, std::string_view payload, std::vector<Save>& saves);
 
     const HistoryPoint& point() const { return point_; }
     /// Includes ignored paths.

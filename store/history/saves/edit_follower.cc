@@ -1,0 +1,191 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "store/history/saves/edit_follower.h"
+
+#include <algorithm>
+#include <cstdlib>
+#include <iterator>
+#include <ranges>
+#include <string_view>
+
+#include "store/history/history.h"
+#include "store/history/saves/condense.h"
+
+namespace cfsgate::store {
+namespace {
+
+/// Longer than the pause between two calls of one program that grouping.cc allows.
+constexpr std::int64_t kQuietSeconds = 3;
+constexpr std::int64_t kQuietTaskSeconds = 30;
+/// With more saves than this in memory, the oldest edits are taken to have ended.
+constexpr std::uint64_t kFollowedBytes = 12ULL << 20;
+constexpr std::size_t kRecordsPerRead = 10'000;
+
+}  // namespace
+
+EditFollower::EditFollower(std::string directory, IgnoredPaths ignored, FollowPosition start)
+    : directory_(std::move(directory)),
+      ignored_(std::move(ignored)),
+      start_(std::move(start)),
+      read_(start_.held.empty() ? start_.after : Sequence(start_.held.begin()->value() - 1)),
+      taken_(start_.after) {}
+
+Status EditFollower::read(Sequence current, std::int64_t now) {
+    Status done;
+    if (read_ < current && bytes_ <= kFollowedBytes) {
+        if (!live_) done = reopen(current, false);
+        if (live_ && !read_journal(current)) done = reopen(current, true);
+    }
+    is_behind_ = read_ < current;
+    if (!is_behind_) now_ = now;
+    for (Arrival& arrival : arrivals_) {
+        if (arrival.time == 0) arrival.time = now_;
+    }
+    return done;
+}
+
+Status EditFollower::read_journal(Sequence current) {
+    Live& live = live_.value();
+    std::vector<Save> saves;
+    const Status done = live.tail.read(
+        current, kRecordsPerRead, [&](Sequence sequence, std::string_view payload) -> Status {
+            if (bytes_ > kFollowedBytes) return fail(Errno::Interrupted);
+            saves.clear();
+            CFSGATE_TRY(live.tracker.apply_record(sequence, payload, saves));
+            add(saves, live.tracker.point());
+            return {};
+        });
+    return bytes_ > kFollowedBytes ? Status() : done;
+}
+
+/// Uses the sources that a listing uses: the condensed history, and the journal after it. With `bridge`,
+/// it reads all of that journal at once, which passes records that are missing or corrupt.
+Status EditFollower::reopen(Sequence current, bool bridge) {
+    live_.reset();
+    const History history = CFSGATE_TRY(History::open(directory_));
+    const SaveLog log = CFSGATE_TRY(SaveLog::open(history.source()));
+    for (const SavesPart& part : log.parts()) {
+        if (part.header.end.sequence <= read_) continue;
+        auto saves = log.read(part, {});
+        if (!saves && is_damage(saves.error())) continue;
+        if (!saves) return tl::unexpected(saves.error());
+        skip(read_, part.header.start.sequence);
+        add(*saves, part.header.end);
+        return {};
+    }
+    SaveTracker tracker = CFSGATE_TRY(tracker_after(history.source(), log, ignored_));
+    skip(read_, tracker.point().sequence);
+    read_ = std::max(read_, tracker.point().sequence);
+    if (bridge) {
+        CFSGATE_TRY(tracker.advance(current, [&](std::vector<Save>& saves) {
+            add(saves, tracker.point());
+            return Status();
+        }));
+        read_ = std::max(read_, current);
+    }
+    JournalTail tail(directory_, history.source().ids.store, tracker.point().sequence);
+    live_.emplace(Live{std::move(tracker), std::move(tail)});
+    return {};
+}
+
+void EditFollower::add(std::vector<Save>& saves, const HistoryPoint& reached) {
+    if (reached.sequence <= read_) return;
+    for (Save& save : saves) {
+        if (save.sequence <= read_) continue;
+        if (save.kind == SaveKind::Jump) {
+            // A state transfer is one record.
+            if (save.sequence.value() > save.from.sequence.value() + 1)
+                skip(std::max(read_, save.from.sequence), save.sequence);
+        } else if ((save.sequence > start_.after || start_.held.contains(save.sequence)) &&
+                   !ignored_.contains(save.path)) {
+            bytes_ += weight_of(save);
+            arrivals_.push_back({.open_seconds = continuation_seconds(save.path, save.after)});
+            saves_.push_back(std::move(save));
+        }
+    }
+    read_ = reached.sequence;
+    now_ = reached.time;
+}
+
+/// Counts the due records after `from` and up to `to` as lost.
+void EditFollower::skip(Sequence from, Sequence to) {
+    if (to <= from) return;
+    lost_ += static_cast<std::uint64_t>(
+        std::distance(start_.held.upper_bound(from), start_.held.upper_bound(to)));
+    lost_ += to.value() - std::min(to, std::max(from, start_.after)).value();
+}
+
+/// A file that the group has left unfinished keeps it open, unless a later save has finished the file.
+std::int64_t EditFollower::pause_of(const SaveGroup& group, const LatestSaves& latest) const {
+    const Save& last = saves_[group.saves.back()];
+    if (last.kind == SaveKind::Transferred) return -1;
+    std::int64_t seconds = last.origin.mark.is_task() ? kQuietTaskSeconds : kQuietSeconds;
+    std::set<std::string_view> seen;
+    for (const std::size_t index : group.saves | std::views::reverse) {
+        const std::string& path = saves_[index].path;
+        if (!seen.insert(path).second) continue;
+        seconds = std::max<std::int64_t>(
+            seconds,
+            std::min(arrivals_[index].open_seconds, arrivals_[latest.at(path)].open_seconds));
+    }
+    return seconds;
+}
+
+std::vector<EndedEdit> EditFollower::take(std::size_t most, bool is_ending) {
+    LatestSaves latest;
+    for (std::size_t index = 0; index < saves_.size(); ++index) latest[saves_[index].path] = index;
+    std::vector<EndedEdit> ended;
+    std::vector<bool> is_taken(saves_.size());
+    const bool was_full = bytes_ > kFollowedBytes;
+    Sequence previous;
+    for (const SaveGroup& group : group_saves(saves_)) {
+        const std::size_t last = group.saves.back();
+        const Sequence record = saves_[last].sequence;
+        if (record != previous) {
+            if (ended.size() >= most) break;
+            const std::int64_t pause = pause_of(group, latest);
+            // The clock may have been set back.
+            const bool is_open = std::abs(now_ - arrivals_[last].time) <= pause &&
+                                 (!is_ending || pause > kQuietTaskSeconds);
+            if (is_open && !(was_full && bytes_ > kFollowedBytes / 2)) continue;
+        }
+        previous = record;
+        taken_ = std::max(taken_, record);
+        EndedEdit one{make_edit(saves_, group), {}};
+        for (const std::size_t index : group.saves) {
+            is_taken[index] = true;
+            bytes_ -= weight_of(saves_[index]);
+            one.records.push_back(saves_[index].sequence);
+        }
+        if (!ended.empty() && ended.back().edit.sequence == record) {
+            std::ranges::move(one.edit.files, std::back_inserter(ended.back().edit.files));
+        } else if (!one.edit.files.empty()) {
+            ended.push_back(std::move(one));
+        }
+    }
+    remove(is_taken);
+    return ended;
+}
+
+void EditFollower::remove(const std::vector<bool>& is_taken) {
+    std::vector<Save> saves;
+    std::vector<Arrival> arrivals;
+    for (std::size_t index = 0; index < saves_.size(); ++index) {
+        if (is_taken[index]) continue;
+        saves.push_back(std::move(saves_[index]));
+        arrivals.push_back(arrivals_[index]);
+    }
+    saves_ = std::move(saves);
+    arrivals_ = std::move(arrivals);
+}
+
+FollowPosition EditFollower::position() const {
+    const Sequence settled = saves_.empty() ? read_ : Sequence(saves_.front().sequence.value() - 1);
+    FollowPosition position{std::max(taken_, settled),
+                            {start_.held.upper_bound(read_), start_.held.end()}};
+    for (const Save& save : saves_) {
+        if (save.sequence <= position.after) position.held.insert(save.sequence);
+    }
+    return position;
+}
+
+}  // namespace cfsgate::store
