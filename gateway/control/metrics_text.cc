@@ -114,6 +114,12 @@ void add_daemon(const responses::Status& status, MetricsWriter& out) {
         out.counter("cfsgate_shadow_gaps_total", "Times that the shadow has missed changes.",
                     shadow->gaps);
     }
+    if (const auto& audit = status.audit_log) {
+        out.counter("cfsgate_audit_entries_total", "Entries written to the audit log.",
+                    audit->entries);
+        out.counter("cfsgate_audit_dropped_total", "Changes that the audit log has missed.",
+                    audit->dropped);
+    }
     out.counter("cfsgate_internal_errors_total", "Internal errors that the daemon recovered from.",
                 status.internal_errors);
 }

@@ -12,9 +12,6 @@ namespace cfsgate::gateway::daemon {
 using nlohmann::json;
 using store::HistoryRecord;
 
-namespace {
-
-/// In shadow mode, only the replicated corosync.conf has the names.
 Result<std::string> configured_node_name(const store::Store& store, NodeId id) {
     const auto view = CFSGATE_TRY(store.read());
     const Inode file = CFSGATE_TRY(view->inode(CFSGATE_TRY(view->resolve(kCorosyncConfFile))));
@@ -25,8 +22,6 @@ Result<std::string> configured_node_name(const store::Store& store, NodeId id) {
     }
     return fail(Errno::NotFound);
 }
-
-}  // namespace
 
 std::string node_name(const ControlContext& context, NodeId id) {
     if (id == NodeId(0)) return "local";

@@ -8,6 +8,8 @@
 
 namespace cfsgate::gateway::daemon {
 
+/// In shadow mode, only the replicated corosync.conf has the names.
+Result<std::string> configured_node_name(const store::Store& store, NodeId id);
 /// By the cluster's node list. Local mode stamps changes with 0.
 std::string node_name(const ControlContext& context, NodeId id);
 nlohmann::json to_json(const Inode& inode);

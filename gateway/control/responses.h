@@ -16,6 +16,7 @@
 #include <string_view>
 #include <vector>
 
+#include "gateway/control/responses_audit.h"
 #include "gateway/control/responses_changes.h"
 #include "gateway/control/responses_cluster.h"
 #include "gateway/control/responses_frontends.h"
@@ -79,6 +80,7 @@ struct Status {
     std::optional<Trial> trial;       ///< this node's, while it is pending
     std::vector<Trial> other_trials;  ///< pending on other nodes, or rolled back within a day
     std::optional<Shadow> shadow;
+    std::optional<AuditLog> audit_log;  ///< empty if it is off
     Mount mount;
     NfsServer nfs;
     P9Server p9;
@@ -134,6 +136,7 @@ struct Status {
         field("trial", self.trial);
         field("other_trials", self.other_trials);
         field("shadow", self.shadow);
+        field("audit_log", self.audit_log);
         field("mount", self.mount);
         field("nfs", self.nfs);
         field("9p", self.p9);

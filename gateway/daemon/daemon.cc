@@ -11,6 +11,7 @@
 #include <string>
 #include <utility>
 
+#include "gateway/daemon/audit/audit_log.h"
 #include "gateway/daemon/control_component.h"
 #include "gateway/daemon/crash_guard.h"
 #include "gateway/daemon/directories.h"
@@ -204,6 +205,7 @@ Status Daemon::start_components(Database& database) {
     const Version first_version = CFSGATE_TRY(database.store().read())->head().version;
     core_ = &components_.add<FileSystemComponent>(database, options_, node_, logging_);
     CFSGATE_TRY(core_->start());
+    components_.add<AuditLogComponent>(*core_, options_, node_.name, logging_.part("history"));
     CFSGATE_TRY(stop_if_asked());
 
     // The first front end to start and the last to stop: its clients wait for nothing else.

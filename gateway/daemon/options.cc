@@ -92,6 +92,8 @@ po::options_description settings() {
                                               "maximum size of history in MiB, 1 to 1048576")(
         "history-ignore", po::value<std::vector<std::string>>()->value_name("PATTERN")->composing(),
         "treat matching paths as runtime state in history; a shell pattern; repeatable")(
+        "audit-log", word("auto|on|off", "auto"),
+        "log each edit to the systemd journal; auto is on if systemd has started the daemon")(
         "config-db", po::value<std::string>()->value_name("keep|import"),
         "keep: maintain config.db as a copy, and at startup apply what was done to the file; "
         "import: read it only if there is no store (default: keep if invoked as "
@@ -241,6 +243,13 @@ std::string select_ipc_service(const std::string& value, const std::string& moun
     return *enabled ? default_paths::kIpcService : "";
 }
 
+AuditLogUse audit_log_use(const std::string& value) {
+    if (::strcasecmp(value.c_str(), "auto") == 0) return AuditLogUse::Auto;
+    if (const auto enabled = parse_boolean(value))
+        return *enabled ? AuditLogUse::On : AuditLogUse::Off;
+    throw BadValue{"audit-log: invalid value '" + value + "': expected auto, on or off"};
+}
+
 /// Tools and procedures of the original expect its database, if the program stands in for it.
 ConfigDbUse config_db_use(const po::variables_map& values, bool is_original) {
     if (values.count("config-db") == 0) {
@@ -300,6 +309,7 @@ Options to_options(const po::variables_map& values, const CommandLine& line) {
         }
     }
     options.history_mib_configured = !values["history-mib"].defaulted();
+    options.audit_log = audit_log_use(values["audit-log"].as<std::string>());
     options.config_db = config_db_use(values, line.is_original);
     options.config_db_age =
         std::chrono::seconds(number_within(values, "config-db-age", 1, 31'536'000));

@@ -22,6 +22,8 @@
 namespace cfsgate::gateway::daemon {
 
 enum class MountType : std::uint8_t { Fuse, Nfs };
+/// Auto is on if systemd has connected the daemon to its journal.
+enum class AuditLogUse : std::uint8_t { Auto, On, Off };
 
 struct Options {
     std::string identity = "cfsgated";  ///< in the system log; "pmxcfs" when started by that name
@@ -45,6 +47,7 @@ struct Options {
     std::uint64_t history_mib = 256;
     bool history_mib_configured = false;
     std::vector<std::string> history_ignore;
+    AuditLogUse audit_log = AuditLogUse::Auto;
     std::uint64_t tree_bytes_max = limits::kTreeBytesMax;
     std::uint64_t entries_max = limits::kEntriesMax;
     std::chrono::seconds deadline{30};

@@ -12,6 +12,7 @@
 #include <optional>
 #include <utility>
 
+#include "gateway/daemon/audit/audit_log.h"
 #include "gateway/daemon/control_component.h"
 #include "gateway/daemon/crash_guard.h"
 #include "gateway/daemon/stop_signals.h"
@@ -99,6 +100,7 @@ private:
         const auto read_virtual =
             std::bind_front(&shadow::ShadowSequencer::read_virtual, sequencer.get());
         CFSGATE_TRY(core.start(std::move(sequencer)));
+        components_.add<AuditLogComponent>(core, options_, node_.name, logging_.part("history"));
         CFSGATE_TRY(follower.start());
         return components_.add<ControlComponent>(components_, core, options_, node_)
             .start({.catch_up_shadow = [&follower] { return follower.catch_up(); },

@@ -91,6 +91,20 @@ void check_history(const responses::History& history, Report& report) {
     }
 }
 
+void check_audit_log(const responses::AuditLog& audit, Report& report) {
+    if (audit.failure) {
+        report.add("history",
+                   warning("audit-log-stalled", "The audit log is stalled: " + *audit.failure,
+                           "Fix the cause; the waiting edits are then logged automatically"));
+    }
+    if (audit.dropped > 0) {
+        report.add("history",
+                   warning("audit-log-incomplete",
+                           "The audit log has missed " + counted(audit.dropped, "change"),
+                           "See journalctl CFSGATE_ACTION=gap. Restarting the daemon clears this"));
+    }
+}
+
 Finding judge_other_trial(const responses::Trial& trial) {
     const std::string subject =
         "The trial of " + joined(trial.paths) + ", started on " + trial.node + ",";
@@ -232,6 +246,7 @@ void check_node(const responses::Status& status, Report& report) {
     check_notices(status, report);
     check_config_db(status, report);
     if (status.history) check_history(*status.history, report);
+    if (status.audit_log) check_audit_log(*status.audit_log, report);
     for (const responses::Trial& trial : status.other_trials)
         report.add("trial", judge_other_trial(trial), trial.node);
     if (status.trial) report.add("trial", judge_own_trial(*status.trial));

@@ -67,6 +67,7 @@ constexpr auto kCatalog = std::to_array<CatalogEntry>({
     {".pmxcfs.lockfile", FileRole::Host, false},
     {"instance", FileRole::Host, false},
     {"starttime", FileRole::Host, false},
+    {"audit-position", FileRole::Host, false},
     {"last-backup", FileRole::Host, false},
     {"forced-quorum", FileRole::Host, false},
     {"corosync.conf.written", FileRole::Host, false},

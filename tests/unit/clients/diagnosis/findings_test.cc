@@ -53,6 +53,8 @@ std::map<std::string, std::string> patches_by_finding() {
         {"config-db-edited", R"({"config_db": {"edited": true}})"},
         {"config-db-unmerged", R"({"config_db": {"unmerged": "waiting"}})"},
         {"history-not-condensed", R"({"history": {"failure": "no space"}})"},
+        {"audit-log-stalled", R"({"audit_log": {"failure": "no journal"}})"},
+        {"audit-log-incomplete", R"({"audit_log": {"dropped": 1}})"},
         {"history-short", R"({"history": {"short": true}})"},
         {"trial-pending", R"({"other_trials": [{"node": "n2", "seconds_left": 9}]})"},
         {"trial-overdue", R"({"trial": {"failure": "no quorum"}})"},

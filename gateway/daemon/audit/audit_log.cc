@@ -1,0 +1,194 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "gateway/daemon/audit/audit_log.h"
+
+#include <unistd.h>
+
+#include <algorithm>
+#include <cstdlib>
+#include <ctime>
+#include <utility>
+
+#include "gateway/control/records.h"
+#include "store/base/contain.h"
+#include "store/base/display.h"
+#include "store/files/state_file.h"
+
+namespace cfsgate::gateway::daemon {
+namespace {
+
+/// journald silently discards what exceeds 10,000 entries of a service in 30 s.
+constexpr std::size_t kEntriesPerSecond = 250;
+constexpr std::chrono::milliseconds kBetweenAuditTurns{1000};
+constexpr std::chrono::seconds kAfterAuditFailure{3};
+/// The longest wait for journald in one turn, and the time after which a shutdown begins no further one.
+constexpr std::chrono::milliseconds kJournalPatience{100};
+constexpr std::chrono::seconds kJournalStalled{3};
+/// Without edits the position must still advance, or it would expire with the history.
+constexpr std::uint64_t kUnsavedRecordsMax = 100'000;
+
+}  // namespace
+
+AuditLogComponent::AuditLogComponent(FileSystemComponent& core, const Options& options,
+                                     std::string node, Logger log)
+    : core_(core),
+      directory_(options.state_directory),
+      node_(std::move(node)),
+      log_(std::move(log)),
+      first_(core.store().journal_status().appended) {
+    if (options.audit_log == AuditLogUse::Off) {
+        if (const Status removed = remove_audit_position(directory_); !removed)
+            log_->warn("{}", removed.error().detail);
+        return;
+    }
+    is_on_ = options.audit_log == AuditLogUse::On ||
+             is_journal_stream(std::getenv("JOURNAL_STREAM"), STDERR_FILENO);
+    if (!is_on_) return;
+    // A position that is missing or ahead of the store must be replaced before the next change.
+    Status begun = resume();
+    if (begun) begun = save_position(false);
+    if (!begun) log_->warn("cannot start the audit log, retrying: {}", begun.error().detail);
+    worker_.repeat("audit log", "following the history", [this] { return turn(false); });
+}
+
+void AuditLogComponent::stop() {
+    worker_.stop();
+    if (!is_on_) return;
+    const auto deadline = Clock::now() + kJournalPatience;
+    while (turn(true) == Worker::Pause() && Clock::now() < deadline) continue;
+    follower_.reset();
+}
+
+Status AuditLogComponent::report(responses::Status& status) const {
+    const MutexLock lock(mutex_);
+    if (is_on_) status.audit_log = status_;
+    return {};
+}
+
+Worker::Pause AuditLogComponent::turn(bool is_ending) {
+    sent_in_turn_ = 0;
+    Status done;
+    if (!contain("following the history", [&] { done = step(is_ending); })) {
+        // Begin again at the saved position.
+        follower_.reset();
+        delivery_.reset();
+        queue_.clear();
+        return kAfterAuditFailure;
+    }
+    const bool is_behind = follower_ && follower_->is_behind() && !delivery_;
+    bool is_new_failure = false;
+    {
+        const MutexLock lock(mutex_);
+        status_.entries += sent_in_turn_;
+        is_new_failure = !done && !std::exchange(status_.failure, done.error().detail);
+        if (done && (sent_in_turn_ > 0 || !is_behind)) status_.failure.reset();
+    }
+    if (is_new_failure && !delivery_) log_->warn("audit log stalled: {}", done.error().detail);
+    if (!done) return kAfterAuditFailure;
+    const auto paced = kBetweenAuditTurns * static_cast<std::int64_t>(sent_in_turn_) /
+                       static_cast<std::int64_t>(kEntriesPerSecond);
+    return is_behind ? paced : std::max(paced, kBetweenAuditTurns);
+}
+
+Status AuditLogComponent::step(bool is_ending) {
+    if (!follower_) CFSGATE_TRY(resume());
+    const Status collected = queue_.empty() && !delivery_ ? collect(is_ending) : Status();
+    const Status delivered = deliver();
+    CFSGATE_TRY(save_position(is_ending));
+    return delivered ? collected : delivered;
+}
+
+Status AuditLogComponent::resume() {
+    const std::uint64_t store_id = CFSGATE_TRY(store::read_state_file(directory_)).ids.store;
+    const auto found = read_audit_position(directory_);
+    AuditPosition position{store_id, {first_}};
+    if (!found) {
+        if (found.error().code != Errno::NotFound) note_gap(1, found.error().detail);
+    } else if (found->store_id != store_id) {
+        note_gap(found->due.held.size(), "the store was replaced");
+    } else if (found->due.after > core_.store().journal_status().appended) {
+        note_gap(0, "the store has returned to an earlier state");
+    } else {
+        position = *found;
+    }
+    must_save_ = !found || *found != position;
+    saved_ = position;
+    follower_.emplace(directory_, core_.store().past().ignored(), std::move(position.due));
+    return {};
+}
+
+Status AuditLogComponent::collect(bool is_ending) {
+    if (core_.cluster() != nullptr && self_ == NodeId()) {
+        self_ = core_.cluster()->cluster_status().self;
+    }
+    if (const std::uint64_t purges = core_.purges().count();
+        std::exchange(purges_, purges) != purges)
+        follower_->reload();
+    const Sequence current = CFSGATE_TRY(core_.store().read())->journal();
+    Status read = follower_->read(current, std::time(nullptr));
+    if (const std::uint64_t lost = follower_->take_lost(); lost > 0)
+        note_gap(lost, "the history no longer has " + counted(lost, "change"));
+    if (core_.cluster() != nullptr && self_ == NodeId()) return read;
+    for (store::EndedEdit& ended : follower_->take(kEntriesPerSecond, is_ending)) {
+        // Node 0 is local mode, or a state transfer.
+        const NodeId node = ended.edit.node;
+        if (core_.cluster() != nullptr && node != self_ && node != NodeId()) continue;
+        for (AuditEntry& entry : audit_entries(ended.edit, name_of(ended.edit)))
+            queue_.push_back({std::move(entry)});
+        queue_.back().records = std::move(ended.records);
+    }
+    return read;
+}
+
+Status AuditLogComponent::deliver() {
+    if (!delivery_) {
+        if (queue_.empty()) return {};
+        std::vector<AuditEntry> entries;
+        for (const Queued& queued : queue_) entries.push_back(queued.entry);
+        delivery_.emplace(std::move(entries));
+        last_progress_ = Clock::now();
+    }
+    const bool is_stalled = Clock::now() - last_progress_ > kJournalStalled;
+    const std::optional<Status> result =
+        delivery_->wait(is_stalled ? std::chrono::milliseconds() : kJournalPatience);
+    sent_in_turn_ = delivery_->take_sent();
+    queue_.erase(queue_.begin(), queue_.begin() + static_cast<std::ptrdiff_t>(sent_in_turn_));
+    if (sent_in_turn_ > 0) {
+        last_progress_ = Clock::now();
+        must_save_ = true;
+    }
+    if (result) {
+        delivery_.reset();
+        return *result;
+    }
+    if (!is_stalled || sent_in_turn_ > 0) return {};
+    return fail(Errno::TimedOut, "the systemd journal is not accepting entries");
+}
+
+Status AuditLogComponent::save_position(bool is_ending) {
+    AuditPosition position{saved_.store_id, follower_->position()};
+    for (const Queued& queued : queue_)
+        position.due.held.insert(queued.records.begin(), queued.records.end());
+    const bool is_old = position.due.after.value() > saved_.due.after.value() + kUnsavedRecordsMax;
+    if (!must_save_ && !is_old && !(is_ending && position != saved_)) return {};
+    CFSGATE_TRY(core_.store().check_files());
+    // After a power failure, the numbers of records that were not flushed are used again.
+    CFSGATE_TRY(core_.store().sync(position.due.after));
+    CFSGATE_TRY(write_audit_position(directory_, position));
+    saved_ = std::move(position);
+    must_save_ = false;
+    return {};
+}
+
+void AuditLogComponent::note_gap(std::uint64_t dropped, const std::string& reason) {
+    queue_.push_back({audit_gap_entry(reason)});
+    const MutexLock lock(mutex_);
+    status_.dropped += dropped;
+}
+
+std::string AuditLogComponent::name_of(const store::Edit& edit) const {
+    if (edit.node == NodeId() || edit.node == self_) return node_;
+    return configured_node_name(core_.store(), edit.node)
+        .value_or("node " + std::to_string(edit.node.value()));
+}
+
+}  // namespace cfsgate::gateway::daemon
