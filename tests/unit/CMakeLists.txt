@@ -155,6 +155,7 @@ cfsgate_test(store_history_test
     store/changeset/interruption_test.cc
     store/changeset/restore_test.cc
     store/history/change_feed_test.cc
+    store/history/edit_follower_test.cc
     store/history/edits_test.cc
     store/history/history_test.cc
     store/history/purge_test.cc
