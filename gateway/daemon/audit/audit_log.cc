@@ -40,8 +40,9 @@ AuditLogComponent::AuditLogComponent(FileSystemComponent& core, const Options& o
             log_->warn("{}", removed.error().detail);
         return;
     }
-    is_on_ = options.audit_log == AuditLogUse::On ||
-             is_journal_stream(std::getenv("JOURNAL_STREAM"), STDERR_FILENO);
+    // NOLINTNEXTLINE(concurrency-mt-unsafe): no other thread changes the environment
+    const char* const stream = std::getenv("JOURNAL_STREAM");
+    is_on_ = options.audit_log == AuditLogUse::On || is_journal_stream(stream, STDERR_FILENO);
     if (!is_on_) return;
     // A position that is missing or ahead of the store must be replaced before the next change.
     Status begun = resume();
@@ -143,6 +144,7 @@ Status AuditLogComponent::deliver() {
     if (!delivery_) {
         if (queue_.empty()) return {};
         std::vector<AuditEntry> entries;
+        entries.reserve(queue_.size());
         for (const Queued& queued : queue_) entries.push_back(queued.entry);
         delivery_.emplace(std::move(entries));
         last_progress_ = Clock::now();
