@@ -87,8 +87,9 @@ int run_diff(const Arguments& arguments) {
                            .other_at = {},
                            .names = arguments.has(kNames)};
     if (!other.position.empty()) request.other_at = other.position;
-    Answer answer =
-        with_path_hint(arguments, arguments.operands[0], ask(arguments.control, request));
+    Answer answer = with_path_hint(arguments, arguments.operands[0],
+                                   has_from(arguments) ? diff_with_backup(arguments, request)
+                                                       : ask(arguments.control, request));
     if (!answer.response) return report(answer.error);
     if (arguments.has(kDiffExitCode)) drop_routine_changes(request.path, *answer.response);
     const responses::Differences found = responses::decode_differences(*answer.response);
@@ -98,13 +99,6 @@ int run_diff(const Arguments& arguments) {
         return code;
     }
     for (const responses::Difference& change : found.changes) {
-    const Answer answer = has_from(arguments) ? diff_with_backup(arguments, request)
-                                              : ask(arguments.control, request);
-    int code = kOk;
-    const auto response =
-        report(arguments, with_path_hint(arguments, arguments.operands[0], answer), code);
-    if (!response || arguments.json) return code;
-    for (const json& change : list_field(*response, {"changes"})) {
         if (request.names) {
             print_line(change.path + ": " + side_kind(change.before) + " -> " +
                        side_kind(change.after));
@@ -131,9 +125,7 @@ const Command kDiffCommand{
     .examples = {"cfsgate diff storage.cfg", "cfsgate diff storage.cfg@17",
                  "cfsgate diff storage.cfg@17 @21", "cfsgate diff --names @before-upgrade",
                  "cfsgate diff --exit-code @approved"},
-    .options = {kNames, kDiffExitCode},
-                 "cfsgate diff storage.cfg@17 @21", "cfsgate diff --names @before-upgrade"},
-    .options = {kNames, kFromBackup, kBackupKey, kForeignBackup},
+    .options = {kNames, kDiffExitCode, kFromBackup, kBackupKey, kForeignBackup},
     .run = run_diff,
 };
 

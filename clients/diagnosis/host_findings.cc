@@ -63,6 +63,9 @@ void check_mount_units(const std::string& service, health::Report& report) {
         report.add("exports",
                    health::warning("mount-unit-stopped", unit + " is enabled, but not mounted",
                                    "To mount it, run: systemctl start " + shell_quote(unit)));
+    }
+}
+
 void check_git_exports(const std::string& control, health::Report& report) {
     const auto add = [&](std::string summary, std::string remedy) {
         report.add("Git export",

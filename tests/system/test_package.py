@@ -7,6 +7,7 @@ packages/ in the build directory.
 import json
 import os
 import re
+import shlex
 import shutil
 import sqlite3
 import subprocess
@@ -15,7 +16,7 @@ import pytest
 
 import cfs
 import debian_guest
-from harness import packages, prerequisites, released_build
+from harness import findings, packages, prerequisites, released_build
 
 APT = "apt-get install --yes --no-install-recommends"
 STATE = "/var/lib/pve-cluster"
@@ -87,6 +88,10 @@ class Host:
         done = self.guest.run(f"set -e -o pipefail\n{script}", timeout=timeout)
         assert done.returncode == 0, f"{script}: exit {done.returncode}\n{done.stdout}{done.stderr}"
         return done.stdout.strip()
+
+    def run(self, script, data=""):
+        """Returns the CompletedProcess."""
+        return self.guest.run(f"printf %s {shlex.quote(data)} | bash -ec {shlex.quote(script)}", timeout=600)
 
     def fails(self, script):
         return self.guest.run(script, timeout=600).returncode != 0
@@ -507,25 +512,15 @@ def test_an_nfs_mount_does_not_hang_after_the_export_has_left_its_port(host):
         for _ in range(2):
             host("systemctl restart cfsgated")
             assert "Input/output error" in read_error(host, "/srv/pve/state", 60)
-        follow_remedy(host, "nfs-mount-stale")
+        findings.cure(host, "nfs-mount-stale", "systemctl")
         assert host.mounted("/srv/pve") == mounted
-
-
-def follow_remedy(host, name):
-    def remedies():
-        findings = json.loads(host("cfsgate status --json || true"))["findings"]
-        return [finding["remedy"] for finding in findings if finding["id"] == name]
-
-    remedy, = remedies()
-    host(remedy.split("run: ")[1])
-    cfs.wait_for(lambda: not remedies(), f"{name} has cleared", 30, every=0.5)
 
 
 def test_a_stopped_mount_unit_is_reported(host):
     mount_over_nfs(host, "/srv/pve")
     host("umount /srv/pve")
     host.await_state("srv-pve.mount", "inactive")
-    follow_remedy(host, "mount-unit-stopped")
+    findings.cure(host, "mount-unit-stopped", "systemctl start")
     assert host.mounted("/srv/pve") == "nfs"
 
 
@@ -540,6 +535,7 @@ def test_no_unit_outlives_a_revert_or_a_purge(host):
         assert host.fails("systemctl start cfsgate-mirror@undeclared")
 
     host(f"{APT} /host/original-9.2.deb /host/cfsgate.deb /host/cfsgate-pmxcfs.deb")
+    install_mount_helper(host)
     assert "pve-cluster: version 9.2 is installed" in host("cfsgate doctor | grep ^warning")
     enable_units()
     assert "enable --now cfsgate-mirror@web" in host("apt-get remove --yes cfsgate-pmxcfs")

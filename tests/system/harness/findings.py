@@ -19,7 +19,8 @@ from browser import proof
 from harness.host import Host
 
 # The client adds these to the daemon's findings, so the metric lacks them.
-CLIENT_SIDE = {"status-unreadable", "mirror-behind", "operation-unfinished", "ssh-failed"}
+CLIENT_SIDE = {"status-unreadable", "mirror-behind", "operation-unfinished", "ssh-failed",
+               "mount-unit-stopped", "git-export-failed"}
 # A command ends at punctuation, unless another command follows.
 COMMAND_END = r"(?=[.,;] (?!systemctl |rm )|'|$)"
 SECONDS = 90
@@ -32,7 +33,7 @@ rm "$log"; echo $!"""
 
 def _attempt(place, script, data=""):
     """Runs bash where `cfsgate` reaches the daemon of the place. Returns a CompletedProcess."""
-    if isinstance(place, Host):
+    if isinstance(place, Host) or hasattr(place, "guest"):
         return place.run(script, data)
     directory = os.path.dirname(cfs.program("cfsgate"))
     if hasattr(place, "exec"):
