@@ -9,7 +9,7 @@ import pytest
 
 import cfs
 import cluster
-from harness import forks, journald, recordings, replay
+from harness import findings, forks, journald, recordings, replay
 from harness.shadows import Shadow
 from harness.sqlite_writer import SqliteWriter
 
@@ -30,7 +30,7 @@ def ask(node, *words):
     return json.loads(node.exec(cfs.program("cfsgate"), *words, "--json").stdout)
 
 
-def findings(node):
+def reported(node):
     return {one["id"] for one in ask(node, "status")["findings"] if one["id"].startswith("audit")}
 
 
@@ -93,25 +93,25 @@ def test_names_stay_text_and_a_huge_edit_has_every_path(node):
 def test_edits_wait_for_an_absent_or_hung_journal_and_survive_a_crash(node):
     node.start_daemon(*ON)
     cfs.replace(f"{node.tree}/absent", b"x")
-    cfs.wait_for(lambda: findings(node) == {"audit-log-stalled"}, "it is reported", 30, 0.2)
-    node.kill_daemon()
-    node.exec("umount", "-l", "/etc/pve")
-    journal = journald.Journald(node)
-    node.start_daemon(*ON, "--durability", "relaxed")
+    with findings.shown(node, "audit-log-stalled"):
+        node.kill_daemon()
+        node.exec("umount", "-l", "/etc/pve")
+        journal = journald.Journald(node)
+        node.start_daemon(*ON, "--durability", "relaxed")
     cfs.wait_for(lambda: paths(journal) == ["absent"], "it is logged late", 30, 0.2)
 
     journal.process.send(signal.SIGSTOP)
     names = [f"hung{number}" for number in range(700)]  # more than the socket holds
     for name in names:
         cfs.replace(f"{node.tree}/{name}", b"x")
-    cfs.wait_for(lambda: findings(node) == {"audit-log-stalled"}, "it is reported", 60, 0.2)
+    cfs.wait_for(lambda: reported(node) == {"audit-log-stalled"}, "it is reported", 60, 0.2)
     with cfs.faster_than(5, "the shutdown"):
         node.stop_daemon()
     journal.process.send(signal.SIGCONT)
     node.start_daemon(*ON)
     cfs.wait_for(lambda: names[-1] in paths(journal), "the rest is logged", 60, 0.2)
     assert paths(journal) == ["absent", *names]
-    assert not findings(node)
+    assert not reported(node)
 
 
 def test_a_lost_position_is_reported_and_off_forgets_it(node):
@@ -119,7 +119,9 @@ def test_a_lost_position_is_reported_and_off_forgets_it(node):
     shutil.copy(f"{cfs.DATA}/formats/audit-position-1/audit-position", node.disk())
     node.start_daemon(*ON)
     assert ask(node, "status")["audit_log"]["dropped"] == 2
-    assert findings(node) == {"audit-log-incomplete"}
+    with findings.shown(node, "audit-log-incomplete"):
+        node.stop_daemon()
+        node.start_daemon(*ON)
     node.stop_daemon()
     assert [entry["CFSGATE_ACTION"] for entry in journal.entries()] == [["gap"]]
 

@@ -15,7 +15,7 @@ import pytest
 
 import cfs
 import cluster
-from harness import recordings, replay
+from harness import findings, recordings, replay
 from harness.shadows import Shadow
 from harness.sqlite_writer import SqliteWriter
 
@@ -110,8 +110,8 @@ def purge(daemon, path):
 
 
 def export_findings(daemon):
-    findings = json.loads(daemon.client("status", "--json", check=False).stdout)["findings"]
-    return [finding for finding in findings if finding["id"] == "git-export-failed"]
+    listed = json.loads(daemon.client("status", "--json", check=False).stdout)["findings"]
+    return [finding for finding in listed if finding["id"] == "git-export-failed"]
 
 
 def test_the_recorded_operations(daemon, export):
@@ -331,8 +331,9 @@ def test_what_it_did_not_create_is_refused(daemon, export):
     assert "not written by cfsgate" in export.refusal()
     assert export.git("rev-parse", "main").strip() == foreign
     assert "was not updated" in export_findings(daemon)[0]["summary"]
-    export.git("update-ref", "refs/heads/main", own)
-    assert export.update()["commits"] == 1 and not export_findings(daemon)
+    with findings.shown(daemon, "git-export-failed"):
+        export.git("update-ref", "refs/heads/main", own)
+        assert export.update()["commits"] == 1
 
 
 def test_a_failed_push_shows_in_status_until_it_succeeds(daemon, export):

@@ -222,6 +222,29 @@ def test_relaxed_what_is_lost_is_the_end(make_daemon, tmp_path):
     print(f"{RELAXED_CUTS} cuts; writes lost: {lost}")
 
 
+def test_heartbeats_cause_no_flush_and_a_cut_brings_back_a_whole_one(make_daemon, tmp_path):
+    def progress():
+        return machine.daemon.status()["store"]["journal"]["synced"]
+
+    beats = [b"%d" % number * 100 for number in range(10)]
+    with Machine(make_daemon, tmp_path, random_seed()) as machine:
+        for directory in ("nodes/n1", "ha"):
+            os.makedirs(machine.daemon.path(directory))
+        cfs.replace(machine.daemon.path("nodes/n1/lrm_status"), beats[0])
+        cfs.replace(machine.daemon.path("ha/manager_status"), b"durable")
+        before = progress()
+        for beat in beats[1:]:
+            cfs.replace(machine.daemon.path("nodes/n1/lrm_status"), beat)
+        assert progress() == before
+        machine.cut()
+
+        def check(daemon):
+            assert cfs.read(daemon.path("nodes/n1/lrm_status")) in beats
+            assert cfs.read(daemon.path("ha/manager_status")) == b"durable"
+
+        machine.check_images(check)
+
+
 @pytest.mark.long
 @pytest.mark.seconds(900)
 def test_the_time_to_recover_at_100_mib(make_daemon, tmp_path):
