@@ -2,8 +2,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """usage: delay_line.py MILLISECONDS PORT...
 
-A switch that delays each frame, for kernels without netem. Runs in the switch's network namespace of
-a local cluster, and takes its ports from the bridge.
+A switch that delays each frame, for kernels without netem. Runs in the switch's network namespace
+of a local cluster, and takes its ports from the bridge.
 """
 import collections
 import select

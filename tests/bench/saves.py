@@ -3,8 +3,8 @@
 """Measure one save by rename after a pause: on three and five nodes, with one slow disk, and with
 network delay.
 
-The clusters of each setting run at once and get saves in turn. Requires root; everything runs in its
-own namespaces.
+The clusters of each setting run at once and get saves in turn. Requires root; everything runs in
+its own namespaces.
 """
 import argparse
 import contextlib

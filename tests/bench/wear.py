@@ -3,8 +3,8 @@
 """Measure the disk writes of idle HA heartbeats, on one node and on three.
 
 Every 5 s each node renews its lock and saves its lrm_status. In one setting, a manager also saves
-manager_status every 10 s. Each cluster has its own ext4 loop device, and all run at once in real time,
-so the kernel's writeback is included. Requires root; everything runs in its own namespaces.
+manager_status every 10 s. Each cluster has its own ext4 loop device, and all run at once in real
+time, so the kernel's writeback is included. Requires root; everything runs in its own namespaces.
 """
 import argparse
 import contextlib
