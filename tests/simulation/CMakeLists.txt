@@ -38,4 +38,4 @@ cfsgate_simulation(short --histories 100)
 cfsgate_simulation(mixed --histories 100 --mixed)
 # With --ack delivery some twenty are lost in these histories.
 cfsgate_simulation(rotation --histories 300 --ack rotation --lost-max 2)
-cfsgate_simulation(sabotage --histories 300 --all-sabotages)
+cfsgate_simulation(sabotage --histories 300 --from 501 --all-sabotages)
