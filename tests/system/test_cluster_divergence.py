@@ -269,7 +269,7 @@ def test_guests_that_run_without_their_configuration_are_reported_until_they_sto
     assert "400 may be running twice: it runs on n3, but its configuration is on n1" in printed
     assert "lxc-stop --kill -n 403" in printed
     twice, _ = sorted(findings.current(ring[3], "guest-running-twice"),
-                            key=lambda finding: finding["summary"])
+                      key=lambda finding: finding["summary"])
     findings.run(ring[3], findings.command(twice, "kill "))
     await_strays({403: None})
     findings.cure(ring[3], "guest-running-twice", "cfsgate undo", about="n3", on=ring[1])

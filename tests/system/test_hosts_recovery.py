@@ -58,7 +58,8 @@ def test_restore_a_whole_cluster_from_one_encrypted_backup(lab):
     kept = n1("tar -c backup.key pve.cfsgate | base64")
     authkey = outcomes.authkey(hosts)
     host_keys = n1("cat /etc/ssh/ssh_host_*.pub")
-    lost_keys = [line.split()[1] for host in hosts for line in host("cat .ssh/id_*.pub").splitlines()]
+    lost_keys = [line.split()[1] for host in hosts
+                 for line in host("cat .ssh/id_*.pub").splitlines()]
 
     lab.clear()
     scenarios.standalone_hosts(lab)
