@@ -147,7 +147,8 @@ TEST(StatusResponse, DistinguishesADisabledServerFromAFailedOne) {
     status.p9.enabled = true;
     status.p9.error = "no socket";
     EXPECT_EQ(encode(status).at("nfs"),
-              json::parse(R"({"on": false, "enabled": false, "why": "switched off"})"));
+              json::parse(
+                  R"({"on": false, "enabled": false, "why": "switched off", "stale_mounts": []})"));
     EXPECT_EQ(encode(status).at("9p"),
               json::parse(R"({"on": false, "enabled": true, "why": "no socket"})"));
 }
