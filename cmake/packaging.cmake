@@ -46,7 +46,7 @@ foreach(unit cfsgated pve-cluster)
 endforeach()
 
 install(TARGETS cfsgated cfsgate RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR} COMPONENT cfsgate)
-# Neither the mounts nor the timers are enabled: whoever wants them does it.
+# Neither the mounts nor the timers are enabled; the administrator enables them.
 configure_file(etc/cfsgate-backup.service.in ${generated}/cfsgate-backup.service @ONLY)
 configure_file(etc/cfsgate-git-export.service.in ${generated}/cfsgate-git-export.service @ONLY)
 configure_file(etc/cfsgate-shadow.service.in ${generated}/cfsgate-shadow.service @ONLY)
