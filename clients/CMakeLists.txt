@@ -264,6 +264,8 @@ add_library(cfsgate_clients STATIC
   commands/watch.cc
   commands/web.cc)
 target_link_libraries(cfsgate_clients PUBLIC cfsgate_client_parts PRIVATE PkgConfig::LIBNFS)
+# Commands change most often, so a change recompiles only a third of them.
+set_target_properties(cfsgate_clients PROPERTIES UNITY_BUILD_BATCH_SIZE 34)
 
 add_executable(cfsgate main.cc)
 target_link_libraries(cfsgate PRIVATE cfsgate_clients)
@@ -314,3 +316,6 @@ add_library(cfsgate_console_parts STATIC
 target_link_libraries(cfsgate_console_parts PUBLIC cfsgate_client_parts cfsgate_http PRIVATE PkgConfig::CRYPTO)
 add_executable(cfsgate-console console/main.cc ${embedded})
 target_link_libraries(cfsgate-console PRIVATE cfsgate_console_parts)
+
+cfsgate_cold_code(cfsgate_client_base cfsgate_cluster_plans cfsgate_cluster_manager cfsgate_client_parts
+  cfsgate_clients cfsgate_console_parts cfsgate cfsgate-invite cfsgate-console)

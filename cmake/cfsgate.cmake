@@ -42,11 +42,9 @@ if(CFSGATE_FUZZ)
   target_compile_options(cfsgate_options INTERFACE -fsanitize=fuzzer-no-link -O1)
 endif()
 
-# A first build spends most of its time on reading the same headers for each source. In one piece, all
-# sources of a target read them once: that takes a quarter of the time, and one changed line compiles its whole
-# target. So the scripts ask for it where no compiler cache is installed. It needs names that are unique in
-# a target, also those in anonymous namespaces.
-option(CFSGATE_ONE_PIECE "Compile the sources of each target together" OFF)
+# A unity build reads the headers once for each target, and takes a quarter of the time. Names must be
+# unique within a target, also those in anonymous namespaces.
+option(CFSGATE_ONE_PIECE "Compile the sources of each target together" ON)
 if(CFSGATE_ONE_PIECE)
   set(CMAKE_UNITY_BUILD ON)
   set(CMAKE_UNITY_BUILD_BATCH_SIZE 0)
@@ -60,6 +58,14 @@ if(CFSGATE_ONE_PIECE)
     target_compile_options(cfsgate_options INTERFACE -Wno-shadow)
   endif()
 endif()
+
+# For targets that wait for people, disks or other programs. The optimizer takes most of a release
+# build's time, and gains nothing there. -O0 would disable _FORTIFY_SOURCE.
+function(cfsgate_cold_code)
+  foreach(target IN LISTS ARGN)
+    target_compile_options(${target} PRIVATE $<$<NOT:$<CONFIG:Debug>>:-Og>)
+  endforeach()
+endfunction()
 
 # When a check or a unit test counts as hanging. Far beyond what it takes, since a busy machine gives it a
 # small part of a processor.

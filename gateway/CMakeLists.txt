@@ -77,6 +77,7 @@ add_library(cfsgate_health STATIC
   health/membership_findings.cc
   health/node_findings.cc)
 target_link_libraries(cfsgate_health PUBLIC cfsgate_responses)
+cfsgate_cold_code(cfsgate_responses cfsgate_health)
 
 # Follows a running pmxcfs.
 add_library(cfsgate_shadow STATIC

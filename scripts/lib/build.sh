@@ -6,8 +6,6 @@ build_preset() {
     preset=$1
     targets=$2
     shift 2
-    # A compiler cache finds single sources.
-    command -v ccache >/dev/null || set -- -DCFSGATE_ONE_PIECE=ON "$@"
     echo "building: $preset (the first build takes several minutes)"
     if ! log=$(cmake --preset "$preset" "$@" 2>&1); then
         printf '%s\n' "$log" "cannot configure build/$preset" >&2

@@ -16,6 +16,7 @@
 #include "store/model/path_rules.h"
 #include "store/pve/firewall.h"
 #include "store/pve/guest_progress.h"
+#include "store/pve/references.h"
 #include "store/pve/second_factors.h"
 #include "store/pve/section_config.h"
 #include "store/pve/storage_config.h"

@@ -173,6 +173,12 @@ Phrase phrase(const InstallGrantedConfiguration&) { return "install the cluster'
 
 }  // namespace
 
+Action::Action(const Action& other) = default;
+Action::Action(Action&& other) noexcept = default;
+Action& Action::operator=(const Action& other) = default;
+Action& Action::operator=(Action&& other) noexcept = default;
+Action::~Action() = default;
+
 const char* service_name(Service service) {
     switch (service) {
         case Service::Corosync: return "corosync";

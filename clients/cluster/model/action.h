@@ -125,6 +125,13 @@ struct Action {
     Action(Target at, T task)
         : target(std::move(at)), what(std::in_place_type<Group<T>>, std::move(task)) {}
 
+    // Out of line, because each one expands to code for every alternative.
+    Action(const Action& other);
+    Action(Action&& other) noexcept;
+    Action& operator=(const Action& other);
+    Action& operator=(Action&& other) noexcept;
+    ~Action();
+
     /// Null if the action is of another type.
     template <ActionType T>
     const T* as() const {
