@@ -28,7 +28,9 @@ SETTINGS = {"three": (3, 0, 0), "slow-disk": (3, 40, 0), "five": (5, 0, 0), "del
 
 def with_slow_disk(options, command, node, milliseconds):
     shim = f"LD_PRELOAD={options.build}/tests/system/stall_shim.so FLUSH_DELAY_MS={milliseconds}"
-    return ["sh", "-c", f'[ "$(hostname)" != n{node} ] || export {shim}; exec "$@"', "sh", *command]
+    wrapper = ["sh", "-c", f'[ "$(hostname)" != n{node} ] || export {shim}; exec "$@"', "sh"]
+    start = 1 if command[0] == servers.cluster_lab.FORKING else 0
+    return [*command[:start], *wrapper, *command[start:]]
 
 
 @contextlib.contextmanager
