@@ -318,10 +318,11 @@ SequencerStatus Cluster::status() const {
     status.batches = applier.batches;
     status.flushes = applier.flushes;
     const MutexLock lock(mutex_);
-    if (const auto oldest = published_.oldest_waiting) {
-        status.oldest_waiting_ms = static_cast<std::uint64_t>(
-            std::chrono::duration_cast<milliseconds>(now() - *oldest).count());
-    }
+    const SteadyTime present = now();
+    const SteadyTime oldest = std::min(published_.oldest_waiting.value_or(present),
+                                       applier.flushing_since.value_or(present));
+    status.oldest_waiting_ms = static_cast<std::uint64_t>(
+        std::chrono::duration_cast<milliseconds>(present - oldest).count());
     return status;
 }
 

@@ -2,7 +2,6 @@
 #include "replication/apply/applier.h"
 
 #include <algorithm>
-#include <iterator>
 #include <type_traits>
 #include <utility>
 
@@ -23,17 +22,6 @@ void drop_one(Work& work) {
     }
 }
 
-/// A slow disk gets seals faster than it can record them, and the last one covers the others.
-bool begins_with_superseded_seal(const std::deque<Work>& works) {
-    const auto* const first = std::get_if<Seal>(&works.front());
-    if (first == nullptr) return false;
-    const auto next = std::find_if(std::next(works.begin()), works.end(), [](const Work& work) {
-        return !std::holds_alternative<OrderedChange>(work);
-    });
-    const Seal* const later = next != works.end() ? std::get_if<Seal>(&*next) : nullptr;
-    return later != nullptr && later->id == first->id && later->version >= first->version;
-}
-
 }  // namespace
 
 std::optional<FlushWaiter> answer_caller(OrderedChange& change) {
@@ -42,7 +30,7 @@ std::optional<FlushWaiter> answer_caller(OrderedChange& change) {
                            [flushed = std::move(change.flushed)](const Status& status) {
                                if (status) flushed();
                            },
-                           true};
+                           FlushWaiter::Kind::Report};
     }
     if (!change.own) return {};
     const Need need = change.own->need;
@@ -63,17 +51,22 @@ std::optional<FlushWaiter> answer_caller(OrderedChange& change) {
                        }};
 }
 
+void drop_superseded(std::vector<FlushWaiter>& waiters) {
+    std::ranges::stable_sort(waiters, {}, &FlushWaiter::kind);
+    const auto kept =
+        std::unique(waiters.rbegin(), waiters.rend(), [](const auto& a, const auto& b) {
+            return a.kind == b.kind && a.kind != FlushWaiter::Kind::Caller;
+        });
+    waiters.erase(waiters.begin(), kept.base());
+}
+
 Applier::Applier(TreeApplier& tree, Callbacks callbacks, Logger log, LineageKeeper* lineage)
     : tree_(tree), lineage_(lineage), callbacks_(std::move(callbacks)), log_(std::move(log)) {}
 
 std::vector<OrderedChange> Applier::perform_next(std::deque<Work>& works) {
     std::vector<OrderedChange> changes;
-    while (!works.empty()) {
-        if (auto* const change = std::get_if<OrderedChange>(&works.front())) {
-            changes.push_back(std::move(*change));
-        } else if (!begins_with_superseded_seal(works)) {
-            break;
-        }
+    while (!works.empty() && std::holds_alternative<OrderedChange>(works.front())) {
+        changes.push_back(std::get<OrderedChange>(std::move(works.front())));
         works.pop_front();
     }
     if (!changes.empty()) {
@@ -185,7 +178,16 @@ void Applier::perform(ReadState& work) {
 
 void Applier::perform(BeginEpoch& work) { answer_all(lineage_->begin(work)); }
 
-void Applier::perform(Seal& work) { answer_all(lineage_->seal(work)); }
+void Applier::perform(Seal& work) {
+    if (!lineage_->can_defer(work)) return answer_all(lineage_->seal(work));
+    auto deferred = lineage_->defer_seal(work);
+    if (!deferred) return break_off(deferred.error());
+    const Sequence upto = deferred->file.record.sequence;
+    auto write = [this, seal = std::move(*deferred)](const Status& flushed) {
+        if (flushed && lineage_->write_deferred(seal)) callbacks_.answer(EpochEvent(seal.report));
+    };
+    callbacks_.after_flush({upto, std::move(write), FlushWaiter::Kind::Lineage});
+}
 
 void Applier::perform(StaysOut& work) {
     const Status noted = lineage_->stay_out(std::move(work.winners));

@@ -4,6 +4,7 @@
 // ApplierThread's in the daemon, and the scheduler's in the simulation.
 #pragma once
 
+#include <cstdint>
 #include <deque>
 #include <functional>
 #include <optional>
@@ -15,12 +16,20 @@ namespace cfsgate::replication {
 
 class LineageKeeper;
 
-/// A caller who gets an answer when the journal is durable up to there.
+/// What to do when the journal is durable up to there.
 struct FlushWaiter {
+    enum class Kind : std::uint8_t {
+        Caller,
+        Report,   ///< to the other members
+        Lineage,  ///< writes that file, so it blocks
+    };
     Sequence upto;
     SyncCompletion done;
-    bool is_report = false;  ///< to the other members; a later report makes it needless
+    Kind kind = Kind::Caller;
 };
+
+/// Orders the waiters of one flush by kind. The last report and the last lineage cover the earlier ones.
+void drop_superseded(std::vector<FlushWaiter>& waiters);
 
 /// Answers the caller of a change that was performed or given up, if there is one. Returns what is left to
 /// do after the next flush.
@@ -36,6 +45,8 @@ public:
         std::function<void(const Error&)> broken;
         /// Answers restart(): everything before it is done or dropped.
         std::function<void(const Status&)> restarted;
+        /// Required with a lineage. The waiter must run on another thread.
+        std::function<void(FlushWaiter)> after_flush = {};
     };
 
     /// Borrows the tree and the lineage, which is required with Conduct::Ranked.

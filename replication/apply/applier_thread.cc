@@ -41,7 +41,7 @@ ApplierThread::ApplierThread(store::Store& store, TreeApplier::Listener listener
       broken_(callbacks.broken),
       bytes_max_(bytes_max),
       tree_(store, std::move(listener), log),
-      applier_(tree_, std::move(callbacks), log, &lineage),
+      applier_(tree_, with_own_flush(std::move(callbacks)), log, &lineage),
       thread_([this] { run(); }),
       flush_thread_([this] { run_flush(); }) {
     ::pthread_setname_np(thread_.native_handle(), "applier");
@@ -49,6 +49,11 @@ ApplierThread::ApplierThread(store::Store& store, TreeApplier::Listener listener
 }
 
 ApplierThread::~ApplierThread() { stop(); }
+
+Applier::Callbacks ApplierThread::with_own_flush(Applier::Callbacks callbacks) {
+    callbacks.after_flush = [this](FlushWaiter waiter) { after_flush(std::move(waiter)); };
+    return callbacks;
+}
 
 void ApplierThread::stop() {
     std::deque<Work> left;
@@ -96,6 +101,7 @@ ApplierStatus ApplierThread::status() const {
     const MutexLock lock(mutex_);
     ApplierStatus status = status_;
     status.waiting = works_.size();
+    status.flushing_since = flushing_since_;
     if (!works_.empty()) {
         const auto age = std::chrono::steady_clock::now() - oldest_;
         status.oldest_ms = static_cast<std::uint64_t>(
@@ -167,34 +173,28 @@ void ApplierThread::answer(std::vector<OrderedChange> changes) {
 }
 
 void ApplierThread::arrange_flush(std::optional<std::chrono::milliseconds> within) {
-    std::vector<FlushWaiter> waiters;
-    bool tell = false;
     {
         const MutexLock lock(mutex_);
         if (durable_.empty() && within) {
             const SteadyTime by = std::chrono::steady_clock::now() + *within;
             flush_by_ = std::min(flush_by_.value_or(by), by);
         }
-        // With nothing else to do, without another thread's wake-up.
-        if (!durable_.empty() && !flushing_ && works_.empty()) {
-            flushing_ = true;
-            waiters.swap(durable_);
-        } else {
-            tell = flush_must_be_told();
-        }
+        if (!flush_must_be_told()) return;
     }
-    if (tell) to_flush_.notify_one();
-    if (!waiters.empty()) flush_once(std::move(waiters));
+    to_flush_.notify_one();
 }
 
 // --- Durability ---
 
 void ApplierThread::sync(Sequence upto, SyncCompletion done) {
     if (!store_.needs_flush(upto)) return done({});
+    after_flush({upto, std::move(done)});
+}
+
+void ApplierThread::after_flush(FlushWaiter waiter) {
     {
         const MutexLock lock(mutex_);
-        durable_.push_back({upto, std::move(done)});
-        if (flushing_) return;  // whoever flushes looks for it afterwards
+        durable_.push_back(std::move(waiter));
     }
     to_flush_.notify_one();
 }
@@ -204,8 +204,9 @@ void ApplierThread::run_flush() {
         std::vector<FlushWaiter> waiters;
         {
             const MutexLock lock(mutex_);
+            flushing_since_.reset();
             while (!flush_is_due() && !flush_stopping_) {
-                flush_looks_at_ = flushing_ ? std::nullopt : flush_by_;
+                flush_looks_at_ = flush_by_;
                 if (flush_looks_at_) {
                     to_flush_.wait_until(mutex_, *flush_looks_at_);
                 } else {
@@ -214,7 +215,8 @@ void ApplierThread::run_flush() {
                 flush_looks_at_.reset();
             }
             if (flush_stopping_ && durable_.empty()) return;
-            flushing_ = true;
+            flushing_since_ = std::chrono::steady_clock::now();
+            flush_by_.reset();
             waiters.swap(durable_);
         }
         contain("flushing the journal", [&] { flush_once(std::move(waiters)); });
@@ -222,31 +224,24 @@ void ApplierThread::run_flush() {
 }
 
 bool ApplierThread::flush_is_due() const {
-    if (flushing_) return false;
     return !durable_.empty() || (flush_by_ && std::chrono::steady_clock::now() >= *flush_by_);
 }
 
 /// Each wake-up of a thread costs as much as a change: not for what it will see by itself.
 bool ApplierThread::flush_must_be_told() const {
-    if (flushing_) return false;  // whoever flushes looks for it afterwards
+    if (flushing_since_) return false;  // the thread checks again after its flush
     if (!durable_.empty()) return true;
     return flush_by_ && !(flush_looks_at_ && *flush_looks_at_ <= *flush_by_);
 }
 
 /// One flush answers all who wait; what comes meanwhile gets the next.
 void ApplierThread::flush_once(std::vector<FlushWaiter> waiters) {
-    {
-        const MutexLock lock(mutex_);
-        flush_by_.reset();
-    }
     Sequence upto = store_.journal_status().appended;
     for (const FlushWaiter& waiter : waiters) upto = std::max(upto, waiter.upto);
     const Status status = contain("flushing the journal", [&] { return store_.sync(upto); });
     if (status) upto = store_.journal_status().synced;
-    bool more = false;
     {
         const MutexLock lock(mutex_);
-        flushing_ = false;
         ++status_.flushes;
         // Those that came late for something that was flushed.
         const auto late =
@@ -254,12 +249,9 @@ void ApplierThread::flush_once(std::vector<FlushWaiter> waiters) {
                                   [upto](const FlushWaiter& waiter) { return waiter.upto > upto; });
         std::move(late, durable_.end(), std::back_inserter(waiters));
         durable_.erase(late, durable_.end());
-        more = flush_must_be_told();
     }
-    if (more) to_flush_.notify_one();
-    auto reports = std::ranges::count(waiters, true, &FlushWaiter::is_report);
+    drop_superseded(waiters);
     for (FlushWaiter& waiter : waiters) {
-        if (waiter.is_report && --reports > 0) continue;
         contain("completing a change", [&] { waiter.done(status); });
     }
     if (!status) broken_(status.error());

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 // The thread that applies what the configuration group has ordered, and the one that makes it
 // durable. The group's own thread only hands over, so that a slow disk does not stall the others.
+// Within an epoch, the applier leaves flushes to the second thread: a lock renewal that waited behind
+// one could get this node fenced.
 #pragma once
 
 #include <chrono>
@@ -22,6 +24,7 @@ struct ApplierStatus {
     std::uint64_t oldest_ms = 0;
     std::uint64_t batches = 0;
     std::uint64_t flushes = 0;
+    std::optional<std::chrono::steady_clock::time_point> flushing_since;
 };
 
 /// Threads: any, except where said.
@@ -46,6 +49,8 @@ public:
 private:
     using SteadyTime = std::chrono::steady_clock::time_point;
 
+    Applier::Callbacks with_own_flush(Applier::Callbacks callbacks);
+    void after_flush(FlushWaiter waiter) CFSGATE_EXCLUDES(mutex_);
     void run() CFSGATE_EXCLUDES(mutex_);
     void handle_exception(bool during_restart) CFSGATE_EXCLUDES(mutex_);
     void run_flush() CFSGATE_EXCLUDES(mutex_);
@@ -70,7 +75,7 @@ private:
     /// The ordered changes in works_, and those that are being applied.
     std::size_t bytes_ CFSGATE_GUARDED_BY(mutex_) = 0;
     std::vector<FlushWaiter> durable_ CFSGATE_GUARDED_BY(mutex_);
-    bool flushing_ CFSGATE_GUARDED_BY(mutex_) = false;
+    std::optional<SteadyTime> flushing_since_ CFSGATE_GUARDED_BY(mutex_);
     /// When what others have changed is made durable, though nobody here waits for it.
     std::optional<SteadyTime> flush_by_ CFSGATE_GUARDED_BY(mutex_);
     /// When "journal flush" looks again by itself.

@@ -80,12 +80,22 @@ Status LineageKeeper::save(bool is_closed, const std::optional<LineageRecord>& a
     }
     CFSGATE_TRY(store_.sync(record_.sequence));
     saved_at_ = options_.clock();
-    const Status written = write_lineage_file(
-        options_.directory, {store_id_.value(), is_closed, record_, after_takeover});
+    const Status written = write_unless_outdated(
+        {store_id_.value(), is_closed, record_, after_takeover}, ++writes_prepared_);
     is_recorded_ = written.has_value();
     has_failed_ = !written;
     is_misleading_ = false;
     return written;
+}
+
+/// A later write includes this one's seal, so its result applies.
+Status LineageKeeper::write_unless_outdated(const LineageFile& file, std::uint64_t number) {
+    const MutexLock lock(file_mutex_);
+    if (number > last_write_) {
+        last_result_ = write_lineage_file(options_.directory, file);
+        last_write_ = number;
+    }
+    return last_result_;
 }
 
 /// Fails only if the store does.
@@ -203,8 +213,35 @@ Result<std::vector<EpochEvent>> LineageKeeper::seal(const Seal& seal) {
     return events;
 }
 
+bool LineageKeeper::can_defer(const Seal& seal) const {
+    return epoch_ && epoch_->id == seal.id && is_recorded_ &&
+           record_.lineage.epochs.back().is_established;
+}
+
+Result<DeferredSeal> LineageKeeper::defer_seal(const Seal& seal) {
+    const auto view = CFSGATE_TRY(store_.read());
+    last_seal_ = seal;
+    Version& sealed = record_.rank.value().sealed;
+    sealed = std::max(sealed, std::min(seal.version, view->head().version));
+    LineageRecord record = record_;
+    record.sequence = view->journal();
+    record.version = view->head().version;
+    const Flushed report{seal.id, record.version, sealed};
+    return DeferredSeal{
+        {store_id_.value(), false, std::move(record), {}}, report, ++writes_prepared_};
+}
+
+bool LineageKeeper::write_deferred(const DeferredSeal& seal) {
+    const bool is_written =
+        store_.check_files() && write_unless_outdated(seal.file, seal.write_number);
+    // record_if_due() tries again, and logs the cause.
+    if (!is_written) has_deferred_failure_ = true;
+    return is_written;
+}
+
 Result<std::vector<EpochEvent>> LineageKeeper::record_if_due() {
     if (!epoch_) return std::vector<EpochEvent>();
+    if (has_deferred_failure_.exchange(false)) is_recorded_ = false;
     const std::uint64_t later = store_.journal_status().appended.value() - record_.sequence.value();
     const bool was_recorded = is_recorded_;
     if ((was_recorded && !is_misleading_ && later < kRecordsAfterLineageMax / 2) ||

@@ -16,6 +16,7 @@
 #include "replication/lineage/lineage_file.h"
 #include "store/base/clock.h"
 #include "store/base/log.h"
+#include "store/base/mutex.h"
 
 namespace cfsgate::replication {
 
@@ -26,6 +27,13 @@ struct LineageOptions {
     WallClock clock = system_wall_clock();
     /// For notices. Threads: the applier's.
     std::function<std::string(NodeId)> name_of = {};
+};
+
+/// A seal that is in memory, but not yet on disk.
+struct DeferredSeal {
+    LineageFile file;
+    Flushed report;
+    std::uint64_t write_number = 0;
 };
 
 /// If the lineage cannot be written, the previous file stays. The node keeps serving, but takes over no
@@ -53,6 +61,14 @@ public:
     Result<bool> before_takeover(const Commit& commit);
     Result<std::vector<EpochEvent>> after_takeover();
 
+    /// Whether the seal only raises the sealed version of an established epoch. The applier then need
+    /// not wait for the disk: a crash before the write keeps the previous seal, and no report was sent.
+    bool can_defer(const Seal& seal) const;
+    Result<DeferredSeal> defer_seal(const Seal& seal);
+    /// Call it when the journal is durable up to the file's record. True if the seal may be reported.
+    /// It never replaces a newer file. Threads: any.
+    bool write_deferred(const DeferredSeal& seal);
+
     /// Call it after changes. Writes the lineage if that has failed before, or if the journal would
     /// not say enough after a crash; at most once a second.
     Result<std::vector<EpochEvent>> record_if_due();
@@ -78,6 +94,8 @@ private:
 
     Status load();
     Status save(bool is_closed = false, const std::optional<LineageRecord>& after_takeover = {});
+    Status write_unless_outdated(const LineageFile& file, std::uint64_t number)
+        CFSGATE_EXCLUDES(file_mutex_);
     LineageRecord with_epoch(const BeginEpoch& begin, Version version) const;
     std::vector<EpochEvent> announce(std::optional<Version> kept, bool is_new = true) const;
     Status forget_fork_without_takeover();
@@ -104,6 +122,12 @@ private:
     std::optional<Fork> pending_fork_;
     std::optional<Takeover> takeover_;
     bool may_have_idle_fork_ = true;
+
+    std::uint64_t writes_prepared_ = 0;
+    std::atomic<bool> has_deferred_failure_{false};
+    Mutex file_mutex_;
+    std::uint64_t last_write_ CFSGATE_GUARDED_BY(file_mutex_) = 0;
+    Status last_result_ CFSGATE_GUARDED_BY(file_mutex_);
 };
 
 /// Begins a local epoch while no keeper exists. A failure is logged, so that local mode always starts.

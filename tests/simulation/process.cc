@@ -553,16 +553,16 @@ void Process::put_in_order_of_arrival(std::vector<Change>& changes) {
 // --- In place of ApplierThread ---
 
 Applier::Callbacks Process::applier_callbacks() {
-    return {
-        [this](Event event) {
-            sabotage_answer(event);
-            post([this, event = std::move(event)] { node_.on_applier_answer(event); });
-        },
-        [this](const Error& error) {
-            say("cannot apply what was ordered");
-            post([this, error] { node_.on_applier_broken(error); });
-        },
-        [this](const Status& ready) { post([this, ready] { node_.on_applier_ready(ready); }); }};
+    return {[this](Event event) {
+                sabotage_answer(event);
+                post([this, event = std::move(event)] { node_.on_applier_answer(event); });
+            },
+            [this](const Error& error) {
+                say("cannot apply what was ordered");
+                post([this, error] { node_.on_applier_broken(error); });
+            },
+            [this](const Status& ready) { post([this, ready] { node_.on_applier_ready(ready); }); },
+            [this](FlushWaiter waiter) { durable_.push_back(std::move(waiter)); }};
 }
 
 void Process::work() {
@@ -594,6 +594,7 @@ void Process::flush() {
     const bool kept = setup_.store.durability == store::Durability::Relaxed ||
                       store_->journal_status().synced >= upto;
     if (!kept) throw Broken("the store does not say that it is durable");
+    drop_superseded(durable_);
     for (const FlushWaiter& waiter : std::exchange(durable_, {})) {
         boundary();
         waiter.done({});

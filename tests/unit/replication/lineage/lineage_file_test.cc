@@ -235,5 +235,35 @@ TEST_F(LineageKeeperTest, ANodeReportsNoFlushUntilItHasRecordedTheEpoch) {
     EXPECT_EQ(n1.claim().rank.value().number, 9U);
 }
 
+TEST_F(LineageKeeperTest, ADeferredSealCountsOnceWrittenAndNeverReplacesANewerFile) {
+    const auto on_disk = [&] { return test::take(read_lineage_file(n1.directory.path())).record; };
+    LineageKeeper& keeper = n1.keeper.value();
+    const Seal seal{n1.claim().lineage.epochs.back().id, n1.version()};
+    ASSERT_TRUE(keeper.can_defer(seal));
+    const DeferredSeal first = test::take(keeper.defer_seal(seal));
+    EXPECT_LT(on_disk().rank.value().sealed, seal.version);
+    EXPECT_TRUE(keeper.write_deferred(first));
+    EXPECT_EQ(on_disk().rank.value().sealed, seal.version);
+
+    const DeferredSeal late = test::take(keeper.defer_seal(seal));
+    sync({&n1, &n2});
+    const LineageRecord next_epoch = on_disk();
+    keeper.write_deferred(late);
+    EXPECT_EQ(on_disk(), next_epoch);
+}
+
+TEST_F(LineageKeeperTest, ADeferredSealThatFailsIsWrittenAgain) {
+    const std::string file = n1.directory.file(kLineageFileName);
+    LineageKeeper& keeper = n1.keeper.value();
+    const Seal seal{n1.claim().lineage.epochs.back().id, n1.version()};
+    std::filesystem::remove(file);
+    std::filesystem::create_directory(file);
+    EXPECT_FALSE(keeper.write_deferred(test::take(keeper.defer_seal(seal))));
+
+    std::filesystem::remove(file);
+    ++n1.directory.now;
+    EXPECT_EQ(std::get<Flushed>(test::take(keeper.record_if_due()).at(2)).confirmed, seal.version);
+}
+
 }  // namespace
 }  // namespace cfsgate::replication

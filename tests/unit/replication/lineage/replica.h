@@ -38,7 +38,8 @@ public:
         Applier applier(tree,
                         {[&](Event event) { answers.push_back(std::move(event)); },
                          [](const Error& error) { ADD_FAILURE() << error.detail; },
-                         {}},
+                         {},
+                         [](const FlushWaiter& waiter) { waiter.done({}); }},
                         null_logger(), keeper ? &*keeper : nullptr);
         std::deque<Work> works;
         works.push_back(std::move(work));
