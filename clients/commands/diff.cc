@@ -23,8 +23,8 @@ constexpr Option kNames{.name = "names",
 
 constexpr Option kDiffExitCode{.name = "exit-code",
                                .help =
-                                   "exit with 1 if there are differences, and omit the files that "
-                                   "services rewrite by themselves"};
+                                   "exit with 1 if there are differences; hide credentials, and "
+                                   "omit the files that services rewrite by themselves"};
 
 /// HA status and the daily rotation of the ticket key are no drift, unless `path` names them.
 void drop_routine_changes(const std::string& path, nlohmann::json& response) {
@@ -81,31 +81,34 @@ int run_diff(const Arguments& arguments) {
                        "diff: missing position: specify PATH@VERSION, PATH@TIME or PATH@SNAPSHOT; "
                        "see cfsgate history"});
     }
-    requests::Diff request{.path = one.path,
-                           .at = one.position,
-                           .other_path = other.path,
-                           .other_at = {},
-                           .names = arguments.has(kNames)};
+    requests::Diff request{
+        .path = one.path,
+        .at = one.position,
+        .other_path = other.path,
+        .other_at = {},
+        .names = arguments.has(kNames) || (arguments.has(kDiffExitCode) && arguments.json)};
     if (!other.position.empty()) request.other_at = other.position;
     Answer answer = with_path_hint(arguments, arguments.operands[0],
                                    has_from(arguments) ? diff_with_backup(arguments, request)
                                                        : ask(arguments.control, request));
     if (!answer.response) return report(answer.error);
     if (arguments.has(kDiffExitCode)) drop_routine_changes(request.path, *answer.response);
-    const responses::Differences found = responses::decode_differences(*answer.response);
+    responses::Differences found = responses::decode_differences(*answer.response);
     const int code = arguments.has(kDiffExitCode) && !found.changes.empty() ? kFailed : kOk;
     if (arguments.json) {
         print_json(*answer.response);
         return code;
     }
-    for (const responses::Difference& change : found.changes) {
+    for (responses::Difference& change : found.changes) {
         if (request.names) {
             print_line(change.path + ": " + side_kind(change.before) + " -> " +
                        side_kind(change.after));
             continue;
         }
-        print_patch(
-            difference_text(change, position_label(one.position), position_label(other.position)));
+        print_patch(arguments.has(kDiffExitCode) && hide_secrets(change)
+                        ? hidden_change_text(change)
+                        : difference_text(change, position_label(one.position),
+                                          position_label(other.position)));
     }
     if (std::fflush(stdout) != 0) return report({kFailed, "cannot write to standard output"});
     return code;
@@ -120,7 +123,7 @@ const Command kDiffCommand{
     .summary = "Compare two versions of a file or directory",
     .description = std::string("Prints a unified diff between two positions, or between one "
                                "position and the current state. Without a position, shows the last "
-                               "edit of PATH. Omit the first PATH to compare everything. ") +
+                               "edit of PATH. @POSITION or the PATH / compares everything. ") +
                    kPositionHelp,
     .examples = {"cfsgate diff storage.cfg", "cfsgate diff storage.cfg@17",
                  "cfsgate diff storage.cfg@17 @21", "cfsgate diff --names @before-upgrade",

@@ -14,10 +14,13 @@
 #include "clients/history/position.h"
 #include "clients/history/review.h"
 #include "clients/instance/control_client.h"
+#include "clients/instance/offline_store.h"
 #include "clients/terminal/json_fields.h"
 #include "clients/terminal/listing.h"
 #include "clients/terminal/moment.h"
 #include "store/files/file_io.h"
+#include "store/model/cluster_id.h"
+#include "store/model/path.h"
 #include "store/rescue/backup.h"
 
 namespace cfsgate::clients {
@@ -114,8 +117,20 @@ int restore_from_tree(const Arguments& arguments, requests::Restore request,
 
 int restore_from_directory(const Arguments& arguments, requests::Restore request,
                            const std::string& operand) {
-    auto tree = read_plain_files(arguments.text(kFromSource));
+    const std::string directory = arguments.text(kFromSource);
+    const auto wanted = follow_links_offline(arguments, request.path.value_or(""));
+    const std::string path = normalized_path(wanted.value_or(""));
+    auto tree = read_plain_files(directory, path);
     if (!tree) return report({kFailed, "cannot restore: " + tree.error().detail});
+    const bool is_copy =
+        store::resolve(tree->tree, "nodes") || store::resolve(tree->tree, kClusterIdFile);
+    if (path.empty() && !is_copy && !arguments.has(kForceChange) &&
+        ask(arguments.control, requests::Ls{.path = "nodes", .count = 1}).response) {
+        return report(
+            {kFailed, "cannot restore: " + directory +
+                          " has no nodes directory, so restoring it would delete all guests; name "
+                          "a backup file or a copy of /etc/pve, or use --force"});
+    }
     request.purged = std::move(tree->purged);
     store::Backup backup{{}, std::move(tree->tree)};
     backup.header.head = backup.tree.head;

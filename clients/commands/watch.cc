@@ -119,7 +119,9 @@ int watch(const Arguments& arguments, requests::Watch request) {
         request.count = std::min(arguments.has(kWatchSaves) ? kRecordsPerEditPage : left,
                                  requests::Watch::kCountMax);
         request.wait_ms = edits.is_settled() ? requests::Watch::kWaitMsMax : kHeldEditWaitMs;
-        const Answer answer = ask_until_there(arguments, request);
+        Answer answer = ask_until_there(arguments, request);
+        if (answer.error.name == "NotFound" && !file.empty())
+            answer.error.text += "; to continue from the current state, delete " + file;
         if (!answer.response) return report(answer.error);
         const responses::Feed feed = responses::decode_feed(*answer.response);
         bool is_cut = false;

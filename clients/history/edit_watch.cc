@@ -6,7 +6,6 @@
 #include <ctime>
 
 #include "clients/history/edit_text.h"
-#include "store/base/quoting.h"
 #include "store/model/path_rules.h"
 
 namespace cfsgate::clients {
@@ -23,10 +22,8 @@ bool is_runtime_event(const responses::Record& event) {
 
 /// Replaces the contents. An earlier daemon sends those of credentials too.
 void add_diff(EditedFile& entry) {
-    if (is_secret_path(entry.path) || is_secret_path(entry.moved_from.value_or("")))
-        entry.hidden = true;
-    entry.diff = entry.hidden ? printable(entry.path) + ": a credential; its contents are hidden\n"
-                              : edit_patch(entry);
+    if (hide_secrets(entry)) entry.hidden = true;
+    entry.diff = entry.hidden ? hidden_change_text(entry) : edit_patch(entry);
     if (entry.before) entry.before->data.reset();
     if (entry.after) entry.after->data.reset();
 }

@@ -14,6 +14,7 @@
 
 #include "store/base/files.h"
 #include "store/files/file_io.h"
+#include "store/model/embedded_secrets.h"
 #include "store/model/limits.h"
 #include "store/model/path.h"
 #include "store/model/path_rules.h"
@@ -154,7 +155,7 @@ Result<WrittenFiles> write_plain_files(const store::SavedTree& tree,
     return written;
 }
 
-Result<PlainFiles> read_plain_files(const std::string& directory) {
+Result<PlainFiles> read_plain_files(const std::string& directory, const std::string& wanted) {
     if (exists(directory + "/" + kIncompleteMark)) {
         return fail(Errno::Invalid, directory + ": its checkout did not finish; check out again");
     }
@@ -173,6 +174,12 @@ Result<PlainFiles> read_plain_files(const std::string& directory) {
             struct stat info {};
             if (::lstat(file.c_str(), &info) != 0) return fail_posix(errno, file);
             Entry entry = CFSGATE_TRY(read_plain_entry(file, info));
+            if (is_within(file.substr(directory.size() + 1), wanted) &&
+                entry.content.find(kHiddenSecret) != std::string::npos) {
+                return fail(Errno::Invalid, file + ": the Git export has replaced a secret with '" +
+                                                std::string(kHiddenSecret) +
+                                                "'; enter the secret there first");
+            }
             bytes += entry.inode.size;
             add_plain_entry(tree, std::move(entry), number, name);
             const Inode& added = tree.entries.back().inode;

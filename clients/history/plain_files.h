@@ -29,7 +29,8 @@ struct PlainFiles {
 };
 
 /// Skips the virtual files and links of a copy of the mount, and `.git`. Errors: Invalid for any
-/// other link or special file, and for an empty or incomplete directory; FileTooBig; system errors.
-Result<PlainFiles> read_plain_files(const std::string& directory);
+/// other link or special file, for an empty or incomplete directory, and for a file within the path
+/// `wanted` whose secrets are hidden; FileTooBig; system errors.
+Result<PlainFiles> read_plain_files(const std::string& directory, const std::string& wanted = "");
 
 }  // namespace cfsgate::clients

@@ -164,3 +164,11 @@ def test_a_corrupt_or_foreign_backup_changes_nothing(daemon, tmp_path):
     assert daemon.checksum() == checksum
     daemon.client("restore", "--foreign", "--from", SAMPLE, "storage.cfg")
     assert cfs.read(daemon.path("storage.cfg")) == b"dir: local\n"
+
+
+def test_the_directory_of_the_backups_is_not_restored(daemon, tmp_path):
+    os.mkdir(daemon.path("nodes"))
+    daemon.client("backup", tmp_path / "n1.backup")
+    done = daemon.client("restore", "--yes", "--from", tmp_path, check=False)
+    assert done.returncode == 1 and "would delete all guests" in done.stderr
+    assert not os.path.exists(daemon.path("n1.backup"))

@@ -191,6 +191,57 @@ def test_a_renamed_credential_is_withheld_until_it_is_replaced(daemon, export):
         assert "key.bak" in one.trailers("Withheld")
 
 
+EMBEDDED_SECRETS = {
+    "domains.cfg.bak": b"openid: sso\r\n\tclient-key %s\r\n\tclient-id pve\r\n",
+    "ipams.cfg": b"netbox: box\n    token\t%s",
+    "100.conf": b"cipassword: %s\nkeyboard: de\n",
+    "user.cfg": b"user:a@pve:1:0:::::%s:\nuser:b@pve:1:0:::::x:\ntoken:b@pve!t:0:1::\n",
+}
+
+
+def test_secrets_inside_ordinary_files_are_hidden_and_not_restored(daemon, export):
+    hidden = b"<hidden by cfsgate>"
+    key = b"-----BEGIN EC PRIVATE KEY-----\n%s\n" % SECRET
+    files = {name: (text % SECRET, text % hidden) for name, text in EMBEDDED_SECRETS.items()} | {
+        "datacenter.cfg": (b"http_proxy: http://u:%s@p\n" % SECRET, b"http_proxy: %s\n" % hidden),
+        "ssl.key.new": (b"a\n" + key + b"-----END EC PRIVATE KEY-----\nb\n", b"a\n%s\nb\n" % hidden),
+        "half.key.new": (key, hidden),
+        "plain": (b"totem {\n  token: 3000\n}\nkey facts\n\nhttp_proxy: http://p\n",) * 2}
+    daemon.request("snapshot-create", name="approved")
+    version = str(daemon.status()["tree"]["version"])
+    for name, (content, _) in files.items():
+        daemon.put(name, content)
+    daemon.put("pve-www.key", SECRET)
+    export.update()
+    assert SECRET not in export.objects()
+    assert {name: export.files()[name] for name in files} == {
+        name: shown for name, (_, shown) in files.items()}
+    for words in (["diff", "--exit-code", "@approved"],
+                  ["watch", "--saves", "-p", "--since", version, "-n", str(len(files) + 1)]):
+        shown = daemon.client(*words, check=False).stdout
+        assert "+keyboard: de" in shown and "pve-www.key" in shown and SECRET.decode() not in shown
+
+    clone = f"{daemon.base}/clone"
+    export.git("clone", "--quiet", export.directory, clone)
+    refused = daemon.client("restore", "--yes", "--from", clone, "100.conf", check=False)
+    assert refused.returncode == 1 and hidden.decode() in refused.stderr
+    daemon.put("plain", b"")
+    daemon.client("restore", "--yes", "--from", clone, "plain")
+    assert [daemon.get(name) for name in files] == [content for content, _ in files.values()]
+
+
+def test_a_new_host_continues_a_clone(daemon, export):
+    daemon.put("old", b"1")
+    export.update()
+    with cfs.Daemon(node_name="n1") as reinstalled:
+        clone = Export(reinstalled, f"{reinstalled.base}/clone")
+        export.git("clone", "--quiet", "--bare", export.directory, clone.directory)
+        pathlib.Path(clone.directory, "cfsgate-export").touch()
+        reinstalled.put("new", b"2")
+        reinstalled.client("git-export", "--push", clone.directory)
+    assert "new" in export.files() and export.trailers("Gap") == ["the store was replaced"]
+
+
 def test_names_and_contents_stay_text(daemon, export):
     content = b"\0\xff\ndone\ncommit refs/heads/other\n"
     same = ['"quoted"', "back\\slash", "a b ", "line\nEdit: 1\n\nD x", "-rf",

@@ -9,6 +9,7 @@
 #include "gateway/control/responses_edits.h"
 #include "store/base/base64.h"
 #include "store/history/saves/forward_saves.h"
+#include "store/model/embedded_secrets.h"
 #include "store/model/path_rules.h"
 #include "store/store.h"
 
@@ -29,7 +30,7 @@ responses::SavedFile describe_saved(const std::string& path,
     file.path = path;
     if (!is_file(entry)) return file;
     file.inode = entry->inode.value();
-    if (!entry->purged) file.data = encode_base64(entry->text());
+    if (!entry->purged) file.data = encode_base64(without_secrets(entry->text()));
     return file;
 }
 

@@ -1,0 +1,76 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "store/model/embedded_secrets.h"
+
+#include <algorithm>
+#include <array>
+#include <cstddef>
+
+namespace cfsgate {
+namespace {
+
+constexpr std::string_view kLineBlanks = " \t\r\n";
+/// Indented "NAME VALUE" lines of domains.cfg, status.cfg, sdn/dns.cfg, sdn/ipams.cfg and keyrings.
+constexpr auto kSecretSectionProperties =
+    std::to_array<std::string_view>({"client-key", "key", "otel-headers", "password", "token"});
+/// In a "user:" line of user.cfg, this many colons precede the legacy TOTP keys.
+constexpr int kColonsBeforeUserKeys = 8;
+
+/// Empty for the marks "x" and "x!TYPE", which refer to priv/tfa.cfg.
+std::string_view keys_of_user(std::string_view line) {
+    for (int i = 0; i < kColonsBeforeUserKeys; ++i) {
+        const std::size_t colon = line.find(':');
+        if (colon == std::string_view::npos) return {};
+        line.remove_prefix(colon + 1);
+    }
+    line = line.substr(0, line.find(':'));
+    return line == "x" || line.starts_with("x!") ? std::string_view() : line;
+}
+
+std::string_view without_line_blanks(std::string_view text) {
+    text.remove_prefix(std::min(text.find_first_not_of(kLineBlanks), text.size()));
+    return text.substr(0, text.find_last_not_of(kLineBlanks) + 1);
+}
+
+/// The part of the line that is secret, if any.
+std::string_view secret_in_line(std::string_view line) {
+    const std::string_view text = without_line_blanks(line);
+    const std::size_t end = text.find_first_of(": \t");
+    if (end == std::string_view::npos) return {};
+    const std::string_view name = text.substr(0, end);
+    const std::string_view value = without_line_blanks(text.substr(end + 1));
+    const auto has = [&](std::string_view part) { return value.find(part) != value.npos; };
+    if (text[end] == ':' && name == "user") return keys_of_user(text);
+    const bool is_indented = text.data() != line.data();
+    const bool is_secret =
+        text[end] == ':' ? name == "cipassword" || (name == "http_proxy" && has("@"))
+                         : is_indented && (std::ranges::count(kSecretSectionProperties, name) > 0 ||
+                                           (name == "tfa" && has("key=")));
+    return is_secret ? value : std::string_view();
+}
+
+}  // namespace
+
+std::string without_secrets(std::string_view content) {
+    constexpr std::size_t kNone = std::string_view::npos;
+    std::string result;
+    while (!content.empty()) {
+        std::string_view line = content.substr(0, std::min(content.find('\n'), kNone - 1) + 1);
+        std::string_view secret = secret_in_line(line);
+        if (const std::size_t begin = line.find("-----BEGIN ");
+            begin != kNone && line.find("PRIVATE KEY", begin) != kNone) {
+            // To the end of the file if the key is incomplete.
+            line = content.substr(0, content.find('\n', content.find("-----END ", begin)));
+            secret = line.substr(begin);
+        }
+        content.remove_prefix(line.size());
+        if (!secret.empty()) {
+            const auto start = static_cast<std::size_t>(secret.data() - line.data());
+            result.append(line.substr(0, start)).append(kHiddenSecret);
+            line.remove_prefix(start + secret.size());
+        }
+        result += line;
+    }
+    return result;
+}
+
+}  // namespace cfsgate

@@ -1,0 +1,20 @@
+// SPDX-License-Identifier: Apache-2.0
+// Secrets inside ordinary files, which the rules for paths cannot keep out of exports and notifications.
+//
+// They are recognized by their text alone, so also in a copy such as domains.cfg.bak, and in a key
+// that is uploaded under another name before it is renamed.
+#pragma once
+
+#include <string>
+#include <string_view>
+
+namespace cfsgate {
+
+/// Stands for a secret. A file that contains it must not be restored.
+inline constexpr std::string_view kHiddenSecret = "<hidden by cfsgate>";
+
+/// Replaces private keys in PEM format, and the values of Proxmox VE's secret properties. All other
+/// bytes are unchanged.
+std::string without_secrets(std::string_view content);
+
+}  // namespace cfsgate
