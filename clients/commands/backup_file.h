@@ -18,12 +18,11 @@ inline constexpr Option kNodeOfBackup{.name = "node-name",
                                       .file_key = "node-name"};
 inline constexpr Option kBackupKey{
     .name = "key", .value = "FILE", .help = "private key for an encrypted backup"};
-inline constexpr Option kIncludedPaths{
-    .name = "include",
-    .value = "PATH",
-    .help = "also back up this file or directory of the host; can be repeated",
-    .repeats = true,
-    .file_key = "backup.include"};
+inline constexpr Option kIncludedPaths{.name = "include",
+                                       .value = "PATH",
+                                       .help = "also back up this file or directory of the host",
+                                       .repeats = true,
+                                       .file_key = "backup.include"};
 inline constexpr Option kHostRoot{
     .name = "host-root", .value = "DIR", .help = "read the host files below DIR instead of /"};
 

@@ -1,9 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 // The backup that a timer makes: where the configuration says, encrypted, and without anybody's help.
 #include <stdlib.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <array>
+#include <cerrno>
 #include <cstdio>
 #include <cstring>
 #include <ctime>
@@ -14,12 +17,12 @@
 
 #include "clients/commands/backup_file.h"
 #include "clients/commands/commands.h"
-#include "clients/host/command_process.h"
 #include "clients/host/encryption.h"
 #include "clients/terminal/output.h"
 #include "clients/terminal/read_input.h"
 #include "store/base/files.h"
 #include "store/base/last_backup.h"
+#include "store/base/process.h"
 #include "store/files/file_io.h"
 
 namespace cfsgate::clients {
@@ -114,9 +117,21 @@ Result<std::size_t> put_into(const std::string& directory, const std::string& na
 
 Status hand_to(const std::string& command, const std::string& name, const std::string& bytes) {
     ::setenv("CFSGATE_BACKUP", name.c_str(), 1);
-    const int code = CFSGATE_TRY(feed_program({"/bin/sh", "-c", command}, bytes));
-    if (code == 0) return {};
-    return fail(Errno::InputOutput, "backup command failed with exit code " + std::to_string(code));
+    const UniqueFd input = CFSGATE_TRY(make_memory_file(bytes));
+    const std::array<timespec, 2> never{};
+    if (::futimens(input.get(), never.data()) != 0) return fail_posix(errno, "backup command");
+    ChildProcess child =
+        CFSGATE_TRY(ChildProcess::start({"/bin/sh", "-c", command}, {.input = input.get()}));
+    if (const int code = CFSGATE_TRY(child.wait()); code != 0)
+        return fail(Errno::InputOutput,
+                    "backup command failed with exit code " + std::to_string(code));
+    struct stat info {};
+    if (::fstat(input.get(), &info) != 0) return fail_posix(errno, "backup command");
+    // A command that opens /dev/stdin has its own offset, and changes only the access time.
+    const off_t offset = ::lseek(input.get(), 0, SEEK_CUR);
+    if (offset == 0 ? info.st_atime != 0 : offset >= info.st_size) return {};
+    return fail(Errno::InputOutput,
+                "backup command did not read the whole backup from its standard input");
 }
 
 int run_backup_job(const Arguments& arguments) {

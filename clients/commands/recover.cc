@@ -15,6 +15,7 @@
 #include "clients/terminal/listing.h"
 #include "clients/terminal/output.h"
 #include "store/base/directories.h"
+#include "store/base/files.h"
 #include "store/config_db/known_config_db.h"
 #include "store/files/authoritative_marker.h"
 #include "store/files/layout.h"
@@ -33,11 +34,18 @@ constexpr Option kNewNodeName{.name = "node-name",
 constexpr Option kAuthoritative{
     .name = "authoritative", .help = "make this state replace those of all other cfsgate members"};
 
+/// Of the backup, which the recovery consumes.
+struct RecoveryFacts {
+    bool has_host_files = false;
+    bool has_this_node = false;
+};
+
 /// Notes for the administrator; one a line.
 std::vector<std::string> advice(const Arguments& arguments, const store::BackupHeader& header,
-                                const store::RecoverReport& done) {
+                                const store::RecoverReport& done, const RecoveryFacts& facts) {
     std::vector<std::string> lines;
     const std::string host = host_name();
+    const bool is_host_store = arguments.state == default_paths::kState;
     if (!done.moved_from.empty()) {
         lines.push_back("nodes/" + done.moved_from + " is now nodes/" + done.moved_to +
                         ", with its guests and keys; its certificates still name " +
@@ -45,7 +53,8 @@ std::vector<std::string> advice(const Arguments& arguments, const store::BackupH
                         " and must be reissued with 'cfsgate cluster updatecerts --force'");
     } else if (!done.why_not_moved.empty()) {
         lines.push_back("no node directory was renamed: " + done.why_not_moved);
-    } else if (!header.node.empty() && !arguments.has(kNewNodeName) && header.node != host) {
+    } else if (!header.node.empty() && !arguments.has(kNewNodeName) && header.node != host &&
+               (done.cluster.empty() || !facts.has_this_node)) {
         lines.push_back("this host is " + host + ", but the backup is from " + header.node + ": " +
                         host + " will not show the guests in nodes/" + header.node +
                         "; to replace that node, recover with --node-name " + host);
@@ -65,9 +74,22 @@ std::vector<std::string> advice(const Arguments& arguments, const store::BackupH
         lines.push_back(
             "the backup is from cluster " + done.cluster +
             ": the daemon needs corosync, or 'local = yes' at the top of its configuration file. "
-            "If other members are still running, do not start the daemon; join the cluster with an "
-            "empty store");
+            "If other members are still running with their old stores, do not start the daemon; "
+            "join the cluster with an empty store");
+    } else if (is_host_store && exists("/etc/corosync/authkey")) {
+        lines.emplace_back(
+            "this host has a corosync authkey, but the backup is from a standalone host: the "
+            "daemon will not join any cluster");
     }
+    // The package cfsgate-pmxcfs replaces the program with a link.
+    if (struct stat info{};
+        is_host_store && ::lstat("/usr/bin/pmxcfs", &info) == 0 && S_ISREG(info.st_mode)) {
+        lines.emplace_back(
+            "pmxcfs does not read this store, so /etc/pve is not restored until cfsgate serves it; "
+            "to stay on pmxcfs, enable shadow mode and use cfsgate restore --from");
+    }
+    if (facts.has_host_files)
+        lines.emplace_back("the backup also has host files; see --list, --extract and --install");
     for (const auto& finding : done.mending.changed) {
         lines.push_back("changed: " + finding.where + ": " + finding.what);
     }
@@ -78,10 +100,8 @@ std::vector<std::string> advice(const Arguments& arguments, const store::BackupH
 }
 
 int print_recover(const Arguments& arguments, const store::BackupHeader& header,
-                  const store::RecoverReport& done, bool has_host_files) {
-    auto lines = advice(arguments, header, done);
-    if (has_host_files)
-        lines.emplace_back("the backup also has host files; see --list, --extract and --install");
+                  const store::RecoverReport& done, const RecoveryFacts& facts) {
+    auto lines = advice(arguments, header, done, facts);
     const std::string aside = done.aside.empty() ? "" : arguments.state + "/" + done.aside;
     if (!aside.empty()) lines.insert(lines.begin(), "the previous store was moved to " + aside);
     if (arguments.json) {
@@ -138,7 +158,9 @@ int recover_store(const Arguments& arguments) {
     auto backup = open_backup(arguments, file);
     if (!backup) return report({kFailed, backup.error().detail});
     const store::BackupHeader header = backup->header;
-    const bool has_host_files = !backup->host_files.empty();
+    const RecoveryFacts facts{
+        .has_host_files = !backup->host_files.empty(),
+        .has_this_node = store::resolve(backup->tree, "nodes/" + host_name()).has_value()};
     if (arguments.has(kAuthoritative) && store::cluster_of(backup->tree).empty()) {
         return report(
             {kFailed, file + " is not from a cluster, so --authoritative does not apply"});
@@ -167,7 +189,7 @@ int recover_store(const Arguments& arguments) {
     }
     const auto done = store::recover(options, std::move(*backup));
     if (!done) return report({kFailed, done.error().detail});
-    return print_recover(arguments, header, *done, has_host_files);
+    return print_recover(arguments, header, *done, facts);
 }
 
 int run_recover(const Arguments& arguments) {
@@ -183,8 +205,9 @@ int run_recover(const Arguments& arguments) {
         if (count({option}) > 0 && !arguments.has(option))
             return refuse(std::string("--") + option.name + " needs a path");
     }
-    if (count({kOverwriteHostFiles, kInstallRoot}) > 0 && count({kInstallHostFiles}) == 0)
-        return refuse("--overwrite and --host-root require --install");
+    if (count({kOverwriteHostFiles, kOtherNodesFiles, kInstallRoot}) > 0 &&
+        count({kInstallHostFiles}) == 0)
+        return refuse("--foreign, --overwrite and --host-root require --install");
     const auto forms = count({kListHostFiles, kExtractHostFiles, kInstallHostFiles});
     if (forms == 0) return recover_store(arguments);
     if (forms > 1 || count({kReplace, kNewNodeName, kAuthoritative}) > 0)
@@ -209,7 +232,8 @@ const Command kRecoverCommand{
                  "cfsgate recover --replace --key /root/backup.key /mnt/backup/n1.cfsgate",
                  "cfsgate recover --install /etc/corosync/authkey /root/pve.backup"},
     .options = {kBackupKey, kReplace, kNewNodeName, kAuthoritative, kListHostFiles,
-                kExtractHostFiles, kInstallHostFiles, kOverwriteHostFiles, kInstallRoot},
+                kExtractHostFiles, kInstallHostFiles, kOverwriteHostFiles, kOtherNodesFiles,
+                kInstallRoot},
     .run = run_recover,
 };
 

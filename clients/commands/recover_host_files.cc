@@ -7,6 +7,7 @@
 
 #include "clients/commands/backup_file.h"
 #include "clients/host/host_install.h"
+#include "clients/host/host_names.h"
 #include "clients/instance/tree_path.h"
 #include "clients/terminal/listing.h"
 #include "clients/terminal/output.h"
@@ -56,6 +57,16 @@ Status require_outside_mount(const Arguments& arguments, const HostFiles& host,
     return {};
 }
 
+/// The first selected file that must differ between hosts; empty if there is none.
+std::string find_identity_file(const HostFiles& host, const HostInstall& install) {
+    for (const auto& entry : host.files) {
+        const auto selects = [&](const std::string& one) { return is_within(entry.first, one); };
+        if (identifies_host(entry.first) && std::ranges::any_of(install.paths, selects))
+            return entry.first;
+    }
+    return "";
+}
+
 Result<HostInstall> wanted_install(const Arguments& arguments) {
     if (arguments.has(kExtractHostFiles))
         return HostInstall{.root = arguments.text(kExtractHostFiles), .paths = {""}};
@@ -98,6 +109,14 @@ int recover_host_files(const Arguments& arguments) {
     if (arguments.has(kListHostFiles)) {
         list_host_files(arguments, *host);
         return report_unreadable(*host);
+    }
+    const std::string& node = backup->header.node;
+    if (const std::string path = find_identity_file(*host, *install);
+        !path.empty() && install->root.empty() && node != host_name() &&
+        !arguments.has(kOtherNodesFiles)) {
+        return report({kFailed, "cannot install " + path + ": the backup is from " + node +
+                                    ", but this host is " + host_name() + "; if it replaces " +
+                                    node + ", use --foreign"});
     }
     std::erase_if(host->unreadable, [&](const auto& entry) {
         return std::ranges::none_of(install->paths, [&](const std::string& path) {

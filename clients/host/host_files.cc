@@ -19,15 +19,17 @@ namespace {
 constexpr std::uint32_t kHostFilesFormat = 1;
 constexpr std::size_t kHostFilesBytesMax = 64UL << 20;
 
-/// A final `*` matches the rest of a name.
-constexpr auto kStandardHostPaths = std::to_array<std::string_view>({
+constexpr auto kSharedHostPaths = std::to_array<std::string_view>({
     "/etc/cfsgate",
     "/etc/corosync",
+    "/etc/resolv.conf",
+});
+/// A final `*` matches the rest of a name.
+constexpr auto kIdentityHostPaths = std::to_array<std::string_view>({
     "/etc/hostname",
     "/etc/hosts",
     "/etc/network/interfaces",
     "/etc/network/interfaces.d",
-    "/etc/resolv.conf",
     "/etc/ssh/ssh_host_*",
     "/etc/systemd/network",
     "/usr/local/lib/systemd/network",
@@ -142,9 +144,17 @@ Result<std::string> host_path(std::string_view path) {
                                     "': expected an absolute path below /, without '.' or '..'");
 }
 
+bool identifies_host(std::string_view path) {
+    return std::ranges::any_of(kIdentityHostPaths, [&](std::string_view one) {
+        return one.ends_with('*') ? path.starts_with(one.substr(0, one.size() - 1))
+                                  : is_within(path, one);
+    });
+}
+
 Result<HostFiles> collect_host_files(const HostFileSearch& search) {
     HostFileCollector collector(search);
-    for (const std::string_view path : kStandardHostPaths) {
+    for (const std::string_view path : kSharedHostPaths) collector.add_standard(std::string(path));
+    for (const std::string_view path : kIdentityHostPaths) {
         collector.add_standard(std::string(path));
     }
     for (const std::string& path : search.required) {

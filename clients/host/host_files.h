@@ -54,4 +54,7 @@ std::string encode_host_files(const HostFiles& host);
 /// No bytes are no files. Errors: Corrupt; NotSupported for a newer format.
 Result<HostFiles> decode_host_files(std::string_view bytes);
 
+/// Whether the file holds a host's name, addresses or SSH keys, which no other host may share.
+bool identifies_host(std::string_view path);
+
 }  // namespace cfsgate::clients

@@ -127,10 +127,14 @@ def test_the_new_one_stays_whatever_the_clock_says(daemon, keys, tmp_path):
 
 
 def test_a_command_takes_it(daemon, keys, tmp_path):
+    job(configure(daemon, keys, command="cat /dev/stdin >/dev/null"), check=True)
     job(configure(daemon, keys, command=f'cat >"{tmp_path}/$CFSGATE_BACKUP"'), check=True)
     [name] = os.listdir(tmp_path)
     cfs.cfsgate("backup", "--check", "--key", f"{keys}/backup.key", tmp_path / name, check=True)
     last = when(daemon)
+    for command in ("true", "head -c 10 >/dev/null"):
+        done = job(configure(daemon, keys, command=command))
+        assert done.returncode == 1 and "did not read the whole backup" in done.stderr
     done = job(configure(daemon, keys, command="exit 3"))
     assert done.returncode == 1 and "exit code 3" in done.stderr
     assert when(daemon) == last

@@ -66,6 +66,9 @@ def test_restore_a_whole_cluster_from_one_encrypted_backup(lab):
     on_each(hosts, lambda host: host("base64 -d | tar -x", kept))
     on_each(hosts, lambda host: follow(lab, "backup.md#recover-the-nodes",
                                        {"n1": host.name, **(service_name(host) or {})}))
+    refused = hosts[1].run(
+        "cfsgate recover --key backup.key --install /etc/ssh --overwrite pve.cfsgate 2>&1")
+    assert refused.returncode == 1 and "if it replaces n1, use --foreign" in refused.stdout
     follow(lab, "backup.md#restore-a-nodes-ssh-host-keys")
     if lab.profile is profiles.DEBIAN:
         for source, target in itertools.permutations(hosts, 2):
