@@ -67,7 +67,8 @@ void check_reload(const responses::Cluster& cluster, const responses::CorosyncCo
             problem("reload-rejected",
                     "corosync rejected the last reload of corosync.conf and still runs " + running,
                     "Find the reason with journalctl -u corosync. If the file is wrong, do not "
-                    "restart corosync; correct it with cfsgate cluster edit. If it changes what "
+                    "restart corosync; return to the running version with cfsgate doctor --fix. If "
+                    "it changes what "
                     "corosync cannot reload, such as a link's addresses, stop HA and restart "
                     "corosync on all nodes. Otherwise run corosync-cfgtool -R"));
     }

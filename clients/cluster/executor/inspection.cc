@@ -52,11 +52,18 @@ bool add_daemon_view(Environment& environment, const DaemonStatus& status, Clust
     state.qdevice_votes = status.qdevice_votes;
     const auto online = status.member ? status.online : std::vector{status.node};
     const Status read = read_cluster_files(environment.local().tree(), online, state);
-    for (const ListedNode& member : state.members()) {
-        NodeState& node = state.nodes[member.name];
-        const bool is_online = contains(status.online, member.name);
+    std::vector<std::string> names;
+    for (const ListedNode& member : state.members()) names.push_back(member.name);
+    if (names.empty() && status.member) {
+        // The file is missing or invalid, but corosync knows its members.
+        names = status.online;
+        append(names, status.connected);
+    }
+    for (const std::string& name : names) {
+        NodeState& node = state.nodes[name];
+        const bool is_online = contains(status.online, name);
         node.daemon = health_of(is_online);
-        node.corosync = health_of(is_online || contains(status.connected, member.name));
+        node.corosync = health_of(is_online || contains(status.connected, name));
     }
     if (state.in_sync && state.configuration) {
         const std::uint64_t version = config_version_of(*state.configuration).value_or(0);

@@ -108,9 +108,41 @@ Step start_qdevice_on(const Target& target) {
     return {.action = {target, StartService{Service::QDevice}}, .is_optional = true};
 }
 
+/// If both copies have an edit that corosync cannot load, returns to the version that it runs.
+void return_to_running_version(const ClusterState& state,
+                               const std::vector<SavedConfiguration>& saved, Plan& plan) {
+    const std::uint64_t running = state.own_facts().config_version;
+    if (!state.configuration || state.local.file != state.configuration || running == 0 ||
+        config_version_of(*state.configuration).value_or(0) <= running) {
+        return;
+    }
+    // The oldest, because corosync never got the later edits that kept the version.
+    const auto loaded =
+        std::find_if(saved.rbegin(), saved.rend(), [&](const SavedConfiguration& one) {
+            return one.faults.empty() && config_version_of(one.text).value_or(0) == running;
+        });
+    std::vector<std::string> faults = saved.front().faults;
+    if (faults.empty() && loaded != saved.rend())
+        faults = impossible_changes(loaded->text, *state.configuration);
+    const auto text = with_config_version(loaded == saved.rend() ? "" : loaded->text,
+                                          newest_version(state, saved) + 1);
+    if (faults.empty() || loaded == saved.rend() || !text) {
+        plan.problems.push_back(
+            {"",
+             "corosync has not loaded corosync.conf, and runs version " + std::to_string(running),
+             faults.empty() ? "corosync-cfgtool -R"
+                            : "correct /etc/pve/corosync.conf, and raise its config_version"});
+        return;
+    }
+    plan.notes.push_back("skipped /etc/pve/corosync.conf: " + faults.front());
+    plan.notes.push_back("used " + loaded->place + ", which corosync runs");
+    plan.steps.push_back({RepairConfiguration{*state.configuration, *text}, {}, true});
+}
+
 Plan plan_while_it_runs(const ClusterState& state, const std::vector<SavedConfiguration>& saved) {
     Plan plan;
     plan.steps = steps_to_finish_mending(state, saved);
+    return_to_running_version(state, saved, plan);
     plan.done = kMended;
     if (plan.steps.empty() && state.local.file != state.configuration) {
         plan.done =

@@ -59,7 +59,9 @@ int run_doctor_fix(const Arguments& arguments, Environment& environment) {
     std::vector<SavedConfiguration> saved{
         {default_paths::kCorosyncConf, state.local.file.value_or(""), {}}};
     if (state.configuration) saved.push_back({"/etc/pve/corosync.conf", *state.configuration, {}});
-    if (!state.in_sync) {
+    const bool is_unloaded =
+        state.configuration && state.local.file == state.configuration && !state.config_applied;
+    if (!state.in_sync || is_unloaded) {
         for (PastConfiguration& past : local.past_configurations(kPastConfigurationsMax)) {
             saved.push_back({"/etc/pve/corosync.conf@" + past.position, std::move(past.text), {}});
         }
@@ -78,6 +80,8 @@ int run_doctor_fix(const Arguments& arguments, Environment& environment) {
             environment.reload_host_keys(good->text);
             silent = silent_members(environment, good->text, state);
         }
+    } else if (is_unloaded) {
+        first_accepted(local, saved);
     }
     return run_plan(arguments, environment, state, plan_repair(state, saved, silent));
 }
