@@ -16,10 +16,11 @@ std::string mount_source(const LocalExport& from) {
 std::string mount_options(const LocalExport& from) {
     const std::string port = std::to_string(from.port);
     const std::string protocol = is_v6(from.address) ? "tcp6" : "tcp";
-    std::string options = "vers=3,proto=" + protocol + ",port=" + port +
-                          ",mountvers=3,mountproto=" + protocol + ",mountport=" + port +
-                          ",nolock,hard,timeo=600,retrans=2,retry=0,resvport,sec=sys,actimeo=0,"
-                          "nosuid,nodev";
+    std::string options =
+        "vers=3,proto=" + protocol + ",port=" + port + ",mountvers=3,mountproto=" + protocol +
+        ",mountport=" + port +
+        ",nolock,hard,timeo=600,retrans=2,retry=0,resvport,sec=sys,actimeo=0,sync,"
+        "nosuid,nodev";
     if (from.read_only) options += ",ro";
     for (const std::string& extra : from.options) options += "," + extra;
     return options;

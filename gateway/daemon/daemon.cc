@@ -251,7 +251,8 @@ Status Daemon::start_interfaces() {
     components_.add<P9Component>(core_->files(), options_.p9, logging_.part("9p"));
     Ports former = awaited_export_ports(recorded_export_ports(options_));
     const auto port = export_port(options_.nfs, nfs_->addresses());
-    if (port) former.erase(*port);
+    // nfs-listen can take the export away from a mount's address.
+    if (port && (options_.nfs.listen.empty() || !has_unserved_mount(*port))) former.erase(*port);
     // Only `cfsgate --instance` and srv-pve.mount need it, so a failure does not prevent the start.
     if (const Status written = write_instance_file(options_, node_.name, port, former); !written) {
         log_->warn("{}", written.error().detail);

@@ -39,7 +39,7 @@ class Mounted:
     def __enter__(self):
         self.daemon.start()
         self.mounts = {"fuse": self.daemon.mount, "nfs": self.daemon.mount_nfs("nosharecache",
-                                                                               "actimeo=0"),
+                                                                               "actimeo=0", "sync"),
                        "9p": p9_client.mount(f"{self.daemon.base}/9p", f"{self.daemon.base}/p9")}
         return self
 

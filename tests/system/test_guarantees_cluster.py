@@ -82,6 +82,28 @@ def test_what_a_change_waits_for_while_the_other_disks_stall(ack, tmp_path):
                     assert has_waited == (ack == "auto"), interface
 
 
+@pytest.mark.seconds(300)
+@pytest.mark.parametrize("interface", INTERFACES)
+def test_majority_refuses_a_change_without_the_other_daemons_unless_forced(interface, tmp_path):
+    with mounted_cluster(tmp_path, "--ack", "majority") as view:
+        here = view(interface)
+        node, others = here.member.node, [other.node for other in here.others]
+        for other in others:
+            other.stop_daemon()
+        forks.await_group(node)
+        with raises(errno.EACCES):
+            cfs.replace(f"{here.root}/refused", b"new")
+        node.cluster.partition([], [node.number])
+        forks.force_quorum(node)
+        cfs.replace(f"{here.root}/forced", b"new")
+        here.member.client("sync", "forced")
+        forks.cfsgate(node, "sync", "refused", code=1)
+        node.cluster.heal()
+        node.cluster.wait_quorate()
+        for other in others:
+            other.start_daemon("--mount-type", "nfs" if other.number == 3 else "fuse")
+
+
 @pytest.fixture(scope="module")
 def view(tmp_path_factory):
     with mounted_cluster(tmp_path_factory.mktemp("cluster")) as made:

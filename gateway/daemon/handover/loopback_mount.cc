@@ -84,7 +84,7 @@ Status mount_loopback(const std::string& place, std::uint64_t file_system, std::
     const std::string options = "addr=127.0.0.1,vers=3,proto=tcp,port=" + std::to_string(port) +
                                 ",mountvers=3,mountproto=tcp,mountport=" + std::to_string(port) +
                                 ",nolock,hard,timeo=600,retrans=2,resvport,sec=sys,actimeo=0";
-    if (::mount(source.str().c_str(), place.c_str(), "nfs", MS_NOSUID | MS_NODEV,
+    if (::mount(source.str().c_str(), place.c_str(), "nfs", MS_NOSUID | MS_NODEV | MS_SYNCHRONOUS,
                 options.c_str()) == 0) {
         return {};
     }
@@ -184,6 +184,12 @@ Ports awaited_export_ports(const Ports& ports) {
     for (const SocketAddress& address : find_awaited_servers(export_servers(ports)))
         awaited.insert(address.port);
     return awaited;
+}
+
+bool has_unserved_mount(std::uint16_t port) {
+    return std::ranges::any_of(
+        find_awaited_servers(export_servers({port})),
+        [](const SocketAddress& address) { return listen_at(address).has_value(); });
 }
 
 std::vector<std::string> find_mounts_on(const MountTable& table, std::uint16_t port) {
