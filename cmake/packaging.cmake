@@ -49,6 +49,7 @@ install(TARGETS cfsgated cfsgate RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR} COM
 # Neither the mounts nor the timers are enabled; the administrator enables them.
 configure_file(etc/cfsgate-backup.service.in ${generated}/cfsgate-backup.service @ONLY)
 configure_file(etc/cfsgate-git-export.service.in ${generated}/cfsgate-git-export.service @ONLY)
+configure_file(etc/cfsgate-health.service.in ${generated}/cfsgate-health.service @ONLY)
 configure_file(etc/cfsgate-shadow.service.in ${generated}/cfsgate-shadow.service @ONLY)
 configure_file("etc/cfsgate-mirror@.service.in" "${generated}/cfsgate-mirror@.service" @ONLY)
 configure_file("etc/cfsgate-mount-point@.service.in" "${generated}/cfsgate-mount-point@.service" @ONLY)
@@ -62,6 +63,7 @@ install(FILES ${generated}/cfsgated.service ${generated}/cfsgate-backup.service
     ${generated}/cfsgated/srv-pve.mount ${generated}/cfsgated/srv-pve9p.mount
     "${generated}/cfsgate-mount-point@.service" ${generated}/cfsgate-refuse-nfs.service
     etc/cfsgate-backup.timer ${generated}/cfsgate-git-export.service etc/cfsgate-git-export.timer
+    ${generated}/cfsgate-health.service etc/cfsgate-health.timer
   DESTINATION ${unit_folder} COMPONENT cfsgate)
 configure_file(etc/corosync.service.conf.in ${generated}/corosync.service.conf @ONLY)
 # The generator activates this drop-in only on hosts where cfsgate serves /etc/pve.

@@ -74,6 +74,7 @@ add_library(cfsgate_health STATIC
   health/corosync_findings.cc
   health/divergence_findings.cc
   health/findings.cc
+  health/host_record.cc
   health/membership_findings.cc
   health/node_findings.cc)
 target_link_libraries(cfsgate_health PUBLIC cfsgate_responses)

@@ -126,7 +126,7 @@ for directory in ("formats", "model", "plans"):
 
 # Headers of ours that cost much to compile: who may include them.
 COSTLY = {"store/base/json.h": ["store/base/json.cc", "store/base/json_bytes.", "store/pve/",
-                                "gateway/changes/guest_activity.cc",
+                                "gateway/changes/guest_activity.cc", "gateway/health/host_record.cc",
                                 "gateway/control/", "gateway/daemon/", "gateway/membership/",
                                 "gateway/nfs/service.h", "clients/", "tests/"]}
 

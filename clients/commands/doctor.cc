@@ -138,7 +138,10 @@ private:
     void look_at_daemon() {
         StatusAnswer answer = ask_status(arguments_.control);
         if (!answer.status) {
-            found_.push_back({Level::Problem, "daemon", answer.error.text, "daemon-unreachable"});
+            found_.push_back({Level::Problem, "daemon",
+                              answer.error.text + ". If its start has failed, this shows why: "
+                                                  "journalctl -e -u cfsgated -u pve-cluster",
+                              "daemon-unreachable"});
             return;
         }
         status_ = std::move(answer.status);

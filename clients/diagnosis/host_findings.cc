@@ -2,14 +2,17 @@
 #include "clients/diagnosis/host_findings.h"
 
 #include <chrono>
+#include <cstdio>
 #include <filesystem>
 #include <system_error>
 #include <utility>
 
 #include "clients/cluster/model/operation_record.h"
+#include "clients/cluster/node/lock.h"
 #include "clients/diagnosis/ssh_record.h"
 #include "clients/git/outcomes.h"
 #include "clients/mirror/progress.h"
+#include "gateway/health/host_record.h"
 #include "store/base/files.h"
 #include "store/base/process.h"
 #include "store/base/quoting.h"
@@ -17,6 +20,8 @@
 
 namespace cfsgate::clients {
 namespace {
+
+constexpr std::chrono::seconds kSystemctlTimeout{5};
 
 health::Finding judge_operation_log(const std::string& path) {
     const auto text = read_small_file(path, limits::kFileBytesMax);
@@ -30,7 +35,7 @@ health::Finding judge_operation_log(const std::string& path) {
         health::warning("operation-unfinished",
                         "A cluster command has not finished " + describe(*record) +
                             (record->starts.empty() ? "" : "; HA services may be stopped"),
-                        "Unless it is still running, repeat it on this node");
+                        "Repeat it on this node");
     if (record->is_needed()) finding.severity = responses::Severity::Problem;
     return finding;
 }
@@ -47,7 +52,6 @@ health::Finding judge_mirror(const mirror::MirrorStatus& mirror) {
 
 /// The mount units that are enabled with the daemon's service, but neither mounted nor about to be.
 void check_mount_units(const std::string& service, health::Report& report) {
-    constexpr std::chrono::seconds kSystemctlTimeout{5};
     std::error_code none_enabled;
     for (const auto& link : std::filesystem::directory_iterator(
              "/etc/systemd/system/" + service + ".service.wants", none_enabled)) {
@@ -64,6 +68,17 @@ void check_mount_units(const std::string& service, health::Report& report) {
                    health::warning("mount-unit-stopped", unit + " is enabled, but not mounted",
                                    "To mount it, run: systemctl start " + shell_quote(unit)));
     }
+}
+
+void check_backup_job(health::Report& report) {
+    if (!exists("/etc/systemd/system/timers.target.wants/cfsgate-backup.timer")) return;
+    const auto shown =
+        read_program({"systemctl", "is-failed", "cfsgate-backup"}, kSystemctlTimeout);
+    if (!shown || shown->code != 0) return;
+    report.add("backup",
+               health::warning("backup-failed", "The last scheduled backup failed or is incomplete",
+                               "Find the cause with journalctl -u cfsgate-backup, then run: "
+                               "systemctl start cfsgate-backup"));
 }
 
 void check_git_exports(const std::string& control, health::Report& report) {
@@ -89,21 +104,32 @@ void check_git_exports(const std::string& control, health::Report& report) {
 void check_operation_logs(const std::string& state_directory, health::Report& report) {
     for (const LogScope scope : {LogScope::Host, LogScope::Cluster}) {
         const std::string path = operation_log_path(state_directory, scope);
-        if (exists(path)) report.add("operation", judge_operation_log(path));
+        if (exists(path) && !is_command_running(scope))
+            report.add("operation", judge_operation_log(path));
     }
 }
 
 health::Findings find_own_problems(const std::string& control, const responses::Status& status) {
-    health::Report report(status.node, health::find_problems(status));
+    health::Report report(status.node);
     if (!status.store.directory.empty()) check_operation_logs(status.store.directory, report);
     for (health::Finding& failure : recorded_ssh_failures(control, status))
         report.add("SSH", std::move(failure));
     for (const mirror::MirrorStatus& mirror : mirror::read_mirror_statuses(control)) {
         if (!mirror.problem.empty()) report.add("mirror", judge_mirror(mirror));
     }
-    if (status.service) check_mount_units(*status.service, report);
+    if (status.service) {
+        check_mount_units(*status.service, report);
+        check_backup_job(report);
+    }
     check_git_exports(control, report);
-    return report.take();
+    const health::Findings of_host = report.take();
+    if (const Status recorded = health::record_host_findings(control, of_host); !recorded) {
+        std::fprintf(stderr, "warning: cannot update the host's findings in the metrics: %s\n",
+                     printable(recorded.error().detail).c_str());
+    }
+    health::Findings all = health::find_problems(status);
+    all.insert(all.end(), of_host.begin(), of_host.end());
+    return all;
 }
 
 }  // namespace cfsgate::clients

@@ -41,6 +41,7 @@ std::string doors_fact(const responses::Status& status) {
 }
 
 std::string acknowledgement_fact(const responses::Cluster& cluster) {
+    if (!cluster.is_in_sync()) return "not possible until this node is in sync";
     if (cluster.ack_limit == replication::AckLimit::None) return "durable on a majority";
     return "not confirmed by a majority: " + health::ack_limit_text(cluster.ack_limit);
 }

@@ -13,6 +13,7 @@
 
 #include "gateway/control/metrics_text.h"
 #include "gateway/daemon/tree_report.h"
+#include "gateway/health/host_record.h"
 #include "store/base/build_version.h"
 #include "store/base/contain.h"
 #include "store/model/digest.h"
@@ -98,6 +99,7 @@ Result<responses::Status> ControlComponent::collect_status(bool with_checksum) c
         status.mount.point = options_.mount_point;
     }
     if (with_checksum) status.tree.checksum = to_hex(CFSGATE_TRY(core_.store().tree_checksum()));
+    status.findings = health::recorded_host_findings(options_.control);
     add_published_health(core_.values(), status);
     return status;
 }

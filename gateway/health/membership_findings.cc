@@ -76,18 +76,23 @@ void check_offline_nodes(const responses::Cluster& cluster, Report& report) {
     const responses::Node* const self = cluster.find_node(cluster.node_id);
     if (self == nullptr || !self->online || !cluster.quorate) return;
     // Nodes that start apart from a forced quorum can form a second one.
+    const bool is_forced = is_forced_here(cluster) || cluster.has_lowered_expected_votes();
     const std::string start =
-        is_forced_here(cluster) || cluster.has_lowered_expected_votes()
-            ? "Quorum is forced, so keep it powered off until it can reach this node"
-            : "Start it";
+        is_forced ? "Quorum is forced, so keep it powered off until it can reach this node"
+                  : "Start it";
+    std::vector<std::string> offline;
     for (const responses::Node& node : cluster.nodes) {
-        if (node.online) continue;
-        report.add(
-            "members",
-            problem("node-offline", node.name + " is offline",
-                    start + "; if it is permanently lost, remove it: cfsgate cluster remove " +
-                        node.name),
-            node.name);
+        if (!node.online) offline.push_back(node.name);
+    }
+    for (const std::string& name : offline) {
+        // A removal ends forced quorum, so the remaining nodes must have real quorum.
+        const std::string removal =
+            is_forced && offline.size() > 1
+                ? "; if all offline nodes are permanently lost, remove them: cfsgate cluster "
+                  "remove " +
+                      joined(offline, " ")
+                : "; if it is permanently lost, remove it: cfsgate cluster remove " + name;
+        report.add("members", problem("node-offline", name + " is offline", start + removal), name);
     }
 }
 

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+#include <algorithm>
 #include <cstdint>
 
 #include "gateway/health/areas.h"
@@ -9,6 +10,7 @@ namespace cfsgate::health {
 namespace {
 
 constexpr std::uint64_t kNearlyFullPercent = 90;
+constexpr std::uint64_t kWriteWaitMsMax = 10'000;
 constexpr std::int64_t kDaySeconds = 24L * 3600;
 /// pveupdate renews a certificate two weeks before it expires.
 constexpr std::int64_t kCertificateWarningSeconds = 7 * kDaySeconds;
@@ -28,6 +30,16 @@ void check_store(const responses::Status& status, Report& report) {
             "store",
             problem("write-failed", "The last change could not be stored: " + *status.store.trouble,
                     "Fix that cause; the next successful write clears this problem"));
+    }
+    // Other findings explain a wait for quorum or for a state sync.
+    if (status.sequencer.oldest_waiting_ms > kWriteWaitMsMax &&
+        (!status.cluster || (status.cluster->quorate && status.cluster->is_in_sync()))) {
+        report.add("store",
+                   problem("writes-stalled",
+                           "A change has been waiting on this node for " +
+                               std::to_string(status.sequencer.oldest_waiting_ms / 1000) + " s",
+                           "Check dmesg and iostat for a hung or overloaded disk; saves resume "
+                           "automatically"));
     }
     if (const std::uint64_t percent = status.tree.percent_full(); percent >= kNearlyFullPercent) {
         report.add("store", problem("nearly-full",
@@ -181,7 +193,15 @@ void check_daemon(const responses::Status& status, Report& report) {
 
 Finding judge_stale_mount(const responses::Status& status, const responses::StaleMount& mount) {
     std::string remedy = "Restart the containers and programs that still use it";
-    if (mount.point == "/srv/pve" && status.service) {
+    const auto has_its_port = [&](const std::string& address) {
+        return address.ends_with(":" + std::to_string(mount.port));
+    };
+    if (std::ranges::any_of(status.nfs.addresses, has_its_port)) {
+        remedy = "Add the loopback address to nfs-listen. To apply that: " +
+                 how_to_restart(status.service);
+    } else if (status.nfs.has_failed()) {
+        remedy = "Make the export available first";
+    } else if (mount.point == "/srv/pve" && status.service) {
         remedy = status.nfs.on ? "To mount it again, run: systemctl restart srv-pve.mount"
                                : "To unmount it, run: systemctl disable --now srv-pve.mount";
     } else if (!mount.point.empty()) {
@@ -189,7 +209,8 @@ Finding judge_stale_mount(const responses::Status& status, const responses::Stal
     }
     return problem("nfs-mount-stale",
                    (mount.point.empty() ? "A detached NFS mount" : "The mount at " + mount.point) +
-                       " fails, because the NFS export has left port " + std::to_string(mount.port),
+                       " fails, because the NFS export has left loopback port " +
+                       std::to_string(mount.port),
                    remedy);
 }
 

@@ -8,6 +8,7 @@ import random
 import shutil
 import tempfile
 import threading
+import time
 import uuid
 
 import pytest
@@ -23,7 +24,6 @@ SERIES = range(4 if cfs.LONG else 1)
 CABLE_PULLS = 50 if cfs.LONG else 2
 POWER_FAILURES = 13 if cfs.LONG else 2
 INODES = 256
-STALL_MS = 10_000 if cfs.LONG else 1000
 
 
 @contextlib.contextmanager
@@ -149,13 +149,17 @@ def test_stalled_disks_and_missing_daemons(tmp_path):
                                        *ring.daemon_command])
         await_group(*ring.nodes, ack_limit="none")
         save(ring[1], "nodes/n1/lrm_status", "0")
+        save(ring[3], "nodes/n3/lrm_status", "0")
+        os.makedirs(f"{ring[3].tree}/priv/lock/ha_agent_n3_lock")
 
         (tmp_path / "n3").touch()
         with saving(ring.nodes[:2], "one-stalled") as acknowledged:
-            cfs.wait_for(lambda: cluster_status(ring[3])["apply_lag_ms"] > STALL_MS,
-                         "n3 lags", 60, every=0.2)
-            count = len(acknowledged)
-            cfs.wait_for(lambda: len(acknowledged) > count + 5, "further saves", 30)
+            cfs.wait_for(lambda: len(acknowledged) > 5, "saves without n3", 30)
+        # A renewal that waited for the disk would get n3 fenced.
+        os.utime(f"{ring[3].tree}/priv/lock/ha_agent_n3_lock", (0, int(time.time())))
+        save(ring[3], "nodes/n3/lrm_status", "1")
+        assert missing(ring[3], acknowledged) == []
+        (tmp_path / "n3.writes").touch()
         assert cluster_status(ring[1])["ack_limit"] == "none"
 
         (tmp_path / "n2").touch()
@@ -164,8 +168,8 @@ def test_stalled_disks_and_missing_daemons(tmp_path):
         save(ring[1], "two-stalled", "saved")
         cfs.wait_for(lambda: "not flushing their disks" in cfsgate(ring[1], "status", code=None),
                      "the weaker guarantee is shown", every=0.1)
-        with findings.shown(ring[3], "apply-lag"):
-            for name in ("n2", "n3"):
+        with findings.shown(ring[3], "apply-lag"), findings.shown(ring[2], "writes-stalled"):
+            for name in ("n2", "n3", "n3.writes"):
                 (tmp_path / name).unlink()
         await_group(*ring.nodes, ack_limit="none")
         assert missing(ring[3], acknowledged) == []

@@ -236,6 +236,10 @@ def test_guests_of_a_host_that_is_not_a_member(pair):
 def test_a_killed_cluster_command(pair):
     machines.run_until(pair[0], signal.SIGKILL, "[2/", "cluster", "rekey")
     with findings.shown(pair[0], "operation-unfinished"):
+        cfs.wait_for(lambda: findings.current(pair[1], "operation-unfinished", "n1"),
+                     "n2 shows it", findings.SECONDS, every=0.2)
+        while_running = findings.run(pair[0], "flock /var/lock/pvecm.lock cfsgate status --json")
+        assert "operation-unfinished" not in while_running
         pair[0].cfsgate("cluster", "rekey")
 
 
@@ -249,3 +253,25 @@ def test_a_node_that_was_edited_out_of_the_node_list(pair):
     finding = findings.cure(pair[1], "not-a-member", "cfsgate cluster clean")
     findings.run(pair[1], findings.command(finding, "cfsgate cluster join"))
     machines.agree(pair, {"n1": 1, "n2": 1})
+
+
+BAD_EDITS = {
+    "brace": lambda text: with_next_version(text).rstrip().removesuffix("}"),
+    "address": lambda text: with_next_version(text).replace("10.77.0.2", "10.77.0.22"),
+    "empty": lambda text: "",
+}
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("mistake", BAD_EDITS)
+def test_doctor_repairs_a_bad_edit_while_corosync_runs(pair, mistake):
+    before = content(pair[0], "corosync.conf")
+    save(pair[0], "corosync.conf", BAD_EDITS[mistake](before))
+    if mistake == "empty":
+        finding = findings.cure(pair[0], "corosync-conf-lost", "cfsgate doctor --fix")
+    else:
+        finding = findings.cure(pair[0], "reload-rejected", "cfsgate doctor --fix")
+    findings.await_end(pair[1], finding["id"])
+    after = content(pair[1], "corosync.conf")
+    assert len({re.sub(r"config_version: \d+", "", text) for text in (before, after)}) == 1
+    assert cfs.read(pair[1].root + CONF).decode() == after

@@ -176,7 +176,7 @@ def test_the_unit(host):
     """Readiness, sandbox, restart, watchdog; the mount is the host's at all times."""
     host(f"{APT} /host/cfsgate.deb")
     unit = "cfsgated.service"
-    assert host(f"systemd-analyze verify --man=no {unit} srv-pve.mount srv-pve9p.mount cfsgate-backup.timer cfsgate-git-export.timer 2>&1") == ""
+    assert host(f"systemd-analyze verify --man=no {unit} srv-pve.mount srv-pve9p.mount cfsgate-backup.timer cfsgate-git-export.timer cfsgate-health.timer 2>&1") == ""
     assert "OK" in host(f"systemd-analyze security --threshold=50 {unit} | tail -n 1")
     assert host.property(unit, "Type") == "notify"
     assert host.property(unit, "WatchdogUSec") == "1min"
@@ -354,6 +354,11 @@ def test_a_night_with_the_backup_timer(host, folder):
     assert host.property("cfsgate-backup.service", "Result") == "success"
     assert "cfsgate_backup_time_seconds" in host("cfsgate metrics")
 
+    host("rm -r /root/backups")
+    assert host.fails("systemctl start cfsgate-backup")
+    host("mkdir /root/backups")
+    findings.cure(host, "backup-failed", "systemctl start")
+
     host(f"""systemctl stop cfsgated; rm -r {STATE}
         cfsgate recover --key /host/backup.key /root/backups/*.cfsgate; systemctl start cfsgated""")
     assert host("cat /etc/pve/file") == "kept"
@@ -502,9 +507,25 @@ def test_an_nfs_mount_does_not_hang_after_a_configuration_error(host, place):
     assert host(f"cat {place}/state") == "kept"
 
 
+@pytest.mark.parametrize("place", ["/etc/pve", "/srv/pve"])
+def test_a_write_over_nfs_fails_if_it_is_refused_or_the_service_is_stopped(host, place):
+    mount_over_nfs(host, place)
+    host("sed -i '1i tree-bytes-max = 1200000' /etc/cfsgate/cfsgate.conf; systemctl restart cfsgated")
+    host(f"head -c 1M /dev/zero >{place}/large")
+    assert host.fails(f"printf %200000s x >{place}/refused")
+    host(f"rm {place}/large; echo stored >>{place}/refused")
+    assert "Input/output error" in host(f"""exec 3>{place}/state; systemctl stop cfsgated
+        timeout -s KILL 60 bash -c 'echo late >&3' 2>&1 || true; timeout -s KILL 60 sync
+        systemctl start cfsgated; exec 3>&-; echo again >/etc/pve/state""")
+
+
 def test_an_nfs_mount_does_not_hang_after_the_export_has_left_its_port(host):
     mount_over_nfs(host, "/srv/pve", port=12049)
     host("echo kept >/srv/pve/state")
+    host("sed -i '1i nfs-listen = 127.0.0.2' /etc/cfsgate/cfsgate.conf; systemctl restart cfsgated")
+    assert "Input/output error" in read_error(host, "/srv/pve/state", 60)
+    host("sed -i '1i nfs-listen = 127.0.0.1' /etc/cfsgate/cfsgate.conf")
+    findings.cure(host, "nfs-mount-stale", "systemctl")
     for setting, mounted in (("nfs-port = 700", "nfs"), ("nfs = off", "")):
         assert host("cat /srv/pve/state") == "kept"
         host(f"sed -i '/^nfs-port/d' /etc/cfsgate/cfsgate.conf; sed -i '1i {setting}' "
@@ -520,6 +541,9 @@ def test_a_stopped_mount_unit_is_reported(host):
     mount_over_nfs(host, "/srv/pve")
     host("umount /srv/pve")
     host.await_state("srv-pve.mount", "inactive")
+    cfs.wait_for(lambda: 'id="mount-unit-stopped"' in host("cfsgate metrics"),
+                 "the timer brings it into the metric", 120, every=2)
+    assert host("journalctl --quiet --unit cfsgate-health.service") == ""
     findings.cure(host, "mount-unit-stopped", "systemctl start")
     assert host.mounted("/srv/pve") == "nfs"
 

@@ -191,6 +191,12 @@ Result<std::unique_ptr<HeldLock>> lock_membership() {
     return std::unique_ptr<HeldLock>(std::move(lock));
 }
 
+bool is_command_running(LogScope scope) {
+    const UniqueFd file(::open(scope == LogScope::Cluster ? kLocalLock : kMembershipLock,
+                               O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC));
+    return file.valid() && ::flock(file.get(), LOCK_SH | LOCK_NB) != 0 && errno == EWOULDBLOCK;
+}
+
 Result<ClusterLock> ClusterLock::take(const std::string& control, const std::string& mount,
                                       const std::string& name) {
     ClusterLock lock;

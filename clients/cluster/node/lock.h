@@ -5,6 +5,7 @@
 #include <memory>
 #include <string>
 
+#include "clients/cluster/model/operation_record.h"
 #include "store/base/result.h"
 #include "store/base/unique_fd.h"
 #include "store/base/worker.h"
@@ -24,6 +25,9 @@ inline constexpr const char* kConfigurationLock = "file-corosync_conf";
 /// Another lock than kConfigurationLock, which such a command leaves to those that it starts. Waits for others, and says
 /// so on stderr when it takes long. Errors: TimedOut, and what the system says.
 Result<std::unique_ptr<HeldLock>> lock_membership();
+
+/// Whether a process on this host is known to hold the lock of that scope.
+bool is_command_running(LogScope scope);
 
 /// It is renewed for as long as it lives: others may take one that nobody has touched for two minutes.
 class ClusterLock final : public HeldLock {

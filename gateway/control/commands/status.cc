@@ -38,7 +38,11 @@ Result<responses::Status> full_status(const ControlContext& context, bool with_c
     status.trial = context.trial->status();
     // The status must be available while the tree is not.
     status.other_trials = context.trial->others().value_or(std::vector<responses::Trial>());
-    status.findings = health::with_others(status, health::find_problems(status));
+    health::Findings own = health::find_problems(status);
+    for (const health::Finding& recorded : status.findings) {
+        if (recorded.reporter == status.node) own.push_back(recorded);
+    }
+    status.findings = health::with_others(status, std::move(own));
     return status;
 }
 

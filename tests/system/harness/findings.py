@@ -18,9 +18,8 @@ import cfs
 from browser import proof
 from harness.host import Host
 
-# The client adds these to the daemon's findings, so the metric lacks them.
-CLIENT_SIDE = {"status-unreadable", "mirror-behind", "operation-unfinished", "ssh-failed",
-               "mount-unit-stopped", "git-export-failed"}
+# The daemon cannot know that a client fails to read its response.
+CLIENT_SIDE = {"status-unreadable"}
 # A command ends at punctuation, unless another command follows.
 COMMAND_END = r"(?=[.,;] (?!systemctl |rm )|'|$)"
 SECONDS = 90
