@@ -204,7 +204,7 @@ def test_secrets_inside_ordinary_files_are_hidden_and_not_restored(daemon, expor
     key = b"-----BEGIN EC PRIVATE KEY-----\n%s\n" % SECRET
     files = {name: (text % SECRET, text % hidden) for name, text in EMBEDDED_SECRETS.items()} | {
         "datacenter.cfg": (b"http_proxy: http://u:%s@p\n" % SECRET, b"http_proxy: %s\n" % hidden),
-        "ssl.key.new": (b"a\n" + key + b"-----END EC PRIVATE KEY-----\nb\n", b"a\n%s\nb\n" % hidden),
+        "a.key.new": (b"a\n" + key + b"-----END EC PRIVATE KEY-----\nb\n", b"a\n%s\nb\n" % hidden),
         "half.key.new": (key, hidden),
         "plain": (b"totem {\n  token: 3000\n}\nkey facts\n\nhttp_proxy: http://p\n",) * 2}
     daemon.request("snapshot-create", name="approved")
