@@ -552,7 +552,7 @@ std::variant<Options, EarlyExit> parse(const std::vector<std::string>& arguments
                             values, line);
     } catch (const BadValue& error) {
         // These two release the users of a daemon that cannot start, often for this very error.
-        Options options = to_options(values, line);
+        Options options = apply_config({}, values, line);
         if (!options.unmount_dead && !options.refuse_nfs) throw;
         options.warnings.push_back(error.text + "; using the defaults");
         return options;

@@ -245,6 +245,13 @@ TEST_F(OptionsTest, ABrokenFileDoesNotKeepTheUsersOfAMountWaiting) {
     }
 }
 
+TEST_F(OptionsTest, ABrokenFileIsReportedUnderTheNamePmxcfsToo) {
+    write_config("mount-type = nsf\n");
+    const EarlyExit exit = refuse({}, "/usr/bin/pmxcfs");
+    EXPECT_EQ(exit.code, 1);
+    EXPECT_NE(exit.error.find("mount-type: invalid value 'nsf'"), std::string::npos);
+}
+
 TEST_F(OptionsTest, AKeyBelowASectionIsToldWhereItBelongs) {
     write_config("[backup]\nkeep = 3\ndeadline = 20\n");
     EXPECT_EQ(refuse({}).error,
