@@ -27,10 +27,9 @@ Probe from_errno(int error) {
     return error == ENOENT ? Probe::Missing : Probe::Failed;
 }
 
+/// The kernel never caches this call. A lookup would wait for the lock of the root directory, which a
+/// rename holds during its flush, and a restart only makes a stalled disk worse.
 Probe probe_mount(const std::string& mount_point) {
-    // A name that no earlier probe used, so that the kernel has to ask the daemon.
-    const std::string name = mount_point + "/.cfsgate-probe-" + std::to_string(::getpid());
-    if (::access(name.c_str(), F_OK) != 0 && errno != ENOENT) return from_errno(errno);
     struct statvfs statistics {};
     return ::statvfs(mount_point.c_str(), &statistics) == 0 ? Probe::Answers : from_errno(errno);
 }

@@ -26,7 +26,7 @@ enum class Probe : int {
     NoAnswer = 64,  ///< never an exit code: the child missed its deadline, or did not start
 };
 
-/// The questions to a child, by its first argument: look a name up in a mount and read its statistics, or
+/// The questions to a child, by its first argument: read the statistics of a mount, or
 /// see whether a directory is alive and empty.
 inline constexpr const char* kProbeMount = "--probe";
 inline constexpr const char* kProbeDirectory = "--probe-directory";

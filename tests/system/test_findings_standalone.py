@@ -55,6 +55,19 @@ def test_a_failed_probe_of_the_mount(make_daemon):
         daemon.start()
 
 
+def test_a_stalled_flush_is_reported_and_does_not_alarm_the_watchdog(make_daemon, tmp_path):
+    stall = tmp_path / "stall"
+    daemon = make_daemon(environment={"WATCHDOG_USEC": "8000000", "STALL_FILE": str(stall),
+                                      "LD_PRELOAD": cfs.program("stall_shim.so")}).start()
+    stall.touch()
+    saver = cfs.Children()
+    saver.start(cfs.errno_of, os.mkdir, daemon.path("holds-the-lock-of-the-root"))
+    with findings.shown(daemon, "writes-stalled"):
+        stall.unlink()
+    saver.results()
+    assert "mount is not responding" not in daemon.log()
+
+
 def test_history_that_cannot_be_condensed(make_daemon, tmp_path):
     faults = disks.Faults(str(tmp_path))
     daemon = make_daemon(environment=faults.environment).start()
