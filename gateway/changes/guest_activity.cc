@@ -52,11 +52,11 @@ void GuestActivities::read_task(std::string_view id, std::uint32_t time) {
     const auto fields = pve::split_fields(id, ':');
     if (fields.size() <= kTypeField + 1 || !fields.front().ends_with("task UPID")) return;
     const std::string_view type = fields[kTypeField];
-    const auto report =
-        reports_.find(parse_number<std::uint32_t>(fields[kTypeField + 1]).value_or(0));
-    if ((type != "qmstart" && type != "vzstart") || report == reports_.end()) return;
-    // An uptime of less than a second is reported as 0.
-    if (time + 1 >= report->second.reported) report->second.state = ActivityState::Starting;
+    const auto vmid = parse_number<std::uint32_t>(fields[kTypeField + 1]);
+    if ((type != "qmstart" && type != "vzstart") || !vmid) return;
+    // An uptime of less than a second is reported as 0. Without a report, every start counts.
+    store::GuestActivity& report = reports_[*vmid];
+    if (time + 1 >= report.reported) report.state = ActivityState::Starting;
 }
 
 store::GuestActivity GuestActivities::operator()(std::uint32_t vmid) const {

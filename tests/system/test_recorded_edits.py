@@ -145,3 +145,18 @@ def test_the_cluster_log_names_the_web_user_of_one_request():
         assert [(edit["saves"], edit["by"].get("user"))
                 for edit in daemon.request("history", path=GUEST)["edits"]] == [
             (1, None), (2, "kim@pve"), (1, None)]
+
+
+def test_a_start_in_the_cluster_log_protects_a_guest_without_pvestatd():
+    service = f"cfsgate-edits-{os.getpid()}"
+    with cfs.Daemon(node_name="n1", arguments=["--ipc", service]) as daemon, \
+            Client(service) as worker:
+        path, disk = "nodes/n1/qemu-server/100.conf", b"scsi0: local:100/vm-100-disk-0.raw\n"
+        os.makedirs(daemon.path(os.path.dirname(path)), exist_ok=True)
+        daemon.put(path, b"cores: 1\n")
+        daemon.client("backup", f"{daemon.base}/backup")
+        daemon.put(path, b"cores: 1\n" + disk)
+        worker.log("starting task UPID:n1:00000001:00000001:00000001:qmstart:100:root@pam:")
+        done = daemon.client("restore", "--from", f"{daemon.base}/backup", path, check=False)
+        assert done.returncode == 1 and "possibly running" in done.stdout + done.stderr
+        assert disk in daemon.get(path)
