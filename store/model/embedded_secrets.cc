@@ -31,21 +31,44 @@ std::string_view without_line_blanks(std::string_view text) {
     return text.substr(0, text.find_last_not_of(kLineBlanks) + 1);
 }
 
+/// The line from its first password on: one in a URL or a list of options, or a hash as in
+/// priv/shadow.cfg.
+std::string_view from_first_password(std::string_view text) {
+    std::size_t start = text.size();
+    for (const std::string_view mark : {"password=", "password = ", ":$5$", ":$6$", ":$y$"}) {
+        if (const std::size_t at = text.find(mark); at != text.npos)
+            start = std::min(start, at + mark.size());
+    }
+    if (const std::size_t scheme = text.find("://"); scheme != text.npos) {
+        const std::size_t user = scheme + 3;
+        const std::size_t end = text.find_first_of("@/ ", user);
+        if (end != text.npos && text[end] == '@' && text.find(':', user) < end)
+            start = std::min(start, user);
+    }
+    return text.substr(start);
+}
+
 /// The part of the line that is secret, if any.
 std::string_view secret_in_line(std::string_view line) {
-    const std::string_view text = without_line_blanks(line);
+    // A setting that is commented out is no less secret.
+    const std::string_view text =
+        without_line_blanks(line.substr(std::min(line.find_first_not_of("# \t"), line.size())));
     const std::size_t end = text.find_first_of(": \t");
-    if (end == std::string_view::npos) return {};
+    if (end == std::string_view::npos) return from_first_password(text);
     const std::string_view name = text.substr(0, end);
     const std::string_view value = without_line_blanks(text.substr(end + 1));
     const auto has = [&](std::string_view part) { return value.find(part) != value.npos; };
     if (text[end] == ':' && name == "user") return keys_of_user(text);
-    const bool is_indented = text.data() != line.data();
+    // "USER@REALM!TOKEN SECRET", as in priv/token.cfg.
+    if (text[end] == ' ' && name.find('!', name.find('@')) != name.npos) return value;
+    // Guest notes are comments too, but have no tabs.
+    const bool is_indented =
+        line.starts_with(' ') || line.starts_with('\t') || line.starts_with("#\t");
     const bool is_secret =
         text[end] == ':' ? name == "cipassword" || (name == "http_proxy" && has("@"))
                          : is_indented && (std::ranges::count(kSecretSectionProperties, name) > 0 ||
                                            (name == "tfa" && has("key=")));
-    return is_secret ? value : std::string_view();
+    return is_secret ? value : from_first_password(text);
 }
 
 }  // namespace

@@ -194,6 +194,10 @@ def test_a_renamed_credential_is_withheld_until_it_is_replaced(daemon, export):
 EMBEDDED_SECRETS = {
     "domains.cfg.bak": b"openid: sso\r\n\tclient-key %s\r\n\tclient-id pve\r\n",
     "ipams.cfg": b"netbox: box\n    token\t%s",
+    "status.cfg": b"#\ttoken %s\n# key facts\n",
+    "token.off": b"root@pam!backup %s\n",
+    "shadow.off": b"kim:$5$%s\n",
+    "storage.cfg": b"cifs: nas\n\toptions username=a,password=%s\n",
     "100.conf": b"cipassword: %s\nkeyboard: de\n",
     "user.cfg": b"user:a@pve:1:0:::::%s:\nuser:b@pve:1:0:::::x:\ntoken:b@pve!t:0:1::\n",
 }
@@ -205,6 +209,7 @@ def test_secrets_inside_ordinary_files_are_hidden_and_not_restored(daemon, expor
     files = {name: (text % SECRET, text % hidden) for name, text in EMBEDDED_SECRETS.items()} | {
         "datacenter.cfg": (b"http_proxy: http://u:%s@p\n" % SECRET, b"http_proxy: %s\n" % hidden),
         "a.key.new": (b"a\n" + key + b"-----END EC PRIVATE KEY-----\nb\n", b"a\n%s\nb\n" % hidden),
+        "hook": (b"\turl https://u:%s@h/\n" % SECRET, b"\turl https://%s\n" % hidden),
         "half.key.new": (key, hidden),
         "plain": (b"totem {\n  token: 3000\n}\nkey facts\n\nhttp_proxy: http://p\n",) * 2}
     daemon.request("snapshot-create", name="approved")
