@@ -118,7 +118,7 @@ Result<std::size_t> put_into(const std::string& directory, const std::string& na
 Status hand_to(const std::string& command, const std::string& name, const std::string& bytes) {
     ::setenv("CFSGATE_BACKUP", name.c_str(), 1);
     const UniqueFd input = CFSGATE_TRY(make_memory_file(bytes));
-    const std::array<timespec, 2> never{};
+    const std::array<timespec, 2> never{{{}, {0, UTIME_OMIT}}};
     if (::futimens(input.get(), never.data()) != 0) return fail_posix(errno, "backup command");
     ChildProcess child =
         CFSGATE_TRY(ChildProcess::start({"/bin/sh", "-c", command}, {.input = input.get()}));

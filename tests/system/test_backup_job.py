@@ -127,7 +127,8 @@ def test_the_new_one_stays_whatever_the_clock_says(daemon, keys, tmp_path):
 
 
 def test_a_command_takes_it(daemon, keys, tmp_path):
-    job(configure(daemon, keys, command="cat /dev/stdin >/dev/null"), check=True)
+    for command in ("cat /dev/stdin >/dev/null", "gzip >/dev/null"):
+        job(configure(daemon, keys, command=command), check=True)
     job(configure(daemon, keys, command=f'cat >"{tmp_path}/$CFSGATE_BACKUP"'), check=True)
     [name] = os.listdir(tmp_path)
     cfs.cfsgate("backup", "--check", "--key", f"{keys}/backup.key", tmp_path / name, check=True)
