@@ -60,6 +60,9 @@ class Services:
         path = f"nodes/{self.node}/qemu-server/{self.first_guest}.conf"
         return [timed(lambda: (self.client.ask(1), self.client.ask(3), self.client.config(path)))]
 
+    def guests(self):
+        return [timed(self.client.ask, 3)]
+
     def heartbeat(self):
         status = {"mode": "active", "state": "active", "results": {}, "timestamp": next(self.clock)}
         return [timed(cfs.replace, f"/etc/pve/nodes/{self.node}/lrm_status",

@@ -98,7 +98,8 @@ def main():
     options = parser.parse_args()
     servers.in_own_mounts()
     servers.check_options(options)
-    commands = {"cfsgate": rings.cfsgated(options)}
+    commands = {"cfsgate": rings.cfsgated(options),
+                "relaxed": rings.cfsgated(options, "--ack", "delivery", "--durability", "relaxed")}
     if options.old:
         commands["other cfsgate"] = [options.old, *rings.cfsgated(options)[1:]]
     if options.peer:

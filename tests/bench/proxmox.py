@@ -27,7 +27,7 @@ PAUSE_SECONDS = 0.02
 METRICS_DELAY_SECONDS = 1.1  # cfsgate sends them once a second; that CPU time must count too
 RRD_SOCKET = "/var/run/rrdcached.sock"
 OPERATIONS = {"status": "pvestatd round", "heartbeat": "HA status", "read": "IPC reads",
-              "save": "save"}
+              "guests": "guest list", "save": "save"}
 
 
 def start_rrdcached(node):
@@ -78,7 +78,7 @@ class Subject:
 
     def end_period(self):
         self.periods += 1
-        names = ("heartbeat", "read", "heartbeat")
+        names = ("heartbeat", "read", "guests", "heartbeat")
         saver = self.members[self.periods % len(self.members)]
         self.run([(ask, name) for name in names for ask in self.members] + [(saver, "save")])
 
