@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "clients/diagnosis/host_findings.h"
 
+#include <algorithm>
 #include <chrono>
 #include <cstdio>
 #include <filesystem>
@@ -70,11 +71,35 @@ void check_mount_units(const std::string& service, health::Report& report) {
     }
 }
 
+bool has_unit_failed(const std::string& unit) {
+    const auto shown = read_program({"systemctl", "is-failed", "--", unit}, kSystemctlTimeout);
+    return shown && shown->code == 0;
+}
+
+/// A mirror with an invalid declaration exits before it records any progress.
+void check_mirror_units(const std::vector<mirror::MirrorStatus>& known, health::Report& report) {
+    constexpr std::string_view kPrefix = "cfsgate-mirror@";
+    std::error_code none_enabled;
+    for (const auto& link : std::filesystem::directory_iterator(
+             "/etc/systemd/system/multi-user.target.wants", none_enabled)) {
+        const std::string unit = link.path().stem();
+        if (!unit.starts_with(kPrefix)) continue;
+        const std::string name = unit.substr(kPrefix.size());
+        if (std::ranges::count(known, name, &mirror::MirrorStatus::name) > 0 ||
+            !has_unit_failed(unit))
+            continue;
+        report.add("mirror",
+                   health::problem("mirror-behind", "The mirror " + name + " has failed to start",
+                                   "Find the cause with journalctl -u " + unit +
+                                       ", then run: systemctl start " + unit));
+    }
+}
+
 void check_backup_job(health::Report& report) {
-    if (!exists("/etc/systemd/system/timers.target.wants/cfsgate-backup.timer")) return;
-    const auto shown =
-        read_program({"systemctl", "is-failed", "cfsgate-backup"}, kSystemctlTimeout);
-    if (!shown || shown->code != 0) return;
+    if (!exists("/etc/systemd/system/timers.target.wants/cfsgate-backup.timer") ||
+        !has_unit_failed("cfsgate-backup")) {
+        return;
+    }
     report.add("backup",
                health::warning("backup-failed", "The last scheduled backup failed or is incomplete",
                                "Find the cause with journalctl -u cfsgate-backup, then run: "
@@ -114,11 +139,13 @@ health::Findings find_own_problems(const std::string& control, const responses::
     if (!status.store.directory.empty()) check_operation_logs(status.store.directory, report);
     for (health::Finding& failure : recorded_ssh_failures(control, status))
         report.add("SSH", std::move(failure));
-    for (const mirror::MirrorStatus& mirror : mirror::read_mirror_statuses(control)) {
+    const std::vector<mirror::MirrorStatus> mirrors = mirror::read_mirror_statuses(control);
+    for (const mirror::MirrorStatus& mirror : mirrors) {
         if (!mirror.problem.empty()) report.add("mirror", judge_mirror(mirror));
     }
     if (status.service) {
         check_mount_units(*status.service, report);
+        check_mirror_units(mirrors, report);
         check_backup_job(report);
     }
     check_git_exports(control, report);

@@ -37,6 +37,18 @@ std::string join_target(const responses::Status& status) {
     return "HOST";
 }
 
+/// corosync also finds its node by address, so it keeps running with a wrong name.
+void check_own_name(const responses::Status& status, Report& report) {
+    const responses::Node* const self = status.cluster->find_node(status.cluster->node_id);
+    if (self == nullptr || self->name.empty() || self->name == status.node ||
+        !status.cluster->corosync_conf)
+        return;
+    report.add("node list",
+               problem("node-misnamed",
+                       "corosync.conf lists " + status.node + " under the name " + self->name,
+                       "Correct the name with cfsgate cluster edit, or change the host name back"));
+}
+
 }  // namespace
 
 Findings find_problems(const responses::Status& status) {
@@ -53,6 +65,7 @@ Findings find_problems(const responses::Status& status) {
                            "to rejoin after that: cfsgate cluster join " +
                                join_target(status)));
     } else if (status.cluster) {
+        check_own_name(status, report);
         check_membership(*status.cluster, report);
         check_corosync(status, report);
     }

@@ -275,3 +275,11 @@ def test_doctor_repairs_a_bad_edit_while_corosync_runs(pair, mistake):
     after = content(pair[1], "corosync.conf")
     assert len({re.sub(r"config_version: \d+", "", text) for text in (before, after)}) == 1
     assert cfs.read(pair[1].root + CONF).decode() == after
+
+
+@pytest.mark.long
+def test_a_misspelled_node_name(pair):
+    good = content(pair[0], "corosync.conf")
+    save(pair[0], "corosync.conf", with_next_version(good).replace("name: n2", "name: n22"))
+    with findings.shown(pair[1], "node-misnamed"):
+        save(pair[0], "corosync.conf", with_next_version(with_next_version(good)))

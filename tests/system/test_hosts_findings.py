@@ -76,6 +76,11 @@ def test_a_mirror_that_has_stopped_or_hangs(n1):
     assert n1("cat /run/cfsgate-mirrors/web/mirrored") == "2"
     n1("systemctl stop cfsgate-mirror@web")
     findings.cure(n1, "mirror-behind", "cfsgate mirror")
+    n1("""echo 'pth = mirrored' >/etc/cfsgate/mirrors/typo.conf
+          systemctl enable cfsgate-mirror@typo""")
+    assert not n1.succeeds("systemctl start cfsgate-mirror@typo")
+    n1("sed -i s/pth/path/ /etc/cfsgate/mirrors/typo.conf")
+    findings.cure(n1, "mirror-behind", "systemctl start")
 
 
 def test_guests_under_a_former_host_name(n1):

@@ -144,6 +144,16 @@ Plan plan_while_it_runs(const ClusterState& state, const std::vector<SavedConfig
     plan.steps = steps_to_finish_mending(state, saved);
     return_to_running_version(state, saved, plan);
     plan.done = kMended;
+    const auto* const repair =
+        plan.steps.empty() ? nullptr : plan.steps.back().action.as<RepairConfiguration>();
+    for (const ListedNode& member :
+         repair != nullptr ? members_in(repair->text) : state.members()) {
+        if (state.is_online(member.name)) continue;
+        plan.done = "corosync is running, and the online members have the same corosync.conf";
+        plan.notes.push_back(
+            member.name +
+            " is offline; if its corosync does not start, run 'cfsgate doctor --fix' there");
+    }
     if (plan.steps.empty() && state.local.file != state.configuration) {
         plan.done =
             "corosync is running, but its corosync.conf differs from the one in /etc/pve. To apply "

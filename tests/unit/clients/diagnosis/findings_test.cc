@@ -77,6 +77,7 @@ std::map<std::string, std::string> patches_by_finding() {
         {"no-quorum", cluster(R"("quorate": false)")},
         {"quorum-forced", cluster(R"("votes": {"expected": 1})")},
         {"node-offline", cluster(R"("nodes": [{"id": 1, "online": true}, {"name": "n2"}])")},
+        {"node-misnamed", cluster(R"("nodes": [{"id": 1, "name": "n11"}])")},
         {"newer-protocol", cluster(R"("values": {"newer_protocol": true})")},
         {"not-in-sync", cluster(R"("configuration": {"state": "left"})")},
         {"apply-lag", cluster(R"("apply_lag_ms": 6000)")},
