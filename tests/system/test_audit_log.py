@@ -27,7 +27,11 @@ def fixture_node():
 
 
 def ask(node, *words):
-    return json.loads(node.exec(cfs.program("cfsgate"), *words, "--json").stdout)
+    """The control socket opens after the mount has appeared."""
+    def answered():
+        done = node.exec(cfs.program("cfsgate"), *words, "--json")
+        return done.returncode != 3 and done
+    return json.loads(cfs.wait_for(answered, "the daemon responds", 60, every=0.1).stdout)
 
 
 def reported(node):
