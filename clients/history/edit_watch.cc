@@ -70,7 +70,6 @@ std::optional<AskError> EditWatch::fetch(Spool& spool) {
 bool EditWatch::must_wait(const EditKey& key, const EditedFile& entry,
                           std::map<EditKey, Clock::time_point>& held) const {
     const std::int64_t open = entry.open_seconds;
-    if (open == 0 || entry.time + open < std::time(nullptr)) return false;
     const auto known = held_.find(key);
     const auto until =
         known != held_.end() ? known->second : Clock::now() + std::chrono::seconds(open + 1);
@@ -87,6 +86,8 @@ std::optional<AskError> EditWatch::report(const Sink& sink) {
     std::map<EditKey, EditedFile> waiting;
     std::vector<EditedFile> batch;
     bool goes_on = true;
+    // Read once, or an edit could overtake an earlier one when the second changes.
+    const std::time_t now = std::time(nullptr);
     const auto release = [&](const EditKey& key, EditedFile entry) {
         if (batch.size() >= requests::Watch::kCountMax && batch.back().sequence != key.first)
             goes_on = goes_on && sink(std::exchange(batch, {}));
@@ -104,7 +105,8 @@ std::optional<AskError> EditWatch::report(const Sink& sink) {
             held.erase(ended.key());
             release(ended.key(), std::move(ended.mapped()));
         }
-        if (must_wait(key, entry, held)) {
+        const std::int64_t open = entry.open_seconds;
+        if (open > 0 && entry.time + open >= now && must_wait(key, entry, held)) {
             waiting.emplace(key, std::move(entry));
         } else {
             release(key, std::move(entry));
