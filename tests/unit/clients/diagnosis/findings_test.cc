@@ -138,7 +138,7 @@ TEST(FindingsTest, StatusDoctorTheMetricAndTheConsoleAgreeOnEachOne) {
 
 TEST(FindingsTest, TheReferenceListsExactlyThese) {
     std::set<std::string> expected{"mirror-behind", "mount-unit-stopped", "operation-unfinished",
-                                   "git-export-failed", "ssh-failed"};
+                                   "backup-failed", "git-export-failed",  "ssh-failed"};
     for (const auto& entry : patches_by_finding()) expected.insert(entry.first);
     std::ifstream page(test::data_path("../../docs/reference/diagnostics.md"));
     std::set<std::string> listed;
