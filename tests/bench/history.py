@@ -88,13 +88,18 @@ def main():
     with tempfile.TemporaryDirectory(dir="/var/tmp") as state:
         simulate(options.build, state, month, 30, 40)
     with tempfile.TemporaryDirectory(dir="/var/tmp") as state:
+        simulate(options.build, state, 1, 365, 200)
+        with cfs.Daemon(state=state, arguments=["--history-days", "365"]) as daemon:
+            fill_journal(daemon)
+            measure_git_export(daemon, memory_mib(daemon.pid, "VmRSS"))
+    with tempfile.TemporaryDirectory(dir="/var/tmp") as state:
         simulate(options.build, state, year, 365, 200)
         with cfs.Daemon(state=state, arguments=["--history-days", "365"]) as daemon:
             fill_journal(daemon)
             idle_mib = memory_mib(daemon.pid, "VmRSS")
             for words in (("history", GUEST), ("history", "user.cfg"), ("history", "ha"),
                           ("history", "nodes/n1/qemu-server", "--until", "300d"),
-                          ("undo", GUEST)):
+                          ("undo", "--force", GUEST)):
                 measure(daemon, options.rounds, idle_mib, *words)
             measure_git_export(daemon, idle_mib)
 
