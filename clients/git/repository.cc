@@ -52,8 +52,8 @@ Result<Repository> Repository::lock(const std::string& directory) {
 }
 
 Status Repository::prepare() const {
-    for (const char* name :
-         {"HEAD.lock", "refs/heads/main.lock", "packed-refs.lock", "packed-refs.new"})
+    for (const char* name : {"HEAD.lock", "refs/heads/main.lock", "packed-refs.lock",
+                             "packed-refs.new", "objects/maintenance.lock"})
         CFSGATE_TRY(store::remove_file(directory_ + "/" + name));
     if (CFSGATE_TRY(run({"rev-parse", "--git-dir"})).code != 0) {
         CFSGATE_TRY(store::remove_file(directory_ + "/config.lock"));
@@ -82,7 +82,8 @@ Status Repository::import(std::string_view commands) const {
 }
 
 Status Repository::compact() const {
-    CFSGATE_TRY(output_of({"gc", "--auto", "--quiet"}));
+    // Not `git gc`, whose memory and time grow with the whole history.
+    CFSGATE_TRY(output_of({"maintenance", "run", "--auto", "--quiet", "--task=loose-objects"}));
     return {};
 }
 
@@ -103,7 +104,7 @@ Result<ProgramOutput> Repository::run(std::vector<std::string> words,
     words.insert(words.begin(),
                  {"git", "--git-dir=" + directory_, "-c", "core.fsync=committed,reference", "-c",
                   "core.ignoreCase=false", "-c", "core.packedGitLimit=32m", "-c",
-                  "gc.autoDetach=false", "-c", "gc.writeCommitGraph=false"});
+                  "maintenance.loose-objects.auto=6000"});
     // Otherwise glibc returns zlib's buffers to the kernel after each object, which takes most of the time.
     if (is_import) words.insert(words.begin(), {"env", "MALLOC_TRIM_THRESHOLD_=4194304"});
     auto done = read_program(words, is_push ? kPushTimeout : kLocalTimeout, input,

@@ -33,7 +33,7 @@ public:
     Result<std::optional<std::string>> tip() const;
     /// Runs `git fast-import`, which moves the branch after the last command or not at all.
     Status import(std::string_view commands) const;
-    /// Repacks if git considers that due.
+    /// Packs the loose objects, once there are many.
     Status compact() const;
 
     Result<std::vector<std::string>> remotes() const;
