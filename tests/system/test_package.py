@@ -544,7 +544,7 @@ def test_a_stopped_mount_unit_is_reported(host):
     cfs.wait_for(lambda: 'id="mount-unit-stopped"' in host("cfsgate metrics"),
                  "the timer brings it into the metric", 120, every=2)
     assert host("journalctl --quiet --unit cfsgate-health.service") == ""
-    findings.cure(host, "mount-unit-stopped", "systemctl start")
+    findings.cure(host, "mount-unit-stopped", "systemctl start '.*'")
     assert host.mounted("/srv/pve") == "nfs"
 
 
