@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Preloaded into the daemon, it sets the wall clock back by the seconds in the file named by
 // CLOCK_BEHIND_FILE. When a test deletes the file, that much time has passed.
-#define _GNU_SOURCE
+#define _GNU_SOURCE  // NOLINT(bugprone-reserved-identifier): glibc defines this switch
 #include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
