@@ -49,6 +49,7 @@ class Daemon(cfs.Daemon):
 
     def start(self, *arguments, **options):
         """The first time, with a mount with the usual options."""
+        options.setdefault("seconds", 60)  # a guest has three times the usual limits
         super().start(*arguments, **options)
         if not self.nfs_mount:
             self.nfs_mount = self.mount_nfs()

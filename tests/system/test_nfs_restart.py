@@ -197,6 +197,7 @@ class Load:
         self.top = top
         self.children = cfs.Children()
         self.counters = mmap.mmap(-1, 8 * (len(WORKERS) + 1))  # the last one: to stop
+        self.prepared = mmap.mmap(-1, len(WORKERS))
         for slot, worker in enumerate(WORKERS):
             os.mkdir(f"{top}/{worker.__name__}")
             self.children.start(self._work, worker(), slot)
@@ -204,6 +205,9 @@ class Load:
     def _work(self, worker, slot):
         top = f"{self.top}/{type(worker).__name__}"
         worker.prepare(top)
+        # The guest has one processor, so the load would starve the longest preparation.
+        self.prepared[slot] = 1
+        cfs.wait_for(lambda: all(self.prepared[:]), "all are prepared", GOES_ON_SECONDS, every=0.5)
         number = 0
         while not self._counter(len(WORKERS)):
             worker.step(top, number)
@@ -220,7 +224,7 @@ class Load:
         try:
             cfs.wait_for(lambda: all(self._counter(slot) >= count + steps
                                      for slot, count in enumerate(before)),
-                         "every worker goes on", GOES_ON_SECONDS)
+                         "every worker goes on", GOES_ON_SECONDS, every=0.2)
         except AssertionError:
             stuck = [worker.__name__ for slot, worker in enumerate(WORKERS)
                      if self._counter(slot) < before[slot] + steps]
