@@ -512,8 +512,8 @@ def test_a_damaged_tree_costs_its_own_node_the_group(ring, found_by):
     process = status(damaged)["pid"]
     leaves = [group(node)["leaves"] for node in (damaged, ring[2])]
     mended = times_mended(damaged)
-    last = status(damaged)["store"]["journal"]["appended"]
-    write(ring[2], "checkpoint", b"runtime state alone starts none")
+    # A checkpoint that is still due would copy the entry while it is being damaged.
+    last = max(one["sequence"] for one in json.loads(cfsgate(damaged, "log", "--json", name).stdout)["records"])
     cluster.wait_for(lambda: status(damaged)["store"]["journal"]["in_tree"] >= last, 30, "tree.mdb has it")
     disks.damage_entry(f"{damaged.disk()}/tree.mdb", name)
     if found_by == "a state sync":
