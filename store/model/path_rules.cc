@@ -147,7 +147,8 @@ MatchedRule rule_for(std::string_view path) {
 }  // namespace
 
 PathClass classify_path(std::string_view path) {
-    if (is_below_lock_directory(path) || original_name(split_path(path).name))
+    const std::string_view name = split_path(path).name;
+    if (is_below_lock_directory(path) || original_name(name) || is_hidden_by_fuse(name))
         return PathClass::Runtime;
     return rule_for(path).rule.kind;
 }
@@ -220,6 +221,13 @@ std::optional<std::string_view> original_name(std::string_view name) {
     std::string_view original;
     if (!matches_rule(name.substr(0, name.size() - 1), ".*.sw", original)) return {};
     return original;
+}
+
+bool is_hidden_by_fuse(std::string_view name) {
+    constexpr std::string_view kPrefix = ".fuse_hidden";
+    constexpr std::size_t kDigits = 16;
+    return name.size() == kPrefix.size() + kDigits && name.starts_with(kPrefix) &&
+           name.find_first_not_of("0123456789abcdef", kPrefix.size()) == std::string_view::npos;
 }
 
 bool is_copy_of(std::string_view path, std::string_view original) {

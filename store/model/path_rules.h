@@ -79,6 +79,8 @@ std::optional<std::uint32_t> guest_of(std::string_view path);
 /// For the temporary file of a save, or an editor's swap or backup file: the name of the file that it
 /// stands for. Both are names without a directory.
 std::optional<std::string_view> original_name(std::string_view name);
+/// Under pmxcfs, libfuse gives such a name to a file that is deleted or replaced while it is open.
+bool is_hidden_by_fuse(std::string_view name);
 /// Whether `path` is such a file of the normalized path `original`. A guest's configuration has
 /// copies under every node, because it migrates.
 bool is_copy_of(std::string_view path, std::string_view original);

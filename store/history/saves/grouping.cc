@@ -157,10 +157,11 @@ private:
     }
 
     bool continues_write(const Save& previous, const Save& save) {
-        if (!may_be_one_writer(previous, save) || !is_in_place(save)) return false;
+        if (!may_be_one_writer(previous, save) || !save.after || !save.other_path.empty())
+            return false;
         const std::int64_t seconds = seconds_between(previous, save);
         if (previous.hints.makes_backup) return seconds <= kNextStepSeconds;
-        if (!is_in_place(previous)) return false;
+        if (!is_in_place(previous) || !is_in_place(save)) return false;
         if (is_marked(save))
             return is_blank(previous.after) && save.origin.mark.began <= previous.stamp.time + 1;
         if (is_blank(previous.after)) {

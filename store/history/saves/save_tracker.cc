@@ -277,8 +277,11 @@ Status SaveTracker::apply_operation(Sequence sequence, JournalRecord record,
 
 SaveHints SaveTracker::hints_of_rename(const std::string& path, const std::string& target,
                                        const Stamp& stamp) const {
-    if (ignored_.contains(target))
-        return {.makes_backup = original_name(split_path(target).name) == split_path(path).name};
+    if (ignored_.contains(target)) {
+        const std::string_view name = split_path(target).name;
+        return {.makes_backup =
+                    original_name(name) == split_path(path).name || is_hidden_by_fuse(name)};
+    }
     if (!is_temporary_name(split_path(path).name)) return {};
     SaveHints hints{parse_number<std::uint32_t>(path.substr(path.rfind('.') + 1)).value_or(0)};
     const auto lock = tree_.find(join_path(kLockDirectory, lock_of(target).cluster));

@@ -75,6 +75,18 @@ TEST_P(EditsTest, AHiddenFileThatIsRenamedAndStampedIsOneEdit) {
     EXPECT_EQ(since_mark(), Shown{"create new: - > text"});
 }
 
+TEST_P(EditsTest, AFileThatPmxcfsReplacesWhileItIsOpenIsOneEdit) {
+    const std::string hidden = ".fuse_hidden0000011800000001";
+    save("f", "old");
+    mark();
+    change(CreateFile{"f.tmp.7"});
+    change(WriteFile{"f.tmp.7", "new"});
+    change(Rename{"f", hidden});
+    change(Rename{"f.tmp.7", "f"});
+    change(Delete{hidden});
+    EXPECT_EQ(since_mark(), Shown{"modify f: old > new"});
+}
+
 TEST_P(EditsTest, AFileThatIsDeletedAtOnceCanBeBroughtBack) {
     mark();
     save("f", "short-lived");

@@ -23,7 +23,7 @@ TEST(PathClass, HaStatusLocksAndTemporaryFilesAreRuntimeState) {
         {"ha/manager_status", "ha//crm_commands", "nodes/n1/lrm_status",
          "priv/lock/ha_manager_lock", "priv/lock/file-storage_cfg/x", "nodes/n1/lrm_status.tmp.812",
          "nodes/n1/qemu-server/100.conf.tmp.9", "priv/token.cfg.tmp.7", "sdn/.lock", "user.cfg~",
-         "priv/.pbs.pw.swp", ".user.cfg.swo", "#user.cfg#"});
+         "priv/.pbs.pw.swp", ".user.cfg.swo", "#user.cfg#", "priv/.fuse_hidden0000011800000001"});
 }
 
 TEST(PathClass, PrivateFilesKeysAndCertificatesAreCredentials) {
@@ -38,8 +38,8 @@ TEST(PathClass, SimilarNamesElsewhereAreConfiguration) {
     expect_class(PathClass::Configuration,
                  {"", "ha", "ha/resources.cfg", "manager_status", "ha/manager_status.bak",
                   "ha/manager_status/x", "nodes/lrm_status", "nodes/n1/lxc/lrm_status", "notes.tmp",
-                  "notes.tmp.old", "~", "notes.swp", ".swp", "private", "x/authkey.pub",
-                  "corosync.conf", "nodes/n1/qemu-server/100.conf"});
+                  "notes.tmp.old", "~", "notes.swp", ".swp", ".fuse_hidden.txt", "private",
+                  "x/authkey.pub", "corosync.conf", "nodes/n1/qemu-server/100.conf"});
 }
 
 TEST(PathClass, WhatFollowsTheRunningSystemIsState) {
