@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "replication/node/serving_record.h"
 
+#include <algorithm>
 #include <chrono>
 
 namespace cfsgate::replication {
@@ -16,7 +17,9 @@ void ServingRecord::on_quorum(Basis basis, const std::vector<NodeId>& ring, Stea
     if (quorum_ == Basis::None) quorate_since_ = now;
     quorum_ = basis;
     ring_ = {ring.begin(), ring.end()};
-    if (basis == Basis::None) set({}, now);
+    if (basis != Basis::None) return;
+    set({}, now);
+    if (!ring_.empty() && !std::ranges::includes(ring_, members_)) is_cut_off_ = true;
 }
 
 void ServingRecord::tick(SteadyTime now) {
@@ -41,6 +44,7 @@ void ServingRecord::on_left() {
 
 void ServingRecord::on_begun(const EpochBegun& begun, SteadyTime now) {
     epoch_ = begun.id;
+    is_cut_off_ = false;
     if (begun.serving) set(quorum_ == Basis::None ? Serving() : *begun.serving, now);
 }
 
@@ -50,7 +54,7 @@ Basis ServingRecord::basis_of_use() const {
 }
 
 void ServingRecord::on_use(const Serving& use, SteadyTime now) {
-    if (quorum_ == Basis::None) return;
+    if (quorum_ == Basis::None || is_cut_off_) return;
     if (use.basis != Basis::None) basis_ = use.basis;
     if (use.holds_locks && (use.basis != Basis::None || current(now).holds_locks)) locked_at_ = now;
 }

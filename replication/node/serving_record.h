@@ -63,6 +63,8 @@ private:
     std::set<NodeId> ring_;
     std::set<NodeId> members_;  ///< empty during a state sync
     bool is_established_ = false;
+    /// From the epoch's members. A slow daemon can apply their last changes after quorum has returned.
+    bool is_cut_off_ = false;
     bool is_alone_ = false;  ///< in the last epoch
 
     std::uint64_t epoch_ = 0;

@@ -25,7 +25,7 @@ protected:
         record.on_view();
         record.on_concluded(start);
         lineage.epochs.push_back({.id = lineage.epochs.size() + 1});
-        record.on_begun({lineage.epochs.back().id, {}, {}, true, winner}, now);
+        record.on_begun({lineage.epochs.back().id, {}, {}, winner}, now);
     }
     void pass(int seconds) { record.tick(now += std::chrono::seconds(seconds)); }
     void write_lock() { record.on_use({record.basis_of_use(), true}, now); }
@@ -52,6 +52,18 @@ TEST_F(ServingRecordTest, AnIdleGroupServesAfterAMinuteUntilItLosesQuorum) {
     record.on_quorum(Basis::Quorum, {NodeId(1)}, now);
     pass(59);
     EXPECT_EQ(claim(), Serving());
+}
+
+TEST_F(ServingRecordTest, ChangesFromBeforeAPartitionDoNotCountAfterIt) {
+    record.on_quorum(Basis::Quorum, {NodeId(1), NodeId(2)}, now);
+    sync({1, 2});
+    record.on_quorum(Basis::None, {NodeId(1)}, now);
+    record.on_quorum(Basis::Quorum, {NodeId(1), NodeId(2)}, now);
+    write_lock();
+    EXPECT_EQ(claim(), Serving());
+    sync({1, 2});
+    write_lock();
+    EXPECT_EQ(claim(), with_locks);
 }
 
 TEST_F(ServingRecordTest, AnHaLockCountsForItsLease) {
