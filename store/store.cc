@@ -285,7 +285,8 @@ Result<TakeoverReport> StoreImpl::perform(const Takeover& takeover) {
                         "journal record too large: " + std::to_string(record.size()) +
                             " bytes for the state transfer from " + takeover.from);
         }
-        if (report.lost_total > 0) report.snapshot = CFSGATE_TRY(past_.keep_tree(report.diverged));
+        if (report.has_lost_configuration)
+            report.snapshot = CFSGATE_TRY(past_.keep_tree(report.diverged));
         CFSGATE_TRY(observe_takeover(*before, plan, removal_observer_));
         report.sequence = journal_->add(std::move(record));
         CFSGATE_TRY(publish(std::move(tree), report.sequence, inodes, true));

@@ -6,6 +6,7 @@
 #include "store/model/digest.h"
 #include "store/model/entry_codec.h"
 #include "store/model/name.h"
+#include "store/model/path_rules.h"
 #include "store/model/tree_shape.h"
 
 namespace cfsgate::store {
@@ -170,9 +171,11 @@ Result<TakeoverReport> report_takeover(const TreeReader& before, const TakeoverP
         }
         if (!step.before) continue;
         report.lost_total += 1;
-        if (report.lost.size() == kLostListed) continue;
-        report.lost.push_back(
-            {CFSGATE_TRY(before.path_of(number)), step.after ? "replaced" : "removed"});
+        if (report.lost.size() == kLostListed && report.has_lost_configuration) continue;
+        std::string path = CFSGATE_TRY(before.path_of(number));
+        if (classify_path(path) != PathClass::Runtime) report.has_lost_configuration = true;
+        if (report.lost.size() < kLostListed)
+            report.lost.push_back({std::move(path), step.after ? "replaced" : "removed"});
     }
     return report;
 }

@@ -41,13 +41,14 @@ struct TakeoverReport {
         std::string what;  ///< "removed", "replaced"
     };
     std::vector<Lost> lost;  ///< entries that are not in the new tree as they were; the first 1000
-    std::uint64_t lost_total = 0;  ///< all of them
+    std::uint64_t lost_total = 0;         ///< all of them
+    bool has_lost_configuration = false;  ///< one of them is not runtime state
     /// Both trees have gone on from a common one, so what is lost is not just what others have
     /// changed meanwhile. Where it is false that is likely, and not certain: an entry that is gone
     /// leaves no trace of when it went.
     bool diverged = false;
     std::optional<std::string>
-        snapshot;  ///< the file that holds the tree as it was, if any was lost
+        snapshot;  ///< the file that holds the tree as it was, if configuration was lost
 };
 
 }  // namespace cfsgate::store

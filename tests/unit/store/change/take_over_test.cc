@@ -222,6 +222,13 @@ TEST_F(TakeOverTest, WhoWasBehindHasNotDiverged) {
     EXPECT_TRUE(report.snapshot) << "it is likely, and not certain";
 }
 
+TEST_F(TakeOverTest, RuntimeStateIsReplacedWithoutASnapshot) {
+    make_both({file(2, 0, "f.tmp.7", "old")}, {changed(file(2, 0, "f.tmp.7", "new"), 150)});
+    const TakeoverReport report = take_over();
+    EXPECT_EQ(report.lost_total, 1U);
+    EXPECT_FALSE(report.snapshot);
+}
+
 TEST_F(TakeOverTest, AnotherEntryOfAVersionThatWeHadMeansDivergence) {
     make_both({file(2, 0, "f", ""), file(100, 0, "ours", "")},
               {file(2, 0, "f", ""), file(99, 0, "theirs", "")});
