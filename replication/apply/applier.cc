@@ -5,7 +5,6 @@
 #include <type_traits>
 #include <utility>
 
-#include "replication/lineage/lineage_keeper.h"
 #include "store/model/path_rules.h"
 
 namespace cfsgate::replication {
@@ -93,7 +92,7 @@ void Applier::perform(std::vector<OrderedChange>& changes) {
         return;
     }
     Status applied =
-        lineage_ != nullptr ? lineage_->before_changes(changes.back().basis) : Status();
+        lineage_ != nullptr ? record(lineage_->before_changes(changes.back().basis)) : Status();
     if (applied) applied = tree_.apply(changes);
     if (applied) return note_in_lineage(changes);
     // The others apply what is ordered.
@@ -116,7 +115,7 @@ void Applier::note_in_lineage(std::vector<OrderedChange>& changes) {
         if (!change.own && changes_configuration(std::get<Operation>(change.what.operation)))
             last = &change;
     }
-    answer_all(lineage_->record_if_due());
+    break_off_unless(record(lineage_->record_if_due()));
     if (last == nullptr) return;
     last->flushed = [this, report = lineage_->report_of(last->result->version)] {
         if (report) callbacks_.answer(EpochEvent(*report));
@@ -162,9 +161,35 @@ void Applier::answer(Result<T> result) {
     callbacks_.answer(std::move(*result));
 }
 
-void Applier::answer_all(Result<std::vector<EpochEvent>> events) {
-    if (!events) return break_off(events.error());
-    for (EpochEvent& event : *events) callbacks_.answer(std::move(event));
+void Applier::break_off_unless(const Status& status) {
+    if (!status) break_off(status.error());
+}
+
+Status Applier::record(DueWrite due) {
+    std::optional<LineageWrite> write = CFSGATE_TRY(std::move(due));
+    if (!write) return {};
+    if (write->wait == LineageWrite::Wait::Fully) return write_and_report(*write);
+    FlushWaiter waiter{write->file.record.sequence,
+                       {},
+                       FlushWaiter::Kind::Lineage,
+                       write->wait == LineageWrite::Wait::Briefly};
+    waiter.done = [this, later = std::move(*write)](const Status& flushed) {
+        if (!flushed) return;
+        if (const Status done = write_and_report(later); !done) callbacks_.broken(done.error());
+    };
+    callbacks_.after_flush(std::move(waiter));
+    return {};
+}
+
+Status Applier::write_and_report(const LineageWrite& write) const {
+    if (CFSGATE_TRY(lineage_->write(write)) && write.report)
+        callbacks_.answer(EpochEvent(*write.report));
+    return {};
+}
+
+void Applier::begin_epoch(DueWrite due) {
+    if (const Status done = record(std::move(due)); !done) return break_off(done.error());
+    callbacks_.answer(EpochEvent(lineage_->begun()));
 }
 
 void Applier::perform(ReadState& work) {
@@ -176,18 +201,9 @@ void Applier::perform(ReadState& work) {
     callbacks_.answer(std::move(state));
 }
 
-void Applier::perform(BeginEpoch& work) { answer_all(lineage_->begin(work)); }
+void Applier::perform(BeginEpoch& work) { begin_epoch(lineage_->begin(work)); }
 
-void Applier::perform(Seal& work) {
-    if (!lineage_->can_defer(work)) return answer_all(lineage_->seal(work));
-    auto deferred = lineage_->defer_seal(work);
-    if (!deferred) return break_off(deferred.error());
-    const Sequence upto = deferred->file.record.sequence;
-    auto write = [this, seal = std::move(*deferred)](const Status& flushed) {
-        if (flushed && lineage_->write_deferred(seal)) callbacks_.answer(EpochEvent(seal.report));
-    };
-    callbacks_.after_flush({upto, std::move(write), FlushWaiter::Kind::Lineage});
-}
+void Applier::perform(Seal& work) { break_off_unless(record(lineage_->seal(work))); }
 
 void Applier::perform(StaysOut& work) {
     const Status noted = lineage_->stay_out(std::move(work.winners));
@@ -210,7 +226,7 @@ void Applier::perform(Commit& work) {
         return callbacks_.answer(EpochEvent(CommitRefused()));
     }
     auto committed = tree_.commit(std::move(work));
-    if (committed) answer_all(lineage_->after_takeover());
+    if (committed) begin_epoch(lineage_->after_takeover());
     if (!committed || !broken_) answer(std::move(committed));
 }
 

@@ -11,10 +11,9 @@
 #include <vector>
 
 #include "replication/apply/work.h"
+#include "replication/lineage/lineage_keeper.h"
 
 namespace cfsgate::replication {
-
-class LineageKeeper;
 
 /// What to do when the journal is durable up to there.
 struct FlushWaiter {
@@ -26,6 +25,7 @@ struct FlushWaiter {
     Sequence upto;
     SyncCompletion done;
     Kind kind = Kind::Caller;
+    bool is_awaited = false;  ///< by the applier, unless the disk is slow
 };
 
 /// Orders the waiters of one flush by kind. The last report and the last lineage cover the earlier ones.
@@ -45,7 +45,8 @@ public:
         std::function<void(const Error&)> broken;
         /// Answers restart(): everything before it is done or dropped.
         std::function<void(const Status&)> restarted;
-        /// Required with a lineage. The waiter must run on another thread.
+        /// Required with a lineage. The waiter must run on another thread. Blocks for a bounded
+        /// time if the waiter is_awaited.
         std::function<void(FlushWaiter)> after_flush = {};
     };
 
@@ -80,7 +81,11 @@ private:
     static void perform(Barrier& work) { work.reached(); }
     void note_in_lineage(std::vector<OrderedChange>& changes);
     void note_use(const OrderedChange& change);
-    void answer_all(Result<std::vector<EpochEvent>> events);
+    void begin_epoch(DueWrite due);
+    Status record(DueWrite due);
+    /// Threads: any.
+    Status write_and_report(const LineageWrite& write) const;
+    void break_off_unless(const Status& status);
     /// For the machine; an error breaks off.
     template <class T>
     void answer(Result<T> result);

@@ -4,7 +4,9 @@
 #include <pthread.h>
 
 #include <algorithm>
+#include <future>
 #include <iterator>
+#include <memory>
 #include <utility>
 
 #include "store/base/contain.h"
@@ -15,6 +17,9 @@ namespace {
 
 /// For runtime state from other nodes. Their configuration changes are flushed at once.
 constexpr std::chrono::milliseconds kFlushWithin{1000};
+/// Far below Patience::kForMember: a node that misses the next state sync needs a state transfer,
+/// and renews no HA lock until that is on its disk.
+constexpr std::chrono::milliseconds kWaitForLineage{1000};
 
 /// Roughly, in memory. Works of other kinds are few.
 std::size_t bytes_of(const Work& work) {
@@ -51,7 +56,17 @@ ApplierThread::ApplierThread(store::Store& store, TreeApplier::Listener listener
 ApplierThread::~ApplierThread() { stop(); }
 
 Applier::Callbacks ApplierThread::with_own_flush(Applier::Callbacks callbacks) {
-    callbacks.after_flush = [this](FlushWaiter waiter) { after_flush(std::move(waiter)); };
+    callbacks.after_flush = [this](FlushWaiter waiter) {
+        if (!waiter.is_awaited) return after_flush(std::move(waiter));
+        auto finished = std::make_shared<std::promise<void>>();
+        const std::future<void> future = finished->get_future();
+        waiter.done = [finished, done = std::move(waiter.done)](const Status& flushed) {
+            done(flushed);
+            finished->set_value();
+        };
+        after_flush(std::move(waiter));
+        future.wait_for(kWaitForLineage);
+    };
     return callbacks;
 }
 

@@ -48,10 +48,9 @@ struct EpochBegun {
     std::uint64_t id = 0;
     Sequence sequence;            ///< the last record before the epoch
     std::optional<Version> kept;  ///< after a takeover: the last own version that the new state has
-    bool is_recorded = false;     ///< the lineage is on disk, so this node may report flushes
     std::optional<Serving> serving = {};  ///< of the state that this node has now; none: as before
 };
-/// This node's progress, on stable storage. `confirmed` is 0 unless this answers Seal.
+/// This node's progress, on stable storage. `confirmed` is the sealed version, or 0.
 struct Flushed {
     std::uint64_t id = 0;
     Version version;

@@ -9,6 +9,7 @@
 #include "replication/lineage/checked_file.h"
 #include "replication/lineage/fork_file.h"
 #include "replication/lineage/fork_finder.h"
+#include "store/base/contain.h"
 #include "store/base/files.h"
 #include "store/files/authoritative_marker.h"
 #include "store/files/notices.h"
@@ -65,49 +66,62 @@ Status LineageKeeper::load() {
     if (!exists(directory + "/" + store::kAuthoritativeMarker)) return {};
     record_.lineage.authority = options_.clock();
     record_.waits_for.clear();
-    CFSGATE_TRY(save_or_go_on());
-    return is_recorded_ ? remove_durably(directory, store::kAuthoritativeMarker) : Status();
+    const LineageWrite due = CFSGATE_TRY(prepare(LineageWrite::Wait::Fully));
+    if (!CFSGATE_TRY(write(due))) return {};
+    return remove_durably(directory, store::kAuthoritativeMarker);
+}
+
+Result<LineageWrite> LineageKeeper::prepare(LineageWrite::Wait wait) {
+    const auto view = CFSGATE_TRY(store_.read());
+    record_.sequence = view->journal();
+    record_.version = view->head().version;
+    saved_at_ = options_.clock();
+    is_misleading_ = false;
+    LineageWrite due{{store_id_.value(), false, record_, {}}, ++writes_prepared_, wait};
+    if (epoch_ && epoch_->is_majority()) {
+        const bool is_sealed = record_.lineage.epochs.back().is_established;
+        due.report = {epoch_->id, record_.version,
+                      is_sealed ? record_.rank.value().sealed : Version()};
+    }
+    return due;
 }
 
 /// The journal comes first, so that the file never describes changes that a power failure removes.
-Status LineageKeeper::save(bool is_closed, const std::optional<LineageRecord>& after_takeover) {
-    has_failed_ = false;
+Result<bool> LineageKeeper::write(const LineageWrite& due) {
     CFSGATE_TRY(store_.check_files());
-    {
-        const auto view = CFSGATE_TRY(store_.read());
-        record_.sequence = view->journal();
-        record_.version = view->head().version;
+    CFSGATE_TRY(store_.sync(due.file.record.sequence));
+    const MutexLock lock(file_mutex_);
+    if (due.number <= last_write_) return !has_failed_;  // that write includes this one
+    last_result_ = contain("writing the lineage",
+                           [&] { return write_lineage_file(options_.directory, due.file); });
+    const bool had_failed = has_failed_.exchange(!last_result_);
+    last_write_ = due.number;
+    if (!last_result_ && !had_failed) {
+        log_->warn("cannot record the epoch, so this node does not count toward a majority: {}",
+                   last_result_.error().detail);
+    } else if (last_result_ && had_failed) {
+        log_->info("recorded the epoch; this node counts toward a majority again");
     }
-    CFSGATE_TRY(store_.sync(record_.sequence));
-    saved_at_ = options_.clock();
-    const Status written = write_unless_outdated(
-        {store_id_.value(), is_closed, record_, after_takeover}, ++writes_prepared_);
-    is_recorded_ = written.has_value();
-    has_failed_ = !written;
-    is_misleading_ = false;
-    return written;
+    return !has_failed_;
 }
 
-/// A later write includes this one's seal, so its result applies.
-Status LineageKeeper::write_unless_outdated(const LineageFile& file, std::uint64_t number) {
+Status LineageKeeper::save(bool is_closed, const std::optional<LineageRecord>& after_takeover) {
+    LineageWrite due = CFSGATE_TRY(prepare(LineageWrite::Wait::Fully));
+    due.file.is_closed = is_closed;
+    due.file.after_takeover = after_takeover;
+    CFSGATE_TRY(write(due));
     const MutexLock lock(file_mutex_);
-    if (number > last_write_) {
-        last_result_ = write_lineage_file(options_.directory, file);
-        last_write_ = number;
-    }
     return last_result_;
 }
 
-/// Fails only if the store does.
-Status LineageKeeper::save_or_go_on() {
-    const bool had_failed = has_failed_;
-    Status saved = save();
-    if (!has_failed_) return saved;
-    if (!had_failed) {
-        log_->warn("cannot record the epoch, so this node does not count toward a majority: {}",
-                   saved.error().detail);
-    }
-    return {};
+/// Other nodes have its changes too, so the file is not the only evidence of a fork.
+bool LineageKeeper::is_routine_epoch() const {
+    return epoch_ && (epoch_->is_majority() || epoch_->is_mixed) && record_.waits_for.empty() &&
+           record_.lineage.epochs.back().basis != Basis::Forced;
+}
+
+LineageWrite::Wait LineageKeeper::wait_in_epoch() const {
+    return is_routine_epoch() ? LineageWrite::Wait::Briefly : LineageWrite::Wait::Fully;
 }
 
 Status LineageKeeper::describe(StateRead& state) {
@@ -153,26 +167,25 @@ LineageRecord LineageKeeper::with_epoch(const BeginEpoch& begin, Version version
     return record;
 }
 
-std::vector<EpochEvent> LineageKeeper::announce(std::optional<Version> kept, bool is_new) const {
-    EpochBegun begun{epoch_->id, record_.sequence, kept, is_recorded_};
-    if (is_new && !epoch_->is_renewal) begun.serving = epoch_->serving;
-    std::vector<EpochEvent> events{begun};
-    if (epoch_->is_majority() && is_recorded_)
-        events.emplace_back(Flushed{epoch_->id, record_.version, {}});
-    return events;
+EpochBegun LineageKeeper::begun() const {
+    const EpochStart& start = epoch_.value();
+    return {start.id, record_.sequence, kept_,
+            start.is_renewal ? std::nullopt : std::optional(start.serving)};
 }
 
-Result<std::vector<EpochEvent>> LineageKeeper::begin(const BeginEpoch& begin) {
+DueWrite LineageKeeper::begin(const BeginEpoch& begin) {
     CFSGATE_TRY(load());
     CFSGATE_TRY(forget_fork_without_takeover());
+    const bool was_routine = is_routine_epoch();
     BeginEpoch own = begin;
     // Its claim was empty, and nobody had another state to offer.
     if (has_given_up_) own.start.inherited.reset();
     record_ = with_epoch(own, CFSGATE_TRY(store_.read())->head().version);
     epoch_ = begin.start;
     needs_ancestor_ = !epoch_->is_majority() && !epoch_->is_mixed;
-    CFSGATE_TRY(save_or_go_on());
-    return announce({});
+    kept_.reset();
+    first_write_of_epoch_ = writes_prepared_ + 1;
+    return prepare(was_routine ? wait_in_epoch() : LineageWrite::Wait::Fully);
 }
 
 /// A fork is written before its takeover, which can fail.
@@ -192,11 +205,8 @@ Result<ChangedPaths> LineageKeeper::paths_of_fork_without_takeover() const {
     return fork == forks.end() ? ChangedPaths() : std::move(fork->paths);
 }
 
-Result<std::vector<EpochEvent>> LineageKeeper::seal(const Seal& seal) {
-    std::vector<EpochEvent> events;
-    if (!epoch_ || epoch_->id != seal.id) return events;
-    last_seal_ = seal;
-    if (!is_recorded_) return events;
+DueWrite LineageKeeper::seal(const Seal& seal) {
+    if (!epoch_ || epoch_->id != seal.id) return std::nullopt;
     Lineage& lineage = record_.lineage;
     if (!std::exchange(lineage.epochs.back().is_established, true)) {
         record_.rank = epoch_->next;
@@ -208,53 +218,15 @@ Result<std::vector<EpochEvent>> LineageKeeper::seal(const Seal& seal) {
     }
     Version& sealed = record_.rank.value().sealed;
     sealed = std::max(sealed, std::min(seal.version, CFSGATE_TRY(store_.read())->head().version));
-    CFSGATE_TRY(save_or_go_on());
-    if (is_recorded_) events.emplace_back(Flushed{seal.id, record_.version, sealed});
-    return events;
+    return prepare(LineageWrite::Wait::None);
 }
 
-bool LineageKeeper::can_defer(const Seal& seal) const {
-    return epoch_ && epoch_->id == seal.id && is_recorded_ &&
-           record_.lineage.epochs.back().is_established;
-}
-
-Result<DeferredSeal> LineageKeeper::defer_seal(const Seal& seal) {
-    const auto view = CFSGATE_TRY(store_.read());
-    last_seal_ = seal;
-    Version& sealed = record_.rank.value().sealed;
-    sealed = std::max(sealed, std::min(seal.version, view->head().version));
-    LineageRecord record = record_;
-    record.sequence = view->journal();
-    record.version = view->head().version;
-    const Flushed report{seal.id, record.version, sealed};
-    return DeferredSeal{
-        {store_id_.value(), false, std::move(record), {}}, report, ++writes_prepared_};
-}
-
-bool LineageKeeper::write_deferred(const DeferredSeal& seal) {
-    const bool is_written =
-        store_.check_files() && write_unless_outdated(seal.file, seal.write_number);
-    // record_if_due() tries again, and logs the cause.
-    if (!is_written) has_deferred_failure_ = true;
-    return is_written;
-}
-
-Result<std::vector<EpochEvent>> LineageKeeper::record_if_due() {
-    if (!epoch_) return std::vector<EpochEvent>();
-    if (has_deferred_failure_.exchange(false)) is_recorded_ = false;
+DueWrite LineageKeeper::record_if_due() {
+    if (!epoch_) return std::nullopt;
     const std::uint64_t later = store_.journal_status().appended.value() - record_.sequence.value();
-    const bool was_recorded = is_recorded_;
-    if ((was_recorded && !is_misleading_ && later < kRecordsAfterLineageMax / 2) ||
-        saved_at_ == options_.clock()) {
-        return std::vector<EpochEvent>();
-    }
-    CFSGATE_TRY(save_or_go_on());
-    if (was_recorded || !is_recorded_) return std::vector<EpochEvent>();
-    log_->info("recorded the epoch; this node counts toward a majority again");
-    std::vector<EpochEvent> events = announce({}, false);
-    if (!last_seal_) return events;
-    for (EpochEvent& event : CFSGATE_TRY(seal(*last_seal_))) events.push_back(std::move(event));
-    return events;
+    const bool is_due = has_failed_ || is_misleading_ || later >= kRecordsAfterLineageMax / 2;
+    if (!is_due || saved_at_ == options_.clock()) return std::nullopt;
+    return prepare(LineageWrite::Wait::Briefly);
 }
 
 Status LineageKeeper::save_pending_fork() {
@@ -313,17 +285,20 @@ Result<bool> LineageKeeper::before_takeover(const Commit& commit) {
     return true;
 }
 
-Result<std::vector<EpochEvent>> LineageKeeper::after_takeover() {
+DueWrite LineageKeeper::after_takeover() {
     Takeover takeover = std::exchange(takeover_, {}).value();
     record_ = std::move(takeover.record);
     epoch_ = std::move(takeover.start);
     needs_ancestor_ = !epoch_->is_majority() && !epoch_->is_mixed;
     has_given_up_ = false;
     may_have_idle_fork_ = false;
+    kept_ = takeover.kept;
+    first_write_of_epoch_ = writes_prepared_;
     // A takeover that changes nothing writes no record.
     const bool is_as_recorded = store_.journal_status().appended == record_.sequence;
-    CFSGATE_TRY(is_as_recorded ? store_.sync(record_.sequence) : save_or_go_on());
-    return announce(takeover.kept);
+    LineageWrite due = CFSGATE_TRY(prepare(LineageWrite::Wait::Fully));
+    if (is_as_recorded) due.number = first_write_of_epoch_;  // only the journal is due
+    return due;
 }
 
 void LineageKeeper::keep_ancestor_if_possible() {
@@ -333,17 +308,17 @@ void LineageKeeper::keep_ancestor_if_possible() {
     if (!kept) log_->warn("cannot keep the ancestor of a possible fork: {}", kept.error().detail);
 }
 
-Status LineageKeeper::before_changes(Basis basis) {
-    if (!epoch_) return {};
+DueWrite LineageKeeper::before_changes(Basis basis) {
+    if (!epoch_) return std::nullopt;
     if (std::exchange(needs_ancestor_, false)) {
         CFSGATE_TRY(store_.check_files());
         keep_ancestor_if_possible();
     }
     // The first one stays: a node learns of a larger ring's quorum before its epoch has ended.
     Epoch& epoch = record_.lineage.epochs.back();
-    if (epoch.basis != Basis::None || basis == Basis::None) return {};
+    if (epoch.basis != Basis::None || basis == Basis::None) return std::nullopt;
     epoch.basis = basis;
-    return save_or_go_on();
+    return prepare(wait_in_epoch());
 }
 
 void LineageKeeper::note_change(Version version, NodeId writer, ChangeClass change) {
@@ -356,7 +331,8 @@ void LineageKeeper::note_change(Version version, NodeId writer, ChangeClass chan
 }
 
 std::optional<Flushed> LineageKeeper::report_of(Version version) const {
-    if (!epoch_ || !epoch_->guarantees_majority() || !epoch_->wants_reports || !is_recorded_)
+    const bool is_recorded = last_write_ >= first_write_of_epoch_ && !has_failed_;
+    if (!epoch_ || !epoch_->guarantees_majority() || !epoch_->wants_reports || !is_recorded)
         return {};
     return Flushed{epoch_->id, version, {}};
 }
@@ -373,7 +349,7 @@ Status LineageKeeper::begin_local_epoch() {
     return save();
 }
 
-Status LineageKeeper::close() { return is_recorded_ ? save(true) : Status(); }
+Status LineageKeeper::close() { return last_write_ > 0 && !has_failed_ ? save(true) : Status(); }
 
 void note_local_changes(store::Store& store, const std::string& directory, const Logger& log) {
     const Status begun = LineageKeeper(store, {.directory = directory}, log).begin_local_epoch();

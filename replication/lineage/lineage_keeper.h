@@ -29,12 +29,20 @@ struct LineageOptions {
     std::function<std::string(NodeId)> name_of = {};
 };
 
-/// A seal that is in memory, but not yet on disk.
-struct DeferredSeal {
+/// A lineage that is in memory, but not yet on disk.
+struct LineageWrite {
+    /// How long later changes wait for it.
+    enum class Wait : std::uint8_t {
+        None,     ///< a crash keeps the previous seal, and this one was not reported
+        Briefly,  ///< after a crash, they would count as changes of the previous epoch
+        Fully,
+    };
     LineageFile file;
-    Flushed report;
-    std::uint64_t write_number = 0;
+    std::uint64_t number = 0;
+    Wait wait = Wait::Fully;
+    std::optional<Flushed> report = {};  ///< for the machine, once it is written
 };
+using DueWrite = Result<std::optional<LineageWrite>>;
 
 /// If the lineage cannot be written, the previous file stays. The node keeps serving, but takes over no
 /// other state and does not count toward a majority until a retry succeeds.
@@ -53,29 +61,27 @@ public:
     /// kept until the daemon stops.
     Status stay_out(std::set<NodeId> winners);
 
-    /// These return events for the machine.
-    Result<std::vector<EpochEvent>> begin(const BeginEpoch& begin);
-    Result<std::vector<EpochEvent>> seal(const Seal& seal);
+    /// The caller passes each DueWrite to write().
+    DueWrite begin(const BeginEpoch& begin);
+    DueWrite seal(const Seal& seal);
+    /// After begin() or after_takeover().
+    EpochBegun begun() const;
     /// Keeps the displaced changes, and prepares the lineage for a crash during the takeover. False:
     /// the winning state belongs to another cluster, and the takeover must not happen.
     Result<bool> before_takeover(const Commit& commit);
-    Result<std::vector<EpochEvent>> after_takeover();
+    DueWrite after_takeover();
 
-    /// Whether the seal only raises the sealed version of an established epoch. The applier then need
-    /// not wait for the disk: a crash before the write keeps the previous seal, and no report was sent.
-    bool can_defer(const Seal& seal) const;
-    Result<DeferredSeal> defer_seal(const Seal& seal);
-    /// Call it when the journal is durable up to the file's record. True if the seal may be reported.
-    /// It never replaces a newer file. Threads: any.
-    bool write_deferred(const DeferredSeal& seal);
+    /// True if it may be reported. It never replaces a newer file, and fails only if the store does.
+    /// Threads: any.
+    Result<bool> write(const LineageWrite& due) CFSGATE_EXCLUDES(file_mutex_);
 
-    /// Call it after changes. Writes the lineage if that has failed before, or if the journal would
-    /// not say enough after a crash; at most once a second.
-    Result<std::vector<EpochEvent>> record_if_due();
+    /// Call it after changes. A write is due if the last one has failed, or if the journal would not
+    /// say enough after a crash; at most once a second.
+    DueWrite record_if_due();
     /// While this fails, another state sync would fail too, and would pause the whole cluster.
     Status save_pending_fork();
 
-    Status before_changes(Basis basis);
+    DueWrite before_changes(Basis basis);
     void note_change(Version version, NodeId writer, ChangeClass change);
     /// What to report once this version is flushed, if any member waits for that.
     std::optional<Flushed> report_of(Version version) const;
@@ -94,13 +100,12 @@ private:
 
     Status load();
     Status save(bool is_closed = false, const std::optional<LineageRecord>& after_takeover = {});
-    Status write_unless_outdated(const LineageFile& file, std::uint64_t number)
-        CFSGATE_EXCLUDES(file_mutex_);
+    Result<LineageWrite> prepare(LineageWrite::Wait wait);
+    bool is_routine_epoch() const;
+    LineageWrite::Wait wait_in_epoch() const;
     LineageRecord with_epoch(const BeginEpoch& begin, Version version) const;
-    std::vector<EpochEvent> announce(std::optional<Version> kept, bool is_new = true) const;
     Status forget_fork_without_takeover();
     Result<ChangedPaths> paths_of_fork_without_takeover() const;
-    Status save_or_go_on();
     void keep_ancestor_if_possible();
     Status post_adopted_edits(const Epoch& edits, const std::string& id);
     std::uint64_t new_id() const;
@@ -111,22 +116,21 @@ private:
     std::atomic<bool> has_given_up_{false};
     std::optional<std::uint64_t> store_id_;  ///< set once loaded
     LineageRecord record_;
-    bool is_recorded_ = false;  ///< the file has the last epoch
-    bool has_failed_ = false;   ///< the last write
     bool is_misleading_ =
         false;  ///< the journal's later records look like the epoch's first change
     bool needs_ancestor_ = false;  ///< before the next change
     std::uint32_t saved_at_ = 0;   ///< the last attempt
     std::optional<EpochStart> epoch_;
-    std::optional<Seal> last_seal_;
+    std::optional<Version> kept_;  ///< by the takeover that began the epoch
     std::optional<Fork> pending_fork_;
     std::optional<Takeover> takeover_;
     bool may_have_idle_fork_ = true;
 
     std::uint64_t writes_prepared_ = 0;
-    std::atomic<bool> has_deferred_failure_{false};
+    std::uint64_t first_write_of_epoch_ = 0;
+    std::atomic<std::uint64_t> last_write_{0};
+    std::atomic<bool> has_failed_{false};  ///< the last write
     Mutex file_mutex_;
-    std::uint64_t last_write_ CFSGATE_GUARDED_BY(file_mutex_) = 0;
     Status last_result_ CFSGATE_GUARDED_BY(file_mutex_);
 };
 

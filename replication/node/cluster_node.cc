@@ -145,7 +145,10 @@ void ClusterNode::on_quorum(bool quorate, std::vector<NodeId> ring) {
     // Not otherwise: a corosync that is ending takes a second to answer.
     const bool may_be_forced =
         quorate && (!quorum_.has_majority() || quorum_.basis() != Basis::Quorum);
-    if (options_.ack == Ack::Rotation || may_be_forced) quorum_.set_votes(ports_.votes());
+    const auto& votes = quorum_.votes();
+    const bool are_outdated = quorate && (!votes || votes->total < votes->needed);
+    if (options_.ack == Ack::Rotation || may_be_forced || are_outdated)
+        quorum_.set_votes(ports_.votes());
     serving_.on_quorum(quorum_.basis(), quorum_.ring(), ports_.now());
     consider_quorum();
 }
@@ -254,6 +257,8 @@ void ClusterNode::on_applier_answer(Event event) {
         majority_.gate().begin(*begun);
         majority_.advance();
     }
+    if (const auto* const own = std::get_if<Flushed>(epoch_event))
+        majority_.gate().note_report(*own);
     if (const auto* const used = std::get_if<QuorumUsed>(epoch_event))
         return serving_.on_use(used->serving, ports_.now());
     if (auto* const state = std::get_if<StateRead>(&event); state != nullptr && state->claim) {

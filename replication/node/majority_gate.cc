@@ -55,14 +55,10 @@ void MajorityGate::suspend() {
     reported_ = seal_asked_ = {};
     echoes_due_ = probes_ = 0;
     stalled_at_.reset();
-    has_slow_member_ = false;
+    has_slow_member_ = is_recorded_ = false;
 }
 
 void MajorityGate::begin(const EpochBegun& begun) {
-    if (begun.id == begun_.id) {
-        begun_.is_recorded = begun.is_recorded;
-        return;
-    }
     begun_ = begun;
     has_majority_ = expected_[begun.id];
     if (current_ == begun.id) expected_.clear();
@@ -74,6 +70,10 @@ void MajorityGate::begin(const EpochBegun& begun) {
         return change.second > kept_;
     });
     fail_waiters([this](const Waiter& waiter) { return waiter.version > kept_; }, kReplacedState);
+}
+
+void MajorityGate::note_report(const Flushed& own) {
+    is_recorded_ = is_recorded_ || current_ == own.id;
 }
 
 void MajorityGate::confirm(const Confirmed& confirmed) {
@@ -132,7 +132,7 @@ std::vector<EpochEvent> MajorityGate::advance(const Conditions& conditions) {
 std::vector<EpochEvent> MajorityGate::ask_group(const Conditions& conditions) {
     std::vector<EpochEvent> events;
     const Version newest = std::ranges::max(waiters_, {}, &Waiter::version).version;
-    if (newest > reported_ && begun_.is_recorded)
+    if (newest > reported_ && is_recorded_)
         events.emplace_back(
             Flushed{.id = begun_.id, .version = newest, .confirmed = {}, .is_own_change = true});
     reported_ = std::max(reported_, newest);

@@ -40,6 +40,8 @@ public:
     void begin(const EpochBegun& begun);
     /// The epoch has ended. The next one confirms its changes, if it has them.
     void suspend();
+    /// The applier reports nothing before the epoch is on disk, and neither may the gate.
+    void note_report(const Flushed& own);
     void confirm(const Confirmed& confirmed);
     void note_echo();
 
@@ -77,6 +79,7 @@ private:
     /// Whether each epoch that the applier has yet to begin has a majority.
     std::map<std::uint64_t, bool> expected_;
     std::optional<std::uint64_t> current_;  ///< the group's; it may not have begun here
+    bool is_recorded_ = false;              ///< the current epoch
     EpochBegun begun_;
     bool has_majority_ = false;  ///< of the epoch that has begun
 

@@ -176,7 +176,7 @@ void Simulation::check_forks() {
 void Simulation::took_over(std::size_t node, const Takeover& takeover) {
     if (on_takeover_) {
         on_takeover_(node, takeover);  // it knows which lineages were lost
-    } else if (takeover.was_only_behind && !takeover.reported.empty()) {
+    } else if (takeover.was_only_behind && !takeover.may_lack_epoch && !takeover.reported.empty()) {
         throw Broken("a false alarm: node " + std::to_string(node + 1) +
                      " was only behind, and reports " + *takeover.reported.begin());
     }

@@ -38,6 +38,7 @@ constexpr const char* kHelp =
     "  --diverge        adds local mode, forced quorum, a QDevice, replaced stores and power\n"
     "                   failures of all nodes\n"
     "  --majorities     one majority follows another, each cut off just after an acknowledgement\n"
+    "  --slow-disks     members often go on before a new epoch is on their disk\n"
     "  --stories        random stories: changing votes, HA locks, lost lineages and more\n"
     "  --story STORY    only this one, such as '3 plain: 12|3, save 1, 123'; prints its outcome\n"
     "  --lost-max N     fails if a process sees more acknowledged creations lost, in whatever way\n"
@@ -271,6 +272,8 @@ Command read_command(int argc, char** argv) {
             command.options.ack = ack_of(argv[i]);
         } else if (option == "--diverge") {
             command.options.diverges = true;
+        } else if (option == "--slow-disks") {
+            command.options.has_slow_disks = true;
         } else if (option == "--majorities") {
             command.options.changes_majorities = command.options.diverges = true;
         } else if (option == "--stories") {

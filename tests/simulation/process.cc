@@ -562,7 +562,17 @@ Applier::Callbacks Process::applier_callbacks() {
                 post([this, error] { node_.on_applier_broken(error); });
             },
             [this](const Status& ready) { post([this, ready] { node_.on_applier_ready(ready); }); },
-            [this](FlushWaiter waiter) { durable_.push_back(std::move(waiter)); }};
+            [this](FlushWaiter waiter) { after_flush(std::move(waiter)); }};
+}
+
+void Process::after_flush(FlushWaiter waiter) {
+    if (waiter.is_awaited) {
+        if (setup_.overtaken_writes == nullptr || prng_.one_in(3))
+            return waiter.done(store_->sync(waiter.upto));
+        say("goes on before its lineage is written");
+        ++*setup_.overtaken_writes;
+    }
+    durable_.push_back(std::move(waiter));
 }
 
 void Process::work() {
@@ -594,11 +604,13 @@ void Process::flush() {
     const bool kept = setup_.store.durability == store::Durability::Relaxed ||
                       store_->journal_status().synced >= upto;
     if (!kept) throw Broken("the store does not say that it is durable");
+    const auto overtaken = std::ranges::count(durable_, true, &FlushWaiter::is_awaited);
     drop_superseded(durable_);
     for (const FlushWaiter& waiter : std::exchange(durable_, {})) {
         boundary();
         waiter.done({});
     }
+    if (overtaken > 0) *setup_.overtaken_writes -= static_cast<std::size_t>(overtaken);
 }
 
 void Process::arrived() {

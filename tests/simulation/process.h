@@ -50,6 +50,7 @@ struct Takeover {
     std::string fork = {};           ///< its ID and time
     bool has_no_ancestor = false;    ///< so every difference is reported
     bool was_only_behind = false;
+    bool may_lack_epoch = false;  ///< a process may have died before it had recorded one
     bool has_given_up = false;
     bool is_overruled = false;  ///< by a higher authority
 };
@@ -93,6 +94,9 @@ public:
         /// The trees that the store had, by the journal's sequence. Borrowed; empty: a new store.
         std::map<std::uint64_t, const Step*>* trees = nullptr;
         std::uint64_t durable = 0;  ///< what was surely kept of them
+        /// With slow disks: the lineage writes of all processes that the applier has not waited for,
+        /// and that have not happened. Borrowed.
+        std::size_t* overtaken_writes = nullptr;
     };
     /// Opens the store, and throws Broken if it holds less than it must.
     Process(Setup setup, World& world, test::Prng& prng, History& history,
@@ -232,6 +236,7 @@ private:
     // The applier's threads
     replication::Applier::Callbacks applier_callbacks();
     void work();
+    void after_flush(replication::FlushWaiter waiter);
     void flush();
     void note_applied(std::span<const replication::OrderedChange> changes);
     void arrived();

@@ -171,8 +171,8 @@ void Referee::check_takeover(std::size_t node, const Takeover& takeover, bool is
         !takeover.reported.empty() && facts_[node].forks.insert(takeover.fork).second;
     const bool has_lost = !takeover.lost.empty() || is_winner_emptied;
     // The winner can have the same changes in another order.
-    const bool lacks_evidence =
-        !has_all_lineages_ || (!takeover.was_only_behind && takeover.has_no_ancestor);
+    const bool lacks_evidence = !has_all_lineages_ || takeover.may_lack_epoch ||
+                                (!takeover.was_only_behind && takeover.has_no_ancestor);
     require(has_lost || !is_new || lacks_evidence,
             node_name(node) + " was only behind, and reports a fork");
     for (const std::string& name : takeover.lost) {

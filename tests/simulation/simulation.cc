@@ -245,6 +245,7 @@ void Simulation::start(std::size_t node) {
     setup.store.durability = durable_ ? store::Durability::Durable : store::Durability::Relaxed;
     setup.trees = &at.trees;
     setup.durable = at.durable;
+    if (options_.has_slow_disks) setup.overtaken_writes = &overtaken_writes_;
     setup.store.map_bytes = kMapBytes;
     setup.store.segment_bytes = 64ULL << 10;
     setup.store.boot_id = [boot = std::to_string(at.boots)] { return "boot " + boot; };

@@ -25,8 +25,9 @@ struct Options {
     std::optional<std::size_t> nodes;  ///< empty: as the seed has it
     bool mixed = false;                ///< members that behave like the original come and go
     replication::Ack ack = replication::Ack::Auto;
-    bool diverges = false;            ///< adds the faults that make replicas diverge
-    bool has_old_members = false;     ///< without epochs; they come and go
+    bool diverges = false;         ///< adds the faults that make replicas diverge
+    bool has_old_members = false;  ///< without epochs; they come and go
+    bool has_slow_disks = false;
     bool changes_majorities = false;  ///< in place of faults at random moments
     bool plays_story = false;         ///< in place of faults at random moments
     std::optional<Story> story;       ///< empty: as the seed has it
@@ -215,6 +216,7 @@ private:
     std::uint64_t fault_every_ = 0;
     std::uint64_t submit_every_ = 0;
     std::uint64_t others_one_in_ = 0;  ///< processes that start are older members
+    std::size_t overtaken_writes_ = 0;
     bool calm_ = false;
     bool has_qdevice_ = false;
     bool forces_quorum_ = false;

@@ -140,14 +140,19 @@ def test_power_failures_of_all_nodes_lose_nothing(seed):
             assert missing(writer, acknowledged) == []
 
 
+def start_with_stall_files(ring, directory):
+    """A node's flushes stall while the directory has a file with its name."""
+    shim = ["env", f"LD_PRELOAD={cfs.program('stall_shim.so')}"]
+    for node in ring.nodes:
+        node.start_daemon(command=[*shim, f"STALL_FILE={directory}/{node.name}",
+                                   *ring.daemon_command])
+    await_group(*ring.nodes, ack_limit="none")
+
+
 @pytest.mark.seconds(300)
 def test_stalled_disks_and_missing_daemons(tmp_path):
     with cluster.Cluster(3, agents=False) as ring:
-        shim = ["env", f"LD_PRELOAD={cfs.program('stall_shim.so')}"]
-        for node in ring.nodes:
-            node.start_daemon(command=[*shim, f"STALL_FILE={tmp_path}/{node.name}",
-                                       *ring.daemon_command])
-        await_group(*ring.nodes, ack_limit="none")
+        start_with_stall_files(ring, tmp_path)
         save(ring[1], "nodes/n1/lrm_status", "0")
         save(ring[3], "nodes/n3/lrm_status", "0")
         os.makedirs(f"{ring[3].tree}/priv/lock/ha_agent_n3_lock")
@@ -189,6 +194,30 @@ def test_stalled_disks_and_missing_daemons(tmp_path):
         await_group(ring[1], ring[2], ack_limit="none")
         save(ring[1], "again", "saved")
         assert content(ring[2], "alone") == "saved"
+
+
+@pytest.mark.seconds(300)
+def test_a_stalled_disk_keeps_its_locks_through_membership_changes(tmp_path):
+    with cluster.Cluster(3, agents=False) as ring:
+        start_with_stall_files(ring, tmp_path)
+        lock = f"{ring[3].tree}/priv/lock/ha_agent_n3_lock"
+        os.makedirs(lock)
+        save(ring[3], "nodes/n3/lrm_status", "0")
+        (tmp_path / "n3").touch()
+        for beat in ("1", "2"):
+            restart_daemon(ring[2])
+            await_group(*ring.nodes)
+            save(ring[1], "saved", beat)
+            os.utime(lock, (0, int(time.time())))
+            save(ring[3], "nodes/n3/lrm_status", beat)
+            assert cfs.read(f"{ring[3].tree}/saved") == beat.encode()
+        assert cluster_status(ring[3])["configuration"]["leaves"] == 0
+
+        (tmp_path / "n3").unlink()
+        restart_daemon(ring[1], "--ack", "majority")
+        ring[2].stop_daemon()
+        await_group(ring[1], ring[3], ack_limit="none")
+        save(ring[1], "saved", "with the vote of n3")
 
 
 @contextlib.contextmanager

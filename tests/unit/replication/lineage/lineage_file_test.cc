@@ -223,14 +223,16 @@ TEST_F(LineageKeeperTest, ANodeReportsNoFlushUntilItHasRecordedTheEpoch) {
     BeginEpoch begin;
     begin.start.id = 5;
     begin.start.next = Rank{.founding = 7, .number = 9};
-    const std::vector<EpochEvent> begun = test::take(keeper.begin(begin));
+    const std::vector<Event> begun = n1.perform(begin);
     ASSERT_EQ(begun.size(), 1U);
-    EXPECT_FALSE(std::get<EpochBegun>(begun[0]).is_recorded);
-    EXPECT_TRUE(test::take(keeper.seal({5, {}})).empty());
+    EXPECT_EQ(std::get<EpochBegun>(std::get<EpochEvent>(begun[0])).id, 5U);
+    EXPECT_TRUE(n1.perform(Seal{5, {}}).empty());
 
     std::filesystem::remove(file);
     ++n1.directory.now;
-    EXPECT_EQ(std::get<Flushed>(test::take(keeper.record_if_due()).at(2)).confirmed, n1.version());
+    const LineageWrite retry = test::take(keeper.record_if_due()).value();
+    EXPECT_TRUE(test::take(keeper.write(retry)));
+    EXPECT_EQ(retry.report.value().confirmed, n1.version());
     n1.start();
     EXPECT_EQ(n1.claim().rank.value().number, 9U);
 }
@@ -239,16 +241,15 @@ TEST_F(LineageKeeperTest, ADeferredSealCountsOnceWrittenAndNeverReplacesANewerFi
     const auto on_disk = [&] { return test::take(read_lineage_file(n1.directory.path())).record; };
     LineageKeeper& keeper = n1.keeper.value();
     const Seal seal{n1.claim().lineage.epochs.back().id, n1.version()};
-    ASSERT_TRUE(keeper.can_defer(seal));
-    const DeferredSeal first = test::take(keeper.defer_seal(seal));
+    const LineageWrite first = test::take(keeper.seal(seal)).value();
     EXPECT_LT(on_disk().rank.value().sealed, seal.version);
-    EXPECT_TRUE(keeper.write_deferred(first));
+    EXPECT_TRUE(test::take(keeper.write(first)));
     EXPECT_EQ(on_disk().rank.value().sealed, seal.version);
 
-    const DeferredSeal late = test::take(keeper.defer_seal(seal));
+    const LineageWrite late = test::take(keeper.seal(seal)).value();
     sync({&n1, &n2});
     const LineageRecord next_epoch = on_disk();
-    keeper.write_deferred(late);
+    test::take(keeper.write(late));
     EXPECT_EQ(on_disk(), next_epoch);
 }
 
@@ -258,11 +259,32 @@ TEST_F(LineageKeeperTest, ADeferredSealThatFailsIsWrittenAgain) {
     const Seal seal{n1.claim().lineage.epochs.back().id, n1.version()};
     std::filesystem::remove(file);
     std::filesystem::create_directory(file);
-    EXPECT_FALSE(keeper.write_deferred(test::take(keeper.defer_seal(seal))));
+    EXPECT_FALSE(test::take(keeper.write(test::take(keeper.seal(seal)).value())));
 
     std::filesystem::remove(file);
     ++n1.directory.now;
-    EXPECT_EQ(std::get<Flushed>(test::take(keeper.record_if_due()).at(2)).confirmed, seal.version);
+    EXPECT_EQ(test::take(keeper.record_if_due()).value().report.value().confirmed, seal.version);
+}
+
+TEST_F(LineageKeeperTest, OnlyAMajorityThatFollowsAnotherMayOvertakeItsLineage) {
+    using enum LineageWrite::Wait;
+    BeginEpoch majority;
+    majority.start.next = Rank{.founding = 7, .number = 9};
+    majority.start.wants_reports = true;
+    const auto wait_for = [&](const BeginEpoch& begin) {
+        return test::take(n1.keeper.value().begin(begin)).value().wait;
+    };
+    const LineageWrite due = test::take(n1.keeper.value().begin(majority)).value();
+    EXPECT_EQ(due.wait, Briefly);
+    EXPECT_FALSE(n1.keeper.value().report_of(n1.version()));
+    test::take(n1.keeper.value().write(due));
+    EXPECT_TRUE(n1.keeper.value().report_of(n1.version()));
+
+    EXPECT_EQ(wait_for(BeginEpoch()), Fully) << "a minority";
+    EXPECT_EQ(wait_for(majority), Fully) << "after a minority";
+    EXPECT_EQ(test::take(n1.keeper.value().before_changes(Basis::Forced)).value().wait, Fully);
+    n1.start();
+    EXPECT_EQ(wait_for(majority), Fully) << "the file may be marked as closed";
 }
 
 }  // namespace

@@ -18,7 +18,8 @@ protected:
         start.id = epoch_ = id;
         if (has_majority) start.next.emplace();
         gate.expect(start);
-        gate.begin({id, Sequence(last_), kept, true});
+        gate.note_report({id, {}, {}});
+        gate.begin({id, Sequence(last_), kept});
     }
     void save(std::uint64_t number) {
         gate.add(Sequence(last_ = number), Version(number), conditions);
