@@ -77,6 +77,11 @@ option(CFSGATE_SANITIZER_TESTS "Run the tests of the asan and tsan presets from 
 # Unit tests in which there are threads to be raced.
 set(CFSGATE_UNIT_TESTS_tsan gateway_test replication_test)
 
+# Moves tests to the long tier. System tests use a marker instead.
+function(cfsgate_long_tests)
+  set_property(TEST ${ARGN} APPEND PROPERTY LABELS long)
+endfunction()
+
 # Registers KIND.NAME, which runs the target `program` with the remaining arguments.
 function(cfsgate_register_test kind name program)
   set(presets here)
@@ -102,6 +107,9 @@ function(cfsgate_register_test kind name program)
       ENVIRONMENT GTEST_OUTPUT=xml:${PROJECT_BINARY_DIR}/Testing/results/${test}.xml
       ENVIRONMENT_MODIFICATION ASAN_OPTIONS=set:detect_stack_use_after_return=0
       FAIL_REGULAR_EXPRESSION "  SKIPPED ")
+    if(preset STREQUAL "tsan")
+      cfsgate_long_tests(${test})
+    endif()
   endforeach()
 endfunction()
 

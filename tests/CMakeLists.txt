@@ -54,6 +54,7 @@ if(CFSGATE_SANITIZER_TESTS)
     set_tests_properties(build.${preset} PROPERTIES
       TIMEOUT 3600 LABELS build FIXTURES_SETUP build.${preset} RESOURCE_LOCK compiler COST 10000000)
   endforeach()
+  cfsgate_long_tests(build.tsan)
 endif()
 
 # What scripts/test builds of each preset: unit tests run with the sanitizers, mounted ones mostly

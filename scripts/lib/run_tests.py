@@ -59,11 +59,16 @@ def run_ctest(directory, arguments):
     return code, [case.get("name") for case in cases], failed
 
 
+def tier_of(test: dict) -> str:
+    properties = {one["name"]: one["value"] for one in test.get("properties", [])}
+    return "long" if "long" in properties.get("LABELS", []) else "default"
+
+
 def inventory(directory):
     """{name: (tier, number of tests)} of every entry, selected or not. A program that did not run counts as one."""
     listed = subprocess.run(["ctest", "--test-dir", directory, "--show-only=json-v1"], check=True,
                             stdout=subprocess.PIPE).stdout
-    entries = {test["name"]: ("default", 1) for test in json.loads(listed)["tests"]}
+    entries = {test["name"]: (tier_of(test), 1) for test in json.loads(listed)["tests"]}
     with open(os.path.join(directory, "Testing", "system-tests.json"), encoding="utf-8") as file:
         return entries | {name: (entry["tier"], entry["tests"]) for name, entry in json.load(file).items()}
 

@@ -28,6 +28,7 @@ endfunction()
 # tests/system/test_simulation.py runs more seeds in the long tier.
 cfsgate_simulation(majority --histories 50 --diverge --ack majority)
 cfsgate_simulation(majorities --histories 40 --ack majority --majorities)
+cfsgate_simulation(slow_disks --histories 40 --diverge --ack majority --slow-disks)
 cfsgate_simulation(strangers --histories 10 --from 81 --majorities)
 cfsgate_simulation(auto --histories 60 --diverge)
 cfsgate_simulation(delivery --histories 60 --from 201 --diverge --ack delivery)
@@ -39,3 +40,4 @@ cfsgate_simulation(mixed --histories 100 --mixed)
 # With --ack delivery some twenty are lost in these histories.
 cfsgate_simulation(rotation --histories 300 --ack rotation --lost-max 2)
 cfsgate_simulation(sabotage --histories 300 --from 501 --all-sabotages)
+cfsgate_long_tests(simulation.rotation simulation.sabotage)

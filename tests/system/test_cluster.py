@@ -17,7 +17,7 @@ import collector
 import disks
 from test_recovery import page_sections
 
-pytestmark = [pytest.mark.needs(cluster.why_not), pytest.mark.sanitizers("tsan")]
+pytestmark = [pytest.mark.needs(cluster.why_not), pytest.mark.lane("cluster"), pytest.mark.sanitizers("tsan")]
 
 NODES = (1, 2, 3)
 VANISHINGS = 50 if cfs.LONG else 2

@@ -29,6 +29,8 @@ def test_a_restart_sends_no_index_unless_a_member_is_older():
                                      "--diverge --old",
                                      "--diverge --mixed", "--majorities",
                                      "--majorities --ack majority", "--stories",
+                                     "--slow-disks --diverge --ack majority",
+                                     "--slow-disks --majorities", "--slow-disks --stories",
                                      "--diverge --ack majority --all-sabotages"])
 def test_2000_histories_keep_the_invariants(options):
     simulate("--histories", "2000", "--jobs", "2", *options.split())

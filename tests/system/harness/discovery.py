@@ -107,8 +107,9 @@ def entries_of(items, build, with_sanitizers):
             applicable = [one for one in group if not one.get_closest_marker("without_sanitizers")]
             for preset in marker.args:
                 other = os.path.join(os.path.dirname(build), preset)
-                yield Entry(f"{preset}.{name}", tier, other, applicable, sanitized=True)
-            if tier == tiers.DEFAULT and applicable == group:
+                runs_in = "long" if (preset, tier) == ("tsan", tiers.DEFAULT) else tier
+                yield Entry(f"{preset}.{name}", runs_in, other, applicable, sanitized=True)
+            if tier == tiers.DEFAULT and "asan" in marker.args and applicable == group:
                 plain.tier = "long"  # it would only repeat the sanitizer's run
         yield plain
 
