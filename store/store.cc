@@ -6,6 +6,7 @@
 #include <mutex>
 #include <thread>
 
+#include "store/base/about_to_wait.h"
 #include "store/base/contain.h"
 #include "store/change/record.h"
 #include "store/change/take_over.h"
@@ -177,6 +178,11 @@ private:
 
 Result<std::unique_ptr<Store::Batch>> StoreImpl::begin() {
     CFSGATE_TRY(health_.check_writable());
+    // A fast writer can fill a small disk while the maintenance thread waits for a processor.
+    if (options_.is_disk_small && !NoFlushes::is_on() && past_.is_retention_behind()) {
+        about_to_wait();
+        write_due_snapshot();
+    }
     std::unique_lock<Mutex> lock(batch_mutex_);
     // Service may have ended while this change waited.
     CFSGATE_TRY(health_.check_writable());
@@ -430,6 +436,11 @@ Result<std::unique_ptr<Store>> Store::open(StoreOptions options, Logger log) {
 
 // --- Behind the callers ---
 
+void StoreImpl::write_due_snapshot() {
+    if (const auto written = past_.write_due_snapshot(); !written)
+        log_->error("cannot write a snapshot: {}", written.error().detail);
+}
+
 void StoreImpl::maintain() {
     if (!is_started_) return;
     if (journal_->flush_wanted()) {
@@ -449,11 +460,7 @@ void StoreImpl::maintain() {
         if (const auto done = index(); !done)
             log_->error("cannot build the state index: {}", done.error().detail);
     }
-    if (past_.needs_snapshot()) {
-        if (const auto written = past_.write_snapshot(); !written) {
-            log_->error("cannot write a snapshot: {}", written.error().detail);
-        }
-    }
+    if (past_.needs_snapshot()) write_due_snapshot();
     if (const auto expired = past_.resume_retention(); !expired) {
         log_->error("cannot expire history: {}", expired.error().detail);
     }

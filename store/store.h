@@ -54,6 +54,8 @@ struct StoreOptions {
     /// So long changes gather in memory, beside the journal, before they are written to tree.mdb. 0: each is written
     /// there at once.
     std::chrono::milliseconds checkpoint_after{50};
+    /// Writers wait for retention when it falls behind. Store::open() sets it.
+    bool is_disk_small = false;
     GuardLimits guard;
     /// Names this boot of the machine; a power cut changes it.
     std::function<std::string()> boot_id;  ///< empty: /proc/sys/kernel/random/boot_id

@@ -130,16 +130,37 @@ bool PastImpl::needs_snapshot() const { return journal_->bytes_written() >= snap
 Result<std::string> PastImpl::save_automatic() {
     // If it fails, the next attempt is not the next change.
     snapshot_at_bytes_ = journal_->bytes_written() + options_.segment_bytes;
-    std::string name = CFSGATE_TRY(save(*CFSGATE_TRY(tree_.read())));
+    const auto view = CFSGATE_TRY(tree_.read());
+    // After a power failure, the lineage would take missing heartbeats for unknown changes. Only the
+    // snapshot that replaces a failed journal may be ahead of it.
+    if (!journal_->failed() && journal_->synced() < view->journal()) CFSGATE_TRY(journal_->sync());
+    std::string name = CFSGATE_TRY(save(*view));
     snapshot_at_bytes_ = journal_->bytes_written() + options_.snapshot_after_bytes;
     return name;
 }
 
 Result<std::string> PastImpl::write_snapshot() {
     const MutexLock lock(mutex_);
-    std::string name = CFSGATE_TRY(save_automatic());
-    CFSGATE_TRY(drop_old());
+    return save_and_expire();
+}
+
+Status PastImpl::write_due_snapshot() {
+    const MutexLock lock(mutex_);
+    if (needs_snapshot() || is_retention_behind()) CFSGATE_TRY(save_and_expire());
+    return {};
+}
+
+Result<std::string> PastImpl::save_and_expire() {
+    const std::uint64_t began_at = journal_->bytes_written();
+    auto name = save_automatic();
+    const Status dropped = name ? drop_old() : Status();
+    retention_at_bytes_ = began_at;
+    CFSGATE_TRY(dropped);
     return name;
+}
+
+bool PastImpl::is_retention_behind() const {
+    return journal_->bytes_written() >= retention_at_bytes_ + 2 * options_.snapshot_after_bytes;
 }
 
 Status PastImpl::resume_retention() {

@@ -42,8 +42,12 @@ public:
     /// As write_snapshot(), and under a second name, which later snapshots do not push out. `diverged`: the tree
     /// has changes of its own. Such trees and those that are merely old do not push each other out.
     Result<std::string> keep_tree(bool diverged) CFSGATE_EXCLUDES(mutex_);
+    /// As write_snapshot(), unless another thread has done that while this one waited for it.
+    Status write_due_snapshot() CFSGATE_EXCLUDES(mutex_);
     /// Enough was written since the last one.
     bool needs_snapshot() const;
+    /// A snapshot has been due for another whole interval, and its retention run has not finished.
+    bool is_retention_behind() const;
     /// Repeats a retention run that a reader or a state transfer has deferred.
     Status resume_retention() CFSGATE_EXCLUDES(mutex_);
 
@@ -70,6 +74,7 @@ private:
     Result<std::string> save(const TreeReader& tree, std::string name = {})
         CFSGATE_REQUIRES(mutex_);
     Result<std::string> save_automatic() CFSGATE_REQUIRES(mutex_);
+    Result<std::string> save_and_expire() CFSGATE_REQUIRES(mutex_);
     Result<bool> is_good_beginning(Sequence at) CFSGATE_REQUIRES(mutex_);
     Status drop_old() CFSGATE_REQUIRES(mutex_);
     Result<DeletionResult> propose(const DeletionProposal& proposal) CFSGATE_REQUIRES(mutex_);
@@ -85,6 +90,7 @@ private:
     Journal* journal_ = nullptr;
     Mutex mutex_;  ///< one snapshot at a time; nothing that is purged is read meanwhile
     std::atomic<std::uint64_t> snapshot_at_bytes_{0};
+    std::atomic<std::uint64_t> retention_at_bytes_{0};  ///< when the last finished attempt began
     std::atomic<bool> retention_deferred_{false};
     LiveSaves saves_;
     RemovalGuard guard_;

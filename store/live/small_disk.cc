@@ -33,6 +33,7 @@ void fit_history_to_disk(StoreOptions& options, const Logger& log) {
         std::max(std::bit_floor(space->capacity / 16), kScaledSegmentBytesMin);
     options.segment_bytes = std::min(options.segment_bytes, step / 2);
     options.snapshot_after_bytes = std::min(options.snapshot_after_bytes, step);
+    options.is_disk_small = true;
 
     const std::uint64_t fitting = space->capacity / 4;
     if (options.journal_keep_bytes <= fitting) return;

@@ -1,7 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 """A state directory on a small file system, such as the RAM disks that spare SSDs under pmxcfs."""
 import contextlib
+import ctypes
 import os
+import pathlib
 import shutil
 import sqlite3
 
@@ -52,12 +54,31 @@ def test_a_small_store_leaves_most_of_96_mib_free(make_daemon):
         assert shutil.disk_usage(daemon.state).used < 16 * MIB
 
 
-def test_history_does_not_fill_a_small_disk(make_daemon):
+@contextlib.contextmanager
+def starved(daemon, name):
+    """One idle thread of the daemon gets no processor."""
+    seize, interrupt, detach, wait_for_threads = 0x4206, 0x4207, 17, 0x40000000
+    ptrace = ctypes.CDLL(None).ptrace
+    tasks = pathlib.Path(f"/proc/{daemon.status()['pid']}/task")
+    thread = next(int(task.name) for task in tasks.iterdir()
+                  if (task / "comm").read_text() == f"{name}\n")
+    cfs.wait_for(lambda: ") S " in (tasks / f"{thread}/stat").read_text(), "the thread is idle")
+    assert ptrace(seize, thread, None, None) == ptrace(interrupt, thread, None, None) == 0
+    os.waitpid(thread, wait_for_threads)
+    try:
+        yield
+    finally:
+        assert ptrace(detach, thread, None, None) == 0
+
+
+@pytest.mark.parametrize("is_busy", [False, True])
+def test_history_does_not_fill_a_small_disk(make_daemon, is_busy):
     with daemon_on_disk(make_daemon, 16, [b"imported"]) as daemon:
         daemon.start()
-        for _ in range(3 * 16 * 16):  # three times the size of the disk
-            content = os.urandom(MIB // 16)
-            cfs.write(daemon.path("status"), content)
+        with starved(daemon, "maintenance") if is_busy else contextlib.nullcontext():
+            for _ in range(3 * 16 * 16):  # three times the size of the disk
+                content = os.urandom(MIB // 16)
+                cfs.write(daemon.path("status"), content)
         daemon.restart()
         assert cfs.read(daemon.path("status")) == content
         daemon.stop()

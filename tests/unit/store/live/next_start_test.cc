@@ -295,6 +295,16 @@ TEST_F(RecoveryTest, NoNamedSnapshotIsAheadOfWhatIsOnTheDisk) {
     EXPECT_EQ(store->journal_status().synced, store->journal_status().appended);
 }
 
+TEST_F(RecoveryTest, AnAutomaticSnapshotIsNotAheadOfTheFlushedJournal) {
+    store.reset();
+    directory.options.durability = Durability::Relaxed;
+    store = directory.open();
+    EXPECT_EQ(result_of(*store, CreateFile{"in the snapshot"}), 0);
+    EXPECT_LT(store->journal_status().synced, store->journal_status().appended);
+    take(store->past().write_snapshot());
+    EXPECT_EQ(store->journal_status().synced, store->journal_status().appended);
+}
+
 TEST_F(RecoveryTest, ASnapshotAheadOfTheJournalLosesNoLaterChange) {
     EXPECT_EQ(result_of(*store, CreateFile{"in the snapshot"}), 0);
     take(store->past().write_snapshot());
