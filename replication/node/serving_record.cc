@@ -19,7 +19,9 @@ void ServingRecord::on_quorum(Basis basis, const std::vector<NodeId>& ring, Stea
     ring_ = {ring.begin(), ring.end()};
     if (basis != Basis::None) return;
     set({}, now);
-    if (!ring_.empty() && !std::ranges::includes(ring_, members_)) is_cut_off_ = true;
+    if (ring_.empty() || std::ranges::includes(ring_, members_)) return;
+    is_cut_off_ = true;
+    concluded_.reset();
 }
 
 void ServingRecord::tick(SteadyTime now) {
@@ -28,12 +30,14 @@ void ServingRecord::tick(SteadyTime now) {
 
 void ServingRecord::on_concluded(const EpochStart& start) {
     members_ = start.nodes();
+    concluded_ = start.id;
+    is_syncing_ = false;
     is_established_ = false;
     is_alone_ = members_.size() == 1;
 }
 
 void ServingRecord::on_view() {
-    members_.clear();
+    is_syncing_ = true;
     is_established_ = false;
 }
 
@@ -44,13 +48,13 @@ void ServingRecord::on_left() {
 
 void ServingRecord::on_begun(const EpochBegun& begun, SteadyTime now) {
     epoch_ = begun.id;
-    is_cut_off_ = false;
-    if (begun.serving) set(quorum_ == Basis::None ? Serving() : *begun.serving, now);
+    if (concluded_ == begun.id) is_cut_off_ = false;
+    if (begun.serving) set(quorum_ == Basis::None || is_cut_off_ ? Serving() : *begun.serving, now);
 }
 
 /// Quorum can rest on the votes of nodes whose daemons have yet to start. Those may have a newer state.
 Basis ServingRecord::basis_of_use() const {
-    return is_established_ || members_ == ring_ ? quorum_ : Basis::None;
+    return is_established_ || (!is_syncing_ && members_ == ring_) ? quorum_ : Basis::None;
 }
 
 void ServingRecord::on_use(const Serving& use, SteadyTime now) {

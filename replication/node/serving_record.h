@@ -61,10 +61,13 @@ private:
     Basis quorum_ = Basis::None;
     SteadyTime quorate_since_{};
     std::set<NodeId> ring_;
-    std::set<NodeId> members_;  ///< empty during a state sync
+    std::set<NodeId> members_;  ///< of the last concluded epoch
+    bool is_syncing_ = false;
     bool is_established_ = false;
     /// From the epoch's members. A slow daemon can apply their last changes after quorum has returned.
     bool is_cut_off_ = false;
+    std::optional<std::uint64_t>
+        concluded_;          ///< the last epoch, unless this node was cut off since
     bool is_alone_ = false;  ///< in the last epoch
 
     std::uint64_t epoch_ = 0;

@@ -19,13 +19,18 @@ protected:
         record.on_quorum(Basis::Quorum, {NodeId(1)}, now);
         sync({1});
     }
-    void sync(std::initializer_list<std::uint32_t> nodes, Serving winner = {}) {
+    void conclude(std::initializer_list<std::uint32_t> nodes) {
         EpochStart start;
+        start.id = lineage.epochs.size() + 1;
         for (const std::uint32_t node : nodes) start.members.insert({NodeId(node), 1});
         record.on_view();
         record.on_concluded(start);
-        lineage.epochs.push_back({.id = lineage.epochs.size() + 1});
-        record.on_begun({lineage.epochs.back().id, {}, {}, winner}, now);
+        lineage.epochs.push_back({.id = start.id});
+    }
+    void begin(Serving winner) { record.on_begun({lineage.epochs.back().id, {}, {}, winner}, now); }
+    void sync(std::initializer_list<std::uint32_t> nodes, Serving winner = {}) {
+        conclude(nodes);
+        begin(winner);
     }
     void pass(int seconds) { record.tick(now += std::chrono::seconds(seconds)); }
     void write_lock() { record.on_use({record.basis_of_use(), true}, now); }
@@ -63,6 +68,29 @@ TEST_F(ServingRecordTest, ChangesFromBeforeAPartitionDoNotCountAfterIt) {
     EXPECT_EQ(claim(), Serving());
     sync({1, 2});
     write_lock();
+    EXPECT_EQ(claim(), with_locks);
+}
+
+TEST_F(ServingRecordTest, APartitionCountsAlsoIfItsViewPrecedesTheLossOfQuorum) {
+    record.on_quorum(Basis::Quorum, {NodeId(1), NodeId(2)}, now);
+    sync({1, 2});
+    record.on_view();
+    record.on_quorum(Basis::None, {NodeId(1)}, now);
+    record.on_quorum(Basis::Quorum, {NodeId(1), NodeId(2)}, now);
+    record.on_use(with_locks, now);
+    EXPECT_EQ(claim(), Serving());
+}
+
+TEST_F(ServingRecordTest, AnEpochFromBeforeAPartitionDoesNotServeIfItBeginsAfterIt) {
+    record.on_quorum(Basis::Quorum, {NodeId(1), NodeId(2)}, now);
+    conclude({1, 2});
+    record.on_quorum(Basis::None, {NodeId(1)}, now);
+    record.on_quorum(Basis::Quorum, {NodeId(1), NodeId(2)}, now);
+    begin(with_locks);
+    EXPECT_EQ(claim(), Serving());
+    record.on_use(with_locks, now);
+    EXPECT_EQ(claim(), Serving());
+    sync({1, 2}, with_locks);
     EXPECT_EQ(claim(), with_locks);
 }
 
