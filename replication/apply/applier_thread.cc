@@ -190,7 +190,7 @@ void ApplierThread::answer(std::vector<OrderedChange> changes) {
 void ApplierThread::arrange_flush(std::optional<std::chrono::milliseconds> within) {
     {
         const MutexLock lock(mutex_);
-        if (durable_.empty() && within) {
+        if (within) {
             const SteadyTime by = std::chrono::steady_clock::now() + *within;
             flush_by_ = std::min(flush_by_.value_or(by), by);
         }
