@@ -140,6 +140,34 @@ def test_power_failures_of_all_nodes_lose_nothing(seed):
             assert missing(writer, acknowledged) == []
 
 
+@pytest.mark.long
+@pytest.mark.seconds(900)
+def test_a_sealed_save_survives_a_power_failure_without_its_writer(tmp_path):
+    """One node that has sealed the saves returns first, with one whose disk never stored them."""
+    with cluster_on_images() as (ring, cut_power):
+        start_with_stall_files(ring, tmp_path)
+        (tmp_path / "n3").touch()
+        (tmp_path / "n3.writes").touch()
+        with saving([ring[1]], "sealed") as acknowledged:
+            pass
+        assert cluster_status(ring[1])["ack_limit"] == "none"
+        save(ring[2], "nodes/n2/lrm_status", "flushed")
+        save(ring[2], "flushes-the-heartbeat", "")
+        save(ring[2], "nodes/n2/lrm_status", "not flushed")
+        boot_id = cut_power()
+        for node in ring.nodes[1:]:
+            boot(node, boot_id)
+        await_group(ring[2], ring[3])
+        assert missing(ring[3], acknowledged) == []
+        assert content(ring[3], "nodes/n2/lrm_status") in ("flushed", "not flushed")
+        boot(ring[1], boot_id)
+        await_group(*ring.nodes, ack_limit="none")
+        assert missing(ring[1], acknowledged) == []
+        for node in ring.nodes:
+            cfs.wait_for(lambda: node.exec(cfs.program("cfsgate"), "status").returncode == 0,
+                         "no fork is reported", 30, every=0.3)
+
+
 def start_with_stall_files(ring, directory):
     """A node's flushes stall while the directory has a file with its name."""
     shim = ["env", f"LD_PRELOAD={cfs.program('stall_shim.so')}"]

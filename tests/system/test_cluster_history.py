@@ -309,9 +309,14 @@ def run_all(ring):
 
 
 @pytest.mark.seconds(240)
-def test_what_three_nodes_see_is_one_history():
+@pytest.mark.parametrize("has_slow_disk", [False, pytest.param(True, marks=pytest.mark.long)])
+def test_what_three_nodes_see_is_one_history(has_slow_disk):
+    """With a slow disk, the other two nodes acknowledge their changes by seals."""
+    slow = ["env", f"LD_PRELOAD={cfs.program('stall_shim.so')}", "FLUSH_DELAY_MS=40"]
     with cluster.Cluster(3, daemon=["--deadline", "10"]) as ring:
-        ring.start_daemons()
+        for node in ring.nodes:
+            prefix = slow if has_slow_disk and node.number == CUT else []
+            node.start_daemon(command=[*prefix, *ring.daemon_command])
         ring.wait_quorate()
         settle(ring)
         prepare(ring[1])
