@@ -68,9 +68,8 @@ void check_reload(const responses::Cluster& cluster, const responses::CorosyncCo
                     "corosync rejected the last reload of corosync.conf and still runs " + running,
                     "Find the reason with journalctl -u corosync. If the file is wrong, do not "
                     "restart corosync; return to the running version with cfsgate doctor --fix. If "
-                    "it changes what "
-                    "corosync cannot reload, such as a link's addresses, stop HA and restart "
-                    "corosync on all nodes. Otherwise run corosync-cfgtool -R"));
+                    "it changes what corosync cannot reload, such as a link's addresses, stop HA "
+                    "and restart corosync on all nodes. Otherwise run corosync-cfgtool -R"));
     }
     if (conf == nullptr || cluster.config_version == 0) return;
     // Both copies go back to a lower version when this node's edit is discarded.
