@@ -74,6 +74,7 @@ struct StorageUse {
 std::vector<StorageUse> storage_uses(const PathListing& now, const PathListing& after) {
     const pve::Storages present = pve::parse_storages(content_at(now, pve::kStorageFile));
     const pve::Storages wanted = pve::parse_storages(content_at(after, pve::kStorageFile));
+    const GuestPaths existing = guest_paths_in(now);
     const GuestPaths guests = guest_paths_in(after);
     std::vector<StorageUse> uses;
     for (const auto& [vmid, path] : guests) {
@@ -88,8 +89,9 @@ std::vector<StorageUse> storage_uses(const PathListing& now, const PathListing& 
             const pve::Storage& is = present.at(name);
             const auto will_be = wanted.find(name);
             StorageUse& use = uses.emplace_back(StorageUse{vmid, name});
-            use.is_taken = will_be == wanted.end() || (can_hold(is, node, content) &&
-                                                       !can_hold(will_be->second, node, content));
+            const bool is_usable = existing.contains(vmid) && can_hold(is, node, content);
+            use.is_taken =
+                will_be == wanted.end() || (is_usable && !can_hold(will_be->second, node, content));
             use.is_redefined =
                 !use.is_taken && (will_be->second.nodes != is.nodes ||
                                   !pve::storage_differences(is, will_be->second, content).empty());

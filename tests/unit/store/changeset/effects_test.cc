@@ -162,6 +162,15 @@ TEST_F(EffectsTest, AStorageStaysWithItsGuestsAndReturnsWithItsPassword) {
     EXPECT_EQ(restore("storage.cfg", then).front(), "write priv/storage/nas.pw 6 bytes");
 }
 
+TEST_F(EffectsTest, NoStorageIsTakenFromAGuestThatComesBackWithIt) {
+    put("storage.cfg", "dir: local\n\tpath /var/lib/vz\n\tcontent iso\n");
+    put(kWeb, "unused0: local:100/vm-100-disk-0.raw\n");
+    const Sequence then = last();
+    apply(Delete{kWeb});
+    apply(Delete{"storage.cfg"});
+    EXPECT_EQ(plan("", then, {}).refusals, Lines{});
+}
+
 TEST_F(EffectsTest, AnUnattendedChangeKeepsAStorageThatHasDisks) {
     const std::string nas = "cifs: nas\n\tserver s\n\tshare x\n\tcontent images\n";
     const std::string other = "dir: other\n\tpath /a\n\n";
