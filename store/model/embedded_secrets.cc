@@ -12,6 +12,11 @@ constexpr std::string_view kLineBlanks = " \t\r\n";
 /// Indented "NAME VALUE" lines of domains.cfg, status.cfg, sdn/dns.cfg, sdn/ipams.cfg and keyrings.
 constexpr auto kSecretSectionProperties =
     std::to_array<std::string_view>({"client-key", "key", "otel-headers", "password", "token"});
+/// What follows one of these is secret: a mount option, a container's variable, a webhook's header, or a
+/// hash as in priv/shadow.cfg.
+constexpr auto kSecretMarks =
+    std::to_array<std::string_view>({"password=", "password = ", ",pass=", " pass=", "PASSWORD=",
+                                     "name=Authorization,value=", ":$5$", ":$6$", ":$y$"});
 /// In a "user:" line of user.cfg, this many colons precede the legacy TOTP keys.
 constexpr int kColonsBeforeUserKeys = 8;
 
@@ -31,11 +36,10 @@ std::string_view without_line_blanks(std::string_view text) {
     return text.substr(0, text.find_last_not_of(kLineBlanks) + 1);
 }
 
-/// The line from its first password on: one in a URL or a list of options, or a hash as in
-/// priv/shadow.cfg.
+/// The line from its first password on, which can also be part of a URL.
 std::string_view from_first_password(std::string_view text) {
     std::size_t start = text.size();
-    for (const std::string_view mark : {"password=", "password = ", ":$5$", ":$6$", ":$y$"}) {
+    for (const std::string_view mark : kSecretMarks) {
         if (const std::size_t at = text.find(mark); at != text.npos)
             start = std::min(start, at + mark.size());
     }

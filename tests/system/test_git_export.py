@@ -198,6 +198,9 @@ EMBEDDED_SECRETS = {
     "token.off": b"root@pam!backup %s\n",
     "shadow.off": b"kim:$5$%s\n",
     "storage.cfg": b"cifs: nas\n\toptions username=a,password=%s\n",
+    "storage.bak": b"cifs: nas\n\toptions vers=3,pass=%s\n",
+    "101.conf": b"lxc.environment: DB_PASSWORD=%s\n",
+    "notifications.cfg": b"webhook: w\n\theader name=Authorization,value=%s\n",
     "100.conf": b"cipassword: %s\nkeyboard: de\n",
     "user.cfg": b"user:a@pve:1:0:::::%s:\nuser:b@pve:1:0:::::x:\ntoken:b@pve!t:0:1::\n",
 }
