@@ -58,12 +58,6 @@ int save(const Arguments& arguments, const std::string& file, const std::string&
     return damaged ? kLost : kOk;
 }
 
-/// A backup in the tree itself would be written by the daemon to its own mount.
-bool is_below(const std::filesystem::path& path, const std::string& directory) {
-    const auto relative = path.lexically_relative(directory);
-    return !relative.empty() && *relative.begin() != "..";
-}
-
 int look_at(const Arguments& arguments, const std::string& file) {
     const auto backup = open_backup(arguments, file);
     if (!backup) return report({kFailed, backup.error().detail});
@@ -84,12 +78,11 @@ int run_backup(const Arguments& arguments) {
     const std::string& operand = arguments.operands[0];
     if (arguments.has(kCheck)) return look_at(arguments, operand);
     if (operand.empty()) return report({kUsage, "cannot write backup: the file name is empty"});
-    const auto path = std::filesystem::absolute(operand, error).lexically_normal();
-    const std::string file = path.string();
-    if (is_below(path, arguments.mount)) {
-        return report({kFailed, "cannot write backup to " + file + ": the file must be outside " +
-                                    arguments.mount});
-    }
+    if (operand == "-")
+        return report({kUsage, "cannot write backup to standard output; specify a file"});
+    const std::string file = std::filesystem::absolute(operand, error).lexically_normal();
+    if (const Status outside = require_outside_mount(arguments, file); !outside)
+        return report({kFailed, outside.error().detail});
     HostFiles host;
     Answer answer = take_backup(arguments, host);
     if (!answer.response) return report(answer.error);

@@ -10,8 +10,10 @@
 #include "clients/host/encryption.h"
 #include "clients/host/host_names.h"
 #include "clients/instance/offline_store.h"
+#include "clients/instance/tree_path.h"
 #include "clients/terminal/read_input.h"
 #include "store/files/file_io.h"
+#include "store/model/path.h"
 #include "store/rescue/scratch_tree.h"
 
 namespace cfsgate::clients {
@@ -69,7 +71,15 @@ Result<HostFiles> read_host_files(const Arguments& arguments, bool has_daemon) {
         if (error) return fail_posix(error.value(), directory);
         search.skipped.push_back(CFSGATE_TRY(host_path(path)));
     }
-    return collect_host_files(search);
+    HostFiles host = CFSGATE_TRY(collect_host_files(search));
+    for (const std::string& included : search.required) {
+        const std::string path = CFSGATE_TRY(host_path(included));
+        if (!is_within(path, search.skipped.back())) continue;
+        host.unreadable.emplace(path, path +
+                                          ": the state directory cannot be included; the backup "
+                                          "has its current files, but no history");
+    }
+    return host;
 }
 
 }  // namespace
@@ -89,6 +99,16 @@ std::string host_root(const Arguments& arguments, const Option& option) {
     std::string root = arguments.text(option);
     while (root.ends_with('/')) root.pop_back();
     return root;
+}
+
+Status require_outside_mount(const Arguments& arguments, const std::string& path) {
+    std::error_code error;
+    if (path.empty()) return {};
+    const std::string absolute = std::filesystem::absolute(path, error).lexically_normal();
+    if (error) return fail_posix(error.value(), path);
+    if (!path_below(arguments.mount, absolute)) return {};
+    return fail(Errno::Invalid,
+                "cannot write backup to " + path + ": the file must be outside " + arguments.mount);
 }
 
 int report_unreadable(const HostFiles& host) {

@@ -29,6 +29,9 @@ inline constexpr Option kHostRoot{
 /// The value of such an option as a prefix for absolute paths: empty for "/".
 std::string host_root(const Arguments& arguments, const Option& option);
 
+/// A backup in /etc/pve would be lost with it, and be part of the next backup.
+Status require_outside_mount(const Arguments& arguments, const std::string& path);
+
 /// Prints a warning for each file that a backup lacks. Returns kLost if there is one, else kOk.
 int report_unreadable(const HostFiles& host);
 /// Adds the fields "host_files", a count without directories, and "unreadable".

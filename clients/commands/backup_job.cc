@@ -17,6 +17,7 @@
 
 #include "clients/commands/backup_file.h"
 #include "clients/commands/commands.h"
+#include "clients/diagnosis/backup_record.h"
 #include "clients/host/encryption.h"
 #include "clients/terminal/output.h"
 #include "clients/terminal/read_input.h"
@@ -134,9 +135,16 @@ Status hand_to(const std::string& command, const std::string& name, const std::s
                 "backup command did not read the whole backup from its standard input");
 }
 
-int run_backup_job(const Arguments& arguments) {
-    const std::string directory = arguments.text(kDirectory);
-    const std::string command = arguments.text(kTakenBy);
+/// A destination on the command line replaces the configured one, also one of the other kind.
+std::string destination(const Arguments& arguments, const Option& option, const Option& other) {
+    const bool is_replaced =
+        arguments.source(other) > arguments.source(option) && !arguments.text(other).empty();
+    return is_replaced ? "" : arguments.text(option);
+}
+
+int back_up_once(const Arguments& arguments) {
+    const std::string directory = destination(arguments, kDirectory, kTakenBy);
+    const std::string command = destination(arguments, kTakenBy, kDirectory);
     if (directory.empty() == command.empty()) {
         return report({kUsage,
                        "set exactly one of backup.directory and backup.command; "
@@ -147,6 +155,8 @@ int run_backup_job(const Arguments& arguments) {
                        "backup.certificate is not set; it is required because backups contain keys "
                        "and passwords; see /usr/share/doc/cfsgate/backup.md"});
     }
+    if (const Status outside = require_outside_mount(arguments, directory); !outside)
+        return report({kFailed, outside.error().detail});
     const auto certificate = read_pem_file(arguments.text(kCertificate));
     if (!certificate) return report({kFailed, certificate.error().detail});
     HostFiles host;
@@ -189,6 +199,20 @@ int run_backup_job(const Arguments& arguments) {
                (directory.empty() ? "passed to the backup command" : "in " + directory) +
                (removed == 0 ? "" : "; old backups deleted: " + std::to_string(removed)));
     return report_unreadable(host);
+}
+
+/// A full or read-only state directory is no reason to go without a backup.
+int run_backup_job(const Arguments& arguments) {
+    const auto marker = mark_backup_started(arguments.state);
+    const int code = back_up_once(arguments);
+    if (!marker) {
+        report(
+            {kFailed, "warning: status cannot show this job's result: " + marker.error().detail});
+    } else if (code == kOk) {
+        const Status removed = store::remove_file(backup_marker_path(arguments.state));
+        if (!removed) return report({kFailed, removed.error().detail});
+    }
+    return code;
 }
 
 }  // namespace

@@ -171,6 +171,9 @@ int run_watch(const Arguments& arguments) {
     auto cursor = read_small_file(file, kCursorBytesMax);
     if (cursor) {
         while (cursor->ends_with('\n')) cursor->pop_back();
+        if (cursor->empty()) {
+            return report({kFailed, file + " contains no cursor; delete it to watch from now on"});
+        }
         request.since = std::move(*cursor);
     } else if (cursor.error().code != Errno::NotFound) {
         return report({kFailed, cursor.error().detail});

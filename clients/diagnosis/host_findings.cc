@@ -10,6 +10,7 @@
 
 #include "clients/cluster/model/operation_record.h"
 #include "clients/cluster/node/lock.h"
+#include "clients/diagnosis/backup_record.h"
 #include "clients/diagnosis/ssh_record.h"
 #include "clients/git/outcomes.h"
 #include "clients/mirror/progress.h"
@@ -95,15 +96,17 @@ void check_mirror_units(const std::vector<mirror::MirrorStatus>& known, health::
     }
 }
 
-void check_backup_job(health::Report& report) {
-    if (!exists("/etc/systemd/system/timers.target.wants/cfsgate-backup.timer") ||
-        !has_unit_failed("cfsgate-backup")) {
-        return;
-    }
+void check_backup_job(const responses::Status& status, health::Report& report) {
+    const auto has_failed = has_backup_failed(status.store.directory);
+    if (has_failed && !*has_failed) return;
     report.add("backup",
-               health::warning("backup-failed", "The last scheduled backup failed or is incomplete",
-                               "Find the cause with journalctl -u cfsgate-backup, then run: "
-                               "systemctl start cfsgate-backup"));
+               health::warning(
+                   "backup-failed",
+                   has_failed ? "The last backup job failed or is incomplete"
+                              : "Cannot check the last backup job: " + has_failed.error().detail,
+                   "To repeat it and see the cause, run: cfsgate backup-job; if this node needs no "
+                   "such backups, delete " +
+                       backup_marker_path(status.store.directory)));
 }
 
 void check_git_exports(const std::string& control, health::Report& report) {
@@ -136,7 +139,10 @@ void check_operation_logs(const std::string& state_directory, health::Report& re
 
 health::Findings find_own_problems(const std::string& control, const responses::Status& status) {
     health::Report report(status.node);
-    if (!status.store.directory.empty()) check_operation_logs(status.store.directory, report);
+    if (!status.store.directory.empty()) {
+        check_operation_logs(status.store.directory, report);
+        check_backup_job(status, report);
+    }
     for (health::Finding& failure : recorded_ssh_failures(control, status))
         report.add("SSH", std::move(failure));
     const std::vector<mirror::MirrorStatus> mirrors = mirror::read_mirror_statuses(control);
@@ -146,7 +152,6 @@ health::Findings find_own_problems(const std::string& control, const responses::
     if (status.service) {
         check_mount_units(*status.service, report);
         check_mirror_units(mirrors, report);
-        check_backup_job(report);
     }
     check_git_exports(control, report);
     const health::Findings of_host = report.take();

@@ -69,6 +69,7 @@ constexpr auto kCatalog = std::to_array<CatalogEntry>({
     {"starttime", FileRole::Host, false},
     {"audit-position", FileRole::Host, false},
     {"last-backup", FileRole::Host, false},
+    {"backup-unfinished", FileRole::Host, false},
     {"forced-quorum", FileRole::Host, false},
     {"corosync.conf.written", FileRole::Host, false},
     {"nfs-lock-clients", FileRole::Host, false},

@@ -10,6 +10,7 @@ import pytest
 
 import cfs
 import disks
+from harness import findings
 
 REPOSITORY = os.path.dirname(os.path.dirname(cfs.HERE))
 DOCUMENT = cfs.read(f"{REPOSITORY}/docs/backup.md").decode()
@@ -85,8 +86,9 @@ def test_a_backup_comes_back_with_nothing_but_the_file_and_the_key(daemon, keys,
         assert cfs.read(restored.path("priv/key")) == b"the secret\n"
         assert cfs.read(restored.path("storage.cfg")) == b"dir: local\n"
 
-    command = documented("openssl cms").replace("backup.key", key).replace("FILE", str(place / name))
-    subprocess.run(shlex.split(command), cwd=tmp_path, check=True)
+    command = documented("(umask").replace("backup.key", key).replace("FILE", str(place / name))
+    subprocess.run(["sh", "-c", command], cwd=tmp_path, check=True)
+    assert os.stat(tmp_path / "tree.backup").st_mode & 0o777 == 0o600
     cfs.cfsgate("backup", "--check", tmp_path / "tree.backup", check=True)
 
 
@@ -183,6 +185,27 @@ def test_a_damaged_store_costs_no_good_backup(daemon, keys, tmp_path):
     assert done.returncode == 1 and "the store is corrupt" in done.stderr, done
     assert os.listdir(tmp_path) == good and os.stat(f"{daemon.state}/last-backup").st_mtime_ns == last
     daemon.process = None
+
+
+def test_a_failed_or_killed_job_is_reported_until_one_succeeds(daemon, keys, tmp_path):
+    config = configure(daemon, keys, directory=tmp_path / "unmounted")
+    assert job(config).returncode == 1
+    daemon.restart()
+    with findings.shown(daemon, "backup-failed"):
+        cfs.cfsgate("backup-job", "--config", config, "--command", "cat >/dev/null", check=True)
+    status = f"{cfs.program('cfsgate')} status --control {daemon.control} >{tmp_path}/meanwhile"
+    cfs.cfsgate("backup-job", "--config", config, "--command", f"{status}; kill -9 $PPID")
+    assert b"healthy" in cfs.read(tmp_path / "meanwhile")
+    assert b"backup job" not in cfs.read(tmp_path / "meanwhile")
+    with findings.shown(daemon, "backup-failed"):
+        os.remove(f"{daemon.state}/backup-unfinished")
+
+
+def test_the_mount_is_no_destination_and_the_store_no_host_file(daemon, keys, tmp_path):
+    done = job(configure(daemon, keys, directory=daemon.path("priv")))
+    assert done.returncode == 1 and "must be outside" in done.stderr, done
+    done = job(configure(daemon, keys, directory=tmp_path, include=daemon.state))
+    assert done.returncode == 5 and "the state directory cannot be included" in done.stderr, done
 
 
 def test_what_is_not_set_up_is_said(daemon, keys):

@@ -357,7 +357,7 @@ def test_a_night_with_the_backup_timer(host, folder):
     host("rm -r /root/backups")
     assert host.fails("systemctl start cfsgate-backup")
     host("mkdir /root/backups")
-    findings.cure(host, "backup-failed", "systemctl start")
+    findings.cure(host, "backup-failed", "cfsgate backup-job")
 
     host(f"""systemctl stop cfsgated; rm -r {STATE}
         cfsgate recover --key /host/backup.key /root/backups/*.cfsgate; systemctl start cfsgated""")
