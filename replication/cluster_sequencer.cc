@@ -321,8 +321,9 @@ SequencerStatus Cluster::status() const {
     const SteadyTime present = now();
     const SteadyTime oldest = std::min(published_.oldest_waiting.value_or(present),
                                        applier.flushing_since.value_or(present));
-    status.oldest_waiting_ms = static_cast<std::uint64_t>(
-        std::chrono::duration_cast<milliseconds>(present - oldest).count());
+    const auto waited = std::chrono::duration_cast<milliseconds>(present - oldest);
+    status.oldest_waiting_ms =
+        std::max(static_cast<std::uint64_t>(waited.count()), applier.oldest_ms);
     return status;
 }
 

@@ -229,6 +229,7 @@ struct Cluster {
     std::uint64_t held = 0;
     std::uint64_t apply_waiting = 0;
     std::uint64_t apply_lag_ms = 0;
+    std::uint64_t corosync_wait_ms = 0;
     std::optional<LostTree> lost_tree;
     std::optional<ForcedQuorum> forced_quorum;
     std::vector<Fork> forks;
@@ -291,6 +292,7 @@ struct Cluster {
         field("held", self.held);
         field("apply_waiting", self.apply_waiting);
         field("apply_lag_ms", self.apply_lag_ms);
+        field("corosync_wait_ms", self.corosync_wait_ms);
         field("lost_tree", self.lost_tree);
         field("forced_quorum", self.forced_quorum);
         field("forks", self.forks);

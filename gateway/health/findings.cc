@@ -49,6 +49,18 @@ void check_own_name(const responses::Status& status, Report& report) {
                        "Correct the name with cfsgate cluster edit, or change the host name back"));
 }
 
+void check_corosync_responds(const responses::Cluster& cluster, Report& report) {
+    constexpr std::uint64_t kCorosyncWaitMsMax = 10'000;
+    if (cluster.corosync_wait_ms <= kCorosyncWaitMsMax) return;
+    report.add(
+        "corosync",
+        problem("corosync-unresponsive",
+                "corosync has not responded for " +
+                    std::to_string(cluster.corosync_wait_ms / 1000) +
+                    " s, so saves fail, and this node's files, members and quorum may be outdated",
+                "To restart it, run: systemctl kill -s KILL corosync; systemctl restart corosync"));
+}
+
 }  // namespace
 
 Findings find_problems(const responses::Status& status) {
@@ -65,6 +77,7 @@ Findings find_problems(const responses::Status& status) {
                            "to rejoin after that: cfsgate cluster join " +
                                join_target(status)));
     } else if (status.cluster) {
+        check_corosync_responds(*status.cluster, report);
         check_own_name(status, report);
         check_membership(*status.cluster, report);
         check_corosync(status, report);

@@ -96,6 +96,7 @@ Result<responses::Cluster> describe_cluster(const replication::ClusterStatus& cl
     }
     part.nodes_that_may_fail = replication::nodes_that_may_fail(cluster);
     part.links = links_part(links);
+    part.corosync_wait_ms = static_cast<std::uint64_t>(links.unanswered_for().count());
     part.configuration = group_part(cluster.configuration);
     part.values = group_part(cluster.values);
     part.awaiting_rotation = cluster.awaiting_rotation;

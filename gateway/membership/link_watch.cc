@@ -18,10 +18,21 @@ std::optional<std::vector<replication::LinkState>> LinkWatch::links() const {
     return links_;
 }
 
-void LinkWatch::ask() {
-    auto links = states_.read();
-    if (!links) return;  // the cluster's own connection says so in the log
+std::chrono::milliseconds LinkWatch::unanswered_for() const {
     const MutexLock lock(mutex_);
+    const auto now = std::chrono::steady_clock::now();
+    return std::chrono::duration_cast<std::chrono::milliseconds>(now - asked_.value_or(now));
+}
+
+void LinkWatch::ask() {
+    {
+        const MutexLock lock(mutex_);
+        asked_ = std::chrono::steady_clock::now();
+    }
+    auto links = states_.read();
+    const MutexLock lock(mutex_);
+    asked_.reset();
+    if (!links) return;  // the cluster's own connection says so in the log
     links_ = std::move(*links);
     answered_ = std::chrono::steady_clock::now();
 }

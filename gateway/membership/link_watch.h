@@ -23,6 +23,9 @@ public:
 
     /// None while corosync does not answer.
     std::optional<std::vector<replication::LinkState>> links() const CFSGATE_EXCLUDES(mutex_);
+    /// The age of the query that corosync has yet to answer; zero if there is none. A corosync that
+    /// hangs sends no notification, so nothing else reveals it on this node.
+    std::chrono::milliseconds unanswered_for() const CFSGATE_EXCLUDES(mutex_);
 
 private:
     void ask() CFSGATE_EXCLUDES(mutex_);
@@ -31,6 +34,7 @@ private:
     mutable Mutex mutex_;
     std::vector<replication::LinkState> links_ CFSGATE_GUARDED_BY(mutex_);
     std::optional<std::chrono::steady_clock::time_point> answered_ CFSGATE_GUARDED_BY(mutex_);
+    std::optional<std::chrono::steady_clock::time_point> asked_ CFSGATE_GUARDED_BY(mutex_);
     Worker worker_;
 };
 

@@ -117,8 +117,8 @@ ApplierStatus ApplierThread::status() const {
     ApplierStatus status = status_;
     status.waiting = works_.size();
     status.flushing_since = flushing_since_;
-    if (!works_.empty()) {
-        const auto age = std::chrono::steady_clock::now() - oldest_;
+    if (oldest_begun_ || !works_.empty()) {
+        const auto age = std::chrono::steady_clock::now() - oldest_begun_.value_or(oldest_);
         status.oldest_ms = static_cast<std::uint64_t>(
             std::chrono::duration_cast<std::chrono::milliseconds>(age).count());
     }
@@ -135,8 +135,10 @@ void ApplierThread::run() {
         {
             const MutexLock lock(mutex_);
             bytes_ -= done_bytes;
+            oldest_begun_.reset();
             while (works_.empty() && !restart_asked_ && !stopping_) changed_.wait(mutex_);
             if (stopping_) return;
+            if (!works_.empty()) oldest_begun_ = oldest_;
             works.swap(works_);
             done_bytes = bytes_;
             restart = std::exchange(restart_asked_, false);

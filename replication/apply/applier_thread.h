@@ -20,8 +20,8 @@
 namespace cfsgate::replication {
 
 struct ApplierStatus {
-    std::uint64_t waiting = 0;  ///< pieces of work not begun
-    std::uint64_t oldest_ms = 0;
+    std::uint64_t waiting = 0;    ///< pieces of work not begun
+    std::uint64_t oldest_ms = 0;  ///< also of those that are being performed
     std::uint64_t batches = 0;
     std::uint64_t flushes = 0;
     std::optional<std::chrono::steady_clock::time_point> flushing_since;
@@ -72,6 +72,7 @@ private:
     CondVar to_flush_;
     std::deque<Work> works_ CFSGATE_GUARDED_BY(mutex_);
     SteadyTime oldest_ CFSGATE_GUARDED_BY(mutex_);  ///< of works_, if there are any
+    std::optional<SteadyTime> oldest_begun_ CFSGATE_GUARDED_BY(mutex_);  ///< of those in progress
     /// The ordered changes in works_, and those that are being applied.
     std::size_t bytes_ CFSGATE_GUARDED_BY(mutex_) = 0;
     std::vector<FlushWaiter> durable_ CFSGATE_GUARDED_BY(mutex_);

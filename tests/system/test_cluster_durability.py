@@ -224,6 +224,19 @@ def test_stalled_disks_and_missing_daemons(tmp_path):
         assert content(ring[2], "alone") == "saved"
 
 
+@pytest.mark.long
+@pytest.mark.seconds(300)
+def test_a_heartbeat_that_waits_for_the_disk_is_a_problem(tmp_path):
+    with cluster.Cluster(3, agents=False) as ring:
+        start_with_stall_files(ring, tmp_path)
+        save(ring[1], "nodes/n1/lrm_status", "0")
+        cfsgate(ring[3], "sync")
+        (tmp_path / "n3.writes").touch()
+        save(ring[1], "nodes/n1/lrm_status", "1")
+        with findings.shown(ring[3], "writes-stalled"):
+            (tmp_path / "n3.writes").unlink()
+
+
 @pytest.mark.seconds(300)
 def test_a_stalled_disk_keeps_its_locks_through_membership_changes(tmp_path):
     with cluster.Cluster(3, agents=False) as ring:

@@ -109,6 +109,13 @@ def test_a_local_corosync_conf_that_is_missing_or_edited(lab):
         assert n2(f"cat {CONF}") == good
 
 
+def test_a_corosync_that_hangs(debian):
+    _, n2 = scenarios.start(debian, scenarios.two_nodes, "n1", "n2")
+    n2("systemctl kill -s STOP corosync")
+    findings.cure(n2, "corosync-unresponsive", "systemctl kill")
+    cfs.wait_for(lambda: n2.succeeds("cfsgate status"), "n2 is healthy again", 90, every=0.5)
+
+
 def test_a_failed_login_between_debian_hosts(debian):
     n1, n2 = scenarios.start(debian, scenarios.two_nodes, "n1", "n2")
     n2("rm .ssh/authorized_keys")

@@ -81,6 +81,7 @@ std::map<std::string, std::string> patches_by_finding() {
         {"newer-protocol", cluster(R"("values": {"newer_protocol": true})")},
         {"not-in-sync", cluster(R"("configuration": {"state": "left"})")},
         {"apply-lag", cluster(R"("apply_lag_ms": 6000)")},
+        {"corosync-unresponsive", cluster(R"("corosync_wait_ms": 11000)")},
         {"writes-stalled", R"({"sequencer": {"oldest_waiting_ms": 11000}})"},
         {"replica-differed", cluster(R"("last_verification": {"equal": false})")},
         {"no-majority", cluster(R"("requires_majority": true, "ack_limit": "too_few_daemons")")},
