@@ -39,7 +39,7 @@ responses::CorosyncConf describe_corosync_conf(std::string_view text,
 
 Status report_tree_facts(const store::Store& store, const std::string& local_conf,
                          responses::Status& status) {
-    std::set<std::string> owners{status.node};
+    std::set<std::string> owners;
     for (const responses::Node& node : status.nodes()) owners.insert(node.name);
     const auto view = CFSGATE_TRY(store.read());
     const auto number = view->resolve(kCorosyncConfFile);
@@ -60,6 +60,9 @@ Status report_tree_facts(const store::Store& store, const std::string& local_con
     std::map<std::string, std::uint64_t> counts;
     for (const auto& [vmid, guest] : store.guests().list().guests) ++counts[guest.node];
     status.own_guests = counts[status.node];
+    // Without a node list, a member cannot tell which names belong to other members.
+    if (owners.empty() && (status.cluster || status.has_corosync_conf)) return {};
+    owners.insert(status.node);
     for (const auto& [node, count] : counts) {
         if (!owners.contains(node)) status.unowned_guests.push_back({node, count});
     }

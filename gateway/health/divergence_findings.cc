@@ -153,6 +153,8 @@ void check_divergence(const responses::Status& status, Report& report) {
     if (status.cluster) check_replicas(status, report);
     // The remedies are cluster commands, which pmxcfs hosts cannot use.
     if (status.shadow) return;
+    // Without quorum, this node's node list may be mistyped or outdated.
+    if (status.cluster && !status.cluster->quorate) return;
     for (const responses::UnownedGuests& guests : status.unowned_guests)
         check_unowned_guests(status, guests, report);
 }
