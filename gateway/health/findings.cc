@@ -46,7 +46,9 @@ void check_own_name(const responses::Status& status, Report& report) {
     report.add("node list",
                problem("node-misnamed",
                        "corosync.conf lists " + status.node + " under the name " + self->name,
-                       "Correct the name with cfsgate cluster edit, or change the host name back"));
+                       "If the host name was changed by mistake, change it back. Otherwise run: "
+                       "cfsgate cluster rename-node " +
+                           self->name + " " + status.node));
 }
 
 void check_corosync_responds(const responses::Cluster& cluster, Report& report) {

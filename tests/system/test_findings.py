@@ -281,5 +281,16 @@ def test_doctor_repairs_a_bad_edit_while_corosync_runs(pair, mistake):
 def test_a_misspelled_node_name(pair):
     good = content(pair[0], "corosync.conf")
     save(pair[0], "corosync.conf", with_next_version(good).replace("name: n2", "name: n22"))
-    with findings.shown(pair[1], "node-misnamed"):
-        save(pair[0], "corosync.conf", with_next_version(with_next_version(good)))
+    findings.cure(pair[1], "node-misnamed", "cfsgate cluster rename-node")
+
+
+@pytest.mark.long
+def test_a_changed_host_name(pair):
+    save(pair[0], "nodes/n2/qemu-server/102.conf", "memory: 512\n")
+    findings.run(pair[1], f"""hostname pve2; echo '{pair[1].address} pve2' >>/etc/hosts
+                              systemctl restart cfsgated""")
+    cfs.wait_for(lambda: machines.status(pair[1])["quorate"], "pve2 has quorum", 60, every=0.2)
+    findings.cure(pair[1], "node-misnamed", "cfsgate cluster rename-node")
+    machines.agree(pair, {"n1": 1, "pve2": 1})
+    assert content(pair[1], "local/qemu-server/102.conf") == "memory: 512\n"
+    assert "CERTIFICATE" in content(pair[1], "local/pve-ssl.pem")

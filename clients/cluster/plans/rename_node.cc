@@ -49,7 +49,8 @@ public:
           plan_(plan),
           has_new_name_(state.local.name == wanted.to) {
         for (const Target& other : state.others_online()) {
-            if (other.name != wanted.to) others_.push_back(other);
+            // The node list has this host under one of the two names.
+            if (other.name != wanted.from && other.name != wanted.to) others_.push_back(other);
         }
     }
 
