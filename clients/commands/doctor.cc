@@ -187,9 +187,9 @@ private:
                               "cannot compare " + path + ": the daemon has no corosync.conf in " +
                                   arguments_.mount});
         } else {
-            found_.push_back(check_conf_copies(path, *text, conf_in_tree_,
-                                               tree_faults.empty() ? "" : tree_faults.front(),
-                                               status_ ? status_->service : std::nullopt));
+            found_.push_back(check_conf_copies(
+                path, *text, conf_in_tree_, tree_faults.empty() ? "" : tree_faults.front(),
+                status_ ? status_->service : std::nullopt, cluster()));
         }
         if (!listens) {
             for (const std::string& fault : faults)

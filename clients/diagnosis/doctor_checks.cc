@@ -92,14 +92,16 @@ Diagnosis check_links(const std::string& name, const std::vector<OwnLink>& links
 
 Diagnosis check_conf_copies(const std::string& path, std::string_view in_file,
                             const std::optional<std::string>& in_tree, const std::string& fault,
-                            const std::optional<std::string>& service) {
+                            const std::optional<std::string>& service,
+                            const responses::Cluster* cluster) {
     if (!in_tree) {
         return {Level::NotChecked, "corosync.conf",
                 "cannot compare with /etc/pve/corosync.conf: the daemon is not responding"};
     }
     const auto mismatch = find_conf_mismatch(path, std::string(in_file), *in_tree);
     if (!mismatch) return {Level::Ok, "corosync.conf", "both copies are identical"};
-    return to_diagnosis("corosync.conf", health::judge_conf_mismatch(*mismatch, service, fault));
+    return to_diagnosis("corosync.conf",
+                        health::judge_conf_mismatch(*mismatch, service, cluster, fault));
 }
 
 Diagnosis check_key(const CorosyncSettings& settings, const Result<KeyFile>& key) {

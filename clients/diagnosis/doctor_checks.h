@@ -38,7 +38,8 @@ Diagnosis check_links(const std::string& name, const std::vector<OwnLink>& links
 Diagnosis check_conf_copies(const std::string& path, std::string_view in_file,
                             const std::optional<std::string>& in_tree,
                             const std::string& fault = "",
-                            const std::optional<std::string>& service = {});
+                            const std::optional<std::string>& service = {},
+                            const responses::Cluster* cluster = nullptr);
 
 struct KeyFile {
     mode_t mode = 0;

@@ -85,29 +85,41 @@ void check_reload(const responses::Cluster& cluster, const responses::CorosyncCo
 }
 
 std::string remedy_for_differing_copies(const ConfMismatch& mismatch, const std::string& restart,
+                                        const responses::Cluster* cluster,
                                         const std::string& fault) {
-    if (mismatch.local_version > mismatch.stored_version) {
-        return "The daemon does not overwrite a newer local file. To distribute it: cfsgate "
-               "cluster edit --file " +
-               mismatch.path + "; to discard it: cp /etc/pve/corosync.conf " + mismatch.path;
-    }
-    if (mismatch.local_version < mismatch.stored_version) {
+    if (mismatch.local_version < mismatch.stored_version && fault.empty()) {
         return "The local file was replaced, or the daemon could not update it; check the daemon's "
                "log. To update it: " +
                restart;
     }
+    const bool can_edit = cluster != nullptr && cluster->quorate && cluster->is_in_sync();
+    const bool runs_local = can_edit && cluster->config_version == mismatch.local_version;
+    if (runs_local && mismatch.local_version > mismatch.stored_version)
+        return "corosync has loaded the local file. To distribute it: cfsgate doctor --fix";
+    const std::string edit = "cfsgate cluster edit --file " + mismatch.path;
     if (!fault.empty()) {
         return "corosync cannot start on this node with the copy in /etc/pve (" + fault +
-               "); to distribute the local file: cfsgate doctor --fix";
+               "); to distribute the local file: " +
+               (can_edit && !runs_local ? edit : "cfsgate doctor --fix");
     }
-    return "The local file was edited. To distribute it: cfsgate cluster edit --file " +
-           mismatch.path + "; to discard the edit: " + restart;
+    if (cluster != nullptr && !can_edit) {
+        return cluster->configuration.state == responses::GroupState::Disconnected
+                   ? "To start corosync and make the copies match: cfsgate doctor --fix"
+                   : "The copy in /etc/pve may be outdated until this node has quorum and is in "
+                     "sync; keep both copies until then";
+    }
+    if (mismatch.local_version == mismatch.stored_version) {
+        return "The local file was edited. To distribute it: " + edit +
+               "; to discard the edit: " + restart;
+    }
+    return "The daemon does not overwrite a newer local file. To distribute it: " + edit +
+           "; to discard it: cp /etc/pve/corosync.conf " + mismatch.path;
 }
 
 }  // namespace
 
 Finding judge_conf_mismatch(const ConfMismatch& mismatch, const std::optional<std::string>& service,
-                            const std::string& fault) {
+                            const responses::Cluster* cluster, const std::string& fault) {
     const std::string& path = mismatch.path;
     if (mismatch.is_stored_empty || (mismatch.stored_version == 0 && mismatch.local_version > 0)) {
         return problem(
@@ -134,7 +146,7 @@ Finding judge_conf_mismatch(const ConfMismatch& mismatch, const std::optional<st
                    "The copies of corosync.conf differ: version " +
                        std::to_string(mismatch.local_version) + " in " + path + ", " +
                        std::to_string(mismatch.stored_version) + " in /etc/pve",
-                   remedy_for_differing_copies(mismatch, how_to_restart(service), fault));
+                   remedy_for_differing_copies(mismatch, how_to_restart(service), cluster, fault));
 }
 
 void check_corosync(const responses::Status& status, Report& report) {
@@ -145,7 +157,7 @@ void check_corosync(const responses::Status& status, Report& report) {
         const bool is_behind =
             mismatch->local_version > 0 && mismatch->local_version < mismatch->stored_version;
         if (!is_behind || conf != nullptr)
-            report.add("corosync.conf", judge_conf_mismatch(*mismatch, status.service));
+            report.add("corosync.conf", judge_conf_mismatch(*mismatch, status.service, &cluster));
     }
     check_reload(cluster, conf, report);
     if (conf == nullptr) return;

@@ -49,9 +49,10 @@ Findings find_problems(const responses::Status& status);
 Findings with_others(const responses::Status& status, Findings own);
 
 /// For `doctor`, which also compares the copies while no daemon runs. `service`: see Status. `fault`:
-/// why corosync would not start with the copy in /etc/pve; empty if that is not known.
+/// why corosync would not start with the copy in /etc/pve; empty if that is not known. `cluster`: null in
+/// local mode.
 Finding judge_conf_mismatch(const ConfMismatch& mismatch, const std::optional<std::string>& service,
-                            const std::string& fault = "");
+                            const responses::Cluster* cluster, const std::string& fault = "");
 /// For `shadow status`.
 Finding deleted_wal_finding();
 
