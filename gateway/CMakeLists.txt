@@ -72,6 +72,7 @@ target_link_libraries(cfsgate_responses PUBLIC cfsgate_base nlohmann_json::nlohm
 add_library(cfsgate_health STATIC
   health/cluster_text.cc
   health/corosync_findings.cc
+  health/disk_findings.cc
   health/divergence_findings.cc
   health/findings.cc
   health/host_record.cc

@@ -12,8 +12,6 @@ namespace cfsgate::clients {
 namespace {
 
 constexpr std::uint64_t kMebibyte = 1ULL << 20;
-constexpr std::uint64_t kFreeWarning = 256 * kMebibyte;
-constexpr std::uint64_t kFreeProblem = 32 * kMebibyte;
 constexpr std::uint64_t kKeyBytesMin = 128;  // corosync refuses a shorter one
 constexpr std::uint32_t kSkewSeconds = 5;
 
@@ -140,10 +138,10 @@ Diagnosis check_key(const CorosyncSettings& settings, const Result<KeyFile>& key
 
 Diagnosis check_space(const std::string& directory, const Result<std::uint64_t>& free_bytes) {
     if (!free_bytes) return {Level::NotChecked, "disk", free_bytes.error().detail};
-    const std::string found = std::to_string(*free_bytes / kMebibyte) + " MiB free in " + directory;
-    if (*free_bytes >= kFreeWarning) return {Level::Ok, "disk", found};
-    return {*free_bytes < kFreeProblem ? Level::Problem : Level::Warning, "disk",
-            found + "; free up space before writes start to fail", "disk-low"};
+    if (const auto finding = health::judge_free_space(directory, *free_bytes))
+        return to_diagnosis("disk", *finding);
+    return {Level::Ok, "disk",
+            std::to_string(*free_bytes / kMebibyte) + " MiB free in " + directory};
 }
 
 bool corosync_listens(std::string_view sockets) {

@@ -88,9 +88,10 @@ struct OldestReader {
 struct Store {
     std::string directory;
     Durability durability = Durability::Unknown;
-    std::string start;                   ///< how the store was opened, for display
-    std::optional<std::string> failure;  ///< set while the store refuses all changes
-    std::optional<std::string> trouble;  ///< set if the last change could not be stored
+    std::string start;                        ///< how the store was opened, for display
+    std::optional<std::string> failure;       ///< set while the store refuses all changes
+    std::optional<std::string> trouble;       ///< set if the last change could not be stored
+    std::optional<std::uint64_t> free_bytes;  ///< in `directory`; empty: unknown
     std::optional<OldestReader> oldest_reader;
     Journal journal;
 
@@ -100,6 +101,7 @@ struct Store {
         field("start", self.start);
         field("failure", self.failure);
         field("trouble", self.trouble);
+        field("free_bytes", self.free_bytes);
         field("oldest_reader", self.oldest_reader);
         field("journal", self.journal);
     }

@@ -3,7 +3,9 @@
 
 #include <sys/stat.h>
 
+#include <filesystem>
 #include <optional>
+#include <system_error>
 #include <utility>
 #include <vector>
 
@@ -38,11 +40,14 @@ responses::Store store_part(const store::Store& store, const Options& options) {
     std::optional<std::string> failure = store.failure();
     if (!failure && !files) failure = files.error().detail;
     const bool durable = options.durability == store::Durability::Durable;
+    std::error_code unknown;
+    const auto space = std::filesystem::space(options.state_directory, unknown);
     return {.directory = options.state_directory,
             .durability = durable ? responses::Durability::Durable : responses::Durability::Relaxed,
             .start = std::string(to_string(store.start_kind())),
             .failure = std::move(failure),
             .trouble = store.trouble(),
+            .free_bytes = unknown ? std::nullopt : std::optional<std::uint64_t>(space.available),
             .oldest_reader = reader_part(store),
             .journal = {.appended = journal.appended.value(),
                         .synced = journal.synced.value(),

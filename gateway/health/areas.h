@@ -11,6 +11,8 @@ namespace cfsgate::health {
 
 /// The store, history, shadow mode and the front ends.
 void check_node(const responses::Status& status, Report& report);
+/// The disk of the state directory.
+void check_disk(const responses::Store& store, Report& report);
 /// Quorum and replication. Only for a node in the node list.
 void check_membership(const responses::Cluster& cluster, Report& report);
 /// The results of a split-brain, and guests that are not where they belong.

@@ -68,6 +68,7 @@ void check_corosync_responds(const responses::Cluster& cluster, Report& report) 
 Findings find_problems(const responses::Status& status) {
     Report report(status.node);
     check_node(status, report);
+    check_disk(status.store, report);
     if (status.cluster && status.cluster->is_removed()) {
         // It has no quorum and misses the others, but must not be told to force quorum.
         report.add("membership",

@@ -11,6 +11,7 @@
 // state, or says what a person must do, or that the condition ends automatically.
 #pragma once
 
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <utility>
@@ -53,6 +54,8 @@ Findings with_others(const responses::Status& status, Findings own);
 /// local mode.
 Finding judge_conf_mismatch(const ConfMismatch& mismatch, const std::optional<std::string>& service,
                             const responses::Cluster* cluster, const std::string& fault = "");
+/// For `doctor`, which also checks the disk while no daemon runs. Empty if there is enough space.
+std::optional<Finding> judge_free_space(const std::string& directory, std::uint64_t free_bytes);
 /// For `shadow status`.
 Finding deleted_wal_finding();
 

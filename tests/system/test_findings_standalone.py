@@ -22,6 +22,16 @@ def test_a_nearly_full_tree(make_daemon):
         os.unlink(daemon.path("file8"))
 
 
+def test_a_nearly_full_disk(make_daemon):
+    with disks.tmpfs(400) as disk:
+        daemon = make_daemon(state=f"{disk}/s").start()
+        with open(f"{disk}/filler", "wb") as filler:
+            os.posix_fallocate(filler.fileno(), 0, 200 * cfs.MIB)
+        with findings.shown(daemon, "disk-low"):
+            os.unlink(f"{disk}/filler")
+        daemon.stop()
+
+
 def test_an_nfs_port_that_is_taken(make_daemon):
     daemon = make_daemon()
     with socket.create_server(("127.0.0.1", 0)) as squatter:
