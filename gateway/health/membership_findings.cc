@@ -79,7 +79,7 @@ void check_offline_nodes(const responses::Cluster& cluster, Report& report) {
     const bool is_forced = is_forced_here(cluster) || cluster.has_lowered_expected_votes();
     const std::string start =
         is_forced ? "Quorum is forced, so keep it powered off until it can reach this node"
-                  : "Start it";
+                  : "Start it, or run cfsgate doctor there if it is running";
     std::vector<std::string> offline;
     for (const responses::Node& node : cluster.nodes) {
         if (!node.online) offline.push_back(node.name);
