@@ -1,13 +1,17 @@
 # SPDX-License-Identifier: Apache-2.0
 """A cluster that does not run: nodes are missing, or corosync does not start."""
 import json
+import pathlib
+import re
 
 import pytest
 
 import cfs
 import cluster
 import machines
+from harness import findings
 from test_cluster_breaks import killed, steps_of
+from test_cluster_changes import addresses, give_addresses
 
 pytestmark = [pytest.mark.needs(machines.why_not), pytest.mark.lane("cluster")]
 
@@ -173,6 +177,108 @@ def test_a_corosync_that_does_not_start_is_mended():
         assert "skipped /etc/corosync/corosync.conf" in done, done
         machines.agree(hosts.nodes, {"n1": 1, "n2": 1})
         assert "Nothing to do" in first.cfsgate("doctor", "--mend").stdout
+
+
+def store_edit(hosts, old, new):
+    """Edits /etc/pve/corosync.conf by hand, and waits until each node has installed it."""
+    text = re.sub(r"(?<=config_version: )\d+", lambda found: str(int(found[0]) + 1),
+                  machines.file_of(hosts[1], CONF).decode()).replace(old, new)
+    write(hosts[1], "corosync.conf.new", text)
+    hosts[1].exec("mv", "/etc/pve/corosync.conf.new", "/etc/pve/corosync.conf", check=True)
+    for node in hosts.nodes:
+        cluster.wait_for(lambda: machines.file_of(node, CONF).decode() == text, 30, "the edit")
+
+
+def break_corosync(hosts):
+    store_edit(hosts, "quorum {", "quorum")
+    for node in hosts.nodes:
+        stop_ring(node)
+    for node in hosts.nodes:
+        await_quorum(node, False)
+
+
+@pytest.mark.long
+@pytest.mark.seconds(300)
+def test_a_repair_waits_for_each_node_that_it_restarts():
+    with machines.Machines(3) as hosts:
+        make_cluster(hosts)
+        break_corosync(hosts)
+        # n1 and n3 have quorum before n2 joins.
+        hosts[2].exec("ip", "rule", "add", "ipproto", "udp", "blackhole", check=True)
+        hosts[2].spawn("sh", "-c", "until systemctl is-active corosync; do sleep 0.1; done; sleep 10; "
+                       "ip rule del ipproto udp blackhole", log="rule")
+        assert "all members" in hosts[3].cfsgate("doctor", "--fix").stdout
+        assert all(online for _, online in machines.nodes(hosts[3]).values())
+        machines.agree(hosts.nodes, {"n1": 1, "n2": 1, "n3": 1})
+
+
+@pytest.mark.long
+@pytest.mark.seconds(300)
+def test_a_node_that_missed_a_repair_catches_up():
+    with machines.Machines(3, catch_up=True) as hosts:
+        make_cluster(hosts)
+        first, second, third = hosts.nodes
+        write(first, "nodes/n1/qemu-server/100.conf", "memory: 512\n")
+        break_corosync(hosts)
+        second.exec("systemctl", "restart", "cfsgated", check=True)
+        assert "guests recover" not in said(second), "n1 is a member"
+
+        second.exec("systemctl", "stop", "cfsgated", check=True)
+        failed = third.cfsgate("doctor", "--fix", check=False)
+        assert failed.returncode == 1 and "n2 did not join" in failed.stdout
+        stop_ring(second)
+        third.cfsgate("doctor", "--fix")
+        second.exec("systemctl", "start", "cfsgated", check=True)
+        differs, = [text for text in problems(second) if "copies of corosync.conf differ" in text]
+        assert "cfsgate doctor --fix" in differs and "cp /etc/pve" not in differs
+        second.cfsgate("doctor", "--fix")
+        machines.agree(hosts.nodes, {"n1": 1, "n2": 1, "n3": 1})
+
+
+@pytest.mark.long
+@pytest.mark.seconds(300)
+@pytest.mark.parametrize("copy", ["local", "stored"])
+def test_an_old_copy_of_corosync_conf_is_repaired(copy):
+    with machines.Machines(1) as hosts:
+        node = hosts[1]
+        node.cfsgate("cluster", "create", "lab")
+        local = pathlib.Path(node.root + CONF)
+        old = local.read_text().replace(node.address, "10.99.0.1")
+        node.cfsgate("cluster", "link-priority", "0", "7")
+        if copy == "local":
+            local.write_text(old)
+            node.cfsgate("doctor", "--fix")
+        else:
+            write(node, "corosync.conf", old)
+            findings.cure(node, "corosync-conf-differs", "cfsgate doctor --fix")
+        assert node.address in local.read_text()
+        assert machines.file_of(node, "/etc/pve/corosync.conf").decode() == local.read_text()
+
+
+@pytest.mark.long
+@pytest.mark.seconds(400)
+def test_a_node_that_started_with_a_mistyped_address_is_reported():
+    with machines.Machines(2) as hosts:
+        make_cluster(hosts)
+        first, second = hosts.nodes
+        give_addresses(hosts.nodes, "10.88.0", "eth0")
+        first.cfsgate("cluster", "link-add", "1", *addresses(hosts.nodes, "10.88.0"))
+        store_edit(hosts, "10.88.0.2", "10.88.0.22")
+        second.exec("systemctl", "restart", "corosync", check=True)
+        cluster.wait_for(lambda: len(machines.running_versions(second, ["n1", "n2"])) == 2
+                         and quorate(second), 60, "n2 runs the edit")
+
+        def refusal(node):
+            done = node.cfsgate("doctor", "--fix", check=False)
+            assert done.returncode == 1, done.stdout
+            return done.stdout
+        assert "no interface of this host has 10.88.0.22" in refusal(second)
+        assert "n2 still runs config version" in refusal(first)
+        for node in hosts.nodes:
+            assert "systemctl restart corosync" in refusal(node)
+        second.exec("systemctl", "restart", "corosync", check=True)
+        machines.agree(hosts.nodes, {"n1": 1, "n2": 1})
+        assert "Nothing to do" in first.cfsgate("doctor", "--fix").stdout
 
 
 @pytest.mark.seconds(300)

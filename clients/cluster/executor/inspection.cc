@@ -67,8 +67,12 @@ bool add_daemon_view(Environment& environment, const DaemonStatus& status, Clust
     }
     if (state.in_sync && state.configuration) {
         const std::uint64_t version = config_version_of(*state.configuration).value_or(0);
-        state.config_applied = status.ring.config_version <= version &&
-                               outdated_member(environment, status, version, version).empty();
+        state.why_not_applied = status.ring.config_version <= version
+                                    ? outdated_member(environment, status, version, version)
+                                    : "corosync on " + status.node +
+                                          " runs the discarded config version " +
+                                          std::to_string(status.ring.config_version);
+        state.config_applied = state.why_not_applied.empty();
     }
     return read.has_value();
 }

@@ -17,6 +17,7 @@ namespace {
 
 constexpr std::chrono::milliseconds kPollInterval{100};
 constexpr std::chrono::seconds kMembershipTimeout{120};
+constexpr std::chrono::seconds kOthersTimeout{60};
 constexpr std::chrono::seconds kExitCheckInterval{2};
 constexpr std::chrono::seconds kQDeviceVoteTimeout{60};
 
@@ -111,6 +112,19 @@ Status await_membership(Environment& environment) {
                                      "between all nodes in both directions");
 }
 
+Status await_others(Environment& environment, const std::vector<std::string>& others) {
+    if (others.empty()) return {};
+    const auto offline = [&] {
+        const auto status = environment.local().daemon_status().value_or(DaemonStatus());
+        std::vector<std::string> names = others;
+        std::erase_if(names, [&](const auto& name) { return contains(status.online, name); });
+        return joined(names);
+    };
+    const std::string left = CFSGATE_TRY(wait_or_interrupt(environment, kOthersTimeout, offline));
+    if (left.empty()) return {};
+    return fail(Errno::TimedOut, left + " did not join; run 'cfsgate doctor' there");
+}
+
 MemberIdentity identity_of(const NewMember& member) {
     return {member.name, member.links.empty() ? "" : member.links.begin()->second.address};
 }
@@ -138,7 +152,10 @@ struct ActionRunner::Procedures {
                                          "server, and that its TCP port 5403 is open");
     }
 
-    Status operator()(const AwaitMember&) const { return await_membership(environment); }
+    Status operator()(const AwaitMember& await) const {
+        CFSGATE_TRY(await_membership(environment));
+        return await_others(environment, await.others);
+    }
 
     Status operator()(const IssueQDeviceCertificate& issue) const {
         const std::string authority = CFSGATE_TRY(perform_on(environment, target, PrepareQnetd{}));

@@ -190,6 +190,17 @@ Status run_procedure(Environment& environment, const RepairConfiguration& repair
     const auto lock = CFSGATE_TRY(environment.lock_cluster(kConfigurationLock));
     const std::string current = CFSGATE_TRY(environment.local().tree().read("corosync.conf"));
     if (current != repair.wrong) {
+        // `wrong` may have been an outdated replica, which the state sync has replaced.
+        LocalNode& local = environment.local();
+        const std::uint64_t version = version_in(current);
+        const auto obstacle = [&]() -> std::string {
+            const auto status = local.daemon_status();
+            if (!status || status->ring.config_version != version ||
+                local.own_configuration() != current)
+                return "this node does not run it";
+            return outdated_member(environment, *status, version, version);
+        };
+        if (wait_until(environment.clock(), kAutomaticReloadTimeout, obstacle).empty()) return {};
         return fail(Errno::Busy, "another command has changed /etc/pve/corosync.conf");
     }
     const std::uint64_t newest = std::max(version_in(current), version_in(repair.text));

@@ -153,7 +153,10 @@ Phrase phrase(const AwaitLinks& await) {
            (links.size() == 1 ? "link " : "links ") + joined(links);
 }
 Phrase phrase(const AwaitDevice&) { return "wait until the QDevice votes"; }
-Phrase phrase(const AwaitMember&) { return "wait until this node has quorum and is in sync"; }
+Phrase phrase(const AwaitMember& await) {
+    return "wait until this node has quorum and is in sync" +
+           (await.others.empty() ? "" : ", and for " + joined(await.others) + " to join");
+}
 Phrase phrase(const IssueQDeviceCertificate&) { return "issue the QDevice certificate"; }
 Phrase phrase(const CopyQDeviceCertificate&) { return "install the QDevice certificate"; }
 Phrase phrase(const SaveQDevice&) { return "save the QDevice settings and certificate"; }

@@ -61,8 +61,10 @@ struct AwaitLinks {
 };
 /// Waits until the QDevice votes for this node.
 struct AwaitDevice {};
-/// Waits until this node is a quorate member and in sync.
-struct AwaitMember {};
+/// Waits until this node is a quorate member and in sync, and `others` are online.
+struct AwaitMember {
+    std::vector<std::string> others = {};
+};
 
 /// Has the target, a QNetd server, issue a certificate, and installs it on this node.
 struct IssueQDeviceCertificate {

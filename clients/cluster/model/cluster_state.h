@@ -90,6 +90,7 @@ struct ClusterState {
     bool stays_out = false;  ///< although corosync has quorum
     /// Every online member has loaded `configuration`. False after an interrupted change.
     bool config_applied = true;
+    std::string why_not_applied;
     bool qdevice_votes = false;  ///< for this node
     /// The saved corosync.conf of a suspended QDevice; empty if only its certificate is saved.
     std::optional<std::string> saved_qdevice;

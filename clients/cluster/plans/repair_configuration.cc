@@ -16,7 +16,16 @@
 namespace cfsgate::clients {
 namespace {
 
-constexpr const char* kMended = "corosync is running, and all members have the same corosync.conf";
+/// corosync cannot reload away from a wrong address with which it has started.
+constexpr const char* kReloadOrRestart =
+    "run 'corosync-cfgtool -R'; if that node rejects the reload, stop its HA services and run "
+    "'systemctl restart corosync' there";
+
+/// The other members' own files are not inspected, only the versions that they run.
+std::string repaired_text(bool includes_all) {
+    return std::string("corosync is running, and ") + (includes_all ? "all" : "the online") +
+           " members have loaded the same corosync.conf";
+}
 
 std::vector<std::string> faults_of_own(const std::vector<std::string>& interfaces,
                                        const ListedNode& member, const Resolver& resolve) {
@@ -97,9 +106,12 @@ std::vector<Step> steps_to_finish_mending(const ClusterState& state,
         return {{RepairConfiguration{stored, *text}, {}, true}};
     }
     const std::uint64_t own = config_version_of(*state.local.file).value_or(0);
-    const bool is_ahead = own > config_version_of(stored).value_or(0);
-    if (own != state.own_facts().config_version || (!is_ahead && !is_better_than_tree(saved)))
-        return {};
+    const std::uint64_t running = state.own_facts().config_version;
+    const std::uint64_t in_tree = config_version_of(stored).value_or(0);
+    if (own < in_tree && running == in_tree && saved.size() > 1 && saved[1].faults.empty())
+        return {committed(WriteHostFile{default_paths::kCorosyncConf, stored})};
+    const bool is_ahead = own > in_tree;
+    if (own != running || (!is_ahead && !is_better_than_tree(saved))) return {};
     return {{RepairConfiguration{stored, *state.local.file}, {}, true}};
 }
 
@@ -130,7 +142,7 @@ void return_to_running_version(const ClusterState& state,
         plan.problems.push_back(
             {"",
              "corosync has not loaded corosync.conf, and runs version " + std::to_string(running),
-             faults.empty() ? "corosync-cfgtool -R"
+             faults.empty() ? kReloadOrRestart
                             : "correct /etc/pve/corosync.conf, and raise its config_version"});
         return;
     }
@@ -139,27 +151,39 @@ void return_to_running_version(const ClusterState& state,
     plan.steps.push_back({RepairConfiguration{*state.configuration, *text}, {}, true});
 }
 
+/// What is still wrong if no configuration is distributed; empty if nothing is.
+std::string remaining_fault(const ClusterState& state, const std::vector<SavedConfiguration>& saved,
+                            bool replaces_local_file) {
+    if (!replaces_local_file && state.local.file != state.configuration) {
+        return "corosync is running, but its corosync.conf differs from the one in /etc/pve; see "
+               "'cfsgate status' for the remedy";
+    }
+    if (!replaces_local_file && !saved.front().faults.empty()) {
+        return "corosync is running, but its corosync.conf is faulty: " +
+               saved.front().faults.front() +
+               (state.config_applied
+                    ? "; see 'cfsgate doctor' for the remedy"
+                    : ". As " + state.why_not_applied + ", run 'cfsgate doctor --fix' there");
+    }
+    return state.config_applied ? "" : state.why_not_applied + "; " + kReloadOrRestart;
+}
+
 Plan plan_while_it_runs(const ClusterState& state, const std::vector<SavedConfiguration>& saved) {
     Plan plan;
     plan.steps = steps_to_finish_mending(state, saved);
     return_to_running_version(state, saved, plan);
-    plan.done = kMended;
+    plan.done = repaired_text(true);
     const auto* const repair =
         plan.steps.empty() ? nullptr : plan.steps.back().action.as<RepairConfiguration>();
     for (const ListedNode& member :
          repair != nullptr ? members_in(repair->text) : state.members()) {
         if (state.is_online(member.name)) continue;
-        plan.done = "corosync is running, and the online members have the same corosync.conf";
+        plan.done = repaired_text(false);
         plan.notes.push_back(
             member.name +
             " is offline; if its corosync does not start, run 'cfsgate doctor --fix' there");
     }
-    if (plan.steps.empty() && state.local.file != state.configuration) {
-        plan.done =
-            "corosync is running, but its corosync.conf differs from the one in /etc/pve. To apply "
-            "it on all members: cfsgate cluster edit --file " +
-            std::string(default_paths::kCorosyncConf);
-    }
+    if (repair == nullptr) plan.shortfall = remaining_fault(state, saved, !plan.steps.empty());
     const NodeFacts& facts = state.own_facts();
     if (has_qdevice(state.local.file.value_or("")) && facts.has_qdevice_certificate &&
         !facts.runs_qdevice) {
@@ -244,7 +268,7 @@ Plan plan_repair(const ClusterState& state, const std::vector<SavedConfiguration
                  const std::vector<SilentMember>& silent) {
     if (state.in_sync) return plan_while_it_runs(state, saved);
     Plan plan;
-    plan.done = kMended;
+    plan.done = repaired_text(false);
     plan.exceptions.loses_quorum = true;  // it restarts corosync
     if (!state.has_daemon()) {
         plan.problems.push_back(
@@ -281,9 +305,15 @@ Plan plan_repair(const ClusterState& state, const std::vector<SavedConfiguration
     plan.steps.push_back({RestartService{Service::Corosync}, {}, true});
     if (has_qdevice(text) && state.own_facts().has_qdevice_certificate)
         plan.steps.push_back(start_qdevice_on(Target()));
-    for (const SilentMember& member : silent) append(plan.steps, steps_to_start(member, text));
+    AwaitMember restarted;
+    for (const SilentMember& member : silent) {
+        append(plan.steps, steps_to_start(member, text));
+        if (member.error.empty()) restarted.others.push_back(member.name);
+    }
     plan.warnings = warnings_of(silent);
-    plan.steps.push_back({AwaitMember{}, {}, true});
+    plan.done = repaired_text(restarted.others.size() + 1 == members_in(text).size());
+    // Quorum is not enough: a corosync that joins after the version was raised exits.
+    plan.steps.push_back(committed(std::move(restarted)));
     if (state.configuration && *state.configuration != text) {
         plan.steps.push_back({RepairConfiguration{*state.configuration, text}, {}, true});
     }

@@ -229,7 +229,8 @@ TEST(PlanMend, TakesTheNewestTextThatWorksWithAVersionAboveAll) {
     EXPECT_EQ(steps(plan),
               (Texts{"write /etc/corosync/corosync.conf", "check the corosync configuration",
                      "restart corosync", "write /etc/corosync/corosync.conf on node2",
-                     "restart corosync on node2", "wait until this node has quorum and is in sync",
+                     "restart corosync on node2",
+                     "wait until this node has quorum and is in sync, and for node2 to join",
                      "apply this node's corosync.conf on all members"}));
     EXPECT_EQ(config_version_of(plan.steps[0].action.as<WriteHostFile>()->content), 8U);
     EXPECT_EQ(plan.notes, (Texts{"skipped file: broken", "skipped tree: broken", "used past"}));
@@ -255,7 +256,7 @@ TEST(PlanMend, ATreeThatWouldStopTheNextStartGetsTheFileThatRuns) {
                                           {"tree", *host.configuration, {}}};
     const Plan other = plan_repair(host, saved, {});
     EXPECT_TRUE(steps(other).empty()) << "corosync starts with both: the administrator chooses";
-    EXPECT_NE(other.done.find("differs from the one in /etc/pve"), std::string::npos);
+    EXPECT_NE(other.shortfall.find("differs from the one in /etc/pve"), std::string::npos);
     saved[1].faults = {"no interface has 10.0.0.1"};
     const Plan plan = plan_repair(host, saved, {});
     EXPECT_EQ(steps(plan), Texts{"apply this node's corosync.conf on all members"});
@@ -275,6 +276,7 @@ TEST(PlanMend, AMemberIsReachedAtItsNewAddress) {
 
     const Plan plan = plan_repair(host, saved, {{"node2", "10.9.0.2", "No route to host"}});
     EXPECT_EQ(steps(plan).size(), 3U);
+    EXPECT_EQ(plan.done.find("all members"), std::string::npos);
     ASSERT_EQ(plan.warnings.size(), 1U);
     EXPECT_EQ(plan.warnings[0].find("cannot reach node2 over SSH at 10.9.0.2 (No route to host)"),
               0U);
