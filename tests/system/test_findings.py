@@ -290,6 +290,8 @@ def test_a_changed_host_name(pair):
     findings.run(pair[1], f"""hostname pve2; echo '{pair[1].address} pve2' >>/etc/hosts
                               systemctl restart cfsgated""")
     cfs.wait_for(lambda: machines.status(pair[1])["quorate"], "pve2 has quorum", 60, every=0.2)
+    # As Proxmox VE does at each start.
+    findings.run(pair[1], "cfsgate cluster updatecerts; test -f /etc/pve/nodes/pve2/pve-ssl.pem")
     findings.cure(pair[1], "node-misnamed", "cfsgate cluster rename-node")
     machines.agree(pair, {"n1": 1, "pve2": 1})
     assert content(pair[1], "local/qemu-server/102.conf") == "memory: 512\n"

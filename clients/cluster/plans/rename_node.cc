@@ -183,7 +183,10 @@ private:
         if (!wanted_.has_old_directory) return;
         const std::string from = "nodes/" + wanted_.from;
         const std::string to = "nodes/" + wanted_.to;
-        if (wanted_.has_new_directory && find_member(state_.members(), wanted_.from) != nullptr) {
+        // A host that has started under its new name has created that directory with updatecerts.
+        const bool is_own = has_new_name_ && wanted_.new_guests.empty();
+        if (wanted_.has_new_directory && !is_own &&
+            find_member(state_.members(), wanted_.from) != nullptr) {
             plan_.problems.push_back(
                 {"", "/etc/pve/" + to + " exists already",
                  "if a node of this name is permanently lost: cfsgate cluster remove " +
