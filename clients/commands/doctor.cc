@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // Looks at this node and prints a line for each check; doctor_checks.h judges.
 #include <sys/stat.h>
-#include <sys/statvfs.h>
 #include <sys/timex.h>
 #include <unistd.h>
 
@@ -53,12 +52,6 @@ Result<KeyFile> read_key(const std::string& path) {
                    to_hex(Sha256::of(key)).substr(0, kFingerprintDigits)};
 }
 
-Result<std::uint64_t> free_bytes(const std::string& directory) {
-    struct statvfs found {};
-    if (::statvfs(directory.c_str(), &found) != 0) return fail_posix(errno, directory);
-    return std::uint64_t{found.f_bavail} * found.f_frsize;
-}
-
 bool is_synchronised() {
     timex state{};
     return ::adjtimex(&state) >= 0 && (state.status & STA_UNSYNC) == 0;
@@ -71,7 +64,7 @@ public:
 
     std::vector<Diagnosis> run() {
         look_at_daemon();
-        found_.push_back(check_space(arguments_.state, free_bytes(arguments_.state)));
+        found_.push_back(check_space(arguments_.state, store::disk_space(arguments_.state)));
         look_under_mounts();
         if (status_ && status_->ipc) look_at_pve_cluster();
         if (is_in_cluster()) {

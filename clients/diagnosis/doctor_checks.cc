@@ -136,12 +136,12 @@ Diagnosis check_key(const CorosyncSettings& settings, const Result<KeyFile>& key
                 ", which must match the output of 'cfsgate doctor' on every other node"};
 }
 
-Diagnosis check_space(const std::string& directory, const Result<std::uint64_t>& free_bytes) {
-    if (!free_bytes) return {Level::NotChecked, "disk", free_bytes.error().detail};
-    if (const auto finding = health::judge_free_space(directory, *free_bytes))
+Diagnosis check_space(const std::string& directory, const std::optional<store::DiskSpace>& space) {
+    if (!space) return {Level::NotChecked, "disk", "cannot determine the size of " + directory};
+    if (const auto finding = health::judge_free_space(directory, space->available, space->capacity))
         return to_diagnosis("disk", *finding);
     return {Level::Ok, "disk",
-            std::to_string(*free_bytes / kMebibyte) + " MiB free in " + directory};
+            std::to_string(space->available / kMebibyte) + " MiB free in " + directory};
 }
 
 bool corosync_listens(std::string_view sockets) {

@@ -13,6 +13,7 @@
 #include "clients/host/diagnosis.h"
 #include "gateway/health/findings.h"
 #include "store/base/result.h"
+#include "store/files/disk_space.h"
 
 namespace cfsgate::clients {
 
@@ -50,7 +51,7 @@ struct KeyFile {
 /// `key`: why it cannot be read, otherwise.
 Diagnosis check_key(const CorosyncSettings& settings, const Result<KeyFile>& key);
 
-Diagnosis check_space(const std::string& directory, const Result<std::uint64_t>& free_bytes);
+Diagnosis check_space(const std::string& directory, const std::optional<store::DiskSpace>& space);
 
 /// Whether corosync's sockets are in `sockets`, the text of /proc/net/unix.
 bool corosync_listens(std::string_view sockets);

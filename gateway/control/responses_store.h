@@ -92,6 +92,7 @@ struct Store {
     std::optional<std::string> failure;       ///< set while the store refuses all changes
     std::optional<std::string> trouble;       ///< set if the last change could not be stored
     std::optional<std::uint64_t> free_bytes;  ///< in `directory`; empty: unknown
+    std::optional<std::uint64_t> capacity_bytes;
     std::optional<OldestReader> oldest_reader;
     Journal journal;
 
@@ -102,6 +103,7 @@ struct Store {
         field("failure", self.failure);
         field("trouble", self.trouble);
         field("free_bytes", self.free_bytes);
+        field("capacity_bytes", self.capacity_bytes);
         field("oldest_reader", self.oldest_reader);
         field("journal", self.journal);
     }

@@ -3,15 +3,14 @@
 
 #include <sys/stat.h>
 
-#include <filesystem>
 #include <optional>
-#include <system_error>
 #include <utility>
 #include <vector>
 
 #include "gateway/daemon/certificate_times.h"
 #include "gateway/daemon/histogram_report.h"
 #include "store/base/last_backup.h"
+#include "store/files/disk_space.h"
 
 namespace cfsgate::gateway::daemon {
 namespace {
@@ -40,14 +39,14 @@ responses::Store store_part(const store::Store& store, const Options& options) {
     std::optional<std::string> failure = store.failure();
     if (!failure && !files) failure = files.error().detail;
     const bool durable = options.durability == store::Durability::Durable;
-    std::error_code unknown;
-    const auto space = std::filesystem::space(options.state_directory, unknown);
+    const auto space = store::disk_space(options.state_directory);
     return {.directory = options.state_directory,
             .durability = durable ? responses::Durability::Durable : responses::Durability::Relaxed,
             .start = std::string(to_string(store.start_kind())),
             .failure = std::move(failure),
             .trouble = store.trouble(),
-            .free_bytes = unknown ? std::nullopt : std::optional<std::uint64_t>(space.available),
+            .free_bytes = space ? std::optional(space->available) : std::nullopt,
+            .capacity_bytes = space ? std::optional(space->capacity) : std::nullopt,
             .oldest_reader = reader_part(store),
             .journal = {.appended = journal.appended.value(),
                         .synced = journal.synced.value(),

@@ -55,7 +55,8 @@ Findings with_others(const responses::Status& status, Findings own);
 Finding judge_conf_mismatch(const ConfMismatch& mismatch, const std::optional<std::string>& service,
                             const responses::Cluster* cluster, const std::string& fault = "");
 /// For `doctor`, which also checks the disk while no daemon runs. Empty if there is enough space.
-std::optional<Finding> judge_free_space(const std::string& directory, std::uint64_t free_bytes);
+std::optional<Finding> judge_free_space(const std::string& directory, std::uint64_t free_bytes,
+                                        std::uint64_t capacity_bytes);
 /// For `shadow status`.
 Finding deleted_wal_finding();
 

@@ -26,7 +26,7 @@ def test_a_nearly_full_disk(make_daemon):
     with disks.tmpfs(400) as disk:
         daemon = make_daemon(state=f"{disk}/s").start()
         with open(f"{disk}/filler", "wb") as filler:
-            os.posix_fallocate(filler.fileno(), 0, 200 * cfs.MIB)
+            os.posix_fallocate(filler.fileno(), 0, 320 * cfs.MIB)
         with findings.shown(daemon, "disk-low"):
             os.unlink(f"{disk}/filler")
         daemon.stop()

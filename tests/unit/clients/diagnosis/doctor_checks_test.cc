@@ -89,10 +89,15 @@ TEST(DoctorChecks, TheKeyIsThereLongEnoughAndForRootAlone) {
 
 TEST(DoctorChecks, ADiskThatIsAlmostFull) {
     constexpr std::uint64_t kMebibyte = 1ULL << 20;
-    EXPECT_EQ(check_space("d", 256 * kMebibyte).level, Level::Ok);
-    EXPECT_EQ(check_space("d", 256 * kMebibyte - 1).level, Level::Warning);
-    EXPECT_EQ(check_space("d", 32 * kMebibyte - 1).level, Level::Problem);
-    EXPECT_EQ(check_space("d", fail(Errno::NotFound, "d")).level, Level::NotChecked);
+    const auto level = [](std::uint64_t available, std::uint64_t capacity = 1024 * kMebibyte) {
+        return check_space("d", store::DiskSpace{capacity, available, available}).level;
+    };
+    EXPECT_EQ(level(256 * kMebibyte), Level::Ok);
+    EXPECT_EQ(level(256 * kMebibyte - 1), Level::Warning);
+    EXPECT_EQ(level(32 * kMebibyte - 1), Level::Problem);
+    EXPECT_EQ(level(4 * kMebibyte, 16 * kMebibyte), Level::Ok);
+    EXPECT_EQ(level(kMebibyte - 1, 16 * kMebibyte), Level::Problem);
+    EXPECT_EQ(check_space("d", std::nullopt).level, Level::NotChecked);
 }
 
 TEST(DoctorChecks, CorosyncIsFoundByItsSocket) {

@@ -47,7 +47,7 @@ std::map<std::string, std::string> patches_by_finding() {
     return {
         {"store-failed", R"({"store": {"failure": "no disk"}})"},
         {"write-failed", R"({"store": {"trouble": "no space"}})"},
-        {"disk-low", R"({"store": {"free_bytes": 0}})"},
+        {"disk-low", R"({"store": {"free_bytes": 0, "capacity_bytes": 1000000000}})"},
         {"nearly-full", R"({"tree": {"entries": 95}})"},
         {"data-set-aside", R"({"notices": [{"id": "x", "message": "Replaced"}]})"},
         {"config-db-outdated", R"({"config_db": {"failure": "no space"}})"},
