@@ -37,6 +37,7 @@ struct NetworkServer {
     bool on = false;       ///< serving
     std::string error;     ///< why an enabled server is not serving, for display
     std::vector<std::string> addresses;
+    std::vector<std::string> listen_errors;  ///< of the places that it does not serve yet
     std::uint64_t connections = 0;
     std::uint64_t accepted = 0;
     std::uint64_t refused = 0;
@@ -55,6 +56,7 @@ struct NetworkServer {
             return;
         }
         field("addresses", self.addresses);
+        field("listen_errors", self.listen_errors);
         field("connections", self.connections);
         field("accepted", self.accepted);
         field("refused", self.refused);

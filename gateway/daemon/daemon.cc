@@ -252,7 +252,8 @@ Status Daemon::start_interfaces() {
     Ports former = awaited_export_ports(recorded_export_ports(options_));
     const auto port = export_port(options_.nfs, nfs_->addresses());
     // nfs-listen can take the export away from a mount's address.
-    if (port && (options_.nfs.listen.empty() || !has_unserved_mount(*port))) former.erase(*port);
+    const auto& listen = options_.nfs.listen;
+    if (port && (listen.empty() || !has_unserved_mount(*port, listen))) former.erase(*port);
     // Only `cfsgate --instance` and srv-pve.mount need it, so a failure does not prevent the start.
     if (const Status written = write_instance_file(options_, node_.name, port, former); !written) {
         log_->warn("{}", written.error().detail);

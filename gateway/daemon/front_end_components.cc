@@ -24,9 +24,11 @@ void raise_descriptor_limit() {
 template <class Server>
 void describe_running(const Server& server, responses::NetworkServer& part) {
     part.on = true;
-    for (const SocketAddress& address : server.addresses()) {
+    Listening listening = server.listening();
+    for (const SocketAddress& address : listening.addresses) {
         part.addresses.push_back(address.to_string());
     }
+    part.listen_errors = std::move(listening.errors);
     const auto& counters = server.counters();
     part.connections = counters.connections;
     part.accepted = counters.accepted;

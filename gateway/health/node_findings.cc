@@ -230,6 +230,19 @@ void check_front_ends(const responses::Status& status, Report& report) {
                            "Fix the cause or set 9p = off. To apply that: " +
                                how_to_restart(status.service)));
     }
+    const auto remedy = [&](const std::string& settings) {
+        return "It is served automatically once it can be bound; alternatively, change " +
+               settings + ". To apply that: " + how_to_restart(status.service);
+    };
+    for (const std::string& error : status.nfs.listen_errors) {
+        report.add("exports",
+                   problem("nfs-unavailable", "The NFS export is unavailable at " + error,
+                           remedy("nfs-listen or nfs-port")));
+    }
+    for (const std::string& error : status.p9.listen_errors) {
+        report.add("exports", problem("9p-unavailable", "The 9P export is unavailable at " + error,
+                                      remedy("9p-listen")));
+    }
     if (status.probe && !status.probe->ok) {
         report.add("mount", problem("mount-unresponsive", "The mount is not responding",
                                     status.service ? "systemd will restart the daemon"

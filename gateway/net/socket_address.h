@@ -23,6 +23,8 @@ public:
     static IpAddress v4(const std::array<std::uint8_t, 4>& bytes);
     /// A mapped address becomes its IPv4 address.
     static IpAddress v6(const std::array<std::uint8_t, 16>& bytes);
+    /// 127.0.0.1 or ::1
+    static IpAddress loopback(bool is_v4) { return *parse(is_v4 ? "127.0.0.1" : "::1"); }
     /// As inet_pton() reads it; no names, no scope. Errors: Invalid.
     static Result<IpAddress> parse(std::string_view text);
 
@@ -31,6 +33,8 @@ public:
     std::span<const std::uint8_t> bytes() const { return {bytes_.data(), v4_ ? 4U : 16U}; }
     /// 127.0.0.0/8 or ::1
     bool is_loopback() const;
+    /// 0.0.0.0 or ::
+    bool is_wildcard() const { return bytes_ == decltype(bytes_){}; }
     std::string to_string() const;
 
     friend auto operator<=>(const IpAddress&, const IpAddress&) = default;

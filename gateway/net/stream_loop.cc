@@ -11,6 +11,7 @@
 #include <system_error>
 #include <utility>
 
+#include "gateway/net/listening_socket.h"
 #include "store/base/contain.h"
 
 namespace cfsgate::gateway {
@@ -48,10 +49,58 @@ Status StreamLoop::open(StreamCounters& counters) {
     return watch(mailbox_->descriptor(), kMailboxId, EPOLLIN);
 }
 
-Status StreamLoop::add_listener(UniqueFd socket, std::string place) {
-    CFSGATE_TRY(watch(socket.get(), kFirstListenerId + listeners_.size(), EPOLLIN));
-    listeners_.push_back({std::move(socket), std::move(place), true});
+void StreamLoop::add_listener(std::string place, OpenListener open, OpenListener stand_in) {
+    listeners_.push_back({std::move(place), std::move(open), std::move(stand_in)});
+    open_listener(listeners_.size() - 1);
+}
+
+void StreamLoop::add_listener(const SocketAddress& address) {
+    const auto opener = [](const SocketAddress& at) -> OpenListener {
+        return [at]() -> Result<UniqueFd> {
+            auto socket = listen_at(at);
+            if (socket) return socket;
+            return fail(socket.error().code, at.to_string() + ": " + socket.error().detail);
+        };
+    };
+    const SocketAddress loopback{IpAddress::loopback(address.ip.is_v4()), address.port};
+    add_listener(address.to_string(), opener(address),
+                 address.ip.is_wildcard() ? opener(loopback) : nullptr);
+}
+
+void StreamLoop::open_listener(std::size_t index) {
+    Listener& listener = listeners_[index];
+    // The stand-in would be in the way. Its connections stay.
+    if (listener.watched) ::epoll_ctl(epoll_.get(), EPOLL_CTL_DEL, listener.fd.get(), nullptr);
+    listener.fd = UniqueFd();
+    auto socket = listener.open();
+    listener.error = socket ? std::nullopt : std::optional(socket.error());
+    if (!socket && listener.stand_in) socket = listener.stand_in();
+    if (socket) listener.fd = std::move(*socket);
+    listener.watched = socket && watch(listener.fd.get(), kFirstListenerId + index, EPOLLIN);
+    if (!listener.error) {
+        if (const auto address = local_address(listener.fd.get())) on_listening(*address);
+    }
+    Listening current;
+    for (const Listener& one : listeners_) {
+        if (one.error) current.errors.push_back(one.error->detail);
+        if (const auto address = local_address(one.fd.get())) current.addresses.push_back(*address);
+    }
+    const MutexLock lock(listening_mutex_);
+    listening_ = std::move(current);
+}
+
+Status StreamLoop::check_listeners() {
+    const auto is_closed = [](const Listener& listener) { return !listener.fd.valid(); };
+    if (!listeners_.empty() && std::ranges::all_of(listeners_, is_closed))
+        return tl::unexpected(*listeners_.front().error);
+    for (const std::string& error : listening().errors)
+        log_->error("cannot listen on {}; retrying in the background", error);
     return {};
+}
+
+Listening StreamLoop::listening() const {
+    const MutexLock lock(listening_mutex_);
+    return listening_;
 }
 
 Status StreamLoop::watch_also(int descriptor, std::function<void()> on_input) {
@@ -92,8 +141,9 @@ bool StreamLoop::end_threads() {
 
 int StreamLoop::wait_milliseconds(SteadyTime now) const {
     if (!ready_.empty()) return 0;
-    const bool listening = std::all_of(listeners_.begin(), listeners_.end(),
-                                       [](const Listener& listener) { return listener.watched; });
+    const bool listening =
+        std::all_of(listeners_.begin(), listeners_.end(),
+                    [](const Listener& listener) { return listener.watched && !listener.error; });
     if (streams_.empty() && !needs_ticks() && listening) return -1;
     const auto left = std::chrono::duration_cast<milliseconds>(next_tick_ - now).count();
     return static_cast<int>(std::clamp<std::int64_t>(left + 1, 0, 1000));
@@ -360,8 +410,12 @@ void StreamLoop::tick() {
     next_tick_ = now_ + kTick;
     for (std::size_t i = 0; i < listeners_.size(); ++i) {
         Listener& listener = listeners_[i];
-        if (listener.watched) continue;
-        listener.watched = watch(listener.fd.get(), kFirstListenerId + i, EPOLLIN).has_value();
+        if (listener.error) {
+            open_listener(i);
+            if (!listener.error) log_->info("now listening on {}", listener.place);
+        } else if (!listener.watched) {
+            listener.watched = watch(listener.fd.get(), kFirstListenerId + i, EPOLLIN).has_value();
+        }
     }
     on_tick();
     close_stalled();

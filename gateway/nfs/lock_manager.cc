@@ -127,8 +127,7 @@ LockManager::LockManager(FileSystem& files, LockManagerOptions options, Logger l
 
 void LockManager::start(const std::vector<SocketAddress>& addresses) {
     load();
-    if (options_.rpcbind)
-        later({}, [addresses](LockManager& self) { self.register_all(addresses); });
+    if (options_.rpcbind) register_later(addresses);
     std::vector<LockClient> before;
     {
         MutexLock lock(mutex_);
@@ -147,6 +146,10 @@ void LockManager::start(const std::vector<SocketAddress>& addresses) {
         later({}, [client](LockManager& self) { self.notify(client, 0); });
     }
     look_after_list(options_.grace);
+}
+
+void LockManager::register_later(const std::vector<SocketAddress>& addresses) {
+    later({}, [addresses](LockManager& self) { self.register_all(addresses); });
 }
 
 void LockManager::stop() {

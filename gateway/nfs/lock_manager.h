@@ -68,6 +68,8 @@ public:
 
     /// Registers the programs, which listen there, and tells clients of before that we are back.
     void start(const std::vector<SocketAddress>& addresses);
+    /// Registers the programs for the families of these addresses, in the background.
+    void register_later(const std::vector<SocketAddress>& addresses);
     void stop();
 
     /// Whether the client is in the list: it must be before it holds a lock.

@@ -17,7 +17,7 @@ Result<std::unique_ptr<Server>> Server::start(FileSystem& files, ServerOptions o
 
 void Server::resume() { loop_->resume(); }
 void Server::stop() { loop_->stop(); }
-std::vector<SocketAddress> Server::addresses() const { return loop_->addresses; }
+Listening Server::listening() const { return loop_->listening(); }
 const ServerCounters& Server::counters() const { return loop_->counters; }
 Result<std::vector<ClientStatus>> Server::clients() const { return loop_->clients(); }
 

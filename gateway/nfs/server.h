@@ -68,7 +68,8 @@ struct ClientStatus {
 /// Serves from start() on. Threads: any.
 class Server {
 public:
-    /// Borrows the façade. Errors: Busy where a port is taken; what the system says.
+    /// Borrows the façade. Errors: what the system says, if it can bind no address.
+    /// Otherwise it keeps retrying those that it cannot bind.
     static Result<std::unique_ptr<Server>> start(FileSystem& files, ServerOptions options,
                                                  Logger log);
     ~Server();
@@ -80,8 +81,8 @@ public:
     /// Closes every connection; changes in work go on, and their replies are kept for the repeat.
     void stop();
 
-    /// The addresses on which it listens; port 0 is replaced by the real one.
-    std::vector<SocketAddress> addresses() const;
+    Listening listening() const;
+    std::vector<SocketAddress> addresses() const { return listening().addresses; }
     const ServerCounters& counters() const;
     /// Waits for the loop. Errors: TimedOut.
     Result<std::vector<ClientStatus>> clients() const;

@@ -9,7 +9,6 @@
 #include <array>
 #include <cerrno>
 
-#include "gateway/net/listening_socket.h"
 #include "gateway/nfs/lock_manager.h"
 
 namespace cfsgate::gateway::nfs {
@@ -56,7 +55,6 @@ Status Server::Loop::start() {
     doorman_ = CFSGATE_TRY(Doorman::make(adapter_->rules));
     CFSGATE_TRY(open(counters));
     CFSGATE_TRY(listen_everywhere());
-    if (options_.locks.rpcbind) listen_for_datagrams();
     restore_replies();
     if (!options_.paused) resume();
     return {};
@@ -65,7 +63,7 @@ Status Server::Loop::start() {
 void Server::Loop::resume() {
     if (groups_) return;
     groups_ = std::make_unique<UserGroups>();
-    adapter_->locks->start(addresses);  // before anybody can ask for a lock
+    adapter_->locks->start(bound_);  // before anybody can ask for a lock
     start_threads(std::make_unique<ChangeWorkers>(files_, "nfs-changes"));
 }
 
@@ -84,41 +82,36 @@ Status Server::Loop::listen_everywhere() {
         // With none left, the errors say why.
         if (wanted.empty()) wanted = options_.listen;
     }
-    for (const SocketAddress& address : wanted) {
-        auto listening = listen(address);
-        if (!listening) {
-            listening.error().detail = address.to_string() + ": " + listening.error().detail;
-            return listening;
-        }
-    }
-    return {};
+    for (const SocketAddress& address : wanted) add_listener(address);
+    return check_listeners();
 }
 
-Status Server::Loop::listen(const SocketAddress& address) {
-    UniqueFd socket = CFSGATE_TRY(listen_at(address));
-    addresses.push_back(CFSGATE_TRY(local_address(socket.get())));
-    return add_listener(std::move(socket), addresses.back().to_string());
+void Server::Loop::on_listening(const SocketAddress& address) {
+    if (!options_.locks.rpcbind) return;
+    const bool is_new_family = std::ranges::none_of(
+        bound_, [&](const SocketAddress& other) { return other.ip.is_v4() == address.ip.is_v4(); });
+    bound_.push_back(address);
+    listen_for_datagrams(address);
+    // resume() registers those that are bound by then.
+    if (groups_ && is_new_family) adapter_->locks->register_later({address});
 }
 
 /// Linux hosts tell of their restart by UDP. Without it that is not heard, and nothing else changes.
-void Server::Loop::listen_for_datagrams() {
-    for (const SocketAddress& address : addresses) {
-        socklen_t size = 0;
-        const sockaddr_storage raw = address.to_sockaddr(size);
-        UniqueFd fd(::socket(raw.ss_family, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
-        const bool bound =
-            fd.valid() && (raw.ss_family == AF_INET || keep_to_ipv6(fd.get())) &&
-            ::bind(fd.get(), reinterpret_cast<const sockaddr*>(&raw), size) == 0 &&
-            watch_also(fd.get(), [this, socket = fd.get()] { answer_datagrams(socket); });
-        if (!bound) {
-            log_->error(
-                "cannot listen on UDP {}: {}; restarts of NFS lock holders will not be detected on "
-                "this address",
-                address.to_string(), std::generic_category().message(errno));
-            continue;
-        }
-        datagrams_.push_back(std::move(fd));
+void Server::Loop::listen_for_datagrams(const SocketAddress& address) {
+    socklen_t size = 0;
+    const sockaddr_storage raw = address.to_sockaddr(size);
+    UniqueFd fd(::socket(raw.ss_family, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
+    const bool bound =
+        fd.valid() && (raw.ss_family == AF_INET || keep_to_ipv6(fd.get())) &&
+        ::bind(fd.get(), reinterpret_cast<const sockaddr*>(&raw), size) == 0 &&
+        watch_also(fd.get(), [this, socket = fd.get()] { answer_datagrams(socket); });
+    if (!bound) {
+        return log_->error(
+            "cannot listen on UDP {}: {}; restarts of NFS lock holders will not be detected on "
+            "this address",
+            address.to_string(), std::generic_category().message(errno));
     }
+    datagrams_.push_back(std::move(fd));
 }
 
 void Server::Loop::answer_datagrams(int descriptor) {

@@ -23,7 +23,7 @@ public:
     void resume();
     void stop();
 
-    std::vector<SocketAddress> addresses;
+    using StreamLoop::listening;
     ServerCounters counters;
     Result<std::vector<ClientStatus>> clients();
 
@@ -46,8 +46,8 @@ private:
     };
 
     Status listen_everywhere();
-    Status listen(const SocketAddress& address);
-    void listen_for_datagrams();
+    void on_listening(const SocketAddress& address) override;
+    void listen_for_datagrams(const SocketAddress& address);
     void answer_datagrams(int descriptor);
     void restore_replies();
 
@@ -83,6 +83,7 @@ private:
     ServerOptions options_;
     ExportAdapterPtr adapter_;
     std::optional<Doorman> doorman_;
+    std::vector<SocketAddress> bound_;  ///< with rpcbind; without stand-ins
     std::vector<UniqueFd> datagrams_;
     std::unordered_map<std::uint64_t, Pending> pending_;
     ReplyCache replies_;

@@ -23,8 +23,8 @@ const std::vector<std::string> kListenByDefault{"127.0.0.1", "::1"};
 
 constexpr std::chrono::seconds kBetweenStarts{2};
 
-/// "; user 1000 has the port", or nothing.
-std::string describe_listener(std::uint16_t port) {
+/// "; user 1000 has the port", or nothing. The export itself has `own` listeners.
+std::string describe_listener(std::uint16_t port, std::size_t own = 0) {
     constexpr const char* kListens = "0A";
     for (const char* table : {"/proc/net/tcp", "/proc/net/tcp6"}) {
         std::ifstream lines(table);
@@ -35,6 +35,10 @@ std::string describe_listener(std::uint16_t port) {
             if (state != kListens) continue;
             if (std::strtoul(local.substr(local.rfind(':') + 1).c_str(), nullptr, 16) != port)
                 continue;
+            if (own > 0 && user == std::to_string(::geteuid())) {
+                --own;
+                continue;
+            }
             return "; user " + user + " is listening on port " + std::to_string(port);
         }
     }
@@ -109,7 +113,13 @@ NfsService::NfsService(FileSystem& files, const NfsOptions& options,
         if (options.on) log_->error("NFS export unavailable: {}", why_off_);
         return;
     }
-    if (start(*wanted)) return;
+    if (start(*wanted)) {
+        const Listening listening = server()->listening();
+        if (listening.errors.empty()) return;
+        log_->error("NFS export unavailable at some addresses{}",
+                    describe_listener(options.port, listening.addresses.size()));
+        return;
+    }
     log_->error("NFS export unavailable: {}{}; retrying in the background", why_off(),
                 describe_listener(options.port));
     starter_.start("nfs-start", "starting the NFS export", [this, wanted = *wanted] {

@@ -79,36 +79,30 @@ public:
         if (!options_.listen.empty()) doorman_ = CFSGATE_TRY(Doorman::make(options_.rules));
         if (!options_.socket.empty()) {
             // Its directory decides who can reach it. Everybody is served as himself.
-            CFSGATE_TRY(
-                add_listener(CFSGATE_TRY(listen_at(options_.socket, 0666)), options_.socket));
-            has_socket_ = true;
+            add_listener(options_.socket, [this] {
+                auto socket = listen_at(options_.socket, 0666);
+                has_socket_ = socket.has_value();
+                return socket;
+            });
         }
-        for (const SocketAddress& address : options_.listen) CFSGATE_TRY(listen(address));
+        for (const SocketAddress& address : options_.listen) add_listener(address);
+        CFSGATE_TRY(check_listeners());
         groups_ = std::make_unique<UserGroups>();
         start_threads(std::make_unique<ChangeWorkers>(files_, "9p-changes"));
         return {};
     }
 
     void stop() {
-        if (std::exchange(has_socket_, false)) ::unlink(options_.socket.c_str());
+        if (has_socket_.exchange(false)) ::unlink(options_.socket.c_str());
         if (!end_threads()) return;
         groups_->stop();
         mailbox_->close();
     }
 
-    std::vector<SocketAddress> addresses;
+    using StreamLoop::listening;
     ServerCounters counters;
 
 private:
-    Status listen(const SocketAddress& address) {
-        auto socket = listen_at(address);
-        if (!socket) {
-            return fail(socket.error().code, address.to_string() + ": " + socket.error().detail);
-        }
-        addresses.push_back(CFSGATE_TRY(local_address(socket->get())));
-        return add_listener(std::move(*socket), addresses.back().to_string());
-    }
-
     // --- Connections ---
 
     static Visitor& visitor(Stream& stream) { return static_cast<Visitor&>(stream); }
@@ -216,7 +210,7 @@ private:
     FileSystem& files_;
     ServerOptions options_;
     std::optional<Doorman> doorman_;
-    bool has_socket_ = false;
+    std::atomic<bool> has_socket_ = false;
     std::size_t works_ = 0;
     std::size_t work_bytes_ = 0;
     SteadyTime next_renewal_{};
@@ -234,7 +228,7 @@ Result<std::unique_ptr<Server>> Server::start(FileSystem& files, ServerOptions o
 }
 
 void Server::stop() { loop_->stop(); }
-std::vector<SocketAddress> Server::addresses() const { return loop_->addresses; }
+Listening Server::listening() const { return loop_->listening(); }
 const ServerCounters& Server::counters() const { return loop_->counters; }
 
 }  // namespace cfsgate::gateway::p9

@@ -62,8 +62,8 @@ public:
     /// Closes every connection; changes in work go on.
     void stop();
 
-    /// The TCP addresses on which it listens; port 0 is replaced by the real one.
-    std::vector<SocketAddress> addresses() const;
+    Listening listening() const;
+    std::vector<SocketAddress> addresses() const { return listening().addresses; }
     const ServerCounters& counters() const;
 
 private:

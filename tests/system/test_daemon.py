@@ -377,7 +377,8 @@ def test_without_ipv6_the_export_is_there(make_daemon, why):
     daemon.arguments = ["--nfs-listen", "127.0.0.1", "--nfs-listen", "::1"]
     daemon.start()
     export = daemon.status()["nfs"]
-    assert not export["on"] and "[::1]:0" in export["why"], "an address that is named must be there"
+    assert [address.split(":")[0] for address in export["addresses"]] == ["127.0.0.1"]
+    assert "[::1]:0" in export["listen_errors"][0], "an address that is named must be there"
 
 
 def test_a_changed_config_db_beside_a_store_asks(make_daemon):

@@ -8,6 +8,8 @@ import socketserver
 import threading
 import types
 
+import pytest
+
 import cfs
 import disks
 from harness import findings
@@ -52,6 +54,27 @@ def test_a_9p_socket_that_cannot_be_created(make_daemon):
         assert finding["remedy"].endswith("restart the daemon")
         os.rmdir(f"{daemon.base}/9p")
         daemon.restart()
+
+
+@pytest.mark.parametrize("export", ["nfs", "9p"])
+def test_an_address_that_is_taken_does_not_affect_the_others(make_daemon, export):
+    daemon = make_daemon()
+    with socket.create_server(("127.0.0.2", 0)) as squatter:
+        port = squatter.getsockname()[1]
+        command = daemon.command()
+        if export == "nfs":
+            at = command.index("--nfs")
+            command[at:at + 2] = ["--nfs-port", str(port)]
+        for host in ("127.0.0.2", "127.0.0.3"):
+            command += [f"--{export}-listen", host if export == "nfs" else f"{host}:{port}"]
+        daemon.command = lambda name: command
+        daemon.start()
+        socket.create_connection(("127.0.0.3", port)).close()
+        with findings.shown(daemon, f"{export}-unavailable") as finding:
+            assert f"127.0.0.2:{port}: bind: Address already in use" in finding["summary"]
+            squatter.close()
+    socket.create_connection(("127.0.0.2", port)).close()
+    cfs.wait_for(lambda: daemon.status()[export]["accepted"] == 2, "both addresses are served")
 
 
 def test_a_failed_probe_of_the_mount(make_daemon):

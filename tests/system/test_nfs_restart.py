@@ -545,11 +545,38 @@ def test_a_port_that_somebody_has_taken_meanwhile(daemon):
     """Any user can. The export is back as soon as the port is free, without another restart."""
     cfs.write(f"{daemon.nfs_mount}/file", b"there")
     cfs.Daemon.stop(daemon)
+    address = f"{kernel_client.ADDRESS}:{daemon.port}"
     with socket.create_server((kernel_client.ADDRESS, daemon.port)):
         daemon.start()
-        assert not daemon.status()["nfs"]["on"]
+        assert address not in daemon.status()["nfs"].get("addresses", [])
         assert f"is listening on port {daemon.port}" in daemon.log()
-    cfs.wait_for(lambda: daemon.status()["nfs"]["on"], "the export is back", 60)
+    cfs.wait_for(lambda: address in daemon.status()["nfs"].get("addresses", []),
+                 "the export is back", 60)
     attempt = Attempt(append, f"{daemon.nfs_mount}/file")
     attempt.result()
     assert cfs.read(daemon.path("file")) == b"there+"
+
+
+@pytest.mark.seconds(300)
+@pytest.mark.parametrize("listen", [["127.0.0.1", "192.0.2.11"], ["0.0.0.0"]], ids="+".join)
+def test_a_mount_works_while_another_address_cannot_be_bound(daemon, listen):
+    """192.0.2.11 does not exist yet, and another program's 127.0.0.2 blocks the wildcard."""
+    def await_addresses(addresses):
+        wanted = [f"{address}:{daemon.port}" for address in addresses]
+        cfs.wait_for(lambda: daemon.status()["nfs"].get("addresses") == wanted, f"at {wanted}")
+        Attempt(append, f"{daemon.nfs_mount}/file").result()
+
+    cfs.write(f"{daemon.nfs_mount}/file", b"there")
+    daemon.arguments = [word for address in listen for word in ("--nfs-listen", address)]
+    with socket.create_server(("127.0.0.2", daemon.port)):
+        daemon.restart()
+        await_addresses(["127.0.0.1"])
+        error, = daemon.status()["nfs"]["listen_errors"]
+        assert error.startswith(f"{listen[-1]}:{daemon.port}: bind: ")
+    cfs.run("ip", "address", "add", "192.0.2.11/32", "dev", "lo", check=True)
+    try:
+        await_addresses(listen)
+    finally:
+        cfs.run("ip", "address", "delete", "192.0.2.11/32", "dev", "lo", check=True)
+    assert daemon.status()["nfs"]["listen_errors"] == []
+    assert cfs.read(daemon.path("file")) == b"there++"

@@ -186,10 +186,13 @@ Ports awaited_export_ports(const Ports& ports) {
     return awaited;
 }
 
-bool has_unserved_mount(std::uint16_t port) {
-    return std::ranges::any_of(
-        find_awaited_servers(export_servers({port})),
-        [](const SocketAddress& address) { return listen_at(address).has_value(); });
+bool has_unserved_mount(std::uint16_t port, const std::vector<std::string>& listen) {
+    std::set<SocketAddress> unserved = find_awaited_servers(export_servers({port}));
+    for (const std::string& text : listen) {
+        const auto ip = IpAddress::parse(text);
+        if (ip) unserved.erase({ip->is_wildcard() ? IpAddress::loopback(ip->is_v4()) : *ip, port});
+    }
+    return !unserved.empty();
 }
 
 std::vector<std::string> find_mounts_on(const MountTable& table, std::uint16_t port) {

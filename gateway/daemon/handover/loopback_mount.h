@@ -34,8 +34,8 @@ std::jthread start_refusing_nfs_calls(const Ports& export_ports, const Logger& l
 
 /// Those of `ports` that a mount on this host uses, other than a loopback mount.
 Ports awaited_export_ports(const Ports& ports);
-/// Whether such a mount uses `port` at an address on which no process listens.
-bool has_unserved_mount(std::uint16_t port);
+/// Whether such a mount uses `port` at an address that `listen`, the values of nfs-listen, omits.
+bool has_unserved_mount(std::uint16_t port, const std::vector<std::string>& listen);
 /// The mount points of those in `table` that use `port`.
 std::vector<std::string> find_mounts_on(const MountTable& table, std::uint16_t port);
 /// Fails the calls of this host's mounts of the export, which has left `port`, until they are gone.
