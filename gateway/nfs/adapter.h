@@ -68,7 +68,9 @@ struct DeferredCall {
 
 struct BadArguments {};
 struct UnknownProcedure {};
-using Answer = std::variant<Reply, DeferredCall, BadArguments, UnknownProcedure>;
+/// The call depends on a deferred deletion (SillyRenames), and is served again later.
+struct Undecided {};
+using Answer = std::variant<Reply, DeferredCall, BadArguments, UnknownProcedure, Undecided>;
 
 /// The texts of virtual files as each client last saw them: size and content of one moment. Who opens a
 /// file asks for its attributes, and gets those of a new text. On the loop's thread only.

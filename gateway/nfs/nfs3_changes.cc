@@ -132,6 +132,7 @@ Answer nfs3_setattr(const ExportAdapterPtr& adapter, const Request& request) {
     if (!arguments) return BadArguments{};
     const auto id = adapter->id_of((*arguments)->object);
     if (!id) return refuse<SETATTR3res>(request, id.error());
+    if (adapter->silly_renames.is_undecided(*id)) return Undecided{};
     NewAttributes wanted = to_new_attributes((*arguments)->new_attributes);
     if ((*arguments)->guard.check != FALSE) {
         const nfstime3& ctime = (*arguments)->guard.sattrguard3_u.obj_ctime;
@@ -179,6 +180,7 @@ Answer nfs3_write(const ExportAdapterPtr& adapter, const Request& request) {
     if (wanted.stable > FILE_SYNC || wanted.data.data_len < wanted.count) return BadArguments{};
     const auto id = adapter->id_of(wanted.file);
     if (!id) return refuse<WRITE3res>(request, id.error());
+    if (adapter->silly_renames.is_undecided(*id)) return Undecided{};
     auto data = std::make_shared<std::string>(wanted.data.data_val, wanted.count);
     Parts parts;
     parts.harmless_to_repeat = true;
@@ -243,6 +245,7 @@ Answer nfs3_create(const ExportAdapterPtr& adapter, const Request& request) {
     const auto id = adapter->id_of((*arguments)->where.dir);
     if (!id) return refuse<CREATE3res>(request, id.error());
     const std::string name = (*arguments)->where.name;
+    if (adapter->silly_renames.is_undecided(*id, name)) return Undecided{};
     Parts parts;
     switch (how.mode) {
         case UNCHECKED: {
@@ -299,6 +302,7 @@ Answer nfs3_mkdir(const ExportAdapterPtr& adapter, const Request& request) {
     if (!arguments) return BadArguments{};
     const auto id = adapter->id_of((*arguments)->where.dir);
     if (!id) return refuse<MKDIR3res>(request, id.error());
+    if (adapter->silly_renames.is_undecided(*id, (*arguments)->where.name)) return Undecided{};
     Parts parts;
     parts.start = [adapter, id = *id, name = std::string((*arguments)->where.name)](Order order) {
         adapter->files.make_directory(std::move(order), id, name);
@@ -340,6 +344,7 @@ Answer nfs3_remove(const ExportAdapterPtr& adapter, const Request& request) {
     if (!arguments) return BadArguments{};
     const auto id = adapter->id_of((*arguments)->object.dir);
     if (!id) return refuse<REMOVE3res>(request, id.error());
+    if (adapter->silly_renames.is_undecided(*id, (*arguments)->object.name)) return Undecided{};
     return remove<REMOVE3res>(
         adapter, request, *id, (*arguments)->object.name, FileKind::File,
         [](REMOVE3res& result) -> wcc_data& { return result.REMOVE3res_u.resok.dir_wcc; },
@@ -351,6 +356,8 @@ Answer nfs3_rmdir(const ExportAdapterPtr& adapter, const Request& request) {
     if (!arguments) return BadArguments{};
     const auto id = adapter->id_of((*arguments)->object.dir);
     if (!id) return refuse<RMDIR3res>(request, id.error());
+    const auto directory = adapter->files.lookup(request.caller(), *id, (*arguments)->object.name);
+    if (directory && adapter->silly_renames.is_undecided(directory->id, {})) return Undecided{};
     return remove<RMDIR3res>(
         adapter, request, *id, (*arguments)->object.name, FileKind::Directory,
         [](RMDIR3res& result) -> wcc_data& { return result.RMDIR3res_u.resok.dir_wcc; },
@@ -363,6 +370,11 @@ Answer nfs3_rename(const ExportAdapterPtr& adapter, const Request& request) {
     const auto from = adapter->id_of((*arguments)->from.dir);
     const auto to = adapter->id_of((*arguments)->to.dir);
     if (!from || !to) return refuse<RENAME3res>(request, from ? to.error() : from.error());
+    // A retransmitted silly rename must not wait for its own deletion.
+    if (adapter->silly_renames.is_undecided(*from, (*arguments)->from.name) &&
+        !file_of_silly_name((*arguments)->to.name)) {
+        return Undecided{};
+    }
     Parts parts;
     parts.start = [adapter, as = request.as, client = std::string(request.address), from = *from,
                    to = *to, name = std::string((*arguments)->from.name),

@@ -207,9 +207,15 @@ void Server::Loop::on_groups(std::uint64_t id, const GroupsPtr& groups) {
 void Server::Loop::on_tick() {
     adapter_->virtual_texts.drop_old(now_);
     if (adapter_->silly_renames.has_deferred_deletions()) {
-        run_change(
-            [adapter = adapter_, now = now_] { adapter->silly_renames.delete_overdue(now); });
+        // The adapter must outlive the deletion.
+        const auto decided = [this, adapter = adapter_, mailbox = mailbox_] {
+            mailbox->post([this] { serve_postponed(); });
+        };
+        run_change([adapter = adapter_, now = now_, decided] {
+            adapter->silly_renames.delete_overdue(now, decided);
+        });
     }
+    serve_postponed();
     answer_late();
     for_each([&](Stream& stream) {
         Connection& one = connection(stream);

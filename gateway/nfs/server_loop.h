@@ -45,6 +45,13 @@ private:
         bool answered = false;               ///< "try again later"
     };
 
+    /// A call that was answered with Undecided. It counts as in work for its connection.
+    struct Postponed {
+        std::uint64_t connection = 0;
+        RpcCall call;
+        std::string arguments;
+    };
+
     Status listen_everywhere();
     void on_listening(const SocketAddress& address) override;
     void listen_for_datagrams(const SocketAddress& address);
@@ -68,6 +75,7 @@ private:
     KnownCredential judge_credential(Connection& connection, const std::string& credential);
     void defer(Connection& connection, const RpcCall& call, const KnownCredential& credential,
                DeferredCall deferred);
+    void serve_postponed();
     void on_answered(std::uint64_t ticket, Reply reply);
 
     // --- What goes out ---
@@ -86,6 +94,7 @@ private:
     std::vector<SocketAddress> bound_;  ///< with rpcbind; without stand-ins
     std::vector<UniqueFd> datagrams_;
     std::unordered_map<std::uint64_t, Pending> pending_;
+    std::vector<Postponed> postponed_;
     ReplyCache replies_;
     /// For callers other than root. Their refusals must not push out what root has changed.
     ReplyCache replies_to_others_;

@@ -87,14 +87,17 @@ void SillyRenames::hold(Order order, const ServedAsPtr& as, const std::string& c
 
 bool SillyRenames::release(const Order& order, FileId id) {
     if (!files_.may_change(order.caller)) return false;
-    decltype(deferred_)::node_type deletion;
+    std::optional<Deletion> deletion;
     {
         const MutexLock lock(mutex_);
         if (held_.erase(id) == 0) return false;
-        deletion = deferred_.extract(id);
+        const auto found = deferred_.find(id);
+        if (found != deferred_.end() &&
+            std::exchange(found->second.due, Time::max()) != Time::max())
+            deletion = found->second;
     }
     if (deletion) {
-        delete_unless_changed(order, id, deletion.mapped());
+        delete_unless_changed(order, id, *deletion);
     } else {
         order.done(ChangeEffect{});
     }
@@ -124,25 +127,45 @@ bool SillyRenames::has_deferred_deletions() const {
     return !deferred_.empty();
 }
 
-void SillyRenames::delete_overdue(Time now) {
+bool SillyRenames::is_undecided(FileId directory, std::optional<std::string_view> name) const {
+    const MutexLock lock(mutex_);
+    return std::ranges::any_of(deferred_, [&](const auto& entry) {
+        return entry.second.directory == directory && (!name || entry.second.name == *name);
+    });
+}
+
+bool SillyRenames::is_undecided(FileId id) const {
+    const MutexLock lock(mutex_);
+    return deferred_.contains(id);
+}
+
+void SillyRenames::delete_overdue(Time now, const std::function<void()>& decided) {
     std::map<FileId, Deletion> overdue;
     {
         const MutexLock lock(mutex_);
-        for (auto entry = deferred_.begin(); entry != deferred_.end();) {
-            const auto current = entry++;
-            if (current->second.due <= now) overdue.insert(deferred_.extract(current));
+        for (auto& [id, deletion] : deferred_) {
+            if (deletion.due > now) continue;
+            deletion.due = Time::max();
+            overdue.emplace(id, deletion);
         }
     }
     for (const auto& [id, deletion] : overdue) {
         Order order;
         order.caller = deletion.as->caller();
         // The client has had its reply. If the deletion fails, the file stays.
-        order.done = [as = deletion.as](const Result<ChangeEffect>&) {};
+        order.done = [as = deletion.as, decided](const Result<ChangeEffect>&) { decided(); };
         delete_unless_changed(std::move(order), id, deletion);
     }
 }
 
 void SillyRenames::delete_unless_changed(Order order, FileId id, const Deletion& deletion) {
+    order.done = [this, id, done = std::move(order.done)](Result<ChangeEffect> effect) {
+        {
+            const MutexLock lock(mutex_);
+            deferred_.erase(id);
+        }
+        done(std::move(effect));
+    };
     const auto current = files_.lookup(order.caller, deletion.directory, deletion.name);
     if (!current || current->id != id || current->version != deletion.version) {
         return order.done(ChangeEffect{});

@@ -5,6 +5,7 @@
 #pragma once
 
 #include <chrono>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -25,7 +26,8 @@ std::optional<FileId> file_of_silly_name(std::string_view name);
 ///
 /// The request does not say whether a rename onto the old name follows. If the file is being saved,
 /// which a recent `NAME.tmp.PID` next to it shows, the deletion is left to that rename, so that the
-/// name never disappears. If none arrives, the file is deleted a moment later. Threads: any.
+/// name never disappears. If none arrives, the file is deleted a moment later. Until then,
+/// calls whose result depends on the outcome must wait. Threads: any.
 class SillyRenames {
 public:
     using Time = std::chrono::steady_clock::time_point;
@@ -45,8 +47,13 @@ public:
     /// A rename onto this name has arrived. If it fails, the old file stays.
     void cancel_deletion(FileId directory, std::string_view name) CFSGATE_EXCLUDES(mutex_);
     bool has_deferred_deletions() const CFSGATE_EXCLUDES(mutex_);
-    /// Deletes the files that no rename has replaced in time. May wait for the disk.
-    void delete_overdue(Time now) CFSGATE_EXCLUDES(mutex_);
+    /// Whether the deletion of this name is deferred; without a name, of any in the directory.
+    bool is_undecided(FileId directory, std::optional<std::string_view> name) const
+        CFSGATE_EXCLUDES(mutex_);
+    bool is_undecided(FileId id) const CFSGATE_EXCLUDES(mutex_);
+    /// Deletes the files that no rename has replaced in time, and calls `decided` after each, on
+    /// any thread. May wait for the disk.
+    void delete_overdue(Time now, const std::function<void()>& decided) CFSGATE_EXCLUDES(mutex_);
 
 private:
     struct Held {
@@ -58,8 +65,8 @@ private:
         ServedAsPtr as;
         FileId directory;
         std::string name;
-        Version version;  ///< a file that has been written since is a new one to its writer
-        Time due;
+        Version version;  ///< a file that another front end has written since is new to its writer
+        Time due;         ///< Time::max() once it has begun
     };
 
     bool is_being_saved(const Caller& caller, FileId directory, const std::string& name) const;

@@ -258,6 +258,37 @@ def test_an_open_file_is_deleted_although_a_save_of_it_has_begun(place):
         assert file.read() == b"content"
 
 
+# What a program does after it has deleted the open file `f`, and what `f` then contains.
+AFTER_DELETING = {
+    "append": ("echo new >>f", b"new\n"),
+    "exclusive create": ("echo new | dd of=f conv=excl status=none", b"new\n"),
+    "mkdir": ("perl -e 'mkdir q(f) or die $!'; rmdir f", None),
+    "stat": ("test ! -e f", None),
+    "list": ('test "$(echo *)" = f.tmp.1', None),
+    "write": ("echo new >&7", None),
+    "truncate": ("perl -e 'truncate STDOUT, 1 or die $!' >&7", None),
+}
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("action", AFTER_DELETING)
+def test_a_deleted_open_file_does_not_return_although_a_save_of_it_has_begun(place, action):
+    script, content = AFTER_DELETING[action]
+    cfs.run("bash", "-ec", "echo old >f; exec 7>>f; echo x >f.tmp.1; rm f; " + script,
+            cwd=place.here, check=True)
+    stored = place.daemon.path(place.name)
+    if content:
+        assert cfs.read(f"{stored}/f") == content
+    else:
+        cfs.wait_for(lambda: "f" not in cfs.names(stored), "deleted")
+
+
+@pytest.mark.long
+def test_the_directory_of_a_deleted_open_file_can_be_removed(place):
+    cfs.run("bash", "-ec", "mkdir d; touch d/f d/f.tmp.1; exec 7<d/f; rm d/f d/f.tmp.1; rmdir d",
+            cwd=place.here, check=True)
+
+
 def test_an_overwrite_is_atomic_except_over_nfs(place):
     cfs.write(f"{place.here}/f", b"old")
     descriptor = os.open(f"{place.here}/f", os.O_WRONLY | os.O_TRUNC)
