@@ -53,22 +53,28 @@ health::Finding judge_mirror(const mirror::MirrorStatus& mirror) {
 }
 
 /// The mount units that are enabled with the daemon's service, but neither mounted nor about to be.
-void check_mount_units(const std::string& service, health::Report& report) {
+void check_mount_units(const responses::Status& status, health::Report& report) {
     std::error_code none_enabled;
     for (const auto& link : std::filesystem::directory_iterator(
-             "/etc/systemd/system/" + service + ".service.wants", none_enabled)) {
+             "/etc/systemd/system/" + *status.service + ".service.wants", none_enabled)) {
         if (link.path().extension() != ".mount") continue;
         const std::string unit = link.path().filename();
-        const auto shown = read_program(
-            {"systemctl", "show", "--property=ActiveState,Job", "--", unit}, kSystemctlTimeout);
+        const auto shown =
+            read_program({"systemctl", "show", "--property=ActiveState,Job,Type", "--", unit},
+                         kSystemctlTimeout);
         // Without an answer from systemd, nothing is known against the unit.
         const std::string state = shown ? "\n" + shown->output : "";
         const auto has = [&](const char* line) { return state.find(line) != std::string::npos; };
         if (!has("\nJob=\n") || !(has("\nActiveState=inactive\n") || has("\nActiveState=failed\n")))
             continue;
+        const bool is_export_off = (has("\nType=nfs\n") && !status.nfs.enabled) ||
+                                   (has("\nType=9p\n") && !status.p9.enabled);
+        const std::string remedy = is_export_off
+                                       ? "Its export is off. To disable it, run: systemctl disable "
+                                       : "To mount it, run: systemctl start ";
         report.add("exports",
                    health::warning("mount-unit-stopped", unit + " is enabled, but not mounted",
-                                   "To mount it, run: systemctl start " + shell_quote(unit)));
+                                   remedy + shell_quote(unit)));
     }
 }
 
@@ -150,7 +156,7 @@ health::Findings find_own_problems(const std::string& control, const responses::
         if (!mirror.problem.empty()) report.add("mirror", judge_mirror(mirror));
     }
     if (status.service) {
-        check_mount_units(*status.service, report);
+        check_mount_units(status, report);
         check_mirror_units(mirrors, report);
     }
     check_git_exports(control, report);

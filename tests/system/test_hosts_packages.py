@@ -5,7 +5,7 @@ import shutil
 
 import pytest
 
-from harness import outcomes, profiles, released_build, scenarios
+from harness import findings, outcomes, profiles, released_build, scenarios
 from harness.host import SHARE
 from harness.lab import PREREQUISITES, UPGRADE_SUFFIX
 from harness.manual import follow
@@ -190,6 +190,14 @@ def mount_unit_options(host):
          '#!/bin/sh\necho "$4" >/run/mount-options\nexit 1\n')
     assert not host.succeeds("systemctl start srv-pve.mount")
     return set(host("cat /run/mount-options").split(","))
+
+
+def test_a_mount_unit_of_an_export_that_is_off_is_to_be_disabled(debian):
+    n1 = start(debian)
+    for export, unit in (("nfs", "srv-pve.mount"), ("9p", "srv-pve9p.mount")):
+        n1(f"sed -i '1i {export} = off' /etc/cfsgate/cfsgate.conf; systemctl restart cfsgated")
+        n1(f"systemctl enable {unit}")
+        findings.cure(n1, "mount-unit-stopped", "systemctl disable '.*'")
 
 
 def test_a_migrated_node_leaves_port_2049_to_the_host(proxmox):
