@@ -328,6 +328,22 @@ def test_the_next_open_sees_a_change_and_stat_follows_within_half_a_second(place
                  2 if place.interface == "fuse" else 0)
 
 
+@pytest.mark.parametrize("is_synchronous", [False, True])
+def test_a_writer_sees_and_keeps_an_append_from_elsewhere_except_over_nfs(place, is_synchronous):
+    """Linux keeps the cached pages of an NFS file that is open for writing (nfs_update_inode), and
+    writes whole pages back unless the file has O_DSYNC (nfs_can_extend_write)."""
+    flags = os.O_WRONLY | os.O_CREAT | os.O_APPEND | (os.O_DSYNC if is_synchronous else 0)
+    stale = b"1\0" if place.interface == "nfs" else b"12"
+    with open(os.open(f"{place.here}/f", flags), "wb", buffering=0) as file:
+        file.write(b"1")
+        assert cfs.read(f"{place.here}/f") == b"1"
+        with open(f"{place.others[0]}/f", "ab") as other:
+            other.write(b"2")
+        assert cfs.read(f"{place.here}/f") == stale
+        file.write(b"3")
+    assert place.daemon.get(f"{place.name}/f") == (b"12" if is_synchronous else stale) + b"3"
+
+
 # --- Permissions ---
 
 @pytest.mark.parametrize("is_deleted", [False, True])
