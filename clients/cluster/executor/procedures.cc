@@ -11,6 +11,7 @@
 #include "clients/cluster/model/qdevice_rules.h"
 #include "store/base/check.h"
 #include "store/base/default_paths.h"
+#include "store/base/display.h"
 
 namespace cfsgate::clients {
 namespace {
