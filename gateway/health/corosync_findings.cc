@@ -46,7 +46,8 @@ void check_qdevice(const responses::Cluster& cluster, const std::string& host, R
             problem("qdevice-stopped",
                     "The QDevice does not vote: corosync-qdevice is not running on this node",
                     "Find the cause with journalctl -u corosync-qdevice, then run: systemctl "
-                    "reset-failed corosync-qdevice; systemctl start corosync-qdevice"));
+                    "enable corosync-qdevice; systemctl reset-failed corosync-qdevice; systemctl "
+                    "start corosync-qdevice"));
     }
     report.add("QDevice",
                problem("qdevice-not-voting",

@@ -92,6 +92,9 @@ def test_the_remedy_starts_a_qdevice_that_has_reached_its_start_limit(debian):
     outcomes.wait_for(lambda: not n2.succeeds("systemctl restart corosync-qdevice"), "the limit")
     findings.cure(n2, "qdevice-stopped", "systemctl")
     await_votes([n1, n2], 3, 3)
+    n2("systemctl disable --now corosync-qdevice")
+    findings.cure(n2, "qdevice-stopped", "systemctl")
+    assert n2("systemctl is-enabled corosync-qdevice") == "enabled"
 
 
 @pytest.mark.package
