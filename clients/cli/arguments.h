@@ -79,6 +79,8 @@ struct Command {
     std::vector<Option> options = {};
     int (*run)(const Arguments&) = nullptr;  ///< prints its own messages, returns an ExitCode
     Common common = Common::Daemon;
+    /// Called instead of `run` if the selected instance cannot serve the command.
+    void (*note_refusal)(const Arguments&) = nullptr;
 };
 
 // --- Options of several commands ---

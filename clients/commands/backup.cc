@@ -78,6 +78,11 @@ int run_backup(const Arguments& arguments) {
     const std::string& operand = arguments.operands[0];
     if (arguments.has(kCheck)) return look_at(arguments, operand);
     if (operand.empty()) return report({kUsage, "cannot write backup: the file name is empty"});
+    if (arguments.has(kBackupKey)) {
+        return report({kUsage,
+                       "--key only decrypts, and requires --check; for an encrypted backup, use "
+                       "'cfsgate backup-job'"});
+    }
     if (operand == "-")
         return report({kUsage, "cannot write backup to standard output; specify a file"});
     const std::string file = std::filesystem::absolute(operand, error).lexically_normal();

@@ -15,6 +15,7 @@
 #include <string_view>
 #include <vector>
 
+#include "clients/cli/settings.h"
 #include "clients/commands/backup_file.h"
 #include "clients/commands/commands.h"
 #include "clients/diagnosis/backup_record.h"
@@ -201,18 +202,38 @@ int back_up_once(const Arguments& arguments) {
     return report_unreadable(host);
 }
 
-/// A full or read-only state directory is no reason to go without a backup.
-int run_backup_job(const Arguments& arguments) {
-    const auto marker = mark_backup_started(arguments.state);
-    const int code = back_up_once(arguments);
-    if (!marker) {
-        report(
-            {kFailed, "warning: status cannot show this job's result: " + marker.error().detail});
-    } else if (code == kOk) {
-        const Status removed = store::remove_file(backup_marker_path(arguments.state));
-        if (!removed) return report({kFailed, removed.error().detail});
+/// A misspelled key leaves something out of the backups, and prevents the daemon's next start.
+int check_backup_section(const Arguments& arguments) {
+    const auto settings = configured_settings(arguments.config);
+    if (!settings) return report({kUsage, settings.error().detail});
+    int code = kOk;
+    for (const auto& [key, setting] : *settings) {
+        const auto is_key = [&name = key](const Option& option) {
+            return option.file_key != nullptr && name == option.file_key;
+        };
+        if (!key.starts_with("backup.") || std::ranges::any_of(kBackupJobCommand.options, is_key))
+            continue;
+        code =
+            report({kUsage, setting.origin + ": unknown key; the daemon does not start with it"});
     }
     return code;
+}
+
+/// A full or read-only state directory is no reason to go without a backup.
+UniqueFd mark_started(const Arguments& arguments) {
+    auto marker = mark_backup_started(arguments.state);
+    if (marker) return std::move(*marker);
+    report({kFailed, "warning: status cannot show this job's result: " + marker.error().detail});
+    return {};
+}
+
+int run_backup_job(const Arguments& arguments) {
+    const UniqueFd marker = mark_started(arguments);
+    const int settings_code = check_backup_section(arguments);
+    if (const int code = back_up_once(arguments); code != kOk) return code;
+    if (settings_code != kOk || !marker.valid()) return settings_code;
+    const Status removed = store::remove_file(backup_marker_path(arguments.state));
+    return removed ? kOk : report({kFailed, removed.error().detail});
 }
 
 }  // namespace
@@ -229,6 +250,7 @@ const Command kBackupJobCommand{
     .options = {kDirectory, kTakenBy, kCertificate, kKept, kIncludedPaths, kHostRoot,
                 kNodeOfBackup},
     .run = run_backup_job,
+    .note_refusal = [](const Arguments& arguments) { mark_started(arguments); },
 };
 
 }  // namespace cfsgate::clients

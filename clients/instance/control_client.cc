@@ -90,7 +90,8 @@ Answer ask_encoded(const std::string& control, const json& request) {
     const auto socket = connect_to(control);
     if (!socket) {
         return failed(kNotReachable, "cannot connect to the daemon: " + socket.error().detail +
-                                         "; check that cfsgated is running, and run this as root");
+                                         "; run this as root, and check that the service is "
+                                         "running: cfsgated, pve-cluster or cfsgate-shadow");
     }
     auto answer = converse(*socket, request);
     if (!answer) return failed(kNotReachable, control + ": " + answer.error().detail);

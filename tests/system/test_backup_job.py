@@ -208,6 +208,18 @@ def test_the_mount_is_no_destination_and_the_store_no_host_file(daemon, keys, tm
     assert done.returncode == 5 and "the state directory cannot be included" in done.stderr, done
 
 
+def test_a_misspelled_key_is_reported_but_costs_no_backup(daemon, keys, tmp_path):
+    done = job(configure(daemon, keys, directory=tmp_path, inclde="/etc/vzdump.conf"))
+    assert done.returncode == 2 and "backup.inclde: unknown key" in done.stderr, done
+    assert len(os.listdir(tmp_path)) == 1 and findings.current(daemon, "backup-failed")
+
+
+def test_a_key_does_not_suggest_that_a_plain_backup_is_encrypted(daemon, keys, tmp_path):
+    done = cfs.cfsgate("backup", "--control", daemon.control, "--key", keys / "backup.key",
+                       tmp_path / "backup")
+    assert done.returncode == 2 and os.listdir(tmp_path) == [], done
+
+
 def test_what_is_not_set_up_is_said(daemon, keys):
     done = job(configure(daemon, keys))
     assert done.returncode == 2 and "backup.directory" in done.stderr

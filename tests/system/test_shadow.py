@@ -480,6 +480,8 @@ def test_a_stopped_shadow_does_not_pass_its_state_off_as_current(pair, tmp_path)
         refused = shadow.client(*backup, check=False)
         assert refused.returncode == 1 and "the shadow is not running" in refused.stderr
     assert not list(backups.iterdir())
+    shadow.start()
+    assert "The last backup job failed" in shadow.client("status", check=False).stdout
 
 
 def test_a_stopped_shadow_states_when_it_stopped(pair):
