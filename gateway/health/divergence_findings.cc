@@ -126,8 +126,8 @@ void check_unowned_guests(const responses::Status& status, const responses::Unow
         return report.add(
             "guests",
             warning("guests-unowned", summary + ", which is not a member of the cluster",
-                    "If that host is permanently off or was renamed: cfsgate guests recover " +
-                        guests.node + " --allow unfenced-node"),
+                    "If no running host has that name: cfsgate guests recover " + guests.node +
+                        " --allow unfenced-node"),
             guests.node);
     }
     const std::string rename = "cfsgate cluster rename-node " + guests.node + " " + status.node;

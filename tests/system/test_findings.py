@@ -280,7 +280,10 @@ def test_doctor_repairs_a_bad_edit_while_corosync_runs(pair, mistake):
 @pytest.mark.long
 def test_a_misspelled_node_name(pair):
     good = content(pair[0], "corosync.conf")
+    save(pair[0], "nodes/n2/qemu-server/103.conf", "memory: 512\n")
     save(pair[0], "corosync.conf", with_next_version(good).replace("name: n2", "name: n22"))
+    cfs.wait_for(lambda: findings.current(pair[0], "node-misnamed"), "n1 knows", 60, every=0.2)
+    findings.run(pair[0], "cfsgate guests recover n2 --allow unfenced-node 2>&1 | grep 'wrong name'")
     findings.cure(pair[1], "node-misnamed", "cfsgate cluster rename-node")
 
 

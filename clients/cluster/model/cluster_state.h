@@ -91,7 +91,8 @@ struct ClusterState {
     /// Every online member has loaded `configuration`. False after an interrupted change.
     bool config_applied = true;
     std::string why_not_applied;
-    bool qdevice_votes = false;  ///< for this node
+    std::vector<std::string> misnamed;  ///< the online members whose hosts have other names
+    bool qdevice_votes = false;         ///< for this node
     /// The saved corosync.conf of a suspended QDevice; empty if only its certificate is saved.
     std::optional<std::string> saved_qdevice;
     std::string kept_configuration;  ///< by the operation log of a killed command; see Plan

@@ -69,6 +69,7 @@ struct DaemonStatus {
     RingStatus ring;
     std::vector<std::string> online;     ///< the members whose daemons are online
     std::vector<std::string> connected;  ///< the members that corosync reaches on any link
+    std::vector<std::string> misnamed;   ///< the online members whose hosts have other names
     bool qdevice_votes = false;
     std::string qdevice_state;  ///< for display
 };

@@ -81,6 +81,9 @@ DaemonStatus summarize(const responses::Status& status) {
         if (node.online) summary.online.push_back(node.name);
         if (connected.contains(node.id)) summary.connected.push_back(node.name);
     }
+    for (const responses::Finding& finding : status.findings) {
+        if (finding.id == "node-misnamed") summary.misnamed.push_back(finding.node);
+    }
     const auto device = cluster.qdevice();
     summary.qdevice_votes = cluster.has_qdevice_vote();
     summary.qdevice_state = device ? health::qdevice_text(*device) : "not registered";

@@ -40,6 +40,12 @@ Problem problem_of_fencing(const ClusterState& state, const std::string& node) {
         return {"", "corosync on " + node + " is still connected, so its guests may be running",
                 "power it off, and wait a few seconds until its links are down"};
     }
+    if (!state.misnamed.empty() && find_member(state.members(), node) == nullptr) {
+        return {"",
+                "corosync.conf lists " + state.misnamed.front() + " under a wrong name, so " +
+                    node + " may be that running host",
+                "correct the name first; see 'cfsgate status'"};
+    }
     return {"power",
             "cannot verify that " + node +
                 " is powered off; a guest that runs on two nodes corrupts its disks",
