@@ -9,6 +9,10 @@
 
 namespace cfsgate::health {
 
+inline bool is_forced_here(const responses::Cluster& cluster) {
+    return cluster.forced_quorum && !cluster.forced_quorum->ended;
+}
+
 /// The store, history, shadow mode and the front ends.
 void check_node(const responses::Status& status, Report& report);
 /// The disk of the state directory.

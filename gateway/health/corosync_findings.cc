@@ -39,16 +39,19 @@ void check_links(const responses::Cluster& cluster, Report& report) {
 }
 
 void check_qdevice(const responses::Cluster& cluster, const std::string& host, Report& report) {
-    if (!cluster.quorate || !cluster.votes || cluster.has_qdevice_vote()) return;
-    if (!cluster.qdevice()) {
+    if (cluster.configuration.state == responses::GroupState::Disconnected) return;
+    if (!cluster.votes || cluster.has_qdevice_vote()) return;
+    // Forced quorum can give this node extra votes, with which corosync-qdevice exits.
+    if (!cluster.qdevice().value_or(responses::QDeviceFlags{}).alive && !is_forced_here(cluster)) {
         return report.add(
             "QDevice",
             problem("qdevice-stopped",
                     "The QDevice does not vote: corosync-qdevice is not running on this node",
                     "Find the cause with journalctl -u corosync-qdevice, then run: systemctl "
                     "enable corosync-qdevice; systemctl reset-failed corosync-qdevice; systemctl "
-                    "start corosync-qdevice"));
+                    "restart corosync-qdevice"));
     }
+    if (!cluster.quorate || !cluster.qdevice()) return;
     report.add("QDevice",
                problem("qdevice-not-voting",
                        "The QDevice does not vote for this node (" +

@@ -48,10 +48,6 @@ Finding judge_missing_quorum(const responses::Cluster& cluster) {
     return finding;
 }
 
-bool is_forced_here(const responses::Cluster& cluster) {
-    return cluster.forced_quorum && !cluster.forced_quorum->ended;
-}
-
 /// Only a node that ran `force-quorum` knows until when. corosync does not say who lowered the votes.
 void check_forced_quorum(const responses::Cluster& cluster, Report& report) {
     std::string summary;

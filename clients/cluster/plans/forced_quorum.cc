@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include "clients/cluster/model/qdevice_rules.h"
 #include "clients/cluster/plans/checks.h"
 #include "clients/cluster/plans/steps.h"
 #include "clients/terminal/output.h"
@@ -42,6 +43,11 @@ Plan plan_force_quorum(const ClusterState& state, unsigned minutes) {
             "force-quorum --end",
         "remove all permanently lost nodes in one command: cfsgate cluster remove NODE...",
         "'cfsgate status' reports the changes made meanwhile, also after the other nodes rejoin"};
+    if (has_qdevice(state.configuration.value_or(""))) {
+        plan.notes.emplace_back(
+            "this can stop corosync-qdevice on this node; when forced quorum has ended, run: "
+            "systemctl restart corosync-qdevice");
+    }
     return plan;
 }
 
@@ -55,7 +61,10 @@ Plan plan_end_forced_quorum() {
 
 Plan plan_expected_votes(unsigned votes) {
     Plan plan;
-    plan.done = "corosync expects " + std::to_string(votes) + (votes == 1 ? " vote" : " votes");
+    // corosync accepts the request, but keeps expecting the vote of a registered QDevice.
+    plan.done = "corosync was asked to expect " + std::to_string(votes) +
+                (votes == 1 ? " vote" : " votes") +
+                "; 'cfsgate status' shows whether this node has quorum";
     plan.steps.push_back(committed(SetExpectedVotes{votes}));
     plan.exceptions.loses_quorum = true;
     return plan;
