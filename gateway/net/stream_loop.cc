@@ -11,7 +11,6 @@
 #include <system_error>
 #include <utility>
 
-#include "gateway/net/listening_socket.h"
 #include "store/base/contain.h"
 
 namespace cfsgate::gateway {
@@ -33,6 +32,7 @@ constexpr milliseconds kTurn{2};
 
 StreamLoop::StreamLoop(const char* thread_name, const StreamLimits& limits, Logger log)
     : log_(std::move(log)),
+      listeners_(epoll_, kFirstListenerId, log_),
       thread_name_(thread_name),
       limits_(limits),
       next_id_(kFirstStreamId),
@@ -47,60 +47,6 @@ Status StreamLoop::open(StreamCounters& counters) {
     mailbox_ = CFSGATE_TRY(Mailbox::make());
     CFSGATE_TRY(seat_.open());
     return watch(mailbox_->descriptor(), kMailboxId, EPOLLIN);
-}
-
-void StreamLoop::add_listener(std::string place, OpenListener open, OpenListener stand_in) {
-    listeners_.push_back({std::move(place), std::move(open), std::move(stand_in)});
-    open_listener(listeners_.size() - 1);
-}
-
-void StreamLoop::add_listener(const SocketAddress& address) {
-    const auto opener = [](const SocketAddress& at) -> OpenListener {
-        return [at]() -> Result<UniqueFd> {
-            auto socket = listen_at(at);
-            if (socket) return socket;
-            return fail(socket.error().code, at.to_string() + ": " + socket.error().detail);
-        };
-    };
-    const SocketAddress loopback{IpAddress::loopback(address.ip.is_v4()), address.port};
-    add_listener(address.to_string(), opener(address),
-                 address.ip.is_wildcard() ? opener(loopback) : nullptr);
-}
-
-void StreamLoop::open_listener(std::size_t index) {
-    Listener& listener = listeners_[index];
-    // The stand-in would be in the way. Its connections stay.
-    if (listener.watched) ::epoll_ctl(epoll_.get(), EPOLL_CTL_DEL, listener.fd.get(), nullptr);
-    listener.fd = UniqueFd();
-    auto socket = listener.open();
-    listener.error = socket ? std::nullopt : std::optional(socket.error());
-    if (!socket && listener.stand_in) socket = listener.stand_in();
-    if (socket) listener.fd = std::move(*socket);
-    listener.watched = socket && watch(listener.fd.get(), kFirstListenerId + index, EPOLLIN);
-    if (!listener.error) {
-        if (const auto address = local_address(listener.fd.get())) on_listening(*address);
-    }
-    Listening current;
-    for (const Listener& one : listeners_) {
-        if (one.error) current.errors.push_back(one.error->detail);
-        if (const auto address = local_address(one.fd.get())) current.addresses.push_back(*address);
-    }
-    const MutexLock lock(listening_mutex_);
-    listening_ = std::move(current);
-}
-
-Status StreamLoop::check_listeners() {
-    const auto is_closed = [](const Listener& listener) { return !listener.fd.valid(); };
-    if (!listeners_.empty() && std::ranges::all_of(listeners_, is_closed))
-        return tl::unexpected(*listeners_.front().error);
-    for (const std::string& error : listening().errors)
-        log_->error("cannot listen on {}; retrying in the background", error);
-    return {};
-}
-
-Listening StreamLoop::listening() const {
-    const MutexLock lock(listening_mutex_);
-    return listening_;
 }
 
 Status StreamLoop::watch_also(int descriptor, std::function<void()> on_input) {
@@ -141,10 +87,7 @@ bool StreamLoop::end_threads() {
 
 int StreamLoop::wait_milliseconds(SteadyTime now) const {
     if (!ready_.empty()) return 0;
-    const bool listening =
-        std::all_of(listeners_.begin(), listeners_.end(),
-                    [](const Listener& listener) { return listener.watched && !listener.error; });
-    if (streams_.empty() && !needs_ticks() && listening) return -1;
+    if (streams_.empty() && !needs_ticks() && !listeners_.needs_retry()) return -1;
     const auto left = std::chrono::duration_cast<milliseconds>(next_tick_ - now).count();
     return static_cast<int>(std::clamp<std::int64_t>(left + 1, 0, 1000));
 }
@@ -215,7 +158,7 @@ void StreamLoop::on_event(std::uint64_t id, std::uint32_t events) {
         return;
     }
     if (id >= kFirstOtherId && id < kFirstStreamId) return others_[id - kFirstOtherId]();
-    if (id < kFirstStreamId) return accept_from(listeners_[id - kFirstListenerId]);
+    if (id < kFirstStreamId) return accept_from(id - kFirstListenerId);
     Stream* stream = find(id);
     if (stream == nullptr) return;
     if ((events & (EPOLLERR | EPOLLHUP)) != 0) return close(*stream);
@@ -231,10 +174,10 @@ Stream* StreamLoop::find(std::uint64_t id) {
     return found->second.get();
 }
 
-void StreamLoop::accept_from(Listener& listener) {
+void StreamLoop::accept_from(std::size_t listener) {
     for (int i = 0; i < kAcceptsAtOnce; ++i) {
-        UniqueFd socket(
-            ::accept4(listener.fd.get(), nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC));
+        UniqueFd socket(::accept4(listeners_.descriptor(listener), nullptr, nullptr,
+                                  SOCK_NONBLOCK | SOCK_CLOEXEC));
         if (socket.valid()) {
             counters_->accepted.fetch_add(1, std::memory_order_relaxed);
             take_in(std::move(socket));
@@ -243,12 +186,11 @@ void StreamLoop::accept_from(Listener& listener) {
         if (errno == EINTR || errno == ECONNABORTED) continue;
         if (errno == EAGAIN || errno == EWOULDBLOCK) return;
         if (accept_log_.allows(now_)) {
-            log_->error("cannot accept connections on {}, pausing for 1 s: {}", listener.place,
-                        std::generic_category().message(errno));
+            log_->error("cannot accept connections on {}, pausing for 1 s: {}",
+                        listeners_.place(listener), std::generic_category().message(errno));
         }
         // A waiting connection would wake the loop again and again.
-        ::epoll_ctl(epoll_.get(), EPOLL_CTL_DEL, listener.fd.get(), nullptr);
-        listener.watched = false;
+        listeners_.pause(listener);
         return;
     }
 }
@@ -408,15 +350,7 @@ void StreamLoop::make_room() {
 
 void StreamLoop::tick() {
     next_tick_ = now_ + kTick;
-    for (std::size_t i = 0; i < listeners_.size(); ++i) {
-        Listener& listener = listeners_[i];
-        if (listener.error) {
-            open_listener(i);
-            if (!listener.error) log_->info("now listening on {}", listener.place);
-        } else if (!listener.watched) {
-            listener.watched = watch(listener.fd.get(), kFirstListenerId + i, EPOLLIN).has_value();
-        }
-    }
+    listeners_.retry();
     on_tick();
     close_stalled();
 }

@@ -7,7 +7,6 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
-#include <optional>
 #include <string>
 #include <string_view>
 #include <thread>
@@ -16,10 +15,9 @@
 
 #include "gateway/net/byte_queue.h"
 #include "gateway/net/change_workers.h"
-#include "gateway/net/socket_address.h"
+#include "gateway/net/listeners.h"
 #include "store/base/log.h"
 #include "store/base/mailbox.h"
-#include "store/base/mutex.h"
 #include "store/base/result.h"
 #include "store/base/unique_fd.h"
 
@@ -46,11 +44,6 @@ struct StreamCounters {
     std::atomic<std::uint64_t> accepted{0};
     std::atomic<std::uint64_t> refused{0};  ///< connections that nobody proved or admitted
     std::atomic<std::uint64_t> dropped{0};  ///< closed by us: limits, time, malformed
-};
-
-struct Listening {
-    std::vector<SocketAddress> addresses;  ///< port 0 is replaced by the real one
-    std::vector<std::string> errors;  ///< "PLACE: REASON" for each place that is not served yet
 };
 
 /// Lets a message through every ten seconds.
@@ -118,20 +111,12 @@ public:
     StreamLoop(const StreamLoop&) = delete;
     StreamLoop& operator=(const StreamLoop&) = delete;
 
-    Listening listening() const CFSGATE_EXCLUDES(listening_mutex_);
+    Listening listening() const { return listeners_.listening(); }
 
 protected:
     // --- Start and end, by the door, on its owner's thread ---
     /// Borrows the counters.
     Status open(StreamCounters& counters);
-    using OpenListener = std::function<Result<UniqueFd>()>;
-    /// If `open` fails, the loop retries it every second, and uses `stand_in` in the meantime. Its
-    /// errors name the place.
-    void add_listener(std::string place, OpenListener open, OpenListener stand_in = {});
-    /// The loopback address stands in for a wildcard, so that this host's mounts do not wait.
-    void add_listener(const SocketAddress& address);
-    /// Fails unless at least one listener is open.
-    Status check_listeners();
     /// Another descriptor; `on_input` runs when it is readable.
     Status watch_also(int descriptor, std::function<void()> on_input);
     void start_threads(std::unique_ptr<ChangeWorkers> workers);
@@ -142,8 +127,6 @@ protected:
     /// Takes a socket in, or refuses it. Errors: NoAccess, with a sentence for the log.
     virtual Result<std::unique_ptr<Stream>> admit(std::uint64_t id, UniqueFd socket) = 0;
     virtual void on_admitted(Stream&) {}
-    /// A TCP listener is open, during add_listener() or later.
-    virtual void on_listening(const SocketAddress&) {}
     /// Takes bytes from the front of `input` until a record is whole, and serves that one. False: `input` is
     /// used up. Errors: BadMessage for what is no record; the connection is closed.
     virtual Result<bool> serve_next(Stream& stream, std::string_view& input) = 0;
@@ -178,17 +161,13 @@ protected:
     LogLimit refused_log_;
 
 private:
-    struct Listener {
-        std::string place;
-        OpenListener open;
-        OpenListener stand_in;
-        UniqueFd fd{};
-        std::optional<Error> error{};  ///< of the last `open`
-        bool watched = false;
-    };
+    UniqueFd epoll_;
 
+protected:
+    Listeners listeners_;  ///< added after open(); the loop retries them every second
+
+private:
     Status watch(int descriptor, std::uint64_t id, std::uint32_t events);
-    void open_listener(std::size_t index) CFSGATE_EXCLUDES(listening_mutex_);
     void run();
     void turn();
     template <class Work>
@@ -196,7 +175,7 @@ private:
     void go_on(std::uint64_t id);
     int wait_milliseconds(SteadyTime now) const;
     void on_event(std::uint64_t id, std::uint32_t events);
-    void accept_from(Listener& listener);
+    void accept_from(std::size_t listener);
     void take_in(UniqueFd socket);
     bool has_room_for(const Stream& stream) const;
     void receive(Stream& stream);
@@ -210,10 +189,6 @@ private:
     const char* const thread_name_;
     const StreamLimits limits_;
     StreamCounters* counters_ = nullptr;
-    UniqueFd epoll_;
-    std::vector<Listener> listeners_;
-    mutable Mutex listening_mutex_;
-    Listening listening_ CFSGATE_GUARDED_BY(listening_mutex_);
     std::vector<std::function<void()>> others_;  ///< of watch_also()
     std::unordered_map<std::uint64_t, std::unique_ptr<Stream>> streams_;
     std::vector<std::uint64_t> closed_;  ///< to be erased at the end of the round

@@ -56,6 +56,7 @@ add_library(cfsgate_net STATIC
   net/byte_queue.cc
   net/change_workers.cc
   net/doorman.cc
+  net/listeners.cc
   net/loop_seat.cc
   net/own_address.cc
   net/stream_loop.cc)

@@ -82,8 +82,9 @@ Status Server::Loop::listen_everywhere() {
         // With none left, the errors say why.
         if (wanted.empty()) wanted = options_.listen;
     }
-    for (const SocketAddress& address : wanted) add_listener(address);
-    return check_listeners();
+    listeners_.observe([this](const SocketAddress& address) { on_listening(address); });
+    for (const SocketAddress& address : wanted) listeners_.add(address);
+    return listeners_.check();
 }
 
 void Server::Loop::on_listening(const SocketAddress& address) {

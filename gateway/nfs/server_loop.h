@@ -53,7 +53,7 @@ private:
     };
 
     Status listen_everywhere();
-    void on_listening(const SocketAddress& address) override;
+    void on_listening(const SocketAddress& address);
     void listen_for_datagrams(const SocketAddress& address);
     void answer_datagrams(int descriptor);
     void restore_replies();

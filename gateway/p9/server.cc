@@ -79,14 +79,14 @@ public:
         if (!options_.listen.empty()) doorman_ = CFSGATE_TRY(Doorman::make(options_.rules));
         if (!options_.socket.empty()) {
             // Its directory decides who can reach it. Everybody is served as himself.
-            add_listener(options_.socket, [this] {
+            listeners_.add(options_.socket, [this] {
                 auto socket = listen_at(options_.socket, 0666);
                 has_socket_ = socket.has_value();
                 return socket;
             });
         }
-        for (const SocketAddress& address : options_.listen) add_listener(address);
-        CFSGATE_TRY(check_listeners());
+        for (const SocketAddress& address : options_.listen) listeners_.add(address);
+        CFSGATE_TRY(listeners_.check());
         groups_ = std::make_unique<UserGroups>();
         start_threads(std::make_unique<ChangeWorkers>(files_, "9p-changes"));
         return {};
