@@ -176,12 +176,21 @@ private:
     bool has_configuration_ = false;
 };
 
+namespace {
+
+void write_due_snapshot(PastImpl& past, const Logger& log) {
+    if (const Status written = past.write_due_snapshot(); !written)
+        log->error("cannot write a snapshot: {}", written.error().detail);
+}
+
+}  // namespace
+
 Result<std::unique_ptr<Store::Batch>> StoreImpl::begin() {
     CFSGATE_TRY(health_.check_writable());
     // A fast writer can fill a small disk while the maintenance thread waits for a processor.
     if (options_.is_disk_small && !NoFlushes::is_on() && past_.is_retention_behind()) {
         about_to_wait();
-        write_due_snapshot();
+        write_due_snapshot(past_, log_);
     }
     std::unique_lock<Mutex> lock(batch_mutex_);
     // Service may have ended while this change waited.
@@ -436,11 +445,6 @@ Result<std::unique_ptr<Store>> Store::open(StoreOptions options, Logger log) {
 
 // --- Behind the callers ---
 
-void StoreImpl::write_due_snapshot() {
-    if (const auto written = past_.write_due_snapshot(); !written)
-        log_->error("cannot write a snapshot: {}", written.error().detail);
-}
-
 void StoreImpl::maintain() {
     if (!is_started_) return;
     if (journal_->flush_wanted()) {
@@ -460,7 +464,7 @@ void StoreImpl::maintain() {
         if (const auto done = index(); !done)
             log_->error("cannot build the state index: {}", done.error().detail);
     }
-    if (past_.needs_snapshot()) write_due_snapshot();
+    if (past_.needs_snapshot()) write_due_snapshot(past_, log_);
     if (const auto expired = past_.resume_retention(); !expired) {
         log_->error("cannot expire history: {}", expired.error().detail);
     }

@@ -84,7 +84,6 @@ private:
                             const std::vector<InodeNumber>& changed, bool has_configuration);
     /// Writes snapshots, makes the next journal segment, and looks for damage, so that no caller has to.
     void maintain();
-    void write_due_snapshot();
     /// After a checkpoint that failed.
     Status mend_checkpoint();
 
