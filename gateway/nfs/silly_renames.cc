@@ -15,8 +15,6 @@ namespace {
 /// A client that crashes never removes its silly names, so the oldest file makes room.
 constexpr std::size_t kSillyFilesMax = 1024;
 constexpr std::chrono::seconds kReplacementTimeout{2};
-/// An older temporary file is a leftover, not a save in progress.
-constexpr std::int64_t kSaveSecondsMax = 60;
 
 }  // namespace
 
@@ -39,12 +37,10 @@ std::optional<FileId> file_of_silly_name(std::string_view name) {
 bool SillyRenames::is_being_saved(const Caller& caller, FileId directory,
                                   const std::string& name) const {
     const std::string prefix = name + ".tmp.";
-    const std::int64_t oldest = std::int64_t{files_.now()} - kSaveSecondsMax;
     bool found = false;
     const Status listed =
-        files_.readdir(caller, directory, 0, Listing::WithAttributes, [&](const auto& entry) {
-            found = entry.name.starts_with(prefix) && is_temporary_name(entry.name) &&
-                    entry.attributes && entry.attributes->mtime >= oldest;
+        files_.readdir(caller, directory, 0, Listing::NamesOnly, [&](const auto& entry) {
+            found = entry.name.starts_with(prefix) && is_temporary_name(entry.name);
             return !found;
         });
     return listed && found;

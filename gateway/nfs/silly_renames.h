@@ -25,7 +25,7 @@ std::optional<FileId> file_of_silly_name(std::string_view name);
 /// behalf, and deletes it. The content then lives in memory, and is lost if the daemon restarts.
 ///
 /// The request does not say whether a rename onto the old name follows. If the file is being saved,
-/// which a recent `NAME.tmp.PID` next to it shows, the deletion is left to that rename, so that the
+/// which a `NAME.tmp.PID` next to it shows, the deletion is left to that rename, so that the
 /// name never disappears. If none arrives, the file is deleted a moment later. Until then,
 /// calls whose result depends on the outcome must wait. Threads: any.
 class SillyRenames {

@@ -224,10 +224,13 @@ def test_a_save_is_stored_while_a_reader_still_has_the_replaced_file(place):
         assert place.daemon.get(f"{place.name}/f") == b"saved"
 
 
-def test_replacing_an_open_file_is_one_change(place):
+@pytest.mark.parametrize("is_old", [False, True])
+def test_replacing_an_open_file_is_one_change(place, is_old):
     cfs.write(f"{place.here}/100.conf", b"old")
     with open(f"{place.here}/100.conf", "rb") as reader:
         cfs.write(f"{place.here}/100.conf.tmp.1", b"new")
+        if is_old:
+            os.utime(f"{place.here}/100.conf.tmp.1", (1, 1))
         before = changes_of(place)
         os.rename(f"{place.here}/100.conf.tmp.1", f"{place.here}/100.conf")
         assert reader.read() == b"old"
