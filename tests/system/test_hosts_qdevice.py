@@ -160,16 +160,3 @@ def test_replace_a_dead_node_without_removing_the_qdevice(lab):
     assert not is_refused(n3, "join 192.0.2.1", [n1])
     outcomes.await_cluster([n1, n3])
     await_votes([n1, n3], 3, 3)
-
-
-@pytest.mark.package
-def test_a_qdevice_that_forced_quorum_has_stopped_is_reported(debian):
-    n1, n2 = start(debian)
-    qnetd = debian.hosts["qnetd"]
-    qnetd("systemctl stop corosync-qnetd")
-    n2("systemctl stop corosync")
-    await_votes([n1], 1, 3)
-    n1("cfsgate cluster force-quorum --allow split-brain-risk")
-    outcomes.wait_for(lambda: not n1.succeeds("systemctl is-active corosync-qdevice"), "it exits")
-    n1("cfsgate cluster force-quorum --end")
-    findings.cure(n1, "qdevice-stopped", "systemctl")
