@@ -32,10 +32,7 @@ int run(const Command& command, const std::vector<std::string>& words) {
     }
     auto& arguments = std::get<Arguments>(parsed);
     const Selection selection = select_instance(command, arguments);
-    if (selection.refusal) {
-        if (command.note_refusal != nullptr) command.note_refusal(arguments);
-        return report(*selection.refusal);
-    }
+    if (selection.refusal) return report(*selection.refusal);
     const int code = command.run(arguments);
     if (!selection.outdated) return code;
     std::fflush(stdout);

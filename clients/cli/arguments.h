@@ -79,7 +79,7 @@ struct Command {
     std::vector<Option> options = {};
     int (*run)(const Arguments&) = nullptr;  ///< prints its own messages, returns an ExitCode
     Common common = Common::Daemon;
-    /// Called instead of `run` if the selected instance cannot serve the command.
+    /// Called instead of `run` if the command needs current data, and the selected shadow lacks it.
     void (*note_refusal)(const Arguments&) = nullptr;
 };
 

@@ -260,6 +260,7 @@ Selection select_instance(const Command& command, Arguments& arguments) {
         outdated = lag_of_stopped_shadow(arguments);
     }
     if (outdated && use.in_shadow == InShadow::NeedsCurrent) {
+        if (command.note_refusal != nullptr) command.note_refusal(arguments);
         return {.refusal = AskError{kFailed, "cannot run '" + command.name + "': " + *outdated}};
     }
     return {.outdated = std::move(outdated)};
