@@ -283,7 +283,8 @@ def test_a_misspelled_node_name(pair):
     save(pair[0], "nodes/n2/qemu-server/103.conf", "memory: 512\n")
     save(pair[0], "corosync.conf", with_next_version(good).replace("name: n2", "name: n22"))
     cfs.wait_for(lambda: findings.current(pair[0], "node-misnamed"), "n1 knows", 60, every=0.2)
-    findings.run(pair[0], "cfsgate guests recover n2 --allow unfenced-node 2>&1 | grep 'wrong name'")
+    findings.run(pair[0],
+                 "cfsgate guests recover n2 --allow unfenced-node 2>&1 | grep 'wrong name'")
     findings.cure(pair[1], "node-misnamed", "cfsgate cluster rename-node")
 
 
