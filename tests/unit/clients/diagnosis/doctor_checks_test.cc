@@ -89,7 +89,7 @@ TEST(DoctorChecks, TheKeyIsThereLongEnoughAndForRootAlone) {
 
 TEST(DoctorChecks, ADiskThatIsAlmostFull) {
     constexpr std::uint64_t kMebibyte = 1ULL << 20;
-    const auto level = [](std::uint64_t available, std::uint64_t capacity = 1024 * kMebibyte) {
+    const auto level = [](std::uint64_t available, std::uint64_t capacity = 1ULL << 30) {
         return check_space("d", store::DiskSpace{capacity, available, available}).level;
     };
     EXPECT_EQ(level(256 * kMebibyte), Level::Ok);
