@@ -20,9 +20,10 @@ from harness import nfs_cluster, recordings, replay
 pytestmark = [pytest.mark.long, pytest.mark.guest(**nfs_cluster.GUEST),
               pytest.mark.needs(cluster.why_not)]
 
-# Editors and shell commands. The kernel's NFS client sends a truncation separately, and can extend
-# a write. Every operation of Proxmox VE must have exactly the same history.
-WRITE_IN_PLACE = {"vim", "vim-private-file", "nano", "cp", "redirect-append"}
+# Editors and shell commands. The kernel's NFS client merges their writes, and sends a truncation
+# separately. Every operation of Proxmox VE must have exactly the same history.
+WRITE_IN_PLACE = {"vim", "vim-private-file", "nano", "cp", "redirect", "redirect-append",
+                  "redirect-several-writes"}
 
 
 @pytest.fixture(scope="module")
