@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Mounts this host's own export by NFS, and takes such a mount away whatever state it is in.
 #include <poll.h>
+#include <sys/utsname.h>
 #include <unistd.h>
 
 #include <chrono>
@@ -15,6 +16,7 @@
 #include "clients/instance/control_client.h"
 #include "clients/nfs/commands.h"
 #include "clients/nfs/mount_options.h"
+#include "store/base/check.h"
 #include "store/base/mount_table.h"
 
 namespace cfsgate::clients {
@@ -67,10 +69,13 @@ int mount(const Arguments& arguments) {
     if (!place) return report(failed(place.error().detail));
     const auto answered = probe(arguments);
     if (!answered) return report({kNotReachable, answered.error().detail});
+    utsname kernel{};
+    CFSGATE_CHECK(::uname(&kernel) == 0);
     const LocalExport from{.address = arguments.text(kAddress),
                            .port = arguments.number(kNfsPort),
                            .read_only = arguments.has(kReadOnly),
-                           .options = arguments.texts(kExtraOptions)};
+                           .options = arguments.texts(kExtraOptions),
+                           .kernel_release = kernel.release};
     const auto code = run_program(mount_command(from, *place), kMountLimit, Messages::Show);
     if (!code) return report(failed(code.error().detail));
     if (*code == 0) return kOk;

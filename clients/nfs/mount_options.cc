@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "clients/nfs/mount_options.h"
 
+#include <cstring>
+
 namespace cfsgate::clients {
 namespace {
 
@@ -21,6 +23,8 @@ std::string mount_options(const LocalExport& from) {
         ",mountport=" + port +
         ",nolock,hard,timeo=600,retrans=2,retry=0,resvport,sec=sys,actimeo=0,sync,"
         "nosuid,nodev";
+    // srv-pve.mount uses `sloppy` instead, which would hide mistakes in the user's options here.
+    if (::strverscmp(from.kernel_release.c_str(), "6.12") >= 0) options += ",noalignwrite";
     if (from.read_only) options += ",ro";
     for (const std::string& extra : from.options) options += "," + extra;
     return options;

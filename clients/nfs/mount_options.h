@@ -13,6 +13,7 @@ struct LocalExport {
     std::uint32_t port = 2049;  ///< for NFS and MOUNT
     bool read_only = false;
     std::vector<std::string> options;  ///< the user's own
+    std::string kernel_release;        ///< as `uname -r` prints it
 };
 
 /// The device as mount(8) takes it, such as "127.0.0.1:/etc/pve".

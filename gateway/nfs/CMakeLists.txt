@@ -77,6 +77,7 @@ add_library(cfsgate_nfs STATIC
   nfs/nfs3_reading.cc
   nfs/nlm4.cc
   nfs/nsm.cc
+  nfs/padded_append.cc
   nfs/record_reader.cc
   nfs/record_writer.cc
   nfs/refusal.cc

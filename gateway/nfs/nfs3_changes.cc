@@ -5,6 +5,7 @@
 
 #include <utility>
 
+#include "gateway/nfs/padded_append.h"
 #include "gateway/nfs/procedures.h"
 #include "store/base/clock.h"
 
@@ -185,6 +186,8 @@ Answer nfs3_write(const ExportAdapterPtr& adapter, const Request& request) {
     Parts parts;
     parts.harmless_to_repeat = true;
     parts.start = [adapter, id = *id, offset = wanted.offset, data](Order order) {
+        if (is_padded_append(adapter->files, order.caller, id, offset, *data))
+            return order.done(fail(Errno::StaleHandle));
         if (adapter->silly_renames.holds(id)) {
             order = or_in_memory(
                 adapter, std::move(order), id,

@@ -23,6 +23,10 @@ def mount(port, path, *options):
     return path
 
 
+def knows_noalignwrite():
+    return tuple(map(int, os.uname().release.split(".")[:2])) >= (6, 12)
+
+
 def unmount(path):
     cfs.run("umount", path, check=True, timeout=60)
 

@@ -22,6 +22,7 @@ from cfs import raises
 pytestmark = pytest.mark.guest(memory=1024, modules=p9_client.MODULES)
 
 INTERFACES = ("fuse", "nfs", "9p")
+NFS_OPTIONS = ("nosharecache", "actimeo=0", "sync", "sloppy", "noalignwrite")
 
 
 class Mounted:
@@ -38,8 +39,7 @@ class Mounted:
 
     def __enter__(self):
         self.daemon.start()
-        self.mounts = {"fuse": self.daemon.mount, "nfs": self.daemon.mount_nfs("nosharecache",
-                                                                               "actimeo=0", "sync"),
+        self.mounts = {"fuse": self.daemon.mount, "nfs": self.daemon.mount_nfs(*NFS_OPTIONS),
                        "9p": p9_client.mount(f"{self.daemon.base}/9p", f"{self.daemon.base}/p9")}
         return self
 
@@ -331,20 +331,40 @@ def test_the_next_open_sees_a_change_and_stat_follows_within_half_a_second(place
                  2 if place.interface == "fuse" else 0)
 
 
-@pytest.mark.parametrize("is_synchronous", [False, True])
-def test_a_writer_sees_and_keeps_an_append_from_elsewhere_except_over_nfs(place, is_synchronous):
-    """Linux keeps the cached pages of an NFS file that is open for writing (nfs_update_inode), and
-    writes whole pages back unless the file has O_DSYNC (nfs_can_extend_write)."""
-    flags = os.O_WRONLY | os.O_CREAT | os.O_APPEND | (os.O_DSYNC if is_synchronous else 0)
-    stale = b"1\0" if place.interface == "nfs" else b"12"
-    with open(os.open(f"{place.here}/f", flags), "wb", buffering=0) as file:
+def writes_whole_pages(place, flags):
+    """Whether Linux extends a write to its cached page (nfs_can_extend_write)."""
+    return (place.interface == "nfs" and not flags & os.O_DSYNC
+            and not kernel_client.knows_noalignwrite())
+
+
+def open_appender(path, flags):
+    return open(os.open(path, os.O_WRONLY | os.O_CREAT | os.O_APPEND | flags), "wb", buffering=0)
+
+
+@pytest.mark.parametrize("flags", [0, os.O_DSYNC])
+def test_an_append_keeps_an_append_from_elsewhere(place, flags):
+    with open_appender(f"{place.here}/f", flags) as file:
         file.write(b"1")
         assert cfs.read(f"{place.here}/f") == b"1"
         with open(f"{place.others[0]}/f", "ab") as other:
             other.write(b"2")
-        assert cfs.read(f"{place.here}/f") == stale
+        assert cfs.read(f"{place.here}/f") == (b"1\0" if place.interface == "nfs" else b"12")
+        if writes_whole_pages(place, flags):
+            with raises(errno.ESTALE):
+                file.write(b"3")
+            assert cfs.read(f"{place.here}/f") == b"12"
         file.write(b"3")
-    assert place.daemon.get(f"{place.name}/f") == (b"12" if is_synchronous else stale) + b"3"
+    assert place.daemon.get(f"{place.name}/f") == cfs.read(f"{place.here}/f") == b"123"
+
+
+@pytest.mark.parametrize("flags", [0, os.O_DSYNC])
+def test_an_append_keeps_an_overwrite_from_elsewhere_unless_it_writes_whole_pages(place, flags):
+    with open_appender(f"{place.here}/f", flags) as file:
+        file.write(b"old")
+        cfs.write(f"{place.others[0]}/f", b"new")
+        file.write(b"er")
+    assert place.daemon.get(f"{place.name}/f") == (
+        b"older" if writes_whole_pages(place, flags) else b"newer")
 
 
 # --- Permissions ---

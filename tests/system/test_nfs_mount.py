@@ -43,6 +43,7 @@ def test_mounts_and_unmounts(daemon, place):
     assert {"rw", "nosuid", "nodev", "vers=3", "hard", "proto=tcp", "timeo=600", "retrans=2",
             f"port={daemon.port}", f"mountport={daemon.port}", "local_lock=all"} <= options
     assert "acregmin=0" in options and "acdirmax=0" in options
+    assert ("noalignwrite" in options) == kernel_client.knows_noalignwrite()
     cfs.write(f"{place}/file", b"by NFS")
     assert cfs.read(f"{daemon.mount}/file") == b"by NFS"
     done = mount_nfs(daemon, place, check=False)

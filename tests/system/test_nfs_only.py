@@ -9,6 +9,7 @@ import pytest
 
 import cfs
 import cluster
+import kernel_client
 import nfs_tree
 
 pytestmark = pytest.mark.guest(memory=1024)
@@ -34,6 +35,8 @@ def test_the_mount_needs_no_fuse_and_outlives_the_process(make_daemon):
         daemon = make_daemon(arguments=OVER_NFS).start()
         assert mount_types(daemon) == ["nfs"]
         assert daemon.status()["mount"]["point"] == daemon.mount
+        options = cfs.run("findmnt", "-no", "OPTIONS", daemon.mount, check=True).stdout
+        assert ("noalignwrite" in options) == kernel_client.knows_noalignwrite()
         with open(daemon.path("f"), "wb", buffering=0) as file:
             for how in (signal.SIGUSR1, signal.SIGKILL):
                 # Flushed, or the next daemon would wait for itself as it closes the inherited file.

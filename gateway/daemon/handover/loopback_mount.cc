@@ -81,9 +81,11 @@ Result<std::unique_ptr<nfs::Server>> start_loopback_server(FileSystem& files, st
 Status mount_loopback(const std::string& place, std::uint64_t file_system, std::uint16_t port) {
     std::ostringstream source;
     source << kLoopbackHostPrefix << std::hex << file_system << ":/etc/pve";
-    const std::string options = "addr=127.0.0.1,vers=3,proto=tcp,port=" + std::to_string(port) +
-                                ",mountvers=3,mountproto=tcp,mountport=" + std::to_string(port) +
-                                ",nolock,hard,timeo=600,retrans=2,resvport,sec=sys,actimeo=0";
+    // `sloppy` must precede an option that the kernel may not know, and that one must not be the last.
+    const std::string options =
+        "sloppy,noalignwrite,addr=127.0.0.1,vers=3,proto=tcp,port=" + std::to_string(port) +
+        ",mountvers=3,mountproto=tcp,mountport=" + std::to_string(port) +
+        ",nolock,hard,timeo=600,retrans=2,resvport,sec=sys,actimeo=0";
     if (::mount(source.str().c_str(), place.c_str(), "nfs", MS_NOSUID | MS_NODEV | MS_SYNCHRONOUS,
                 options.c_str()) == 0) {
         return {};

@@ -25,6 +25,18 @@ TEST(MountNfsOptions, SpeakToAnAddressOfVersion6) {
     EXPECT_NE(mount_options(from).find("mountproto=tcp6"), std::string::npos);
 }
 
+TEST(MountNfsOptions, PreventWholePageWritesIfTheKernelCan) {
+    const auto has_option = [](const char* release) {
+        LocalExport from;
+        from.kernel_release = release;
+        return mount_options(from).ends_with(",noalignwrite");
+    };
+    for (const char* release : {"5.15.158-2-pve", "6.1.0-28-amd64", "6.8.12-4-pve", "6.11.11"})
+        EXPECT_FALSE(has_option(release)) << release;
+    for (const char* release : {"6.12.38+deb13-amd64", "6.14.8-2-pve", "7.0.2"})
+        EXPECT_TRUE(has_option(release)) << release;
+}
+
 TEST(MountNfsOptions, LetTheUsersOwnComeLast) {
     LocalExport from;
     from.read_only = true;

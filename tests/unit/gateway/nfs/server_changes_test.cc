@@ -42,6 +42,26 @@ protected:
 
 // --- WRITE and COMMIT ---
 
+TEST_F(ServerChangesTest, OnlyAnAppendThatPadsTextToItsEndIsRefused) {
+    const auto with_nul = [](std::string text) {
+        std::ranges::replace(text, '_', '\0');
+        return text;
+    };
+    const auto status = [&](const std::string& stored, std::uint64_t offset, const char* data) {
+        const std::string path = "d/" + std::to_string(xid);
+        make_file(path, with_nul(stored));
+        const nfsstat3 result = write(path, offset, with_nul(data))->status;
+        EXPECT_EQ(content(path) == with_nul(stored), result != NFS3_OK) << data;
+        return result;
+    };
+    EXPECT_EQ(status("1234", 0, "12__5"), NFS3ERR_STALE);
+    EXPECT_EQ(status(std::string(4096, 'x') + "1234", 4096, "1___56"), NFS3ERR_STALE);
+    EXPECT_EQ(status("1234", 1, "2__5"), NFS3_OK);
+    EXPECT_EQ(status("12__", 0, "12__5"), NFS3_OK);
+    for (const char* data : {"12345", "12__", "12___6", "1__45", "____5", "12__5_", "1_3_5"})
+        EXPECT_EQ(status("1234", 0, data), NFS3_OK) << data;
+}
+
 TEST_F(ServerChangesTest, AWriteOfAMegabyteIsOneChange) {
     std::string data(1U << 20, 'd');
     data.replace(1000, 3, std::string("\0\xff\n", 3));
