@@ -121,8 +121,14 @@ Order Orders::with_entry(Order order) const {
 }
 
 void Orders::submit_watched(Submission submission, const Order& order) const {
-    // Such a reply promises stable storage, also for locks.
-    if (submission.need == Need::Agreed) submission.need = Need::Durable;
+    // Such a reply promises stable storage. The locks and heartbeats of a local NFS mount are exempt:
+    // its users do not outlive a power failure, and waiting for a slow disk would get the node fenced.
+    const bool is_local_mount =
+        order.caller.door == store::Door::Nfs && order.caller.restriction == nullptr;
+    if (submission.need >= Need::Agreed) {
+        submission.need =
+            is_local_mount && is_volatile(submission.operation) ? Need::Agreed : Need::Durable;
+    }
     const auto watched = watch(submission, order.note, origin_of(order, submission), entries_);
     const auto parent = submission.parent;
     auto answer = [this, watched, parent, done = order.done](Result<Outcome> outcome) {

@@ -197,7 +197,8 @@ Answer nfs3_write(const ExportAdapterPtr& adapter, const Request& request) {
         }
         adapter->files.write(std::move(order), id, offset, std::move(*data));
     };
-    // Each change is on stable storage when it is answered, also if less was asked for.
+    // Each change is on stable storage when it is answered, also if less was asked for. The one
+    // exception is in Orders::submit_watched().
     parts.success = [adapter, xid = request.xid, count = wanted.count](const ChangeEffect& effect) {
         WRITE3res result{};
         WRITE3resok& ok = result.WRITE3res_u.resok;

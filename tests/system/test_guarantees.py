@@ -153,7 +153,7 @@ def prepare_calls(daemon):
 
 @pytest.mark.long
 @pytest.mark.parametrize("interface, call", [
-    *itertools.product(INTERFACES, ACKNOWLEDGING), *itertools.product(["nfs"], FLUSHED_LATER)])
+    *itertools.product(INTERFACES, ACKNOWLEDGING), ("nfs", "temporary file")])
 def test_a_call_does_not_succeed_without_its_flush(interface, call, tmp_path):
     with Mounted(tmp_path) as mounted:
         prepare_calls(mounted.daemon)
@@ -165,6 +165,7 @@ def test_a_call_does_not_succeed_without_its_flush(interface, call, tmp_path):
 @pytest.mark.long
 @pytest.mark.parametrize("interface, durability, call", [
     *itertools.product(["fuse", "9p"], ["durable"], FLUSHED_LATER),
+    *itertools.product(["nfs"], ["durable"], ["lock", "heartbeat"]),
     *itertools.product(INTERFACES, ["relaxed"], ["save"])])
 def test_a_call_returns_before_its_flush(interface, durability, call, tmp_path):
     stall = tmp_path / "stall"

@@ -141,6 +141,21 @@ def test_a_read_can_lag_until_a_barrier(view, interface, barrier):
     assert reader.results() == ["new"]
 
 
+def test_locks_and_heartbeats_continue_while_the_own_disk_stalls(view):
+    def beat(root):
+        os.mkdir(f"{root}/priv/lock/agent")
+        os.utime(f"{root}/priv/lock/agent")
+        cfs.replace(f"{root}/nodes/n1/lrm_status", b"{}")
+        os.rmdir(f"{root}/priv/lock/agent")
+
+    for here in map(view, INTERFACES):
+        agent = cfs.Children()
+        with here.stalled([here.member]):
+            agent.start(beat, here.root)
+            cfs.wait_for(agent.are_done, f"the calls on {here.member.node_name} return", 20)
+        agent.results()
+
+
 def test_all_nodes_apply_changes_in_the_same_order(view):
     def save_repeatedly(path):
         for number in range(20):
