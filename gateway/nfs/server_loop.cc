@@ -68,6 +68,7 @@ void Server::Loop::resume() {
 }
 
 void Server::Loop::stop() {
+    finish_deletions();
     if (!end_threads()) return;
     adapter_->locks->stop();
     groups_->stop();
@@ -212,8 +213,8 @@ void Server::Loop::on_tick() {
         const auto decided = [this, adapter = adapter_, mailbox = mailbox_] {
             mailbox->post([this] { serve_postponed(); });
         };
-        run_change([adapter = adapter_, now = now_, decided] {
-            adapter->silly_renames.delete_overdue(now, decided);
+        run_change([adapter = adapter_, now = now_, log = log_, decided] {
+            adapter->silly_renames.delete_overdue(now, log, decided);
         });
     }
     serve_postponed();

@@ -21,6 +21,7 @@ public:
 
     Status start();
     void resume();
+    void finish_deletions() { adapter_->silly_renames.await_decisions(); }
     void stop();
 
     using StreamLoop::listening;

@@ -7,14 +7,13 @@
 #include <charconv>
 #include <utility>
 
-#include "store/model/path.h"
-
 namespace cfsgate::gateway::nfs {
 namespace {
 
 /// A client that crashes never removes its silly names, so the oldest file makes room.
 constexpr std::size_t kSillyFilesMax = 1024;
 constexpr std::chrono::seconds kReplacementTimeout{2};
+constexpr std::uint32_t kJustWrittenSeconds = 10;
 
 }  // namespace
 
@@ -34,13 +33,21 @@ std::optional<FileId> file_of_silly_name(std::string_view name) {
     return FileId(id);
 }
 
-bool SillyRenames::is_being_saved(const Caller& caller, FileId directory,
-                                  const std::string& name) const {
-    const std::string prefix = name + ".tmp.";
+bool SillyRenames::has_replacement(const Caller& caller, FileId directory, const std::string& name,
+                                   Version version) const {
+    const std::uint32_t now = files_.now();
+    const auto is_candidate = [&](const DirectoryEntry& entry) {
+        if (entry.kind != FileKind::File || to_virtual(entry.id) || !entry.attributes) return false;
+        if (entry.name.starts_with(name + ".")) return true;
+        if (entry.attributes->version <= version) return false;
+        // rsync gives its temporary file the time of the source.
+        return entry.name.starts_with("." + name + ".") ||
+               entry.attributes->mtime >= now - std::min(now, kJustWrittenSeconds);
+    };
     bool found = false;
     const Status listed =
-        files_.readdir(caller, directory, 0, Listing::NamesOnly, [&](const auto& entry) {
-            found = entry.name.starts_with(prefix) && is_temporary_name(entry.name);
+        files_.readdir(caller, directory, 0, Listing::WithAttributes, [&](const auto& entry) {
+            found = is_candidate(entry);
             return !found;
         });
     return listed && found;
@@ -55,7 +62,7 @@ void SillyRenames::hold(Order order, const ServedAsPtr& as, const std::string& c
     }
     const auto file = files_.open(order.caller, id, {.read = true});
     if (!file) return order.done(tl::unexpected(file.error()));
-    const bool defers = is_being_saved(order.caller, directory, name);
+    const bool defers = has_replacement(order.caller, directory, name, (*file)->opened_version());
     const Time now = std::chrono::steady_clock::now();
     {
         const MutexLock lock(mutex_);
@@ -66,6 +73,7 @@ void SillyRenames::hold(Order order, const ServedAsPtr& as, const std::string& c
         }
         held_[id] = {*file, client, now};
         if (defers) {
+            last_deferral_ = now;
             deferred_[id] = {as, directory, name, (*file)->opened_version(),
                              now + kReplacementTimeout};
         }
@@ -116,6 +124,15 @@ void SillyRenames::cancel_deletion(FileId directory, std::string_view name) {
     std::erase_if(deferred_, [&](const auto& entry) {
         return entry.second.directory == directory && entry.second.name == name;
     });
+    decided_.notify_all();
+}
+
+void SillyRenames::await_decisions() {
+    const MutexLock lock(mutex_);
+    const Time deadline = last_deferral_ + 2 * kReplacementTimeout;
+    while (!deferred_.empty()) {
+        if (!decided_.wait_until(mutex_, deadline)) return;
+    }
 }
 
 bool SillyRenames::has_deferred_deletions() const {
@@ -135,7 +152,8 @@ bool SillyRenames::is_undecided(FileId id) const {
     return deferred_.contains(id);
 }
 
-void SillyRenames::delete_overdue(Time now, const std::function<void()>& decided) {
+void SillyRenames::delete_overdue(Time now, const Logger& log,
+                                  const std::function<void()>& decided) {
     std::map<FileId, Deletion> overdue;
     {
         const MutexLock lock(mutex_);
@@ -148,8 +166,14 @@ void SillyRenames::delete_overdue(Time now, const std::function<void()>& decided
     for (const auto& [id, deletion] : overdue) {
         Order order;
         order.caller = deletion.as->caller();
-        // The client has had its reply. If the deletion fails, the file stays.
-        order.done = [as = deletion.as, decided](const Result<ChangeEffect>&) { decided(); };
+        // The client has had its reply. The copy of `deletion` keeps the caller valid.
+        order.done = [deletion = deletion, log, decided](const Result<ChangeEffect>& effect) {
+            if (!effect && effect.error().code != Errno::NotFound) {
+                log->error("cannot complete the deletion of an open file: {}: {}; delete it again",
+                           deletion.name, to_string(effect.error().code));
+            }
+            decided();
+        };
         delete_unless_changed(std::move(order), id, deletion);
     }
 }
@@ -159,6 +183,7 @@ void SillyRenames::delete_unless_changed(Order order, FileId id, const Deletion&
         {
             const MutexLock lock(mutex_);
             deferred_.erase(id);
+            decided_.notify_all();
         }
         done(std::move(effect));
     };

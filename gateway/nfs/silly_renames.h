@@ -14,6 +14,7 @@
 
 #include "gateway/file_system/file_system.h"
 #include "gateway/net/served_as.h"
+#include "store/base/log.h"
 #include "store/base/mutex.h"
 
 namespace cfsgate::gateway::nfs {
@@ -24,10 +25,10 @@ std::optional<FileId> file_of_silly_name(std::string_view name);
 /// Turns a silly rename into what the client means: the server opens the file on the client's
 /// behalf, and deletes it. The content then lives in memory, and is lost if the daemon restarts.
 ///
-/// The request does not say whether a rename onto the old name follows. If the file is being saved,
-/// which a `NAME.tmp.PID` next to it shows, the deletion is left to that rename, so that the
-/// name never disappears. If none arrives, the file is deleted a moment later. Until then,
-/// calls whose result depends on the outcome must wait. Threads: any.
+/// The request does not say whether a rename onto the old name follows. If the directory has a file
+/// that may be its source, the deletion is left to that rename, so that the name never disappears.
+/// If none arrives, the file is deleted a moment later, unless the daemon crashes first. Until
+/// then, calls whose result depends on the outcome must wait. Threads: any.
 class SillyRenames {
 public:
     using Time = std::chrono::steady_clock::time_point;
@@ -46,6 +47,9 @@ public:
 
     /// A rename onto this name has arrived. If it fails, the old file stays.
     void cancel_deletion(FileId directory, std::string_view name) CFSGATE_EXCLUDES(mutex_);
+    /// Waits until no deletion is deferred, for which the server must keep running. Gives up a
+    /// few seconds after the last deferral.
+    void await_decisions() CFSGATE_EXCLUDES(mutex_);
     bool has_deferred_deletions() const CFSGATE_EXCLUDES(mutex_);
     /// Whether the deletion of this name is deferred; without a name, of any in the directory.
     bool is_undecided(FileId directory, std::optional<std::string_view> name) const
@@ -53,7 +57,8 @@ public:
     bool is_undecided(FileId id) const CFSGATE_EXCLUDES(mutex_);
     /// Deletes the files that no rename has replaced in time, and calls `decided` after each, on
     /// any thread. May wait for the disk.
-    void delete_overdue(Time now, const std::function<void()>& decided) CFSGATE_EXCLUDES(mutex_);
+    void delete_overdue(Time now, const Logger& log, const std::function<void()>& decided)
+        CFSGATE_EXCLUDES(mutex_);
 
 private:
     struct Held {
@@ -69,11 +74,16 @@ private:
         Time due;         ///< Time::max() once it has begun
     };
 
-    bool is_being_saved(const Caller& caller, FileId directory, const std::string& name) const;
+    /// Whether a file in the directory is named after `name`, or has just been written and is newer
+    /// than `version`.
+    bool has_replacement(const Caller& caller, FileId directory, const std::string& name,
+                         Version version) const;
     void delete_unless_changed(Order order, FileId id, const Deletion& deletion);
 
     FileSystem& files_;
     mutable Mutex mutex_;
+    CondVar decided_;
+    Time last_deferral_ CFSGATE_GUARDED_BY(mutex_);
     std::map<FileId, Held> held_ CFSGATE_GUARDED_BY(mutex_);
     std::map<FileId, Deletion> deferred_ CFSGATE_GUARDED_BY(mutex_);
 };

@@ -240,6 +240,21 @@ def test_replacing_an_open_file_is_one_change(place, is_old):
     assert cfs.names(place.here) == ["100.conf"]
 
 
+@pytest.mark.parametrize("command", [
+    "sed -i s/old/new/ f",
+    "printf new >other; mv other f",
+    "printf new >f.new; touch -d @1 f.new; mv f.new f",
+    "printf new >$0/source; touch -d @1 $0/source; rsync -t $0/source f"],
+    ids=["sed", "mv", "mv-later", "rsync"])
+def test_a_tool_replaces_an_open_file_without_deleting_it(place, command, tmp_path):
+    cfs.write(f"{place.here}/f", b"old")
+    with open(f"{place.here}/f", "rb") as reader:
+        cfs.run("bash", "-ec", command, tmp_path, cwd=place.here, check=True)
+        assert reader.read() == b"old"
+    assert cfs.read(f"{place.here}/f") == b"new"
+    assert "delete" not in [what for what, *_ in changes_of(place)]
+
+
 def test_deleting_an_open_file_is_one_change(place):
     cfs.write(f"{place.here}/f", b"content")
     before = changes_of(place)

@@ -59,6 +59,18 @@ def test_a_reader_can_stat_a_file_that_was_replaced_from_elsewhere(make_daemon):
         assert cfs.read(daemon.path("f")) == b"longer"
 
 
+@pytest.mark.parametrize("is_export", [False, True])
+def test_a_stop_completes_the_deletion_of_an_open_file(is_export):
+    with kernel_client.Daemon(arguments=OVER_NFS) as daemon:
+        path = f"{daemon.nfs_mount if is_export else daemon.mount}/f"
+        for name in (path, f"{path}.tmp.1"):
+            cfs.write(name, b"content")
+        with open(path, "rb"):
+            os.unlink(path)
+            daemon.restart()
+            assert "f" not in os.listdir(daemon.mount)
+
+
 def test_a_second_daemon_is_refused_and_the_mount_type_can_be_changed(make_daemon):
     daemon = make_daemon(arguments=OVER_NFS).start()
     cfs.write(daemon.path("f"), b"kept")
