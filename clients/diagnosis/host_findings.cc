@@ -52,6 +52,12 @@ health::Finding judge_mirror(const mirror::MirrorStatus& mirror) {
                                 "; to delete its copy: cfsgate mirror --remove " + mirror.name);
 }
 
+bool serves_loopback(const responses::NfsServer& server) {
+    return std::ranges::any_of(server.addresses, [](const std::string& address) {
+        return address.starts_with("127.0.0.1:") || address.starts_with("0.0.0.0:");
+    });
+}
+
 /// The mount units that are enabled with the daemon's service, but neither mounted nor about to be.
 void check_mount_units(const responses::Status& status, health::Report& report) {
     std::error_code none_enabled;
@@ -60,7 +66,7 @@ void check_mount_units(const responses::Status& status, health::Report& report) 
         if (link.path().extension() != ".mount") continue;
         const std::string unit = link.path().filename();
         const auto shown =
-            read_program({"systemctl", "show", "--property=ActiveState,Job,Type", "--", unit},
+            read_program({"systemctl", "show", "--property=ActiveState,Job,Type,What", "--", unit},
                          kSystemctlTimeout);
         // Without an answer from systemd, nothing is known against the unit.
         const std::string state = shown ? "\n" + shown->output : "";
@@ -69,9 +75,12 @@ void check_mount_units(const responses::Status& status, health::Report& report) 
             continue;
         const bool is_export_off = (has("\nType=nfs\n") && !status.nfs.enabled) ||
                                    (has("\nType=9p\n") && !status.p9.enabled);
-        const std::string remedy = is_export_off
-                                       ? "Its export is off. To disable it, run: systemctl disable "
-                                       : "To mount it, run: systemctl start ";
+        std::string remedy = "To mount it, run: systemctl start ";
+        if (is_export_off) {
+            remedy = "Its export is off. To disable it, run: systemctl disable ";
+        } else if (has("\nWhat=127.0.0.1:") && !serves_loopback(status.nfs)) {
+            remedy = "Make the export available on 127.0.0.1 first; check nfs-listen. " + remedy;
+        }
         report.add("exports",
                    health::warning("mount-unit-stopped", unit + " is enabled, but not mounted",
                                    remedy + shell_quote(unit)));

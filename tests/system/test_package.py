@@ -544,8 +544,13 @@ def test_a_stopped_mount_unit_is_reported(host):
     cfs.wait_for(lambda: 'id="mount-unit-stopped"' in host("cfsgate metrics"),
                  "the timer brings it into the metric", 120, every=2)
     assert host("journalctl --quiet --unit cfsgate-health.service") == ""
+    assert "nfs-listen" not in host.run("cfsgate status").stdout
     findings.cure(host, "mount-unit-stopped", "systemctl start '.*'")
     assert host.mounted("/srv/pve") == "nfs"
+    host("systemctl stop cfsgated; sed -i '1i nfs-listen = 127.0.0.2' /etc/cfsgate/cfsgate.conf")
+    host("systemctl start cfsgated")
+    host.await_state("srv-pve.mount", "failed")
+    assert "nfs-listen" in host.run("cfsgate status").stdout
 
 
 def test_no_unit_outlives_a_revert_or_a_purge(host):
