@@ -20,8 +20,7 @@ from harness import nfs_cluster, recordings, replay
 pytestmark = [pytest.mark.long, pytest.mark.guest(**nfs_cluster.GUEST),
               pytest.mark.needs(cluster.why_not)]
 
-# Editors and shell commands. The kernel's NFS client merges their writes, and sends a truncation
-# separately. Every operation of Proxmox VE must have exactly the same history.
+# Editors and shell commands. Every operation of Proxmox VE must have exactly the same history.
 WRITE_IN_PLACE = {"vim", "vim-private-file", "nano", "cp", "redirect", "redirect-append",
                   "redirect-several-writes"}
 
@@ -64,11 +63,20 @@ def history_of(member, recording, player):
     return [Change(*map(record.get, Change._fields)) for record in records]
 
 
-def outline(history):
-    """The changes of names in order, and the files whose content or time changed."""
-    in_place = ("write", "mtime")
-    return ([change for change in history if change.what not in in_place],
-            {change.path for change in history if change.what in in_place})
+def as_nfs_calls(history):
+    """Yields the changes without the details in which writes in place differ.
+
+    FUSE merges a truncation with the next write, but after a shell has closed its first descriptor
+    only within 20 ms, so its own history depends on the load. The NFS client sets the time instead
+    of truncating to the current size, and before Linux 6.12 it extends a write to the page's start.
+    """
+    for change in history:
+        if change.what not in ("write", "mtime"):
+            yield change
+        if change.what == "mtime" or change.truncate:
+            yield "SETATTR", change.path
+        if change.bytes:
+            yield "WRITE", change.path, change.offset + change.bytes
 
 
 @pytest.mark.seconds(900)
@@ -81,9 +89,9 @@ def test_recordings_have_the_same_results_and_history_as_over_fuse(members):
                               for name in recordings.names()})
     replay.prepare(members[2].mount, {})
     over_fuse, over_nfs = histories
-    assert {name for name in over_fuse if over_nfs[name] != over_fuse[name]} == WRITE_IN_PLACE
-    for name in WRITE_IN_PLACE:
-        assert outline(over_nfs[name]) == outline(over_fuse[name]), name
+    for name in recordings.names():
+        compared = as_nfs_calls if name in WRITE_IN_PLACE else iter
+        assert list(compared(over_nfs[name])) == list(compared(over_fuse[name])), name
 
 
 # Each excluded test asserts behavior that the NFS protocol or client does not have. It is listed
