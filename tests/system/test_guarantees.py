@@ -81,6 +81,12 @@ def changes_of(place):
 
 # --- Durability ---
 
+def write_all_and_close(path_or_descriptor):
+    """Continues after a short write. Linux 6.12 returns 0 for a failed 9P write, then the error."""
+    with open(path_or_descriptor, "wb") as file:
+        file.write(b"new")
+
+
 @pytest.mark.parametrize("interface", INTERFACES)
 def test_an_acknowledged_change_survives_a_crash_and_a_failed_flush_is_reported(interface,
                                                                                 tmp_path):
@@ -98,10 +104,7 @@ def test_an_acknowledged_change_survives_a_crash_and_a_failed_flush_is_reported(
         descriptor = os.open(f"{root}/failing", os.O_WRONLY)
         mounted.faults.begin(f"flush {errno.EIO} /s/journal.")
         with raises(errno.EIO, errno.EROFS):
-            try:
-                os.write(descriptor, b"new")
-            finally:
-                os.close(descriptor)
+            write_all_and_close(descriptor)
 
         daemon.kill()
         mounted.faults.end()
@@ -121,7 +124,7 @@ def write_and_fsync(path):
 
 # Each call starts in a directory that has the file `f`, and the directories of prepare_calls().
 ACKNOWLEDGING = {
-    "close": lambda root: cfs.write(f"{root}/f", b"new"),
+    "close": lambda root: write_all_and_close(f"{root}/f"),
     "truncation": lambda root: os.truncate(f"{root}/f", 0),
     "fsync": lambda root: write_and_fsync(f"{root}/f"),
     "fsync of a temporary file": lambda root: write_and_fsync(f"{root}/f.tmp.1"),
