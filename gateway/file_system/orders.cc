@@ -123,8 +123,7 @@ Order Orders::with_entry(Order order) const {
 void Orders::submit_watched(Submission submission, const Order& order) const {
     // Such a reply promises stable storage. The locks and heartbeats of a local NFS mount are exempt:
     // its users do not outlive a power failure, and waiting for a slow disk would get the node fenced.
-    const bool is_local_mount =
-        order.caller.door == store::Door::Nfs && order.caller.restriction == nullptr;
+    const bool is_local_mount = order.caller.door == store::Door::Nfs && order.caller.is_local();
     if (submission.need >= Need::Agreed) {
         submission.need =
             is_local_mount && is_volatile(submission.operation) ? Need::Agreed : Need::Durable;

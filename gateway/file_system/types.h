@@ -44,6 +44,9 @@ struct Caller {
     const Restriction* restriction = nullptr;  ///< none: all that the rules allow
     store::Door door = store::Door::Command;
     std::string_view host = {};  ///< of a client of the network; borrowed like the groups
+
+    /// Every client on another host has the restriction of its export rule.
+    bool is_local() const { return restriction == nullptr; }
 };
 
 enum class FileKind : std::uint8_t { Directory, File, Symlink };

@@ -7,13 +7,15 @@
 #include <charconv>
 #include <utility>
 
+#include "gateway/nfs/local_renames.h"
+#include "store/model/path.h"
+
 namespace cfsgate::gateway::nfs {
 namespace {
 
 /// A client that crashes never removes its silly names, so the oldest file makes room.
 constexpr std::size_t kSillyFilesMax = 1024;
 constexpr std::chrono::seconds kReplacementTimeout{2};
-constexpr std::uint32_t kJustWrittenSeconds = 10;
 
 }  // namespace
 
@@ -33,21 +35,13 @@ std::optional<FileId> file_of_silly_name(std::string_view name) {
     return FileId(id);
 }
 
-bool SillyRenames::has_replacement(const Caller& caller, FileId directory, const std::string& name,
-                                   Version version) const {
-    const std::uint32_t now = files_.now();
-    const auto is_candidate = [&](const DirectoryEntry& entry) {
-        if (entry.kind != FileKind::File || to_virtual(entry.id) || !entry.attributes) return false;
-        if (entry.name.starts_with(name + ".")) return true;
-        if (entry.attributes->version <= version) return false;
-        // rsync gives its temporary file the time of the source.
-        return entry.name.starts_with("." + name + ".") ||
-               entry.attributes->mtime >= now - std::min(now, kJustWrittenSeconds);
-    };
+bool SillyRenames::is_being_saved(const Caller& caller, FileId directory,
+                                  const std::string& name) const {
+    const std::string prefix = name + ".tmp.";
     bool found = false;
     const Status listed =
-        files_.readdir(caller, directory, 0, Listing::WithAttributes, [&](const auto& entry) {
-            found = is_candidate(entry);
+        files_.readdir(caller, directory, 0, Listing::NamesOnly, [&](const auto& entry) {
+            found = entry.name.starts_with(prefix) && is_temporary_name(entry.name);
             return !found;
         });
     return listed && found;
@@ -62,7 +56,8 @@ void SillyRenames::hold(Order order, const ServedAsPtr& as, const std::string& c
     }
     const auto file = files_.open(order.caller, id, {.read = true});
     if (!file) return order.done(tl::unexpected(file.error()));
-    const bool defers = has_replacement(order.caller, directory, name, (*file)->opened_version());
+    const bool defers = is_being_saved(order.caller, directory, name) ||
+                        (order.caller.is_local() && may_be_replacing_open_file());
     const Time now = std::chrono::steady_clock::now();
     {
         const MutexLock lock(mutex_);

@@ -25,9 +25,9 @@ std::optional<FileId> file_of_silly_name(std::string_view name);
 /// Turns a silly rename into what the client means: the server opens the file on the client's
 /// behalf, and deletes it. The content then lives in memory, and is lost if the daemon restarts.
 ///
-/// The request does not say whether a rename onto the old name follows. If the directory has a file
-/// that may be its source, the deletion is left to that rename, so that the name never disappears.
-/// If none arrives, the file is deleted a moment later, unless the daemon crashes first. Until
+/// The request does not say whether a rename onto the old name follows. If a `NAME.tmp.PID` next to
+/// the file or the local kernel (local_renames.h) indicates one, the deletion is left to that rename,
+/// so that the name never disappears. If none arrives, the file is deleted a moment later. Until
 /// then, calls whose result depends on the outcome must wait. Threads: any.
 class SillyRenames {
 public:
@@ -74,10 +74,7 @@ private:
         Time due;         ///< Time::max() once it has begun
     };
 
-    /// Whether a file in the directory is named after `name`, or has just been written and is newer
-    /// than `version`.
-    bool has_replacement(const Caller& caller, FileId directory, const std::string& name,
-                         Version version) const;
+    bool is_being_saved(const Caller& caller, FileId directory, const std::string& name) const;
     void delete_unless_changed(Order order, FileId id, const Deletion& deletion);
 
     FileSystem& files_;

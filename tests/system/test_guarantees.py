@@ -246,9 +246,9 @@ def test_replacing_an_open_file_is_one_change(place, is_old):
 @pytest.mark.parametrize("command", [
     "sed -i s/old/new/ f",
     "printf new >other; mv other f",
-    "printf new >f.new; touch -d @1 f.new; mv f.new f",
+    "mkdir d; printf new >d/other; mv d/other f",
     "printf new >$0/source; touch -d @1 $0/source; rsync -t $0/source f"],
-    ids=["sed", "mv", "mv-later", "rsync"])
+    ids=["sed", "mv", "mv-across", "rsync"])
 def test_a_tool_replaces_an_open_file_without_deleting_it(place, command, tmp_path):
     cfs.write(f"{place.here}/f", b"old")
     with open(f"{place.here}/f", "rb") as reader:
@@ -258,12 +258,20 @@ def test_a_tool_replaces_an_open_file_without_deleting_it(place, command, tmp_pa
     assert "delete" not in [what for what, *_ in changes_of(place)]
 
 
+def test_a_refused_rename_keeps_its_open_target(place):
+    cfs.write(f"{place.here}/f", b"kept")
+    with open(f"{place.here}/f", "rb"), raises(errno.EACCES):
+        os.rename(f"{place.root}/.version", f"{place.here}/f")
+    assert cfs.read(f"{place.here}/f") == b"kept"
+
+
 def test_deleting_an_open_file_is_one_change(place):
-    cfs.write(f"{place.here}/f", b"content")
+    for name in ("f", "f.bak"):
+        cfs.write(f"{place.here}/{name}", b"content")
     before = changes_of(place)
     with open(f"{place.here}/f", "r+b", buffering=0) as file:
         os.unlink(f"{place.here}/f")
-        assert cfs.names(place.daemon.path(place.name)) == []
+        assert cfs.names(place.daemon.path(place.name)) == ["f.bak"]
         file.write(b"CON")
         os.fsync(file.fileno())
         assert os.fstat(file.fileno()).st_size == 7
