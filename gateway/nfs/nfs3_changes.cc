@@ -23,11 +23,11 @@ struct Parts {
     std::function<void(const ChangeEffect&, ReplyNote&)> annotate;
 };
 
-/// A client repeats what it is told to try again. Where nobody knows whether the change has happened,
-/// that must do no harm.
-nfsstat3 status_of(Errno code, bool harmless_to_repeat) {
+/// If the outcome is unknown, the client must not try again: a refusal of the second attempt, as after
+/// a loss of quorum, would tell the program that nothing was changed.
+nfsstat3 status_of(Errno code) {
     const bool unknown = code == Errno::TimedOut || code == Errno::Interrupted;
-    return unknown && !harmless_to_repeat ? NFS3ERR_IO : to_nfsstat3(code);
+    return unknown ? NFS3ERR_IO : to_nfsstat3(code);
 }
 
 DeferredCall to_deferred(const ExportAdapterPtr& adapter, const Request& request, Parts parts) {
@@ -45,11 +45,10 @@ DeferredCall to_deferred(const ExportAdapterPtr& adapter, const Request& request
             if (annotate) annotate(effect, note);
             return encode_reply_note(note);
         };
-        order.done = [adapter, as, harmless = parts.harmless_to_repeat, success = parts.success,
-                      failure = parts.failure,
+        order.done = [adapter, as, success = parts.success, failure = parts.failure,
                       answered = std::move(answered)](Result<ChangeEffect> effect) {
             if (effect) return answered({success(*effect), {}, NFS3_OK});
-            const nfsstat3 status = status_of(effect.error().code, harmless);
+            const nfsstat3 status = status_of(effect.error().code);
             answered({failure(status), {}, static_cast<std::uint32_t>(status)});
         };
         parts.start(std::move(order));

@@ -35,6 +35,7 @@ public:
         for (const auto& one : held) one();
     }
     void set_quorate(bool quorate) { quorate_ = quorate; }
+    void lose_outcomes() { losing_ = true; }
     void throw_at_submit(bool on) { throwing_ = on; }
     std::size_t held() const {
         const MutexLock lock(mutex_);
@@ -44,6 +45,7 @@ public:
     bool quorate() const override { return quorate_; }
     void submit(replication::Submission submission, replication::Completion done) override {
         if (throwing_) throw std::runtime_error("thrown by a test");
+        if (losing_) return done(fail(Errno::TimedOut));
         auto pass = [this, submission = std::move(submission), done = std::move(done)] {
             real_->submit(submission, done);
         };
@@ -67,6 +69,7 @@ private:
 
     std::unique_ptr<replication::Sequencer> real_;
     std::atomic<bool> quorate_{true};
+    std::atomic<bool> losing_{false};
     std::atomic<bool> throwing_{false};
     mutable Mutex mutex_;
     bool holding_ CFSGATE_GUARDED_BY(mutex_) = false;

@@ -62,6 +62,11 @@ TEST_F(ServerChangesTest, OnlyAnAppendThatPadsTextToItsEndIsRefused) {
         EXPECT_EQ(status("1234", 0, data), NFS3_OK) << data;
 }
 
+TEST_F(ServerChangesTest, AWriteWhoseOutcomeIsLostIsNotTriedAgain) {
+    sequencer->lose_outcomes();
+    EXPECT_EQ(write("d/f", 0, "new")->status, NFS3ERR_IO);
+}
+
 TEST_F(ServerChangesTest, AWriteOfAMegabyteIsOneChange) {
     std::string data(1U << 20, 'd');
     data.replace(1000, 3, std::string("\0\xff\n", 3));
