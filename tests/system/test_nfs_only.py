@@ -3,6 +3,7 @@
 import contextlib
 import os
 import signal
+import socket
 import subprocess
 
 import pytest
@@ -103,6 +104,42 @@ def test_open_files_fail_after_a_change_to_fuse(make_daemon):
         cfs.write(daemon.path("f"), b"newer")
         writer.communicate(b"too late", timeout=30)
     assert (writer.returncode, daemon.get("f")) == (1, b"newer")
+    daemon.stop()
+
+
+@contextlib.contextmanager
+def shell_that_must_not_hang(directory):
+    """A shell works in the directory. After the block, its next write must fail."""
+    shell = subprocess.Popen(["sh", "-c", "read -r line; true >late || exit 7"], cwd=directory,
+                             stdin=subprocess.PIPE)
+    try:
+        yield
+        shell.communicate(timeout=30)
+        assert shell.returncode == 7
+    finally:
+        shell.kill()
+
+
+def test_calls_fail_after_a_new_store_and_a_change_to_fuse(make_daemon, tmp_path):
+    """`pvecm add` replaces the store. The kernel keeps the first store's name for the server."""
+    daemon = make_daemon(arguments=OVER_NFS).start()
+    with shell_that_must_not_hang(daemon.mount):
+        daemon.stop()
+        daemon.state = str(tmp_path / "state")
+        daemon.start()
+        with shell_that_must_not_hang(daemon.mount):
+            daemon.stop()
+            daemon.arguments = []
+            daemon.start()
+    daemon.stop()
+
+
+def test_calls_fail_after_the_next_mount_got_another_port(make_daemon):
+    with socket.create_server(("127.0.0.1", 640)):
+        daemon = make_daemon(arguments=OVER_NFS).start()
+    with shell_that_must_not_hang(daemon.mount):
+        daemon.stop()
+        daemon.start()
     daemon.stop()
 
 

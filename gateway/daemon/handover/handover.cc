@@ -78,8 +78,8 @@ Status Handover::host_checked() { return dispatch(handover::HostChecked{}); }
 void Handover::state_locked() { notify(handover::StateLocked{}); }
 
 Status Handover::mount(FileSystem& files, Version first, Prober& prober) {
-    if (options_.over_nfs) return mount_over_nfs(files, prober);
-    CFSGATE_TRY(mount_over_fuse(files, first, prober));
+    CFSGATE_TRY(options_.over_nfs ? mount_over_nfs(files, prober)
+                                  : mount_over_fuse(files, first, prober));
     former_loopbacks_ = refuse_former_loopback_mounts(files, options_.log);
     return {};
 }

@@ -51,14 +51,11 @@ std::uint16_t server_port_of(const MountEntry& mount) {
     return leading_number<std::uint16_t>(mount.options.substr(at + kOption.size()), 10);
 }
 
-bool is_host_of(const FileSystem& files, std::string_view host) {
-    if (!host.starts_with(kLoopbackHostPrefix)) return false;
-    const auto id = leading_number<std::uint64_t>(host.substr(kLoopbackHostPrefix.size()), 16);
-    return id == files.id() || files.was_id(id);
-}
-
 bool can_resume(const FileSystem& files, const MountEntry& mount) {
-    return is_loopback_mount(mount) && is_host_of(files, mount.source);
+    if (!is_loopback_mount(mount)) return false;
+    const auto id =
+        leading_number<std::uint64_t>(mount.source.substr(kLoopbackHostPrefix.size()), 16);
+    return id == files.id() || files.was_id(id);
 }
 
 /// Starts a paused server on the first free port of a range.
@@ -143,19 +140,19 @@ ServerFilter export_servers(const Ports& ports) {
     };
 }
 
-/// `is_needed` may be empty; otherwise the ports are released as soon as it returns false.
-std::jthread refuse_in_background(const ServerFilter& is_wanted, const Logger& log,
-                                  std::function<bool()> is_needed = {}) {
+/// Releases the ports as soon as the last of the mounts is gone.
+std::jthread refuse_in_background(const ServerFilter& is_wanted, const Logger& log) {
     auto listeners = listen_as_servers(is_wanted, log);
     if (listeners.empty()) return {};
-    return std::jthread([listeners = std::move(listeners), log,
-                         is_needed = std::move(is_needed)](const std::stop_token& stop) {
-        const Status done = contain("failing NFS calls", [&] {
-            return nfs::refuse_calls(
-                listeners, [&] { return !stop.stop_requested() && (!is_needed || is_needed()); });
+    return std::jthread(
+        [listeners = std::move(listeners), log, is_wanted](const std::stop_token& stop) {
+            const Status done = contain("failing NFS calls", [&] {
+                return nfs::refuse_calls(listeners, [&] {
+                    return !stop.stop_requested() && !find_awaited_servers(is_wanted).empty();
+                });
+            });
+            if (!done) log->error("cannot fail the calls of an NFS mount: {}", done.error().detail);
         });
-        if (!done) log->error("cannot fail the calls of an NFS mount: {}", done.error().detail);
-    });
 }
 
 }  // namespace
@@ -209,14 +206,22 @@ std::vector<std::string> find_mounts_on(const MountTable& table, std::uint16_t p
 }
 
 std::jthread refuse_former_export(std::uint16_t port, const Logger& log) {
-    const ServerFilter is_former = export_servers({port});
-    return refuse_in_background(is_former, log,
-                                [is_former] { return !find_awaited_servers(is_former).empty(); });
+    return refuse_in_background(export_servers({port}), log);
 }
 
 std::jthread refuse_former_loopback_mounts(const FileSystem& files, const Logger& log) {
+    // The kernel lists a server under the name of the first mount on its port, which may be that of
+    // a store that has since been replaced. Only the mount table shows another daemon's mount.
+    Ports former;
+    for (const SocketAddress& address : find_awaited_servers(own_servers({}))) {
+        if (listen_at(address)) former.insert(address.port);
+    }
+    for (const MountEntry& mount : read_mount_table().value_or(MountTable())) {
+        if (is_loopback_mount(mount) && !can_resume(files, mount))
+            former.erase(server_port_of(mount));
+    }
     return refuse_in_background(
-        [&](std::string_view host, std::uint16_t) { return is_host_of(files, host); }, log);
+        [former](std::string_view, std::uint16_t port) { return former.contains(port); }, log);
 }
 
 Result<std::unique_ptr<LoopbackMount>> LoopbackMount::open(FileSystem& files,

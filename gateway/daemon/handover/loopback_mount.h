@@ -41,8 +41,9 @@ std::vector<std::string> find_mounts_on(const MountTable& table, std::uint16_t p
 /// Fails the calls of this host's mounts of the export, which has left `port`, until they are gone.
 std::jthread refuse_former_export(std::uint16_t port, const Logger& log);
 
-/// Fails the calls of loopback mounts of `files` that a FUSE mount has replaced. Their open files keep
-/// them alive, and a hard mount without a server also blocks sync(2) for the whole host.
+/// Fails the calls of loopback mounts that have been replaced and have no server. Their open files
+/// keep them alive, and a hard mount without a server also blocks sync(2) for the whole host. An
+/// attached mount of another store is left alone, because its daemon may be restarting.
 /// Does so until the returned thread is destroyed; it is empty if there is no such mount.
 std::jthread refuse_former_loopback_mounts(const FileSystem& files, const Logger& log);
 
