@@ -2,6 +2,7 @@
 #include "gateway/nfs/local_renames.h"
 
 #include <glob.h>
+#include <pthread.h>
 
 #include <algorithm>
 #include <atomic>
@@ -46,6 +47,7 @@ bool may_be_replacing_open_file() {
     std::packaged_task<bool()> search(search_stacks);
     std::future<bool> found = search.get_future();
     std::thread([task = std::move(search)]() mutable {
+        ::pthread_setname_np(::pthread_self(), "nfs-stacks");
         ++searches;
         task();
         --searches;
