@@ -68,7 +68,6 @@ add_library(cfsgate_nfs STATIC
   nfs/chores.cc
   nfs/connection.cc
   nfs/file_handle.cc
-  nfs/local_renames.cc
   nfs/lock_clients.cc
   nfs/lock_manager.cc
   nfs/mount3.cc
@@ -88,6 +87,7 @@ add_library(cfsgate_nfs STATIC
   nfs/server.cc
   nfs/server_loop.cc
   nfs/server_requests.cc
+  nfs/silly_callers.cc
   nfs/silly_renames.cc
   nfs/translate.cc)
 target_link_libraries(cfsgate_nfs PUBLIC cfsgate_net)

@@ -7,7 +7,7 @@
 #include <charconv>
 #include <utility>
 
-#include "gateway/nfs/local_renames.h"
+#include "gateway/nfs/silly_callers.h"
 #include "store/model/path.h"
 
 namespace cfsgate::gateway::nfs {
@@ -47,6 +47,20 @@ bool SillyRenames::is_being_saved(const Caller& caller, FileId directory,
     return listed && found;
 }
 
+Result<SillyRenames::Intent> SillyRenames::find_intent(const Caller& caller, FileId directory,
+                                                       const std::string& name) const {
+    const SillyCallers callers = caller.is_local() ? find_silly_callers() : SillyCallers();
+    if (callers.is_complete && callers.unlinks != callers.renames)
+        return callers.unlinks ? Intent::Delete : Intent::Replace;
+    if (callers.renames) return Intent::Unknown;
+    const bool is_saved = is_being_saved(caller, directory, name);
+    if (!callers.is_complete) return is_saved ? Intent::Unknown : Intent::Delete;
+    // No thread waits, so the caller was killed or its mount was aborted. Both results keep the
+    // file, but a save must not fail if the search has missed its thread.
+    if (is_saved) return Intent::Replace;
+    return fail(Errno::InputOutput);
+}
+
 void SillyRenames::hold(Order order, const ServedAsPtr& as, const std::string& client,
                         FileId directory, const std::string& name, FileId id) {
     const auto granted = files_.granted(order.caller, id);
@@ -56,8 +70,8 @@ void SillyRenames::hold(Order order, const ServedAsPtr& as, const std::string& c
     }
     const auto file = files_.open(order.caller, id, {.read = true});
     if (!file) return order.done(tl::unexpected(file.error()));
-    const bool defers = is_being_saved(order.caller, directory, name) ||
-                        (order.caller.is_local() && may_be_replacing_open_file());
+    const auto intent = find_intent(order.caller, directory, name);
+    if (!intent) return order.done(tl::unexpected(intent.error()));
     const Time now = std::chrono::steady_clock::now();
     {
         const MutexLock lock(mutex_);
@@ -67,13 +81,13 @@ void SillyRenames::hold(Order order, const ServedAsPtr& as, const std::string& c
             }));
         }
         held_[id] = {*file, client, now};
-        if (defers) {
+        if (*intent == Intent::Unknown) {
             last_deferral_ = now;
             deferred_[id] = {as, directory, name, (*file)->opened_version(),
                              now + kReplacementTimeout};
         }
     }
-    if (defers) return order.done(ChangeEffect{});
+    if (*intent != Intent::Delete) return order.done(ChangeEffect{});
     order.done = [this, id, done = std::move(order.done)](Result<ChangeEffect> effect) {
         if (!effect) {
             const MutexLock lock(mutex_);

@@ -5,6 +5,7 @@
 #pragma once
 
 #include <chrono>
+#include <cstdint>
 #include <functional>
 #include <map>
 #include <memory>
@@ -25,10 +26,11 @@ std::optional<FileId> file_of_silly_name(std::string_view name);
 /// Turns a silly rename into what the client means: the server opens the file on the client's
 /// behalf, and deletes it. The content then lives in memory, and is lost if the daemon restarts.
 ///
-/// The request does not say whether a rename onto the old name follows. If a `NAME.tmp.PID` next to
-/// the file or the local kernel (local_renames.h) indicates one, the deletion is left to that rename,
-/// so that the name never disappears. If none arrives, the file is deleted a moment later. Until
-/// then, calls whose result depends on the outcome must wait. Threads: any.
+/// The request does not say whether a rename onto the old name follows. If one does, the deletion is
+/// left to it, so that the name never disappears. For a local client, the kernel shows which it is
+/// (silly_callers.h). Otherwise a `NAME.tmp.PID` next to the file suggests a rename, and the deletion
+/// is deferred: if no rename arrives, it happens a moment later. Until then, calls whose result
+/// depends on the outcome must wait. Threads: any.
 class SillyRenames {
 public:
     using Time = std::chrono::steady_clock::time_point;
@@ -61,6 +63,7 @@ public:
         CFSGATE_EXCLUDES(mutex_);
 
 private:
+    enum class Intent : std::uint8_t { Delete, Replace, Unknown };
     struct Held {
         std::shared_ptr<OpenFile> file;
         std::string client;
@@ -75,6 +78,8 @@ private:
     };
 
     bool is_being_saved(const Caller& caller, FileId directory, const std::string& name) const;
+    Result<Intent> find_intent(const Caller& caller, FileId directory,
+                               const std::string& name) const;
     void delete_unless_changed(Order order, FileId id, const Deletion& deletion);
 
     FileSystem& files_;

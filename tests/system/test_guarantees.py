@@ -66,6 +66,12 @@ def place(shared, request):
         here=paths.pop(request.param), others=list(paths.values()))
 
 
+@pytest.fixture
+def unknown_callers():
+    with kernel_client.unknown_callers():
+        yield
+
+
 def read_uncached(descriptor):
     """The start of a file that is open with O_DIRECT."""
     memory = mmap.mmap(-1, 4096)
@@ -266,12 +272,12 @@ def test_a_refused_rename_keeps_its_open_target(place):
 
 
 def test_deleting_an_open_file_is_one_change(place):
-    for name in ("f", "f.bak"):
+    for name in ("f", "f.tmp.1"):
         cfs.write(f"{place.here}/{name}", b"content")
     before = changes_of(place)
     with open(f"{place.here}/f", "r+b", buffering=0) as file:
         os.unlink(f"{place.here}/f")
-        assert cfs.names(place.daemon.path(place.name)) == ["f.bak"]
+        assert cfs.names(place.daemon.path(place.name)) == ["f.tmp.1"]
         file.write(b"CON")
         os.fsync(file.fileno())
         assert os.fstat(file.fileno()).st_size == 7
@@ -279,6 +285,7 @@ def test_deleting_an_open_file_is_one_change(place):
     assert [change[:2] for change in changes_of(place)[len(before):]] == [("delete", "f")]
 
 
+@pytest.mark.usefixtures("unknown_callers")
 def test_an_open_file_is_deleted_although_a_save_of_it_has_begun(place):
     for name in ("f", "f.tmp.1"):
         cfs.write(f"{place.here}/{name}", b"content")
@@ -302,6 +309,7 @@ AFTER_DELETING = {
 
 @pytest.mark.long
 @pytest.mark.parametrize("action", AFTER_DELETING)
+@pytest.mark.usefixtures("unknown_callers")
 def test_a_deleted_open_file_does_not_return_although_a_save_of_it_has_begun(place, action):
     script, content = AFTER_DELETING[action]
     cfs.run("bash", "-ec", "echo old >f; exec 7>>f; echo x >f.tmp.1; rm f; " + script,
@@ -314,6 +322,7 @@ def test_a_deleted_open_file_does_not_return_although_a_save_of_it_has_begun(pla
 
 
 @pytest.mark.long
+@pytest.mark.usefixtures("unknown_callers")
 def test_the_directory_of_a_deleted_open_file_can_be_removed(place):
     cfs.run("bash", "-ec", "mkdir d; touch d/f d/f.tmp.1; exec 7<d/f; rm d/f d/f.tmp.1; rmdir d",
             cwd=place.here, check=True)

@@ -62,7 +62,7 @@ def test_a_reader_can_stat_a_file_that_was_replaced_from_elsewhere(make_daemon):
 
 @pytest.mark.parametrize("is_export", [False, True])
 def test_a_stop_completes_the_deletion_of_an_open_file(is_export):
-    with kernel_client.Daemon(arguments=OVER_NFS) as daemon:
+    with kernel_client.Daemon(arguments=OVER_NFS) as daemon, kernel_client.unknown_callers():
         path = f"{daemon.nfs_mount if is_export else daemon.mount}/f"
         for name in (path, f"{path}.tmp.1"):
             cfs.write(name, b"content")
@@ -70,6 +70,26 @@ def test_a_stop_completes_the_deletion_of_an_open_file(is_export):
             os.unlink(path)
             daemon.restart()
             assert "f" not in os.listdir(daemon.mount)
+
+
+@pytest.mark.parametrize("source", ["f.tmp.1", "other"])
+def test_a_killed_rename_keeps_its_open_target(source):
+    with kernel_client.Daemon() as daemon, kernel_client.Proxy(daemon.port) as proxy:
+        mount = daemon.mount_nfs(port=proxy.port)
+        cfs.write(f"{mount}/f", b"kept")
+        cfs.write(f"{mount}/{source}", b"new")
+        with open(f"{mount}/f", "rb"):
+            proxy.lose = {kernel_client.RENAME}
+            with subprocess.Popen(["mv", source, "f"], cwd=mount) as mover:
+                cfs.wait_for(lambda: proxy.lost, "the silly rename is answered")
+                mover.kill()
+            proxy.lose = set()
+            proxy.disconnect()
+            daemon.restart()  # completes deferred deletions; the request is then sent again
+            proxy.connect()
+            cfs.write(f"{mount}/later", b"")
+        daemon.stop()
+        assert daemon.start().get("f") == b"kept"
 
 
 def test_a_second_daemon_is_refused_and_the_mount_type_can_be_changed(make_daemon):
