@@ -65,6 +65,8 @@ install(FILES ${generated}/cfsgated.service ${generated}/cfsgate-backup.service
     etc/cfsgate-backup.timer ${generated}/cfsgate-git-export.service etc/cfsgate-git-export.timer
     ${generated}/cfsgate-health.service etc/cfsgate-health.timer
   DESTINATION ${unit_folder} COMPONENT cfsgate)
+install(FILES etc/etc-pve.mount.conf DESTINATION ${unit_folder}/etc-pve.mount.d RENAME cfsgate.conf
+  COMPONENT cfsgate)
 configure_file(etc/corosync.service.conf.in ${generated}/corosync.service.conf @ONLY)
 # The generator activates this drop-in only on hosts where cfsgate serves /etc/pve.
 install(FILES ${generated}/corosync.service.conf DESTINATION lib/cfsgate COMPONENT cfsgate)

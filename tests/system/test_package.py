@@ -662,6 +662,20 @@ END
     assert os.path.exists(f"{host.guest.folder}/late-{place.split('/')[1]}")
 
 
+def test_the_nfs_mount_outlives_services_that_stop_before_the_daemon(host):
+    mount_over_nfs(host, "/etc/pve")
+    # It saves once systemd has no job left that would unmount /etc/pve.
+    host("""cat >/run/guests <<'END'
+while systemctl list-jobs | grep -q etc-pve.mount; do sleep 0.2; done
+echo stopped >/etc/pve/state && touch /host/saved-at-shutdown
+END
+        systemd-run --unit guests --remain-after-exit --property RequiresMountsFor=/host \
+            --property After=cfsgated.service --property 'ExecStop=/bin/sh /run/guests' true""")
+    host("systemd-run --on-active=1 --timer-property=AccuracySec=1ms systemctl poweroff")
+    cfs.wait_for(lambda: host.guest.process.poll() is not None, "the host is off", 120, every=0.2)
+    assert os.path.exists(f"{host.guest.folder}/saved-at-shutdown")
+
+
 def test_in_the_place_of_the_original(host, folder):
     """And back: nothing of the original is lost, its database is taken over and handed back."""
     host(f"mkdir -p {STATE} && cp /host/config.db {STATE}/ && dpkg -i /host/original-9.0.deb")
