@@ -56,8 +56,10 @@ Status check_foreign(const MountEntry& mount, Probe found) {
 Status check_existing_mount(const MountEntry& mount, Prober& prober) {
     if (is_loopback_mount(mount)) {
         if (!has_server(mount)) return {};
-        return fail(Errno::Busy, mount.mount_point +
-                                     ": another daemon serves this mount over NFS; stop it first");
+        return fail(Errno::Busy,
+                    mount.mount_point +
+                        ": another daemon serves this mount over NFS; stop it first. After a "
+                        "failed start, that is: systemctl stop cfsgate-refuse-nfs");
     }
     const Probe found = prober.run(kProbeDirectory, mount.mount_point, kProbeDeadline);
     if (!mount.is_fuse()) return check_foreign(mount, found);
