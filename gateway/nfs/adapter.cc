@@ -5,6 +5,7 @@
 #include <random>
 
 #include "gateway/nfs/file_handle.h"
+#include "gateway/nfs/handle_generations.h"
 
 namespace cfsgate::gateway::nfs {
 namespace {
@@ -51,12 +52,18 @@ ExportAdapter::ExportAdapter(FileSystem& served, ExportRules export_rules)
 Result<FileId> ExportAdapter::id_of(const nfs_fh3& handle) const {
     const FileHandle decoded =
         CFSGATE_TRY(decode_handle({handle.data.data_val, handle.data.data_len}));
+    const std::uint64_t issuer =
+        decoded.file_system - (generations ? generations->generation_of(decoded.id) : 0);
     // Mounts from before the node joined its cluster go on.
-    if (decoded.file_system == file_system || files.was_id(decoded.file_system)) return decoded.id;
+    if (issuer == file_system || files.was_id(issuer)) return decoded.id;
     return fail(Errno::StaleHandle, "file handle: belongs to another file system");
 }
 
-std::string ExportAdapter::handle_of(FileId id) const { return encode_handle(file_system, id); }
+std::string ExportAdapter::handle_of(FileId id) const {
+    if (!generations) return encode_handle(file_system, id);
+    generations->record(id);
+    return encode_handle(file_system + generations->generation_of(id), id);
+}
 
 Attributes ExportAdapter::as_seen(const Request& request, const Attributes& attributes) {
     if (!to_virtual(attributes.id) || attributes.kind != FileKind::File) return attributes;

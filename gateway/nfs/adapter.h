@@ -29,6 +29,7 @@ inline constexpr std::string_view kExportPath = "/etc/pve";
 inline constexpr std::uint32_t kTransferBytesMax = 1U << 20;
 
 struct Connection;
+class HandleGenerations;
 class LockManager;
 
 struct Request {
@@ -103,6 +104,8 @@ struct ExportAdapter {
     const std::uint64_t file_system;
     ExclusiveCreates exclusive_creates;
     std::shared_ptr<LockManager> locks;
+    /// A handle holds the sum of the file system ID and its file's generation. May be null.
+    std::shared_ptr<HandleGenerations> generations;
     VirtualTexts virtual_texts;
     SillyRenames silly_renames;
     bool clients_cache_names = true;  ///< see ServerOptions

@@ -96,6 +96,7 @@ Result<nfs::ServerOptions> to_server_options(const NfsOptions& options,
     out.policy.root_from_high_ports = options.root_from_high_ports;
     out.deadline = deadline;
     out.paused = true;
+    out.generations = options.generations;
     out.locks.grace = options.grace;
     out.locks.rpcbind = options.rpcbind;
     if (!options.state_directory.empty()) {

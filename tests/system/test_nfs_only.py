@@ -92,6 +92,28 @@ def test_a_killed_rename_keeps_its_open_target(source):
         assert daemon.start().get("f") == b"kept"
 
 
+@pytest.mark.parametrize("is_export", [False, True])
+def test_an_open_file_does_not_become_another_after_a_rollback(is_export, tmp_path):
+    with kernel_client.Daemon(arguments=OVER_NFS) as daemon:
+        mount = daemon.nfs_mount if is_export else daemon.mount
+        cfs.write(f"{mount}/earlier", b"")
+        with cfs.stopped(daemon):
+            cfs.run("cp", "-a", daemon.state, tmp_path / "copy", check=True)
+        with open(f"{mount}/earlier", "ab", buffering=0) as earlier:
+            lost = os.open(f"{mount}/lost", os.O_WRONLY | os.O_CREAT | os.O_SYNC)
+            inode = os.fstat(lost).st_ino
+            daemon.state = str(tmp_path / "copy")
+            daemon.replace(signal.SIGKILL)
+            with open(f"{mount}/new", "ab", buffering=0) as new:
+                assert os.fstat(new.fileno()).st_ino == inode
+                daemon.replace(signal.SIGKILL)
+                refusal = cfs.errno_of(os.write, lost, b"misdirected")
+                cfs.errno_of(os.close, lost)
+                new.write(b"new")
+                earlier.write(b"earlier")
+        assert (refusal, daemon.get("new"), daemon.get("earlier")) == ("ESTALE", b"new", b"earlier")
+
+
 def test_a_second_daemon_is_refused_and_the_mount_type_can_be_changed(make_daemon):
     daemon = make_daemon(arguments=OVER_NFS).start()
     cfs.write(daemon.path("f"), b"kept")

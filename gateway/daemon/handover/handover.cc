@@ -77,8 +77,9 @@ Status Handover::host_checked() { return dispatch(handover::HostChecked{}); }
 
 void Handover::state_locked() { notify(handover::StateLocked{}); }
 
-Status Handover::mount(FileSystem& files, Version first, Prober& prober) {
-    CFSGATE_TRY(options_.over_nfs ? mount_over_nfs(files, prober)
+Status Handover::mount(FileSystem& files, Version first,
+                       const std::shared_ptr<nfs::HandleGenerations>& generations, Prober& prober) {
+    CFSGATE_TRY(options_.over_nfs ? mount_over_nfs(files, generations, prober)
                                   : mount_over_fuse(files, first, prober));
     former_loopbacks_ = refuse_former_loopback_mounts(files, options_.log);
     return {};
@@ -111,13 +112,15 @@ Status Handover::mount_over_fuse(FileSystem& files, Version first, Prober& probe
     return dispatch(handover::MountCreated{});
 }
 
-Status Handover::mount_over_nfs(FileSystem& files, Prober& prober) {
+Status Handover::mount_over_nfs(FileSystem& files,
+                                const std::shared_ptr<nfs::HandleGenerations>& generations,
+                                Prober& prober) {
     if (state().inherits_mount()) {
         options_.log->warn("mount-type has changed; aborting the FUSE mount");
         notify(handover::ResumeFailed{.permanent = true});
     }
-    auto opened = CFSGATE_TRY(LoopbackMount::open(files, {options_.mount_point, options_.deadline},
-                                                  prober, options_.log));
+    auto opened = CFSGATE_TRY(LoopbackMount::open(
+        files, {options_.mount_point, options_.deadline, generations}, prober, options_.log));
     mount_point_ = opened->mount_point();
     {
         const MutexLock lock(stop_mutex_);

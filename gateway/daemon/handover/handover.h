@@ -66,7 +66,9 @@ public:
     void state_locked();
     /// Resumes the inherited mount, or creates one. `first`: the tree's version when it was opened.
     /// Borrows `files` until close_mount().
-    Status mount(FileSystem& files, Version first, Prober& prober) CFSGATE_EXCLUDES(stop_mutex_);
+    Status mount(FileSystem& files, Version first,
+                 const std::shared_ptr<nfs::HandleGenerations>& generations, Prober& prober)
+        CFSGATE_EXCLUDES(stop_mutex_);
     void end_start(bool succeeded);
     /// Serves the mount until it is stopped or lost. Returns 0 or a positive errno.
     int serve();
@@ -109,7 +111,9 @@ private:
     Status back_off_failing_nfs_calls(handover::Duration time);
     Status request_mount();
     Status mount_over_fuse(FileSystem& files, Version first, Prober& prober);
-    Status mount_over_nfs(FileSystem& files, Prober& prober) CFSGATE_EXCLUDES(stop_mutex_);
+    Status mount_over_nfs(FileSystem& files,
+                          const std::shared_ptr<nfs::HandleGenerations>& generations,
+                          Prober& prober) CFSGATE_EXCLUDES(stop_mutex_);
     void fail_waiting_requests();
     void fail_waiting_ipc_clients();
     void abort_inherited_mount();

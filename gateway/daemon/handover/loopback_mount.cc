@@ -61,12 +61,13 @@ bool can_resume(const FileSystem& files, const MountEntry& mount) {
 /// Starts a paused server on the first free port of a range.
 Result<std::unique_ptr<nfs::Server>> start_loopback_server(FileSystem& files, std::uint16_t first,
                                                            std::uint16_t last,
-                                                           std::chrono::milliseconds deadline,
+                                                           const LoopbackMount::Options& mount,
                                                            const Logger& log) {
     for (std::uint16_t port = first;; ++port) {
         nfs::ServerOptions options;
         options.listen = {loopback_address(port)};
-        options.deadline = deadline;
+        options.deadline = mount.deadline;
+        options.generations = mount.generations;
         options.clients_cache_names = false;
         options.paused = true;
         auto server = nfs::Server::start(files, std::move(options), log);
@@ -236,15 +237,14 @@ Result<std::unique_ptr<LoopbackMount>> LoopbackMount::open(FileSystem& files,
     const MountEntry* const left = place ? find_mount(table, *place) : nullptr;
     if (left != nullptr && can_resume(files, *left)) {
         const std::uint16_t port = server_port_of(*left);
-        self->server_ =
-            CFSGATE_TRY(start_loopback_server(files, port, port, options.deadline, log));
+        self->server_ = CFSGATE_TRY(start_loopback_server(files, port, port, options, log));
         self->mount_point_ = *place;
         self->is_resumed_ = true;
         return self;
     }
     self->mount_point_ = CFSGATE_TRY(prepare_mount_point(options.mount_point, prober, log));
     self->server_ = CFSGATE_TRY(
-        start_loopback_server(files, kLoopbackPortFirst, kLoopbackPortLast, options.deadline, log));
+        start_loopback_server(files, kLoopbackPortFirst, kLoopbackPortLast, options, log));
     self->server_->resume();
     CFSGATE_TRY(
         mount_loopback(self->mount_point_, files.id(), self->server_->addresses().front().port));
