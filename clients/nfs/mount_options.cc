@@ -21,10 +21,10 @@ std::string mount_options(const LocalExport& from) {
     std::string options =
         "vers=3,proto=" + protocol + ",port=" + port + ",mountvers=3,mountproto=" + protocol +
         ",mountport=" + port +
-        ",nolock,hard,timeo=600,retrans=2,retry=0,resvport,sec=sys,actimeo=0,sync,"
-        "nosuid,nodev";
+        ",nolock,hard,timeo=600,retrans=2,retry=0,resvport,sec=sys,actimeo=0,sync";
     // srv-pve.mount uses `sloppy` instead, which would hide mistakes in the user's options here.
     if (::strverscmp(from.kernel_release.c_str(), "6.12") >= 0) options += ",noalignwrite";
+    options += ",nosuid,nodev";
     if (from.read_only) options += ",ro";
     for (const std::string& extra : from.options) options += "," + extra;
     return options;

@@ -29,7 +29,7 @@ TEST(MountNfsOptions, PreventWholePageWritesIfTheKernelCan) {
     const auto has_option = [](const char* release) {
         LocalExport from;
         from.kernel_release = release;
-        return mount_options(from).ends_with(",noalignwrite");
+        return mount_options(from).find(",noalignwrite,") != std::string::npos;
     };
     for (const char* release : {"5.15.158-2-pve", "6.1.0-28-amd64", "6.8.12-4-pve", "6.11.11"})
         EXPECT_FALSE(has_option(release)) << release;
