@@ -23,7 +23,7 @@ INTERFACES = ("fuse", "9p", "nfs")
 
 
 @contextlib.contextmanager
-def mounted_cluster(directory, *arguments):
+def mounted_cluster(directory, *arguments, usual_limit="none"):
     """Yields a function that returns the view from one interface."""
     def prefix(node):
         return ["env", f"LD_PRELOAD={cfs.program('stall_shim.so')}",
@@ -42,13 +42,13 @@ def mounted_cluster(directory, *arguments):
                 file.unlink()
 
     def view(interface):
-        forks.await_group(*(member.node for member in members), ack_limit="none")
+        forks.await_group(*(member.node for member in members), ack_limit=usual_limit)
         member = members[INTERFACES.index(interface)]
         return types.SimpleNamespace(
             member=member, others=[other for other in members if other is not member],
             root=over_9p if interface == "9p" else member.mount, stalled=stalled)
 
-    with nfs_cluster.members(*arguments, prefix=prefix) as members:
+    with nfs_cluster.members(*arguments, prefix=prefix, ack_limit=usual_limit) as members:
         os.makedirs(members[0].path("priv/lock"))
         os.makedirs(members[0].path("nodes/n1"))
         over_9p = p9_client.mount(f"{members[1].node.root}/run/cfsgate/9p", f"{directory}/9p")
@@ -65,20 +65,21 @@ def ack_limit(member):
 @pytest.mark.seconds(300)
 @pytest.mark.parametrize("ack", ["auto", "majority", "delivery", "rotation"])
 def test_what_a_change_waits_for_while_the_other_disks_stall(ack, tmp_path):
-    with mounted_cluster(tmp_path, "--ack", ack, "--deadline", "8") as view:
+    usual = "none" if ack in ("auto", "majority") else "configured"
+    with mounted_cluster(tmp_path, "--ack", ack, "--deadline", "8", usual_limit=usual) as view:
         for interface in INTERFACES:
             here = view(interface)
             with here.stalled(here.others):
                 os.mkdir(f"{here.root}/priv/lock/{interface}")
                 cfs.write(f"{here.root}/{interface}.tmp.1", b"saved")
                 cfs.replace(f"{here.root}/nodes/n1/lrm_status", b"{}")
-                assert ack_limit(here.member) == "none", interface
+                assert ack_limit(here.member) == usual, interface
                 if ack == "majority":
                     with raises(errno.EIO):
                         os.mkdir(f"{here.root}/unconfirmed-{interface}")
                 else:
                     os.rename(f"{here.root}/{interface}.tmp.1", f"{here.root}/{interface}")
-                    has_waited = ack_limit(here.member) != "none"
+                    has_waited = ack_limit(here.member) != usual
                     assert has_waited == (ack == "auto"), interface
 
 

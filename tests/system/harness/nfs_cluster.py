@@ -63,7 +63,7 @@ class Member(cfs.Daemon):
 
 
 @contextlib.contextmanager
-def members(*arguments, prefix=lambda node: ()):
+def members(*arguments, prefix=lambda node: (), ack_limit="none"):
     """Yields a Member for each node. At the end, the replicas must be equal.
 
     Each daemon gets the arguments. `prefix` returns the words that precede its command."""
@@ -72,7 +72,7 @@ def members(*arguments, prefix=lambda node: ()):
         for node, mount_type in zip(ring.nodes, ("fuse", "fuse", "nfs")):
             node.start_daemon("--mount-type", mount_type, *arguments,
                               command=[*prefix(node), *ring.daemon_command])
-        forks.await_group(*ring.nodes, ack_limit="none")
+        forks.await_group(*ring.nodes, ack_limit=ack_limit)
         mounts = cfs.mounts_at(cluster.cluster_lab.MOUNT, ring[3].init.pid)
         assert [kind for _, kind in mounts] == ["nfs"]
         with contextlib.ExitStack() as stack:
