@@ -127,7 +127,7 @@ Status hand_to(const std::string& command, const std::string& name, const std::s
     if (const int code = CFSGATE_TRY(child.wait()); code != 0)
         return fail(Errno::InputOutput,
                     "backup command failed with exit code " + std::to_string(code));
-    struct stat info {};
+    struct stat info{};
     if (::fstat(input.get(), &info) != 0) return fail_posix(errno, "backup command");
     // A command that opens /dev/stdin has its own offset, and changes only the access time.
     const off_t offset = ::lseek(input.get(), 0, SEEK_CUR);

@@ -45,7 +45,7 @@ constexpr std::size_t kKeyBytesMax = 4096;
 constexpr std::size_t kSocketTableMax = 16UL << 20;
 
 Result<KeyFile> read_key(const std::string& path) {
-    struct stat found {};
+    struct stat found{};
     if (::stat(path.c_str(), &found) != 0) return fail_posix(errno, path);
     const std::string key = CFSGATE_TRY(read_small_file(path, kKeyBytesMax));
     return KeyFile{found.st_mode & 07777, found.st_uid, key.size(),

@@ -29,11 +29,11 @@ extern "C" void remember(int signal) { caught = signal; }
 
 /// While a temporary file exists; a second signal ends the program at once.
 void catch_signals() {
-    struct sigaction action {};
+    struct sigaction action{};
     action.sa_handler = remember;
     action.sa_flags = static_cast<int>(SA_RESETHAND);
     for (const int signal : kSignals) {
-        struct sigaction before {};
+        struct sigaction before{};
         ::sigaction(signal, nullptr, &before);
         // One that is ignored, as by nohup, stays so.
         if (before.sa_handler != SIG_IGN) ::sigaction(signal, &action, nullptr);

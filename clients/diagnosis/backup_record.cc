@@ -14,7 +14,7 @@ std::string backup_marker_path(const std::string& state_directory) {
 Result<UniqueFd> mark_backup_started(const std::string& state_directory) {
     const std::string path = backup_marker_path(state_directory);
     UniqueFd marker(::open(path.c_str(), O_RDONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600));
-    struct flock lock {};
+    struct flock lock{};
     lock.l_type = F_RDLCK;
     if (!marker.valid() || ::fcntl(marker.get(), F_OFD_SETLK, &lock) != 0)
         return fail_posix(errno, path);
@@ -25,7 +25,7 @@ Result<bool> has_backup_failed(const std::string& state_directory) {
     const std::string path = backup_marker_path(state_directory);
     const UniqueFd marker(::open(path.c_str(), O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC));
     if (!marker.valid() && errno == ENOENT) return false;
-    struct flock lock {};
+    struct flock lock{};
     lock.l_type = F_WRLCK;
     if (!marker.valid() || ::fcntl(marker.get(), F_OFD_GETLK, &lock) != 0)
         return fail_posix(errno, path);

@@ -171,7 +171,7 @@ Result<PlainFiles> read_plain_files(const std::string& directory, const std::str
                 continue;
             }
             const std::string file = parent + "/" + name;
-            struct stat info {};
+            struct stat info{};
             if (::lstat(file.c_str(), &info) != 0) return fail_posix(errno, file);
             Entry entry = CFSGATE_TRY(read_plain_entry(file, info));
             if (is_within(file.substr(directory.size() + 1), wanted) &&

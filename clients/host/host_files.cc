@@ -70,7 +70,7 @@ private:
     /// On the disk of another host, an absolute link would lead to the files of this one.
     Result<HostFile> read(const std::string& path, bool is_named) {
         const std::string place = search_->root + path;
-        struct stat info {};
+        struct stat info{};
         const bool follows = is_named && search_->root.empty();
         if ((follows ? ::stat(place.c_str(), &info) : ::lstat(place.c_str(), &info)) != 0)
             return fail_posix(errno, place);

@@ -56,7 +56,7 @@ Result<HostPlace> open_host_place(const std::string& root, const std::string& pa
 Result<HostFile> read_present_file(const std::string& root, const std::string& path,
                                    std::size_t bytes_max) {
     const HostPlace place = CFSGATE_TRY(open_host_place(root, path));
-    struct stat info {};
+    struct stat info{};
     if (::fstatat(place.directory.get(), place.name.c_str(), &info, AT_SYMLINK_NOFOLLOW) != 0)
         return fail_posix(errno, place.shown);
     HostFile file{info.st_mode, info.st_uid, info.st_gid};

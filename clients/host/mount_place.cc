@@ -11,7 +11,7 @@ namespace cfsgate::clients {
 namespace {
 
 Status check_directory(const std::string& place) {
-    struct stat found {};
+    struct stat found{};
     if (::stat(place.c_str(), &found) != 0) return fail_posix(errno, place);
     if (!S_ISDIR(found.st_mode)) return fail(Errno::NotDirectory, place + ": not a directory");
     return {};

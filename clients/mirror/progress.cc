@@ -26,7 +26,7 @@ constexpr const char* kLockSuffix = ".lock";
 std::string progress_directory(const std::string& control) { return control + ".mirrors"; }
 
 struct flock whole_file_lock() {
-    struct flock lock {};
+    struct flock lock{};
     lock.l_type = F_WRLCK;
     lock.l_whence = SEEK_SET;
     return lock;

@@ -95,7 +95,7 @@ Status Target::survey(const std::string& path, std::set<std::string>& markers) c
     if (!place.entry) return {};
     markers.insert(marker_of(*place.entry));
     if (!S_ISDIR(place.entry->st_mode)) return {};
-    struct stat staging {};
+    struct stat staging{};
     CFSGATE_TRY(checked(::fstat(staging_.get(), &staging), "cannot inspect " + staging_name_));
     if (place.entry->st_dev != staging.st_dev) {
         return fail(Errno::Invalid, shown(path) + " is a mount point, so files cannot be renamed " +
@@ -120,7 +120,7 @@ std::string Target::shown(const std::string& path) const {
 
 Result<std::optional<struct stat>> Target::inspect(int directory, const std::string& name,
                                                    const std::string& path) const {
-    struct stat entry {};
+    struct stat entry{};
     if (::fstatat(directory, name.c_str(), &entry, AT_SYMLINK_NOFOLLOW) != 0) {
         if (errno == ENOENT) return std::optional<struct stat>();
         return fail_posix(errno, "cannot inspect " + shown(path));
@@ -158,7 +158,7 @@ Result<std::set<std::string>> Target::names_in(const Place& place, const std::st
 }
 
 Status Target::set_access(int descriptor, mode_t mode, const std::string& path) const {
-    struct stat entry {};
+    struct stat entry{};
     CFSGATE_TRY(checked(::fstat(descriptor, &entry), "cannot inspect " + shown(path)));
     // Each call would cause an inotify event.
     if (entry.st_uid != declaration_.uid || entry.st_gid != declaration_.gid) {
@@ -173,7 +173,7 @@ Status Target::set_access(int descriptor, mode_t mode, const std::string& path) 
 Status Target::publish(const Place& place, const std::string& path) {
     const std::string operation = "cannot write " + shown(path);
     const int staging = staging_.get();
-    struct stat entry {};
+    struct stat entry{};
     CFSGATE_TRY(checked(::fstatat(staging, kStaged, &entry, 0), operation));
     const std::string marker = marker_of(entry);
     CFSGATE_TRY(unlink_any(staging, marker, staging_name_));

@@ -109,8 +109,8 @@ Status admit_plan(const ControlContext& context, const OptionalParts& parts,
     auto bytes = static_cast<std::int64_t>(room.blocks_free * room.block_bytes);
     std::vector<Operation> operations;
     for (const store::Step& step : plan.steps) {
-        const std::string& path = std::visit(
-            [](const auto& one) -> const auto& { return one.path; }, step.operation);
+        const std::string& path =
+            std::visit([](const auto& one) -> const auto& { return one.path; }, step.operation);
         if (find_virtual(path)) return fail(Errno::Exists, path + " is a virtual entry");
         if (parts.check_shadow_plan) operations.push_back(step.operation);
         const auto* const write = std::get_if<WriteFile>(&step.operation);

@@ -24,7 +24,7 @@ namespace {
 struct Guarded {
     int signal;
     const char* text;
-    struct sigaction before {};
+    struct sigaction before{};
 };
 
 // A signal handler reads them, and may call next to nothing; so they are ready before.
@@ -101,7 +101,7 @@ Status install_crash_guard(const std::string& state_directory) {
     CFSGATE_TRY(put(tree_file, state_directory + "/" + tree));
     CFSGATE_TRY(put(aside_file, state_directory + "/" + store::kDamagedTreeName));
     for (Guarded& one : guarded) {
-        struct sigaction action {};
+        struct sigaction action{};
         action.sa_sigaction = on_crash;
         action.sa_flags = SA_SIGINFO | SA_ONSTACK;
         sigemptyset(&action.sa_mask);

@@ -54,7 +54,7 @@ std::vector<spdlog::sink_ptr> make_sinks(const std::string& identity, bool foreg
 }  // namespace
 
 bool is_journal_stream(const char* value, int fd) {
-    struct stat status {};
+    struct stat status{};
     if (value == nullptr || ::fstat(fd, &status) != 0) return false;
     return std::to_string(status.st_dev) + ":" + std::to_string(status.st_ino) == value;
 }

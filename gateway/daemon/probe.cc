@@ -30,7 +30,7 @@ Probe from_errno(int error) {
 /// The kernel never caches this call. A lookup would wait for the lock of the root directory, which a
 /// rename holds during its flush, and a restart only makes a stalled disk worse.
 Probe probe_mount(const std::string& mount_point) {
-    struct statvfs statistics {};
+    struct statvfs statistics{};
     return ::statvfs(mount_point.c_str(), &statistics) == 0 ? Probe::Answers : from_errno(errno);
 }
 

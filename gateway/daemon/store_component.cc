@@ -58,7 +58,7 @@ responses::Store store_part(const store::Store& store, const Options& options) {
 
 /// Empty if no scheduled backup has been made.
 std::optional<responses::Backup> backup_part(const std::string& state_directory) {
-    struct stat info {};
+    struct stat info{};
     if (::stat((state_directory + "/" + kLastBackupFile).c_str(), &info) != 0) return {};
     return responses::Backup{.time = info.st_mtime};
 }

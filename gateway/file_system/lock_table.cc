@@ -127,7 +127,7 @@ bool LockTable::would_deadlock(const LockRequest& request) const {
 
 // --- Counting ---
 
-void LockTable::charge(const std::string& to, std::size_t Account::*what, std::size_t before,
+void LockTable::charge(const std::string& to, std::size_t Account::* what, std::size_t before,
                        std::size_t after) {
     Account& account = accounts_[to];
     account.*what += after;

@@ -177,7 +177,7 @@ private:
     void forget_waiter(File& file, std::list<Waiter>::iterator waiter) CFSGATE_REQUIRES(mutex_);
     void forget_if_unused(FileId id) CFSGATE_REQUIRES(mutex_);
     bool would_deadlock(const LockRequest& request) const CFSGATE_REQUIRES(mutex_);
-    void charge(const std::string& to, std::size_t Account::*what, std::size_t before,
+    void charge(const std::string& to, std::size_t Account::* what, std::size_t before,
                 std::size_t after) CFSGATE_REQUIRES(mutex_);
 
     const LockLimits limits_;

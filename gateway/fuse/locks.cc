@@ -19,7 +19,7 @@ LockRange to_range(const struct flock& lock) {
 }
 
 struct flock to_flock(const LockHolder& holder) {
-    struct flock out {};
+    struct flock out{};
     out.l_type = holder.type == LockType::Exclusive ? F_WRLCK : F_RDLCK;
     out.l_whence = SEEK_SET;
     out.l_start = static_cast<off_t>(holder.range.first);

@@ -38,7 +38,7 @@ Result<std::unique_ptr<MountMemory>> MountMemory::create() {
 }
 
 Result<std::unique_ptr<MountMemory>> MountMemory::open(UniqueFd descriptor) {
-    struct stat info {};
+    struct stat info{};
     if (::fstat(descriptor.get(), &info) != 0)
         return fail_posix(errno, "cannot inspect the handover state");
     if (info.st_size != kBytes) {

@@ -204,7 +204,7 @@ void do_listxattr(fuse_req_t request, fuse_ino_t, std::size_t size) {
 
 void do_statfs(fuse_req_t request, fuse_ino_t) {
     const FileSystemStatistics statistics = begin(request).files.statfs();
-    struct statvfs out {};
+    struct statvfs out{};
     out.f_bsize = statistics.block_bytes;
     out.f_frsize = statistics.block_bytes;
     out.f_blocks = statistics.blocks;
@@ -252,7 +252,7 @@ public:
             }
             fuse_add_direntry_plus(request_, at, room, name.c_str(), &param, next);
         } else {
-            struct stat info {};
+            struct stat info{};
             info.st_ino = entry.id.value();
             info.st_mode = entry.kind == FileKind::Directory ? S_IFDIR
                            : entry.kind == FileKind::Symlink ? S_IFLNK

@@ -55,7 +55,7 @@ void RequestLoop::end() noexcept {
 int RequestLoop::run(const std::function<void()>& before_end) {
     if (!wake_.valid()) return EMFILE;
     // A read that waits for a request ends only by a signal, and one that comes before it is lost.
-    struct sigaction action {};
+    struct sigaction action{};
     action.sa_handler = [](int) {};
     ::sigaction(SIGUSR2, &action, nullptr);
     {

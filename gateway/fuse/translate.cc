@@ -38,7 +38,7 @@ Caller caller_of(fuse_req_t request) {
 }
 
 struct stat to_stat(const Attributes& attributes) {
-    struct stat out {};
+    struct stat out{};
     out.st_ino = attributes.id.value();
     const mode_t kind = attributes.kind == FileKind::Directory ? S_IFDIR
                         : attributes.kind == FileKind::Symlink ? S_IFLNK

@@ -167,7 +167,7 @@ Result<std::unique_ptr<LanePool>> LanePool::make(const std::string& parent,
     std::vector<std::filesystem::path> left;
     for (std::filesystem::directory_iterator at(parent, error), end; !error && at != end;
          at.increment(error)) {
-        struct stat info {};
+        struct stat info{};
         if (at->path().string().starts_with(prefix) && ::lstat(at->path().c_str(), &info) == 0 &&
             info.st_uid == ::geteuid()) {
             left.push_back(at->path());

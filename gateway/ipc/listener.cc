@@ -15,7 +15,7 @@ namespace {
 constexpr const char* kForceFiles = "/etc/libqb/force-filesystem-sockets";
 
 bool is_in_files() {
-    struct stat info {};
+    struct stat info{};
     return ::stat(kForceFiles, &info) == 0;
 }
 

@@ -27,7 +27,7 @@ struct Mapping {
     std::atomic<bool> torn{false};
 };
 std::array<Mapping, 4096> mappings;
-struct sigaction handler_before {};
+struct sigaction handler_before{};
 
 void pass_on(int signal, siginfo_t* info, void* context) {
     if ((handler_before.sa_flags & SA_SIGINFO) != 0) {
@@ -83,10 +83,10 @@ void join_pages(int fd) {
 std::size_t page_bytes() { return static_cast<std::size_t>(::getpagesize()); }
 
 Status survive_cut_files() {
-    struct sigaction action {};
+    struct sigaction action{};
     action.sa_sigaction = on_bus_error;
     action.sa_flags = SA_SIGINFO | SA_ONSTACK | SA_NODEFER;
-    struct sigaction before {};
+    struct sigaction before{};
     if (::sigaction(SIGBUS, nullptr, &before) != 0) return fail_posix(errno, "SIGBUS");
     if ((before.sa_flags & SA_SIGINFO) != 0 && before.sa_sigaction == on_bus_error) return {};
     handler_before = before;
@@ -108,7 +108,7 @@ Result<std::unique_ptr<SharedFile>> SharedFile::make(std::string path, std::size
     CFSGATE_TRY(file->map(copies));
     std::memset(file->memory_, 0, bytes);  // now, and not when the client allocates it again
     if (bytes >= kHugePageBytes / 2) join_pages(file->fd_.get());
-    struct stat info {};
+    struct stat info{};
     if (::fchown(file->fd_.get(), owner.uid, owner.gid) != 0 ||
         ::fstat(file->fd_.get(), &info) != 0) {
         return fail_posix(errno, file->path_);
@@ -155,7 +155,7 @@ bool SharedFile::is_free() const {
 }
 
 bool SharedFile::is_torn() const {
-    struct stat info {};
+    struct stat info{};
     return mappings[slot_].torn || ::lstat(path_.c_str(), &info) != 0 || info.st_ino != inode_ ||
            info.st_size != static_cast<off_t>(bytes_);
 }

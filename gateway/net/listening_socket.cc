@@ -35,7 +35,7 @@ UniqueFd new_socket(int family) {
 
 /// Removes the socket of a daemon that has ended, and nothing else.
 Status remove_stale(const std::string& path, const sockaddr_un& address) {
-    struct stat status {};
+    struct stat status{};
     if (::lstat(path.c_str(), &status) != 0) {
         return errno == ENOENT ? Status{} : fail_posix(errno, path + ": stat");
     }

@@ -181,7 +181,7 @@ void MetricFiles::say_once(const std::string& what) {
 
 Status MetricFiles::write(const replication::MetricUpdate& update) {
     const std::string path = options_.directory + "/" + update.file;
-    struct stat info {};
+    struct stat info{};
     if (::stat(path.c_str(), &info) != 0) CFSGATE_TRY(create(update, path));
     const Status cached = ask_cached("UPDATE " + path + " " + update.update);
     if (cached || cached.error().code == Errno::TimedOut) return cached;

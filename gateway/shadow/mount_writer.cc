@@ -92,7 +92,7 @@ private:
 /// Files in the bare directory would keep pmxcfs from mounting.
 Result<UniqueFd> open_pmxcfs_mount(const std::string& mount_point) {
     UniqueFd root(::open(mount_point.c_str(), O_PATH | O_DIRECTORY | O_CLOEXEC));
-    struct statfs info {};
+    struct statfs info{};
     if (!root.valid() || ::fstatfs(root.get(), &info) != 0 || info.f_type != FUSE_SUPER_MAGIC) {
         return fail(Errno::Busy,
                     "pmxcfs is not serving " + mount_point + "; start pve-cluster.service");

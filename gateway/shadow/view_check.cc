@@ -52,7 +52,7 @@ Result<bool> has_mounted_content(int root, const std::string& path, const std::s
 }
 
 Result<bool> is_mounted_as(int root, const std::string& path, const std::optional<Entry>& entry) {
-    struct statx info {};
+    struct statx info{};
     // The kernel caches attributes for a second, also after a change on another node.
     if (::statx(root, path.c_str(), AT_SYMLINK_NOFOLLOW | AT_STATX_FORCE_SYNC,
                 STATX_TYPE | STATX_SIZE, &info) != 0) {

@@ -200,7 +200,7 @@ EpochProtocol::Output EpochProtocol::on_aside(const Member& from, const Aside& a
 }
 
 /// The highest version that a majority has reached; 0 if none has.
-Version EpochProtocol::majority_version(Version Progress::*field) const {
+Version EpochProtocol::majority_version(Version Progress::* field) const {
     std::multimap<Version, NodeId, std::greater<>> by_version;
     for (const auto& [member, progress] : progress_)
         by_version.emplace(progress.*field, member.node);

@@ -91,7 +91,7 @@ private:
     void on_seal(const Member& from, std::string_view payload, Output& output);
     void on_renew(std::string_view payload, Output& output);
     void seal_if_due(Output& output);
-    Version majority_version(Version Progress::*field) const;
+    Version majority_version(Version Progress::* field) const;
     std::string aside(AsideKind kind, ByteWriter& payload) const;
 
     const Member self_;

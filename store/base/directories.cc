@@ -84,7 +84,7 @@ private:
     }
 
     Result<struct stat> look_at_directory() const {
-        struct stat info {};
+        struct stat info{};
         if (::lstat(at().c_str(), &info) != 0) return fail_posix(errno, at());
         if (!S_ISDIR(info.st_mode)) return fail_posix(ENOTDIR, at());
         if (!is_ours(info)) return refuse_owner(at(), info);
@@ -96,7 +96,7 @@ private:
     /// Goes to the entry, or to where it leads.
     Status enter(const Step& step, bool others_write) {
         const std::string path = at_ + "/" + step.name;
-        struct stat info {};
+        struct stat info{};
         if (::lstat(path.c_str(), &info) != 0) {
             if (errno != ENOENT || !step.mode) return fail_posix(errno, path);
             if (::mkdir(path.c_str(), *step.mode) != 0 && errno != EEXIST) {

@@ -47,7 +47,7 @@ Status flush_directory_of(const std::string& path) {
 }  // namespace
 
 bool exists(const std::string& path) {
-    struct stat status {};
+    struct stat status{};
     return ::lstat(path.c_str(), &status) == 0;
 }
 

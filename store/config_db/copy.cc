@@ -33,7 +33,7 @@ Status backdate(const std::string& path) {
     using std::chrono::seconds;
     constexpr std::chrono::milliseconds kTickMax{20};
     constexpr std::uint32_t kJitterNanoseconds = 1'000'000;
-    struct stat status {};
+    struct stat status{};
     if (::stat(path.c_str(), &status) != 0) return fail_posix(errno, path + ": stat");
     const nanoseconds time = seconds(status.st_mtim.tv_sec) + nanoseconds(status.st_mtim.tv_nsec);
     if (std::chrono::abs(std::chrono::system_clock::now().time_since_epoch() - time) >= kTickMax) {
@@ -86,7 +86,7 @@ Result<std::vector<KnownFile>> known_lines(const std::string& file, const Databa
 Status make_way_for_copy(const std::string& directory, const std::optional<DatabaseStamp>& stamp,
                          bool is_disposable, const std::string& time) {
     const std::string file = config_db_path(directory);
-    struct stat wal {};
+    struct stat wal{};
     const bool has_log = exists(file + "-journal") ||
                          (::stat((file + "-wal").c_str(), &wal) == 0 && wal.st_size > 0);
     if (!has_log && (!stamp || is_disposable)) return discard_wal(file);
@@ -130,8 +130,8 @@ Result<ConfigDbCopy::Found> ConfigDbCopy::refresh() {
 }
 
 bool ConfigDbCopy::is_pinned_file() const {
-    struct stat pinned {};
-    struct stat named {};
+    struct stat pinned{};
+    struct stat named{};
     if (!pinned_.valid()) return false;
     // If either call fails, so will whatever uses the file next.
     return ::fstat(pinned_.get(), &pinned) != 0 || ::stat(file_.c_str(), &named) != 0 ||

@@ -28,7 +28,7 @@ std::vector<std::string> names_in_proc(const std::string& directory) {
 
 /// The mode of a link in /proc/PID/fd is the access mode of the descriptor.
 bool is_open_for_writing(const std::string& link) {
-    struct stat info {};
+    struct stat info{};
     return ::lstat(link.c_str(), &info) == 0 && (info.st_mode & S_IWUSR) != 0;
 }
 
@@ -98,7 +98,7 @@ bool was_opened_in(const std::string& process, const std::string& number,
 bool is_daemon_of(const std::string& process, const DatabaseDescriptors& open,
                   const struct stat& database) {
     return std::ranges::any_of(open.databases, [&](const std::string& number) {
-        struct stat info {};
+        struct stat info{};
         if (::stat((process + "/fd/" + number).c_str(), &info) != 0 ||
             info.st_dev != database.st_dev || info.st_ino != database.st_ino) {
             return false;
@@ -111,7 +111,7 @@ bool is_daemon_of(const std::string& process, const DatabaseDescriptors& open,
 
 DeletedWal find_deleted_wal(const std::string& database, int fd) {
     DeletedWal found;
-    struct stat identity {};
+    struct stat identity{};
     if (::fstat(fd, &identity) != 0) return {.path = {}, .is_pmxcfs_hidden = true};
     const std::string name = std::filesystem::path(database).filename();
     for (const std::string& pid : names_in_proc("/proc")) {

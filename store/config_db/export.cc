@@ -45,7 +45,7 @@ tl::unexpected<Error> fail_file(int posix_errno, const std::string& what) {
 /// SQLite would take a log that an older database left behind for one of ours and replay it.
 Status check_absent(const std::string& file) {
     for (const char* suffix : {"", "-wal", "-journal"}) {
-        struct stat status {};
+        struct stat status{};
         const std::string path = file + suffix;
         if (::lstat(path.c_str(), &status) == 0) return fail_file(EEXIST, path);
         if (errno != ENOENT) return fail_file(errno, path);

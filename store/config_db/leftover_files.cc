@@ -23,7 +23,7 @@ struct PlacementTimes {
 
 /// None for an empty file.
 std::optional<PlacementTimes> placement_times(const std::string& path) {
-    struct stat info {};
+    struct stat info{};
     if (::stat(path.c_str(), &info) != 0 || info.st_size == 0) return {};
     return PlacementTimes{{info.st_mtim.tv_sec, info.st_mtim.tv_nsec},
                           {info.st_ctim.tv_sec, info.st_ctim.tv_nsec}};

@@ -55,7 +55,7 @@ Result<std::unique_ptr<LiveDatabase>> LiveDatabase::attach(const std::string& fi
 }
 
 Result<LiveDatabase::FileMark> LiveDatabase::mark_of(const std::string& path) {
-    struct stat info {};
+    struct stat info{};
     if (::stat(path.c_str(), &info) != 0) {
         if (errno == ENOENT || errno == ENOTDIR) return FileMark();
         return fail_posix(errno, path);
@@ -73,7 +73,7 @@ Status LiveDatabase::open_database() {
     database_mark_ = CFSGATE_TRY(mark_of(file_));
     database_.reset(::open(file_.c_str(), O_RDONLY | O_NONBLOCK | O_CLOEXEC));
     if (!database_.valid()) return fail_posix(errno == ENOTDIR ? ENOENT : errno, file_);
-    struct stat info {};
+    struct stat info{};
     if (::fstat(database_.get(), &info) != 0) return fail_posix(errno, file_);
     if (!S_ISREG(info.st_mode)) return fail(Errno::Corrupt, file_ + ": not a regular file");
     directory_mark_ = CFSGATE_TRY(mark_of(directory_));

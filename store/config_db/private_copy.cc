@@ -56,7 +56,7 @@ Result<UniqueFd> create_unnamed_file(const std::string& name, const std::string&
 
 /// Keeps a mistaken argument, such as a disk image, from exhausting the host's memory.
 Status check_fits_memory(const std::string& name, int source) {
-    struct stat info {};
+    struct stat info{};
     if (::fstat(source, &info) != 0) return fail_posix(errno, name);
     if (info.st_size / ::sysconf(_SC_PAGESIZE) < ::sysconf(_SC_PHYS_PAGES) / 4) return {};
     return fail(Errno::FileTooBig, name + ": larger than a quarter of this host's memory");
@@ -152,7 +152,7 @@ Result<std::optional<std::set<InodeNumber>>> PrivateCopy::advance_with_rows(WalR
 }
 
 Status PrivateCopy::read(const DatabaseReader& reader) const {
-    struct stat info {};
+    struct stat info{};
     if (::fstat(file_.get(), &info) != 0) return fail_copy(errno, name_);
     const auto bytes = static_cast<std::size_t>(info.st_size);
     void* const memory =

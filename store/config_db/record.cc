@@ -69,7 +69,7 @@ std::optional<CopyGenerations> parse_generations(const std::string& line) {
 Result<bool> overwrite_sector(const std::string& path, const std::string& text) {
     if (text.size() != kRecordSectorBytes) return false;
     const UniqueFd fd(::open(path.c_str(), O_WRONLY | O_CLOEXEC | O_NOFOLLOW));
-    struct stat status {};
+    struct stat status{};
     if (!fd.valid() || ::fstat(fd.get(), &status) != 0 || status.st_nlink != 1 ||
         std::cmp_not_equal(status.st_size, text.size())) {
         return false;
@@ -84,7 +84,7 @@ Result<bool> overwrite_sector(const std::string& path, const std::string& text) 
 }  // namespace
 
 Result<std::optional<DatabaseStamp>> stamp_database(const std::string& database) {
-    struct stat status {};
+    struct stat status{};
     if (::stat(database.c_str(), &status) != 0) {
         if (errno == ENOENT) return std::optional<DatabaseStamp>();
         return fail_posix(errno, database + ": stat");

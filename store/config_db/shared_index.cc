@@ -29,7 +29,7 @@ void* map_and_reserve(void* address, std::size_t bytes, int access, int flags, i
 /// As root, SQLite sets the owner of the WAL whenever it opens it. The new ctime would make the WAL
 /// look like a member of an unpacked archive (leftover_files.h).
 int change_owner_if_different(int fd, uid_t user, gid_t group) {
-    struct stat info {};
+    struct stat info{};
     if (::fstat(fd, &info) == 0 && info.st_uid == user && info.st_gid == group) return 0;
     return ::fchown(fd, user, group);
 }

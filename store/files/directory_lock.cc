@@ -71,8 +71,8 @@ Result<std::optional<DirectoryLock>> DirectoryLock::share(const std::string& dir
 }
 
 bool DirectoryLock::holds_lock_file() const {
-    struct stat named {};
-    struct stat held {};
+    struct stat named{};
+    struct stat held{};
     return ::fstatat(directory_.get(), kLockFileName, &named, AT_SYMLINK_NOFOLLOW) == 0 &&
            ::fstat(file_.get(), &held) == 0 && named.st_dev == held.st_dev &&
            named.st_ino == held.st_ino;

@@ -72,7 +72,7 @@ std::optional<Marker> read_marker(const std::string& directory) {
 }
 
 bool exists(const std::string& path) {
-    struct stat info {};
+    struct stat info{};
     return ::lstat(path.c_str(), &info) == 0;
 }
 

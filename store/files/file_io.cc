@@ -25,7 +25,7 @@ namespace {
 /// would change them, and each flush would write the inode too.
 Result<FileIdentity> identity_of(int directory, const char* name, int flags,
                                  const std::string& path) {
-    struct statx info {};
+    struct statx info{};
     if (::statx(directory, name, flags, STATX_INO, &info) != 0) return fail_posix(errno, path);
     return FileIdentity{makedev(info.stx_dev_major, info.stx_dev_minor), info.stx_ino};
 }
@@ -82,13 +82,13 @@ Result<FileIdentity> file_identity(const std::string& path) {
 }
 
 std::uint64_t file_bytes(const std::string& path) {
-    struct stat info {};
+    struct stat info{};
     return ::stat(path.c_str(), &info) == 0 ? static_cast<std::uint64_t>(info.st_size) : 0;
 }
 
 Result<std::string> read_file(const std::string& path, std::uint64_t bytes_max) {
     const UniqueFd fd = CFSGATE_TRY(open_file(path, O_RDONLY));
-    struct stat info {};
+    struct stat info{};
     if (::fstat(fd.get(), &info) != 0) return fail_posix(errno, path);
     std::string bytes(std::min(static_cast<std::uint64_t>(info.st_size), bytes_max), '\0');
     std::size_t done = 0;

@@ -41,7 +41,7 @@ int sum_piece(int fd, std::uint64_t from, std::uint64_t to, std::uint32_t& sum) 
 
 Result<FileSum> sum_file(const std::string& path) {
     const UniqueFd fd = CFSGATE_TRY(open_file(path, O_RDONLY));
-    struct stat info {};
+    struct stat info{};
     if (::fstat(fd.get(), &info) != 0) return fail_posix(errno, path);
     FileSum sum;
     sum.bytes = static_cast<std::uint64_t>(info.st_size);

@@ -112,7 +112,7 @@ Result<std::string> free_name(const std::string& directory, const std::string& n
     constexpr int kTriesMax = 1000;
     for (int i = 0; i < kTriesMax; ++i) {
         std::string free = i == 0 ? name : name + "." + std::to_string(i);
-        struct stat info {};
+        struct stat info{};
         if (::lstat((directory + "/" + free).c_str(), &info) == 0) continue;
         if (errno == ENOENT) return free;
         return fail_posix(errno, directory + "/" + free);

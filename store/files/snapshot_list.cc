@@ -57,7 +57,7 @@ Result<std::vector<SnapshotFile>> list_snapshots(const std::string& directory) {
     std::vector<SnapshotFile> snapshots;
     for (const std::string& name : CFSGATE_TRY(list_files(directory, ""))) {
         auto found = parse_snapshot_file_name(name);
-        struct stat info {};
+        struct stat info{};
         if (!found || ::stat((directory + "/" + name).c_str(), &info) != 0) continue;
         found->bytes = static_cast<std::uint64_t>(info.st_size);
         found->written = info.st_mtime;

@@ -22,7 +22,7 @@ Result<ReplacedFile> ReplacedFile::open(const std::string& path) {
 Status ReplacedFile::replaced() const {
     const std::array times{before_.st_atim, before_.st_mtim};
     if (::utimensat(AT_FDCWD, path_.c_str(), times.data(), 0) != 0) return fail_posix(errno, path_);
-    struct stat now {};
+    struct stat now{};
     if (::fstat(fd_.get(), &now) != 0) return fail_posix(errno, path_);
     if (now.st_nlink > 0) return {};
     const std::string zeros(1U << 20U, '\0');

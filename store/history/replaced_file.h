@@ -21,7 +21,7 @@ public:
 private:
     std::string path_;
     UniqueFd fd_;
-    struct stat before_ {};
+    struct stat before_{};
 };
 
 }  // namespace cfsgate::store

@@ -66,7 +66,7 @@ Result<std::vector<SegmentSpan>> journal_spans(const std::string& directory,
     std::vector<SegmentSpan> spans;
     std::uint64_t before = 0;
     for (const JournalSegment& segment : journal.segments()) {
-        struct stat info {};
+        struct stat info{};
         const bool found = ::stat(segment_path(directory, segment.number).c_str(), &info) == 0;
         spans.push_back({.first = segment.first,
                          .bytes = segment.file_bytes,

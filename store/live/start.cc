@@ -107,7 +107,7 @@ Status Start::look_for_tree() {
 /// Opens tree.mdb as the last process left it. If that is damaged or cannot be read, it is to be rebuilt.
 Status Start::trust_tree() {
     const std::string& file = tree_.file();
-    struct stat info {};
+    struct stat info{};
     if (::stat(file.c_str(), &info) != 0) return fail(Errno::Corrupt, file + " is missing");
     // LMDB would begin a new tree in it.
     if (info.st_size == 0) return fail(Errno::Corrupt, file + " is empty");

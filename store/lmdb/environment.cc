@@ -108,7 +108,7 @@ Result<std::shared_ptr<Environment::Handle>> Environment::Handle::open(
                            (options.read_only ? unsigned{MDB_RDONLY} : 0U) |
                            (options.read_only || options.alone ? unsigned{MDB_NOLOCK} : 0U);
     CFSGATE_TRY(step(open_with_private_readers(env, options.file, flags)));
-    struct stat status {};
+    struct stat status{};
     if (::fstat(handle->descriptor(), &status) != 0) return fail_posix(errno, options.file);
     handle->inode = status.st_ino;
     if (!options.alone) CFSGATE_TRY(handle->check_size());
@@ -127,7 +127,7 @@ std::uint64_t Environment::Handle::bytes_needed() const {
 /// LMDB does not look: a page behind the end of the file would end the process when it is read.
 Status Environment::Handle::check_size() {
     const MutexLock lock(size_mutex);
-    struct stat status {};
+    struct stat status{};
     if (::stat(file.c_str(), &status) != 0) return fail_posix(errno, file);
     bytes = static_cast<std::uint64_t>(status.st_size);
     readers.file_has(bytes);
@@ -142,7 +142,7 @@ void Environment::Handle::keep_size() {
     const std::uint64_t needed = bytes_needed();
     const MutexLock lock(size_mutex);
     if (bytes >= needed) return;
-    struct stat status {};
+    struct stat status{};
     if (::stat(file.c_str(), &status) != 0) return;
     bytes = static_cast<std::uint64_t>(status.st_size);
     // Never shorter: another transaction may have made it grow meanwhile.
@@ -168,8 +168,8 @@ bool Environment::Handle::reserve(std::uint64_t upto) {
     const MutexLock lock(size_mutex);
     if (upto <= reserved) return true;
     const std::uint64_t wanted = upto + std::min(kRoomStep, map_bytes() / kRoomStepPart);
-    struct stat status {};
-    struct statvfs disk {};
+    struct stat status{};
+    struct statvfs disk{};
     if (::fstat(descriptor(), &status) != 0 || ::fstatvfs(descriptor(), &disk) != 0) return false;
     const std::uint64_t has = std::uint64_t(status.st_blocks) * 512;
     // A call that fails keeps what it has got.

@@ -83,8 +83,8 @@ DataFileLock::~DataFileLock() {
 }
 
 bool DataFileLock::is_on(const std::string& file) const {
-    struct stat named {};
-    struct stat held {};
+    struct stat named{};
+    struct stat held{};
     return ::stat(file.c_str(), &named) == 0 && ::fstat(fd_.get(), &held) == 0 &&
            named.st_dev == held.st_dev && named.st_ino == held.st_ino;
 }

@@ -36,7 +36,7 @@ public:
 
 private:
     Result<std::uint64_t> file_bytes() const {
-        struct stat info {};
+        struct stat info{};
         if (::stat(file_.c_str(), &info) != 0) return fail_posix(errno, file_);
         return static_cast<std::uint64_t>(info.st_size);
     }

@@ -190,8 +190,7 @@ PathLock lock_of(std::string_view path) {
     if (match.rule.lock.starts_with('/')) return {"", match.expand(match.rule.lock)};
     if (!match.rule.lock.empty()) return {match.expand(match.rule.lock), ""};
     std::string name = "file-" + std::string(path);
-    std::ranges::replace_if(
-        name, [](char letter) { return letter == '.' || letter == '/'; }, '_');
+    std::ranges::replace_if(name, [](char letter) { return letter == '.' || letter == '/'; }, '_');
     return {name, ""};
 }
 

@@ -28,7 +28,7 @@ struct UnpackTimes {
 };
 
 std::optional<UnpackTimes> unpack_times(const std::string& path) {
-    struct stat info {};
+    struct stat info{};
     if (::stat(path.c_str(), &info) != 0) return {};
     return UnpackTimes{{info.st_mtim.tv_sec, info.st_mtim.tv_nsec},
                        {info.st_ctim.tv_sec, info.st_ctim.tv_nsec}};

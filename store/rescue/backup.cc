@@ -182,7 +182,7 @@ private:
 };
 
 Status check_absent(const BackupTarget& target) {
-    struct stat info {};
+    struct stat info{};
     if (::lstat(target.file.c_str(), &info) != 0) return {};
     if (!target.replace) return fail(Errno::Exists, target.file + ": already exists");
     if (S_ISREG(info.st_mode)) return {};

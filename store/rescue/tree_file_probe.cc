@@ -173,7 +173,7 @@ Result<std::string> read_to_end(int from) {
 }  // namespace
 
 Result<TreeFileProbe> probe_tree_file(const std::string& path) {
-    struct stat info {};
+    struct stat info{};
     if (::stat(path.c_str(), &info) != 0) return fail_posix(errno, path);
     std::array<int, 2> ends{};
     if (::pipe2(ends.data(), O_CLOEXEC) != 0) return fail_posix(errno, "pipe");

@@ -59,7 +59,7 @@ void reply_when_flushed(fuse_req_t request) {
 }
 
 struct stat attributes(fuse_ino_t ino, const Node& node) {
-    struct stat info {};
+    struct stat info{};
     info.st_ino = ino;
     info.st_mode = node.directory ? S_IFDIR | 0755 : S_IFREG | 0644;
     info.st_nlink = node.directory ? 2 : 1;
@@ -98,7 +98,7 @@ void do_lookup(fuse_req_t request, fuse_ino_t parent, const char* name) {
 }
 
 void do_getattr(fuse_req_t request, fuse_ino_t ino, fuse_file_info*) {
-    struct stat info {};
+    struct stat info{};
     {
         const Writing lock(mutex);
         info = attributes(ino, nodes[ino]);
@@ -227,7 +227,7 @@ void do_readdir(fuse_req_t request, fuse_ino_t ino, std::size_t size, off_t offs
         auto at = names.begin();
         for (; at != names.end() && position < offset; ++at) ++position;
         for (; at != names.end(); ++at) {
-            struct stat info {};
+            struct stat info{};
             info.st_ino = at->second;
             info.st_mode = nodes[at->second].directory ? S_IFDIR : S_IFREG;
             const std::size_t needed = fuse_add_direntry(request, bytes.data() + used, size - used,

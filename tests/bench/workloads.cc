@@ -78,7 +78,7 @@ void write_file(const std::string& path, int flags, std::string_view data) {
 }
 
 bool exists(const std::string& path) {
-    struct stat info {};
+    struct stat info{};
     return ::fstatat(root, path.c_str(), &info, 0) == 0;
 }
 
@@ -301,7 +301,7 @@ private:
 };
 
 void stat_file(const std::string& path, std::size_t expected) {
-    struct stat info {};
+    struct stat info{};
     check(::fstatat(root, path.c_str(), &info, 0), "stat");
     if (static_cast<std::size_t>(info.st_size) != expected) {
         throw std::runtime_error(path + ": wrong size");

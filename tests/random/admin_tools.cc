@@ -121,7 +121,7 @@ void remove_durably(const std::string& path) {
 Archive make_archive(const std::string& directory, std::uint64_t seed) {
     Archive archive;
     for (auto& [path, entry] : read_image(directory)) {
-        struct stat status {};
+        struct stat status{};
         if (::stat((directory + path).c_str(), &status) != 0) continue;
         archive.push_back({path, entry.directory, std::move(entry.content), status.st_mtim});
     }

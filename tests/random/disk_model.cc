@@ -138,7 +138,7 @@ std::vector<bool> DiskModel::choose_surviving_operations() {
     return survives;
 }
 
-DiskImage DiskModel::image_of(const Slots& slots, std::string File::*content) const {
+DiskImage DiskModel::image_of(const Slots& slots, std::string File::* content) const {
     DiskImage image;
     std::vector<std::pair<std::string, NodeId>> pending{{"", 0}};
     while (!pending.empty()) {

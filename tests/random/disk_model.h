@@ -68,7 +68,7 @@ private:
     /// Writes each sector of the dirty pages with this probability.
     void write_back(File& file, std::size_t percent);
     std::vector<bool> choose_surviving_operations();
-    DiskImage image_of(const Slots& slots, std::string File::*content) const;
+    DiskImage image_of(const Slots& slots, std::string File::* content) const;
 
     test::Prng prng_;
     std::vector<File> files_;

@@ -27,7 +27,7 @@ using Type = IoEvent::Type;
 constexpr std::size_t kShortWriteBytesMin = 1024;
 
 struct stat status_at(int directory, const char* path, int flags = AT_SYMLINK_NOFOLLOW) {
-    struct stat status {};
+    struct stat status{};
     ::syscall(SYS_newfstatat, directory, path, &status, flags);
     return status;
 }

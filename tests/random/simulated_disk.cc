@@ -20,7 +20,7 @@ namespace cfsgate::sequences {
 namespace {
 
 void add_to_image(DiskImage& image, const std::string& directory, const std::string& path) {
-    struct stat status {};
+    struct stat status{};
     if (::lstat((directory + path).c_str(), &status) != 0) return;
     DiskEntry& entry = image[path];
     entry.inode = status.st_ino;

@@ -34,7 +34,7 @@ bool has_no_room(int fd) {
 }
 
 bool tells_of_lost_pages(int fd) {
-    struct stat info {};
+    struct stat info{};
     if (file_with_lost_pages == 0 || ::fstat(fd, &info) != 0) return false;
     ino_t inode = info.st_ino;
     return file_with_lost_pages.compare_exchange_strong(inode, 0);
@@ -42,7 +42,7 @@ bool tells_of_lost_pages(int fd) {
 
 /// How many bytes a write may have; -1 with errno where it fails.
 ssize_t room_for(int fd, std::size_t bytes) {
-    struct stat info {};
+    struct stat info{};
     if (has_no_room(fd)) {
         errno = ENOSPC;
         return -1;
@@ -84,7 +84,7 @@ extern "C" ssize_t read_at_checked(int fd, void* data, std::size_t bytes, off_t 
 
 extern "C" ssize_t read_at(int fd, void* data, std::size_t bytes, off_t at) {
     constexpr off_t kPageBytes = 4096;
-    struct stat info {};
+    struct stat info{};
     if (unreadable_file != 0 && ::fstat(fd, &info) == 0 && info.st_ino == unreadable_file) {
         const off_t bad = unreadable_at;
         if (at >= bad && at < bad + kPageBytes) {

@@ -205,7 +205,7 @@ private:
 Disk& disk_of(fuse_req_t request) { return *static_cast<Disk*>(fuse_req_userdata(request)); }
 
 struct stat attributes(fuse_req_t request, fuse_ino_t inode) {
-    struct stat info {};
+    struct stat info{};
     info.st_ino = inode;
     info.st_nlink = 1;
     info.st_mode = inode == kDisk ? S_IFREG | 0600 : S_IFDIR | 0700;

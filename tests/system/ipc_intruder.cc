@@ -32,7 +32,7 @@ constexpr std::uint32_t kValid = 0xA1A1A1A1;
 class Shared {
 public:
     explicit Shared(const std::string& path) : file_(::open(path.c_str(), O_RDWR | O_CLOEXEC)) {
-        struct stat info {};
+        struct stat info{};
         if (!file_.valid() || ::fstat(file_.get(), &info) != 0) die(path);
         words_ = static_cast<std::size_t>(info.st_size) / 4;
         void* const place =

@@ -13,7 +13,7 @@ std::atomic<bool> is_interruptible = true;
 }  // namespace
 
 void defer() {
-    struct sigaction action {};
+    struct sigaction action{};
     action.sa_handler = [](int) { got_sigterm = true; };
     ::sigaction(SIGTERM, &action, nullptr);
     // A terminal also sends these to the programs of a step, which inherit the signal mask.

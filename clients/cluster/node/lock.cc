@@ -102,7 +102,7 @@ Result<UniqueFd> open_lock(const char* path) {
     for (int left = kAttempts; left > 0; --left) {
         // The owner of a directory there can mount a file system on it, which says what it likes.
         ::umount2(path, MNT_DETACH | UMOUNT_NOFOLLOW);
-        struct stat there {};
+        struct stat there{};
         const bool is_there = ::lstat(path, &there) == 0;
         const bool is_own = is_there && S_ISREG(there.st_mode) && there.st_uid == ::geteuid();
         if (is_there && !is_own) move_aside(path);
@@ -136,7 +136,7 @@ std::uint64_t directory_in(const UniqueFd& file) {
 }
 
 Status remember(const UniqueFd& file, const std::string& directory) {
-    struct stat made {};
+    struct stat made{};
     if (::stat(directory.c_str(), &made) != 0) return fail_posix(errno, directory);
     const std::string text = std::to_string(made.st_ino);
     if (::ftruncate(file.get(), 0) == 0 &&
@@ -147,7 +147,7 @@ Status remember(const UniqueFd& file, const std::string& directory) {
 }
 
 void remove_leftover(const std::string& directory, std::uint64_t number) {
-    struct stat there {};
+    struct stat there{};
     if (number != 0 && ::stat(directory.c_str(), &there) == 0 && there.st_ino == number) {
         ::rmdir(directory.c_str());
     }
@@ -171,7 +171,7 @@ struct FileLock final : HeldLock {
 /// without Proxmox VE, where there is nothing to lock against.
 Result<std::unique_ptr<HeldLock>> lock_guest(const std::string& path) {
     auto lock = std::make_unique<FileLock>();
-    struct stat directory {};
+    struct stat directory{};
     if (::lstat(path.substr(0, path.rfind('/')).c_str(), &directory) == 0 &&
         S_ISDIR(directory.st_mode) && directory.st_uid == ::geteuid()) {
         lock->file = CFSGATE_TRY(open_lock(path.c_str()));

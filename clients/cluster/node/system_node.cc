@@ -160,7 +160,7 @@ public:
         host.copies = find_state_copies(arguments_);
         host.is_proxmox = shares_authorized_keys() || has_program("pveproxy");
         host.is_api_reload_pending = exists(kApiReloadMarker);
-        struct statvfs disk {};
+        struct statvfs disk{};
         if (::statvfs(arguments_.state.c_str(), &disk) == 0) {
             host.free_bytes = std::uint64_t{disk.f_bavail} * disk.f_frsize;
         }

@@ -42,8 +42,8 @@ bool refuses(const UniqueFd& program, std::vector<std::string> arguments) {
 }
 
 bool is_same_file(const UniqueFd& one, const UniqueFd& other) {
-    struct stat first {};
-    struct stat second {};
+    struct stat first{};
+    struct stat second{};
     return ::fstat(one.get(), &first) == 0 && ::fstat(other.get(), &second) == 0 &&
            first.st_dev == second.st_dev && first.st_ino == second.st_ino;
 }

@@ -159,7 +159,7 @@ void Database::report(responses::Status& status) const {
     }
     if (!keeper_) return;
     responses::ConfigDb part;
-    struct stat info {};
+    struct stat info{};
     if (::stat(store::config_db_path(directory_).c_str(), &info) == 0) part.written = info.st_mtime;
     const ConfigDbKeeper::Condition condition = keeper_->condition();
     part.failure = condition.failure;

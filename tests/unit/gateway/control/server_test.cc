@@ -196,7 +196,7 @@ TEST_F(ControlServerTest, GoesOnAfterGarbage) {
 }
 
 TEST_F(ControlServerTest, OnlyRootMayOpenTheSocket) {
-    struct stat status {};
+    struct stat status{};
     ASSERT_EQ(::stat(path.c_str(), &status), 0);
     EXPECT_EQ(status.st_mode & 07777U, 0600U);
 }

@@ -26,7 +26,7 @@ void answer_attributes(fuse_req_t request, fuse_ino_t node, fuse_file_info*) {
         if (answerer.says_so) about_to_wait();
         answerer.released.wait();
     }
-    struct stat attributes {};
+    struct stat attributes{};
     attributes.st_ino = node;
     fuse_reply_attr(request, &attributes, 0);
 }

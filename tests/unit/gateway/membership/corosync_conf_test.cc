@@ -43,7 +43,7 @@ protected:
 TEST_F(UpdateCorosyncConfTest, AMissingFileIsWritten) {
     EXPECT_EQ(update("config_version: 2\n"), ConfUpdate::Written);
     EXPECT_EQ(content(), "config_version: 2\n");
-    struct stat found {};
+    struct stat found{};
     ASSERT_EQ(::stat(path().c_str(), &found), 0);
     EXPECT_EQ(found.st_mode & 07777, 0644U);
 }

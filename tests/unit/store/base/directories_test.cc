@@ -22,7 +22,7 @@ namespace fs = std::filesystem;
 constexpr uid_t kSomebody = 12345;
 
 mode_t mode_of(const std::string& path) {
-    struct stat status {};
+    struct stat status{};
     EXPECT_EQ(::stat(path.c_str(), &status), 0) << path;
     return status.st_mode & 07777U;
 }

@@ -21,7 +21,7 @@ TEST(Files, WritesContentAndMode) {
     ASSERT_TRUE(write_file_atomically(file, "new text", 0644, Flush::Yes));
 
     EXPECT_EQ(read_small_file(file).value(), "new text");
-    struct stat status {};
+    struct stat status{};
     ASSERT_EQ(::stat(file.c_str(), &status), 0);
     EXPECT_EQ(status.st_mode & 07777U, 0644U);
 }

@@ -608,7 +608,7 @@ TEST_F(ExportTest, OnlyTheOwnerMayRead) {
     const mode_t old = ::umask(0);
     write(unusual_tree());
     ::umask(old);
-    struct stat status {};
+    struct stat status{};
     ASSERT_EQ(::stat(file_.c_str(), &status), 0);
     EXPECT_EQ(status.st_mode & 07777, 0600U);
     EXPECT_THAT(names_in(directory_.path()), ElementsAre("config.db"));
@@ -618,7 +618,7 @@ TEST_F(ExportTest, ModeDoesNotDependOnTheUmask) {
     const mode_t old = ::umask(0777);
     write(unusual_tree());
     ::umask(old);
-    struct stat status {};
+    struct stat status{};
     ASSERT_EQ(::stat(file_.c_str(), &status), 0);
     EXPECT_EQ(status.st_mode & 07777, 0600U);
 }

@@ -26,7 +26,7 @@ TEST(DirectoryLockTest, OneHolderAtATime) {
         EXPECT_NE(second.error().detail.find(directory.path()), std::string::npos);
     }
     EXPECT_TRUE(DirectoryLock::acquire(directory.path(), seconds(0)));
-    struct stat info {};
+    struct stat info{};
     ASSERT_EQ(::stat(directory.file(".pmxcfs.lockfile").c_str(), &info), 0);
     EXPECT_EQ(info.st_mode & 07777, 0600U);
 }

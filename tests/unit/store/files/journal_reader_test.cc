@@ -97,7 +97,7 @@ TEST(JournalFaultTest, RecordsThatTheDiskCannotReadAreNotPassedOver) {
     take(journal->go_on_after(Sequence(3)));
     journal->add("four");
     take(journal->write());
-    struct stat info {};
+    struct stat info{};
     ASSERT_EQ(::stat(segment_path(directory.path(), 1).c_str(), &info), 0);
     Payloads payloads;
     const auto read = [&](Sequence upto) {

@@ -32,7 +32,7 @@ protected:
     ~RecoveryTest() override { test::mend_disk(); }
 
     void lose_pages_of(const std::string& name) {
-        struct stat info {};
+        struct stat info{};
         ASSERT_EQ(::stat(directory.file(name).c_str(), &info), 0);
         test::file_with_lost_pages = info.st_ino;
     }
@@ -44,7 +44,7 @@ protected:
     }
     /// One page of it.
     void make_unreadable(const std::string& name, off_t at) {
-        struct stat info {};
+        struct stat info{};
         ASSERT_EQ(::stat(directory.file(name).c_str(), &info), 0);
         test::unreadable_at = at;
         test::unreadable_file = info.st_ino;
@@ -58,7 +58,7 @@ protected:
     }
 
     void fail_writes_to(const std::string& name, int error, int count = 1 << 20) {
-        struct stat info {};
+        struct stat info{};
         ASSERT_EQ(::stat(directory.file(name).c_str(), &info), 0);
         test::write_error = error;
         test::writes_that_pass_bytes = 0;

@@ -139,7 +139,7 @@ TEST(JournalRecoveryTest, OfTwoFlushesAtOnceNoneSucceedsWhereAPageIsLost) {
     const auto journal = take(Journal::open(options, null_logger()));
     journal->add("lost");
     take(journal->write());
-    struct stat segment {};
+    struct stat segment{};
     ASSERT_EQ(::stat(segment_path(directory.path(), 1).c_str(), &segment), 0);
     file_with_lost_pages = segment.st_ino;
     std::future<Result<Sequence>> other;

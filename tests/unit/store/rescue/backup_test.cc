@@ -64,7 +64,7 @@ TEST_F(BackupTest, TheWholeTreeComesBackAndWhoseItIs) {
     EXPECT_EQ(backup.header.entries, written.entries);
     EXPECT_EQ(to_hex(checksum_of(backup.tree)), test::checksum_of(*store));
     EXPECT_EQ(encode_backup(backup), test::read_file(target));
-    struct stat info {};
+    struct stat info{};
     ASSERT_EQ(::stat(target.c_str(), &info), 0);
     EXPECT_EQ(info.st_mode & 07777U, 0600U);
 }
