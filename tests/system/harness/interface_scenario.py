@@ -5,6 +5,7 @@ The command lines are the headings in the output.txt of each release. Add lines;
 """
 import base64
 import concurrent.futures
+import contextlib
 import pathlib
 import re
 
@@ -12,7 +13,7 @@ import cfs
 import cluster
 import machines
 from harness import control_socket, interface_console, interface_names
-from harness.interface_output import Observer, control_path
+from harness.interface_output import Observer, control_path, json_keys
 
 NO_DAEMON = """
     cfsgate status
@@ -145,6 +146,41 @@ EDITS = """
     cfsgate shadow status --json
     cfsgate doctor --fix --dry-run --json
 """
+BACKUP_AS_SOURCE = """
+    cfsgate backup /run/hb --host-root /run/host --include /extra --json
+    cfsgate backup --check /run/hb --json
+    cfsgate backup-job --config /run/backup.conf --host-root /run/host --include /extra --json
+    cfsgate recover --list /run/hb --json
+    cfsgate recover --extract /run/extracted /run/hb --json
+    cfsgate recover --install /extra --host-root /run/target /run/hb --json
+    cfsgate recover --install /extra --overwrite --foreign --host-root /run/target /run/hb --json
+    cfsgate recover --install /none --host-root /run/target /run/hb --json
+    cfsgate put g/a </run/two
+    cfsgate show --from /run/hb g/a --json
+    cfsgate diff --from /run/hb g --json
+    cfsgate checkout --from /run/hb /run/from-backup --json
+    cfsgate restore --from /run/hb g --dry-run --json
+"""
+WHOLE_EDITS = """
+    cfsgate diff --exit-code g@g
+    cfsgate diff --exit-code d@g
+    cfsgate cat g/a@g
+    cfsgate restore @g --dry-run --json
+    cfsgate history --guest 200 --json
+    cfsgate undo --guest 200 --dry-run --json
+    cfsgate undo --edit $(cat /run/edit) --dry-run --json
+    cfsgate watch g --saves -p --since $(cat /run/edit) -n 1 --json
+    cfsgate watch g --saves --text --exec cat --since $(cat /run/edit) -n 1
+    cfsgate git-export /run/git --json
+    cfsgate git-export /run/git --push --json
+    cfsgate git-export /run/host --json
+    cfsgate history purge g --json
+    cfsgate cluster updatecerts --revoke-former-keys --dry-run --json
+"""
+OTHER_TRIAL = """
+    cfsgate status --json
+    cfsgate try --for 1h g --json
+"""
 # A dry run prints the same keys as the change itself.
 MEMBER = """
     cfsgate cluster status --json
@@ -235,6 +271,10 @@ def shell(node, script):
 
 def wait_until_succeeds(node, script):
     cluster.wait_for(lambda: node.exec("sh", "-c", script).returncode == 0, 60, script, every=0.2)
+
+
+def status_of(node):
+    return control_socket.request(control_path(node), {"command": "status"})
 
 
 def observe_stopped_host(observer, node):
@@ -331,6 +371,48 @@ def observe_edits(observer, node):
     observer.run(node, EDITS)
 
 
+def observe_whole_edits(observer, node):
+    guest = "nodes/n1/qemu-server/200.conf"
+    shell(node, f"""mkdir -p /run/host/etc /run/target; echo extra >/run/host/extra
+        echo '127.0.0.1 localhost' >/run/host/etc/hosts
+        cfsgate mkdir g; echo one | cfsgate put g/a; cfsgate snapshot create g
+        echo 'memory: 512' | cfsgate put {guest}; echo 'memory: 1024' | cfsgate put {guest}""")
+    edit = control_socket.request(control_path(node),
+                                  {"command": "history", "guest": 200})["edits"][0]
+    shell(node, f"echo {edit['version']} >/run/edit")
+    observer.run(node, BACKUP_AS_SOURCE)
+    observer.request(node, "saved-state", **{"from": edit["sequence"]})
+    observer.request(node, "saves", after=edit["sequence"])
+    observer.request(node, "history", "(credentials)", path="priv/secret", patch=True,
+                     hide_credentials=True)
+    observer.switch(node, "history", "hide_credentials", path="priv/secret", patch=True)
+    preview = {"undo": True, "dry_run": True}
+    observer.request(node, "restore", "(undo an edit)", edit_version=edit["version"], **preview)
+    plan = control_socket.request(control_path(node),
+                                  {"command": "restore", "guest": 200, **preview})["plan"]
+    observer.request(node, "restore", "(undo by guest)", guest=200, plan=plan, **preview)
+    observer.run(node, WHOLE_EDITS)
+    shell(node, f"cfsgate rm {guest}")
+
+
+def observe_other_trial(observer, node, other):
+    @contextlib.contextmanager
+    def trial():
+        shell(other, "cfsgate try --for 1h g")
+        shell(node, "cfsgate sync")
+        yield
+        cluster.wait_for(lambda: not status_of(other)["trial"], 60, "the trial ends", every=0.1)
+    with trial():
+        observer.run(node, OTHER_TRIAL, "trial on n2")
+        observer.run(node, "cfsgate try --rollback --node n2 --json")
+    with trial():
+        observer.request(node, "rollback", node="n2")
+    with trial():
+        observer.request(node, "confirm", "(other node)", node="n2")
+    with trial():
+        observer.run(node, "cfsgate confirm --node n2 --json")
+
+
 def observe_qdevice(observer, node, server):
     shell(server, "mkdir -p /etc/corosync/qnetd")
     observer.run(server, "cfsgate cluster witness lab --json")
@@ -385,6 +467,15 @@ def observe_local_mode(observer, node):
     observer.run(node, LOCAL, "local")
 
 
+def observe_audit_log(observer, node):
+    node.stop_daemon()
+    node.start_daemon(command=[cfs.program("cfsgated"), "-f", "-l", "--audit-log", "on"])
+    wait_until_succeeds(node, "cfsgate status --json")
+    observer.add("[audit log] cfsgate status --json",
+                 json_keys({"audit_log": status_of(node)["audit_log"]}))
+    observer.metrics(shell(node, "cfsgate metrics"))
+
+
 def observe():
     """Returns the Observer of one complete run."""
     observer = Observer()
@@ -400,7 +491,10 @@ def observe():
         observe_requests(observer, first)
         interface_console.observe(observer, first)
         observe_edits(observer, first)
+        observe_whole_edits(observer, first)
+        observe_other_trial(observer, first, second)
         observe_qdevice(observer, first, third)
         observe_lost_quorum(observer, first, second)
         observe_local_mode(observer, first)
+        observe_audit_log(observer, first)
     return observer

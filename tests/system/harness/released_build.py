@@ -9,8 +9,8 @@ from harness import packages
 from harness.checkout import REPOSITORY
 
 # SECOND is the last release without epochs, with the legacy join requests, and with packages that
-# require each other's exact version.
-FIRST, SECOND, LATEST = "455f11f", "56b277a", "e0897f6"
+# require each other's exact version. THIRD is the last one with the legacy claims and lineage 1.
+FIRST, SECOND, THIRD, LATEST = "455f11f", "56b277a", "e0897f6", "129cd1c5"
 # Names an existing build of LATEST.
 VARIABLE = "CFSGATE_RELEASED_BUILD"
 # Names a directory with the packages of SECOND.

@@ -12,7 +12,7 @@ import tempfile
 import cfs
 import cluster
 import machines
-from harness import forks
+from harness import forks, released_formats
 from harness.shadows import Shadow
 from harness.sqlite_writer import SqliteWriter
 
@@ -98,7 +98,7 @@ def _operation(directory):
 def generate(archive):
     """Writes the archive with the build under test."""
     samples = {"trial": _trial, "condensed": _condensed, "notice": _notice, "shadow": _shadow,
-               "fork": _fork, "operation": _operation}
+               "fork": _fork, "operation": _operation, **released_formats.SAMPLES}
     with tempfile.TemporaryDirectory() as directory:
         with concurrent.futures.ProcessPoolExecutor(3) as pool:
             for future in [pool.submit(write, f"{directory}/{name}")

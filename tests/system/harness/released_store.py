@@ -80,12 +80,14 @@ def _make_history(daemon):
 
 
 def _make_backups(daemon, directory):
-    daemon.client("backup", f"{directory}/tree.backup")
+    # Keeps the keys of the recording host out of the backups.
+    no_host_files = ("--host-root", tempfile.mkdtemp(dir=daemon.base))
+    daemon.client("backup", *no_host_files, f"{directory}/tree.backup")
     daemon.client("export", f"{directory}/exported.db")
     certificate = f"{daemon.base}/certificate.pem"
     cfs.run("openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-days", "36500", "-subj",
             "/CN=fixture", "-keyout", f"{directory}/test-only.key", "-out", certificate, check=True)
-    daemon.client("backup-job", "--certificate", certificate,
+    daemon.client("backup-job", *no_host_files, "--certificate", certificate,
                   "--command", f"cat >{directory}/encrypted.backup")
 
 

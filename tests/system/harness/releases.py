@@ -9,6 +9,7 @@ import cfs
 
 DIRECTORY = pathlib.Path(cfs.DATA, "releases")
 NAMES = sorted(path.name for path in DIRECTORY.iterdir() if path.is_dir())
+BUILDS_OF_0_1 = ("455f11f", "56b277a", "e0897f6")
 
 
 def read(path):

@@ -1,0 +1,183 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The files that harness/released_formats.py wrote with each release keep their meaning."""
+import json
+import os
+import shutil
+import stat
+
+import pytest
+
+import cfs
+import cluster
+import nfs_rpc
+import nfs_tree
+from harness import forks, journald, released_formats, releases
+from harness.released_formats import GIT_EXPORT, GIT_OUTCOMES, GIT_REMOTE
+
+pytestmark = pytest.mark.lane("cluster")
+
+# The samples get older, and their history must not expire.
+KEEP_HISTORY = ["--history-days", "36500"]
+
+
+@pytest.fixture(name="unpack",
+                params=[name for name in releases.NAMES if name not in releases.BUILDS_OF_0_1])
+def make_unpack(request):
+    def unpack(sample, directory):
+        """Unpacks the contents of a directory of the archive."""
+        os.makedirs(directory, exist_ok=True)
+        cfs.run("tar", "-xf", releases.DIRECTORY / request.param / "samples.tar.xz",
+                "--numeric-owner", "-C", directory, f"--strip-components={sample.count('/') + 1}",
+                sample, check=True)
+    return unpack
+
+
+@pytest.fixture(name="node")
+def make_node():
+    with released_formats.single_node() as node:
+        yield node
+
+
+def json_of(node, *words):
+    return json.loads(forks.cfsgate(node, *words, "--json"))
+
+
+@pytest.mark.parametrize("source", ["journal", "condensed"])
+def test_marks_and_hints_group_saves_into_edits(make_daemon, unpack, source):
+    daemon = make_daemon(arguments=KEEP_HISTORY)
+    unpack(f"marks/{source}", daemon.state)
+    daemon.start()
+    assert ("storage.cfg" in daemon.client("log", "-n", "1000").stdout) == (source == "journal")
+    files = daemon.request("history", count=1000)["edits"]
+    edits = {}
+    for file in files:
+        edits.setdefault(file["version"], set()).add(file["path"])
+    assert [edits[version] for version in sorted(edits)][-10:] == [
+        {"edited.cfg"},
+        {"together1", "together2"}, {"apart1"}, {"apart2"}, {"task1", "task2"},
+        {"locked.cfg", "storage.cfg"}, {"edited.cfg"},
+        {"nodes/pve1/pveproxy-ssl.key", "nodes/pve1/pveproxy-ssl.pem"},
+        {"nodes/pve2/pveproxy-ssl.key"}, {"nodes/pve2/pveproxy-ssl.pem"}]
+    authors = {file["path"]: file.get("by") for file in files}
+    assert authors["together1"]["program"] == "mkdir"
+    assert authors["task1"]["task"] == released_formats.TASK
+    daemon.client("undo", "--yes", "edited.cfg")
+    assert daemon.get("edited.cfg") == b"old\n"
+    daemon.stop()
+
+
+def start_first_and_third(ring):
+    for number in (1, 3):
+        ring[number].start_daemon(*KEEP_HISTORY)
+    forks.await_group(ring[1], ring[3])
+
+
+@pytest.mark.needs(cluster.why_not)
+def test_the_lineage_selects_the_winner_and_the_ancestor_avoids_a_conflict(unpack):
+    with cluster.Cluster(3, agents=False) as ring:
+        for number in (1, 3):
+            unpack(f"lineage/n{number}", ring[number].disk())
+        start_first_and_third(ring)
+        names = ("local.cfg", "cluster.cfg")
+        assert [forks.content(ring[3], name) for name in names] == ["common", "cluster"]
+        preview = json_of(ring[3], "merge", "--dry-run")
+        assert [path["path"] for path in preview["paths"]] == ["local.cfg"]
+        assert preview["conflicts"] == 0
+        forks.cfsgate(ring[3], "merge")
+        assert [forks.content(ring[1], name) for name in names] == ["local 9", "cluster"]
+
+
+@pytest.mark.needs(cluster.why_not)
+@pytest.mark.parametrize("copy", ["behind.backup", "behind.db", "lineage.copy"])
+def test_the_lineage_of_a_copy_shows_that_it_is_only_behind(unpack, copy):
+    with cluster.Cluster(3, agents=False) as ring:
+        samples = f"{ring.directory}/samples"
+        unpack("lineage", samples)
+        unpack("lineage/n1", ring[1].disk())
+        if copy == "lineage.copy":  # an offline backup reads it
+            forks.cfsgate(ring[3], "backup", "--state", f"{samples}/behind", f"{samples}/{copy}")
+        forks.cfsgate(ring[3], "import" if copy == "behind.db" else "recover", f"{samples}/{copy}")
+        assert forks.cfsgate(ring[3], "cat", "cluster.cfg") == "common"
+        start_first_and_third(ring)
+        assert forks.content(ring[3], "cluster.cfg") == "cluster"
+        assert [forks.cluster_status(ring[number])["lost_tree"] for number in (1, 3)] == [None] * 2
+
+
+def test_host_files(make_daemon, unpack, tmp_path):
+    unpack("host-files", tmp_path)
+    root = tmp_path / "extracted"
+    cfs.cfsgate("recover", "--extract", root, tmp_path / "host.backup", check=True)
+    found = {str(path.relative_to(root)): (stat.S_IMODE(info.st_mode), info.st_uid, info.st_gid,
+                                           path.read_bytes())
+             for path in root.rglob("*") if stat.S_ISREG((info := path.lstat()).st_mode)}
+    assert found == released_formats.HOST_FILES
+    assert os.readlink(root / "etc/corosync/link") == "authkey"
+    daemon = make_daemon()
+    daemon.client("recover", tmp_path / "host.backup")
+    assert daemon.client("cat", "storage.cfg").stdout == "backed up\n"
+
+
+@pytest.mark.needs(cluster.why_not)
+def test_a_git_export_is_continued(node, unpack):
+    def git(*words, directory=GIT_EXPORT):
+        return node.exec("git", "--git-dir", directory, *words, check=True).stdout
+
+    def failures():
+        return [finding["summary"] for finding in json_of(node, "status")["findings"]
+                if finding["id"] == "git-export-failed"]
+
+    unpack("git-export/store", node.disk())
+    unpack("git-export/repository", node.root + GIT_EXPORT)
+    released_formats.start_daemon(node, "--local", *KEEP_HISTORY)
+    unpack("git-export/outcomes", node.root + GIT_OUTCOMES)
+    assert ["was not pushed to origin" in summary for summary in failures()] == [True]
+    released = git("rev-parse", "main")
+    git("init", "--bare", directory=GIT_REMOTE)
+    update = json_of(node, "git-export", "--push", GIT_EXPORT)
+    assert (update["commits"], update["gaps"], update["pushed"]) == (1, 0, ["origin"])
+    assert git("rev-parse", "main^") == released
+    assert git("show", "main:storage.cfg", directory=GIT_REMOTE) == "not exported"
+    assert "moved.cfg" not in git("ls-tree", "--name-only", "main")
+    assert not failures()
+
+
+@pytest.mark.needs(cluster.why_not)
+@pytest.mark.needs(journald.why_not)
+def test_the_audit_log_continues_at_its_position(node, unpack):
+    def logged():
+        return [entry.get("CFSGATE_PATH", entry["CFSGATE_ACTION"]) for entry in journal.entries()]
+
+    unpack("audit", node.disk())
+    journal = journald.Journald(node)
+    released_formats.start_daemon(node, *released_formats.AUDIT, *KEEP_HISTORY)
+    forks.save(node, "new.cfg", "4")
+    cfs.wait_for(lambda: ["new.cfg"] in logged(), "the new edit is logged", 30, every=0.2)
+    assert logged() == [["held.cfg"], ["unread.cfg"], ["new.cfg"]]
+
+
+@pytest.mark.needs(cluster.why_not)
+def test_the_trial_of_another_node_is_shown_and_rolled_back(node, unpack):
+    unpack("trial-notice", node.disk())
+    released_formats.start_daemon(node, "--local", *KEEP_HISTORY)
+    trials = json_of(node, "status")["other_trials"]
+    assert [(trial["node"], trial["paths"]) for trial in trials] == [("n2", ["datacenter.cfg"])]
+    assert forks.cfsgate(node, "cat", "datacenter.cfg") == "unconfirmed"
+    forks.cfsgate(node, "try", "--rollback", "--node", "n2")
+    assert forks.cfsgate(node, "cat", "datacenter.cfg") == "before"
+
+
+def test_nfs_handles_from_before_a_rollback_are_stale(make_daemon, unpack, tmp_path):
+    daemon = make_daemon(nfs=True)
+    unpack("nfs-handles", tmp_path)
+    unpack("nfs-handles/store", daemon.state)
+    shutil.copy(tmp_path / "nfs-handles", daemon.base)
+    files = json.loads(cfs.read(tmp_path / "files.json"))
+    files["new"] = released_formats.create_and_look_up(daemon.start(), "new")
+    assert files["new"]["inode"] == files["newest"]["inode"], "no inode number was reused"
+    with nfs_rpc.as_root(nfs_tree.nfs_port(daemon)) as connection:
+        replies = {name: connection.ask("read", bytes.fromhex(file["handle"]))
+                   for name, file in files.items()}
+    assert {name: reply["status"] or reply["data"] for name, reply in replies.items()} == {
+        "kept": b"kept", "lost": nfs_rpc.STALE, "reused": b"reused", "newest": nfs_rpc.STALE,
+        "new": b"new"}
+    daemon.stop()
