@@ -4,9 +4,11 @@
 //
 // THROW_FILE is shared with the test: 16 bytes with the thread's name, then numbers of 32 bits: throw at every
 // how-many-th allocation (0: never), how many exceptions at most, the allocations looked at, the exceptions thrown.
+// Then come the address ranges in the daemon's file below which nothing is thrown, as pairs of such numbers.
 #include <dlfcn.h>
 #include <execinfo.h>
 #include <fcntl.h>
+#include <sys/auxv.h>
 #include <sys/mman.h>
 #include <sys/prctl.h>
 #include <unistd.h>
@@ -26,6 +28,10 @@ struct Orders {
     std::atomic<std::uint32_t> most;
     std::atomic<std::uint32_t> seen;
     std::atomic<std::uint32_t> thrown;
+    struct {
+        std::uint32_t start;
+        std::uint32_t size;
+    } exempt[16];
 };
 
 Orders* open_orders() {
@@ -37,9 +43,15 @@ Orders* open_orders() {
     return memory != MAP_FAILED ? static_cast<Orders*>(memory) : nullptr;
 }
 
+const char* program_base() {
+    Dl_info info{};
+    ::dladdr(reinterpret_cast<const void*>(::getauxval(AT_ENTRY)), &info);
+    return static_cast<const char*>(info.dli_fbase);
+}
+
 /// The library for JSON allocates in its destructor, where an exception ends any program. Real memory does not run
 /// out there: the system promises more than it has, and ends somebody later.
-bool is_destroying_json() {
+bool is_destroying_json(const Orders& orders) {
     static thread_local bool looking = false;
     if (looking) return true;  // an allocation of backtrace() itself
     looking = true;
@@ -48,9 +60,12 @@ bool is_destroying_json() {
     bool found = false;
     for (int i = 0; i < count && !found; ++i) {
         Dl_info info{};
-        found = ::dladdr(frames.at(static_cast<std::size_t>(i)), &info) != 0 &&
-                info.dli_sname != nullptr &&
-                std::strstr(info.dli_sname, "json_value7destroy") != nullptr;
+        const void* const frame = frames.at(static_cast<std::size_t>(i));
+        if (::dladdr(frame, &info) == 0 || info.dli_fbase != program_base()) continue;
+        const auto offset = static_cast<const char*>(frame) - program_base();
+        for (const auto& [start, size] : orders.exempt) {
+            found = found || (offset > start && offset <= start + size);
+        }
     }
     looking = false;
     return found;
@@ -65,7 +80,7 @@ bool must_throw() {
     ::prctl(PR_GET_NAME, name);
     if (std::strncmp(name, orders->thread, sizeof name) != 0) return false;
     if (orders->seen.fetch_add(1) % every != every - 1) return false;
-    if (orders->thrown.load() >= orders->most.load() || is_destroying_json()) return false;
+    if (orders->thrown.load() >= orders->most.load() || is_destroying_json(*orders)) return false;
     orders->thrown.fetch_add(1);
     return true;
 }

@@ -27,10 +27,19 @@ MOST = 12  # exceptions in a row
 ROUNDS = 2
 
 
+def json_destructors():
+    """The address ranges of the code in which the shim must not throw."""
+    symbols = cfs.run("nm", "--print-size", cfs.program("cfsgated"), check=True).stdout
+    ranges = [[int(word, 16) for word in line.split()[:2]]
+              for line in symbols.splitlines() if "json_value7destroy" in line]
+    assert 0 < len(ranges) <= 16, ranges
+    return b"".join(struct.pack("II", *one) for one in ranges)
+
+
 class Thrower:
     def __init__(self, path):
         with open(path, "wb") as file:
-            file.write(bytes(4096))
+            file.write((bytes(NAME_BYTES + 16) + json_destructors()).ljust(4096, b"\0"))
         with open(path, "r+b") as file:
             self.memory = mmap.mmap(file.fileno(), 4096)
         self.environment = {"LD_PRELOAD": cfs.program("throw_shim.so"), "THROW_FILE": path}
@@ -127,6 +136,7 @@ def test_no_exception_in_any_thread_takes_the_tree_away(make_daemon, tmp_path):
     daemon.check()
 
 
+@pytest.mark.ci
 @pytest.mark.needs(cluster.why_not)
 @pytest.mark.seconds(400)
 @pytest.mark.parametrize("threads, rates", [
