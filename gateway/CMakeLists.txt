@@ -65,7 +65,7 @@ add_library(cfsgate_p9 STATIC
 target_link_libraries(cfsgate_p9 PUBLIC cfsgate_net)
 
 # The status response, shared by the daemon and its clients.
-add_library(cfsgate_responses STATIC control/responses.cc control/responses_legacy.cc)
+add_library(cfsgate_responses STATIC api/responses.cc api/responses_legacy.cc)
 target_link_libraries(cfsgate_responses PUBLIC cfsgate_base nlohmann_json::nlohmann_json)
 
 # The judgment of a status response.

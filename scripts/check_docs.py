@@ -35,8 +35,8 @@ QUOTED = re.compile(r"`([\w./*-]+)`")
 WIRE = "replication/core/WIRE.md"
 INSTALLED = "/usr/share/doc/cfsgate/"
 NAMED = re.compile(rf"({INSTALLED}|\bdocs/)([\w/-]+\.md)")
-REQUESTS = "gateway/control/requests.h"
-STATUS = "gateway/control/responses.h"
+REQUESTS = "gateway/api/requests.h"
+STATUS = "gateway/api/responses.h"
 CATALOG = "store/files/catalog.cc"
 # The stand-in for pmxcfs on real hosts keeps no WAL, so a test restarts a writer without systemd.
 REMEDIES_NOT_RUN = {"pmxcfs-wal-deleted"}
@@ -172,10 +172,18 @@ def check_messages(text, there=is_there):
     return found
 
 
+def field_keys(source):
+    """The JSON keys of each CFSGATE_FIELDS in the source. A constant stands for its value."""
+    constants = dict(re.findall(r'\b(k\w+) = "([\w-]+)"', source))
+    items = ",".join(re.findall(r"CFSGATE_FIELDS\((.*?)\);", source, re.DOTALL))
+    keys = [key or name for key, name in re.findall(r'as\(\w+,\s*"?(\w+)"?\)|(\w+)(?!\w*\()', items)]
+    return [constants.get(key, key) for key in keys]
+
+
 def check_requests(source, text):
     """The requests and their fields that docs/reference/api.md lacks, under the heading of the control socket."""
     text = text.partition("## Control socket\n")[2].partition("\n## ")[0]
-    names = re.findall(r'(?:kCommand = |field\()"([\w-]+)"', source)
+    names = re.findall(r'kCommand = "([\w-]+)"', source) + field_keys(source)
     return [(1, f"`{name}` of {REQUESTS} is missing") for name in dict.fromkeys(names) if f"`{name}`" not in text]
 
 
@@ -183,7 +191,7 @@ def check_status(source, text):
     """The keys of the status that have no row in docs/reference/api.md, under the heading of the status."""
     text = text.partition("## Status fields\n")[2].partition("\n## ")[0]
     rows = " ".join(re.findall(r"^\| (`[^|]*) \|", text, re.MULTILINE))
-    names = re.findall(r'(?:field\(|\bk\w+ = )"(\w+)"', source.partition("struct Status {")[2])
+    names = field_keys(source.partition("struct Status {")[2])
     if not names:
         return [(1, f"{STATUS} has no keys that this check can read")]
     return [(1, f"`{name}` of {STATUS} has no row") for name in names if f"`{name}`" not in rows]
@@ -288,9 +296,9 @@ constexpr int kOther = kBytes;
             sys.exit(f"self-test: {text!r}: {found}")
     names = [f'"see {INSTALLED}a.md"', '"see docs/a.md"', f'"see {INSTALLED}b.md"', "// docs/a.md"]
     wrong = [number for number, _ in check_messages("\n".join(names), lambda name: name == "docs/a.md")]
-    if wrong != [2, 3] or len(check_requests('kCommand = "a"; field("b", b)', "`b`\n## Control socket\n`a`")) != 1:
+    if wrong != [2, 3] or len(check_requests('kCommand = "a"; CFSGATE_FIELDS(b);', "`b`\n## Control socket\n`a`")) != 1:
         sys.exit(f"self-test: messages {wrong}, or requests")
-    status = 'field("e", e); struct Status { kD = "d"; field("a", a); field("b", b); field("c", c);'
+    status = 'CFSGATE_FIELDS(e); struct Status { kD = "d"; CFSGATE_FIELDS(a, as(x, "b"), if_set(c), as(y, kD));'
     wrong = check_status(status, "| `d` | |\n## Status fields\n| `a`, `b` | and `d` |\n| `c` | |\n")
     if [message.split()[0] for _, message in wrong] != ["`d`"]:
         sys.exit(f"self-test: status {wrong}")

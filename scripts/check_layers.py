@@ -24,8 +24,7 @@ FACADE = ["gateway/file_system/file_system.h", "gateway/file_system/continuation
 CLIENT_LAYERS = ["terminal", "host", "cli", "instance", "cluster/formats", "cluster/model",
                  "cluster/plans", "cluster/node", "cluster/executor", "cluster/join_server",
                  "history", "git", "mirror", "nfs", "diagnosis", "commands"]
-BELOW_CLIENTS = ["store/", "gateway/control/requests.h", "gateway/control/responses.h",
-                 "gateway/control/responses_edits.h", "gateway/health/"]
+BELOW_CLIENTS = ["store/", "gateway/api/", "gateway/health/"]
 
 
 def clients_before(layer):
@@ -83,15 +82,16 @@ OURS = {
     "gateway/p9/": ["store/base/", "store/model/limits.h", "gateway/net/", *FACADE],
     "gateway/http/": ["store/base/", "gateway/net/"],
     "gateway/rrd/": ["store/base/", "replication/values/metric_file.h"],
-    "gateway/health/": ["store/base/", "gateway/control/responses.h"],
-    "gateway/lifecycle/": ["store/base/", "gateway/control/responses.h"],
+    "gateway/api/": ["store/base/", "store/model/conf_mismatch.h", "replication/cluster_states.h"],
+    "gateway/health/": ["store/base/", "gateway/api/"],
+    "gateway/lifecycle/": ["store/base/", "gateway/api/"],
     "gateway/membership/": ["store/", "replication/", "gateway/file_system/", "gateway/net/",
-                            "gateway/lifecycle/", "gateway/control/responses.h"],
+                            "gateway/lifecycle/", "gateway/api/"],
     "gateway/shadow/": ["store/", "replication/sequencer.h", "replication/apply/prepare.h",
-                        "gateway/control/responses.h", "gateway/control/responses_shadow.h"],
+                        "gateway/api/"],
     "gateway/changes/": ["store/", "replication/sequencer.h", "gateway/file_system/await.h",
-                         "gateway/control/responses_history.h"],
-    "gateway/control/": ["gateway/health/findings.h",
+                         "gateway/api/"],
+    "gateway/control/": ["gateway/api/", "gateway/health/findings.h",
                          "store/", "replication/", "gateway/file_system/", "gateway/changes/",
                          "gateway/membership/forced_quorum.h",
                          "gateway/membership/fork_notices.h",
@@ -104,7 +104,7 @@ OURS = {
                                  "gateway/daemon/exit_codes.h", "gateway/daemon/stop_signals.h",
                                  "gateway/daemon/handover/machine.h",
                                  "gateway/daemon/handover/loopback_mount.h"],
-    "gateway/daemon/startup/": ["store/", "replication/", "gateway/control/responses.h",
+    "gateway/daemon/startup/": ["store/", "replication/", "gateway/api/",
                                 "gateway/file_system/await.h", "gateway/changes/config_db_edits.h"],
     "gateway/daemon/": ["store/", "replication/", "gateway/"],
     **{f"clients/{layer}/": clients_before(layer) for layer in CLIENT_LAYERS},
@@ -127,7 +127,8 @@ for directory in ("formats", "model", "plans"):
 # Headers of ours that cost much to compile: who may include them.
 COSTLY = {"store/base/json.h": ["store/base/json.cc", "store/base/json_bytes.", "store/pve/",
                                 "gateway/changes/guest_activity.cc", "gateway/health/host_record.cc",
-                                "gateway/control/", "gateway/daemon/", "gateway/membership/",
+                                "gateway/api/", "gateway/control/", "gateway/daemon/",
+                                "gateway/membership/",
                                 "gateway/nfs/service.h", "clients/", "tests/"]}
 
 # Library (start of the name in <...>): who may include it. Every other header in <...> belongs to
@@ -153,6 +154,7 @@ LIBRARIES = {
     "microhttpd.h": ["gateway/http/server.cc"],
     "isa-l/": ["store/base/crc32c.cc"],
     "zstd.h": ["replication/core/packing.cc", "store/history/saves/saves_file.cc"],
+    "boost/preprocessor/": ["store/base/fields.h"],
     "boost/": [],
     "systemd/": ["gateway/daemon/"],
     "gtest/": ["tests/"],
@@ -304,6 +306,8 @@ def self_test():
         ("gateway/net/caller.cc", '"store/store.h"'),
         ("gateway/net/caller.cc", '"gateway/file_system/access.h"'),
         ("gateway/net/caller.cc", '"gateway/fuse/mount.h"'),
+        ("gateway/api/responses.h", '"gateway/control/command.h"'),
+        ("gateway/health/findings.h", '"gateway/control/command.h"'),
         ("gateway/daemon/daemon.cc", "<fuse3/fuse_lowlevel.h>"),
         ("gateway/daemon/daemon.cc", "<rpc/rpc.h>"),
         ("gateway/daemon/handover/handover.cc", '"gateway/daemon/options.h"'),

@@ -5,7 +5,7 @@
 #include "clients/commands/commands.h"
 #include "clients/instance/control_client.h"
 #include "clients/terminal/output.h"
-#include "gateway/control/responses.h"
+#include "gateway/api/responses.h"
 #include "store/files/notices.h"
 
 namespace cfsgate::clients {

@@ -29,7 +29,7 @@ constexpr Option kDiffExitCode{.name = "exit-code",
 /// HA status and the daily rotation of the ticket key are no drift, unless `path` names them.
 void drop_routine_changes(const std::string& path, nlohmann::json& response) {
     if (is_routine_path(path)) return;
-    const responses::Differences found = responses::decode_differences(response);
+    const responses::Differences found = responses::decode<responses::Differences>(response);
     nlohmann::json kept = nlohmann::json::array();
     for (std::size_t i = 0; i < found.changes.size(); ++i) {
         if (!is_routine_path(found.changes[i].path))
@@ -52,7 +52,7 @@ int show_last_edit(const Arguments& arguments, const std::string& path) {
         arguments,
         with_path_hint(arguments, arguments.operands[0], ask(arguments.control, request)), code);
     if (!response || arguments.json) return code;
-    for (const responses::EditedFile& edit : responses::decode_edits(*response).edits) {
+    for (const responses::EditedFile& edit : responses::decode<responses::Edits>(*response).edits) {
         if (side_kind(edit.after) == "directory") {
             return report(
                 {kUsage, "diff: missing position: '" + path +
@@ -93,7 +93,7 @@ int run_diff(const Arguments& arguments) {
                                                        : ask(arguments.control, request));
     if (!answer.response) return report(answer.error);
     if (arguments.has(kDiffExitCode)) drop_routine_changes(request.path, *answer.response);
-    responses::Differences found = responses::decode_differences(*answer.response);
+    responses::Differences found = responses::decode<responses::Differences>(*answer.response);
     const int code = arguments.has(kDiffExitCode) && !found.changes.empty() ? kFailed : kOk;
     if (arguments.json) {
         print_json(*answer.response);

@@ -79,7 +79,7 @@ ListedEdits list_edits(const Arguments& arguments, requests::History request, Pa
             listed.error = answer.error;
             break;
         }
-        auto [edits, has_more, gaps] = responses::decode_edits(*answer.response);
+        auto [edits, has_more, gaps] = responses::decode<responses::Edits>(*answer.response);
         listed.gaps.insert(gaps.begin(), gaps.end());
         if (edits.empty()) break;
         request.before = edits.back().sequence;

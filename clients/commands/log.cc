@@ -107,7 +107,7 @@ int print_log(const Arguments& arguments, requests::Log request) {
             printer.finish(gaps, false);
             return report(answer.error);
         }
-        auto [page, page_gaps] = responses::decode_log(*answer.response);
+        auto [page, page_gaps] = responses::decode<responses::Log>(*answer.response);
         for (const responses::RecordGap& gap : page_gaps) {
             // Two pages can end in the same segment.
             if (std::find(gaps.begin(), gaps.end(), gap) == gaps.end()) gaps.push_back(gap);

@@ -98,16 +98,18 @@ int run_merge(const Arguments& arguments) {
         return report({kUsage, "merge: --rejoin cannot be combined with other options"});
     }
     const auto ask_daemon = [&](const std::optional<nlohmann::json>& response) {
-        const auto preview =
-            response ? std::optional(responses::decode_merged(*response)) : std::nullopt;
+        const auto preview = response
+                                 ? std::optional(responses::decode<responses::Merged>(*response))
+                                 : std::nullopt;
         requests::Merge next = request;
         set_review_fields(next, arguments, preview ? &*preview : nullptr);
         if (preview) next.fork = preview->fork;
         return ask(arguments.control, next);
     };
     return run_reviewed(arguments, {ask_daemon, [&](const nlohmann::json& response) {
-                                        return preview_merge(responses::decode_merged(response),
-                                                             request.discard);
+                                        return preview_merge(
+                                            responses::decode<responses::Merged>(response),
+                                            request.discard);
                                     }});
 }
 

@@ -6,7 +6,7 @@
 #include "clients/terminal/listing.h"
 #include "clients/terminal/moment.h"
 #include "clients/terminal/output.h"
-#include "gateway/control/responses.h"
+#include "gateway/api/responses.h"
 
 namespace cfsgate::clients {
 namespace {
@@ -28,7 +28,7 @@ int end_trial(const Arguments& arguments, const std::string& outcome) {
     int code = kOk;
     const auto response = ask_and_report(arguments, request, code);
     if (!response || arguments.json) return code;
-    const responses::Trial trial = responses::decode_trial(*response);
+    const responses::Trial trial = responses::decode<responses::Trial>(*response);
     for (const std::string& note : trial.notes) print_line(note);
     print_line(outcome + ": " + joined(trial.paths));
     return code;
@@ -59,8 +59,8 @@ int run_try(const Arguments& arguments) {
         print_line("note: '" + path + "' does not exist yet; the rollback deletes it");
     }
     print_line("Make your changes now. Unless you run 'cfsgate confirm' by " +
-               time_text(std::time(nullptr) + *seconds) +
-               ", these are rolled back: " + joined(responses::decode_trial(*trial).paths));
+               time_text(std::time(nullptr) + *seconds) + ", these are rolled back: " +
+               joined(responses::decode<responses::Trial>(*trial).paths));
     return kOk;
 }
 

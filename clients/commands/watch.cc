@@ -123,7 +123,7 @@ int watch(const Arguments& arguments, requests::Watch request) {
         if (answer.error.name == "NotFound" && !file.empty())
             answer.error.text += "; to continue from the current state, delete " + file;
         if (!answer.response) return report(answer.error);
-        const responses::Feed feed = responses::decode_feed(*answer.response);
+        const responses::Feed feed = responses::decode<responses::Feed>(*answer.response);
         bool is_cut = false;
         bool is_told = true;
         const auto pass_on = [&](std::vector<responses::EditedFile> entries) {

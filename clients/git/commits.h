@@ -13,7 +13,7 @@
 #include <utility>
 #include <vector>
 
-#include "gateway/control/responses_edits.h"
+#include "gateway/api/responses_edits.h"
 #include "store/base/result.h"
 
 namespace cfsgate::clients::git {

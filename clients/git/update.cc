@@ -31,11 +31,12 @@ Result<nlohmann::json> response_to(const std::string& control, const Request& re
 Result<responses::SavedState> fetch_base(const std::string& control,
                                          const std::optional<ExportPosition>& exported) {
     if (exported) {
-        responses::SavedState state = responses::decode_saved_state(
+        responses::SavedState state = responses::decode<responses::SavedState>(
             CFSGATE_TRY(response_to(control, requests::SavedState{.from = exported->sequence})));
         if (state.store == exported->store) return state;
     }
-    return responses::decode_saved_state(CFSGATE_TRY(response_to(control, requests::SavedState{})));
+    return responses::decode<responses::SavedState>(
+        CFSGATE_TRY(response_to(control, requests::SavedState{})));
 }
 
 /// A locked guest, a pending change or an empty file. Every other edit is open for one second, but
@@ -60,7 +61,7 @@ public:
         Spool pages(repository_.directory());
         CFSGATE_TRY(list_edits(pages));
         CFSGATE_TRY(pages.replay([this](const nlohmann::json& page) -> Result<bool> {
-            CFSGATE_TRY(commit_page(responses::decode_edits(page).edits));
+            CFSGATE_TRY(commit_page(responses::decode<responses::Edits>(page).edits));
             return true;
         }));
         if (!is_waiting_) {
@@ -80,7 +81,7 @@ private:
         bool has_gap = false;
         for (bool more = true; more;) {
             const nlohmann::json response = CFSGATE_TRY(response_to(control_, request));
-            const responses::Edits page = responses::decode_edits(response);
+            const responses::Edits page = responses::decode<responses::Edits>(response);
             has_gap = has_gap || !page.gaps.empty();
             if (page.edits.empty()) break;
             for (const responses::EditedFile& edit : page.edits) {
@@ -123,7 +124,7 @@ private:
                 writer_.apply(std::move(saves_.saves[next_save_]));
             }
             if (!saves_.more) return {};
-            saves_ = responses::decode_saves(
+            saves_ = responses::decode<responses::Saves>(
                 CFSGATE_TRY(response_to(control_, requests::Saves{.after = saves_.end})));
             next_save_ = 0;
             if (saves_.store != writer_.position().store)

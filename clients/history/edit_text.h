@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "clients/terminal/table.h"
-#include "gateway/control/responses_edits.h"
+#include "gateway/api/responses_edits.h"
 
 namespace cfsgate::clients {
 

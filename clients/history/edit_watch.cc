@@ -49,7 +49,7 @@ std::optional<AskError> EditWatch::fetch(Spool& spool) {
         for (bool more = true; more;) {
             const Answer answer = ask(control_, request);
             if (!answer.response) return answer.error;
-            responses::Edits page = responses::decode_edits(*answer.response);
+            responses::Edits page = responses::decode<responses::Edits>(*answer.response);
             for (EditedFile& entry : page.edits) {
                 const EditKey key{entry.sequence, entry.path};
                 request.before = key.first;
@@ -95,7 +95,7 @@ std::optional<AskError> EditWatch::report(const Sink& sink) {
         if (!held.empty()) reported_.insert(key);
     };
     const Status read = spool.replay([&](const nlohmann::json& value) -> Result<bool> {
-        EditedFile entry = responses::decode_edited_file(value);
+        EditedFile entry = responses::decode<responses::EditedFile>(value);
         const EditKey key{entry.sequence, entry.path};
         // A later edit of the same file shows that this one has ended.
         const auto earlier = std::ranges::find(waiting, key.second,

@@ -14,7 +14,7 @@
 
 #include "clients/history/spool.h"
 #include "clients/instance/control_client.h"
-#include "gateway/control/responses_edits.h"
+#include "gateway/api/responses_edits.h"
 
 namespace cfsgate::clients {
 

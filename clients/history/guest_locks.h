@@ -9,7 +9,7 @@
 
 #include "clients/cli/arguments.h"
 #include "clients/cluster/node/ssh.h"
-#include "gateway/control/responses.h"
+#include "gateway/api/responses.h"
 #include "store/base/result.h"
 #include "store/base/unique_fd.h"
 

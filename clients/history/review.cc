@@ -165,17 +165,19 @@ int run_reviewed(const Arguments& arguments, const ReviewedCommand& command) {
 int run_restore_request(const Arguments& arguments, const requests::Restore& request,
                         const std::string& operand, const std::string& file_label) {
     const auto ask_daemon = [&](const std::optional<nlohmann::json>& response) {
-        const auto preview =
-            response ? std::optional(responses::decode_restored(*response)) : std::nullopt;
+        const auto preview = response
+                                 ? std::optional(responses::decode<responses::Restored>(*response))
+                                 : std::nullopt;
         requests::Restore next = request;
         set_review_fields(next, arguments, preview ? &*preview : nullptr);
         if (preview) next.edit = preview->position.edit;
         return with_path_hint(arguments, operand, ask(arguments.control, next));
     };
     return run_reviewed(arguments, {ask_daemon, [&](const nlohmann::json& response) {
-                                        return preview_restore(arguments, request,
-                                                               responses::decode_restored(response),
-                                                               file_label);
+                                        return preview_restore(
+                                            arguments, request,
+                                            responses::decode<responses::Restored>(response),
+                                            file_label);
                                     }});
 }
 

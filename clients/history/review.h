@@ -9,7 +9,7 @@
 
 #include "clients/cli/arguments.h"
 #include "clients/instance/control_client.h"
-#include "gateway/control/responses.h"
+#include "gateway/api/responses.h"
 
 namespace cfsgate::clients {
 

@@ -61,7 +61,7 @@ std::string ask_node(const SshClient& ssh, const std::string& host, const std::s
                    : done->errors;
     }
     std::map<ChangeKey, responses::Author> known;
-    for (const Record& record : responses::decode_log(answer).records) {
+    for (const Record& record : responses::decode<responses::Log>(answer).records) {
         if (record.by) known[key_of(record)] = *record.by;
     }
     for (Record* record : question.records) {

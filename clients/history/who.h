@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "clients/cli/arguments.h"
-#include "gateway/control/responses_edits.h"
+#include "gateway/api/responses_edits.h"
 
 namespace cfsgate::clients {
 

@@ -7,7 +7,7 @@
 
 #include "clients/cli/arguments.h"
 #include "clients/terminal/exit_code.h"
-#include "gateway/control/requests.h"
+#include "gateway/api/requests.h"
 #include "store/base/json.h"
 #include "store/base/result.h"
 
@@ -28,7 +28,7 @@ struct Answer {
 
 /// A request as JSON, for those that keep one to send it later.
 Answer ask_encoded(const std::string& control, const nlohmann::json& request);
-/// Sends one request of gateway/control/requests.h and waits for its response.
+/// Sends one request of gateway/api/requests.h and waits for its response.
 template <class Request>
 Answer ask(const std::string& control, const Request& request) {
     return ask_encoded(control, requests::encode(request));

@@ -6,7 +6,7 @@
 #include <string>
 
 #include "clients/instance/control_client.h"
-#include "gateway/control/responses.h"
+#include "gateway/api/responses.h"
 
 namespace cfsgate::clients {
 

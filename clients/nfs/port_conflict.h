@@ -6,7 +6,7 @@
 #include <string>
 
 #include "clients/host/diagnosis.h"
-#include "gateway/control/responses.h"
+#include "gateway/api/responses.h"
 
 namespace cfsgate::clients {
 

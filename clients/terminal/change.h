@@ -4,7 +4,7 @@
 
 #include <string>
 
-#include "gateway/control/responses_edits.h"
+#include "gateway/api/responses_edits.h"
 
 namespace cfsgate::clients {
 

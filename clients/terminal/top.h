@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "gateway/control/responses.h"
+#include "gateway/api/responses.h"
 
 namespace cfsgate::clients {
 

@@ -17,9 +17,9 @@
 #include <string>
 #include <vector>
 
+#include "gateway/api/responses_history.h"
 #include "gateway/changes/context.h"
 #include "gateway/changes/trial_file.h"
-#include "gateway/control/responses_history.h"
 #include "store/base/log.h"
 #include "store/base/mutex.h"
 #include "store/base/worker.h"

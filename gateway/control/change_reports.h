@@ -2,8 +2,8 @@
 // Turns the results of the change-set engine into responses.
 #pragma once
 
+#include "gateway/api/responses.h"
 #include "gateway/changes/executor.h"
-#include "gateway/control/responses.h"
 #include "store/history/saves/save.h"
 
 namespace cfsgate::gateway::daemon {

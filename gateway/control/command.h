@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// The commands of the control socket. Each is one file in commands/, and commands.cc lists them.
+// What the commands of the control socket work with. Each is a file in commands/ that overloads
+// respond() for its request; commands.cc lists them.
 #pragma once
 
 #include <atomic>
@@ -12,10 +13,9 @@
 #include <string>
 #include <vector>
 
+#include "gateway/api/requests.h"
+#include "gateway/api/responses.h"
 #include "gateway/changes/context.h"
-#include "gateway/control/read_request.h"
-#include "gateway/control/requests.h"
-#include "gateway/control/responses.h"
 #include "store/base/json.h"
 #include "store/base/mutex.h"
 #include "store/base/result.h"
@@ -90,24 +90,5 @@ struct ControlContext : ChangeContext {
 
 /// With the history, the trials and the findings.
 Result<responses::Status> full_status(const ControlContext& context, bool with_checksum);
-
-struct ControlCommand {
-    const char* name;
-    /// Returns the fields of the answer. Errors: Invalid for a field of the request; its own.
-    std::function<Result<nlohmann::json>(ControlContext&, const nlohmann::json& request,
-                                         const std::stop_token&)>
-        run;
-};
-
-/// The command that answers such a request.
-template <class Request>
-ControlCommand serve(Result<nlohmann::json> (*answer)(ControlContext&, const Request&,
-                                                      const std::stop_token&)) {
-    return {Request::kCommand,
-            [answer](ControlContext& context, const nlohmann::json& request,
-                     const std::stop_token& stop) -> Result<nlohmann::json> {
-                return answer(context, CFSGATE_TRY(read_request<Request>(request)), stop);
-            }};
-}
 
 }  // namespace cfsgate::gateway::daemon

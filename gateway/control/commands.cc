@@ -3,12 +3,12 @@
 
 #include <algorithm>
 #include <array>
+#include <cstdint>
 #include <utility>
 
 #include "gateway/changes/guest_activity.h"
 #include "gateway/changes/trial.h"
 #include "gateway/control/purge_worker.h"
-#include "gateway/control/shadow_rules.h"
 #include "gateway/file_system/by_path.h"
 #include "replication/cluster_sequencer.h"
 #include "replication/values/values.h"
@@ -16,69 +16,95 @@
 
 namespace cfsgate::gateway::daemon {
 
-// Each is defined in the file of its name in commands/.
-extern const ControlCommand kStatus;
-extern const ControlCommand kMetrics;
-extern const ControlCommand kCheck;
-extern const ControlCommand kTree;
-extern const ControlCommand kBackup;
-extern const ControlCommand kExport;
-extern const ControlCommand kSnapshot;
-extern const ControlCommand kNfsClients;
-extern const ControlCommand kSync;
-extern const ControlCommand kVerify;
-extern const ControlCommand kGet;
-extern const ControlCommand kFetch;
-extern const ControlCommand kLs;
-extern const ControlCommand kSearch;
-extern const ControlCommand kPut;
-extern const ControlCommand kRm;
-extern const ControlCommand kMkdir;
-extern const ControlCommand kMv;
-extern const ControlCommand kLog;
-extern const ControlCommand kWatch;
-extern const ControlCommand kShow;
-extern const ControlCommand kDiff;
-extern const ControlCommand kRestore;
-extern const ControlCommand kMerge;
-extern const ControlCommand kHistory;
-extern const ControlCommand kCheckout;
-extern const ControlCommand kSavedState;
-extern const ControlCommand kSaves;
-extern const ControlCommand kTry;
-extern const ControlCommand kConfirm;
-extern const ControlCommand kRollback;
-extern const ControlCommand kSnapshotCreate;
-extern const ControlCommand kSnapshotList;
-extern const ControlCommand kSnapshotDelete;
-extern const ControlCommand kHistoryPurge;
-extern const ControlCommand kValues;
-extern const ControlCommand kClusterLog;
-extern const ControlCommand kForceQuorum;
+namespace {
+
+using requests::UnknownKeys;
+
+/// When a request runs in shadow mode.
+enum class InShadow : std::uint8_t {
+    Refused,
+    IfCurrent,     ///< once the shadow has caught up with pmxcfs
+    EvenIfBehind,  ///< also if that fails: history stays readable, and deleting it frees space
+    AtOnce,        ///< even while the follower waits for the disk
+};
+
+struct ControlCommand {
+    const char* name;
+    UnknownKeys unknown_keys;
+    InShadow in_shadow;
+    Result<nlohmann::json> (*run)(ControlContext&, const nlohmann::json&, UnknownKeys,
+                                  const std::stop_token&);
+};
+
+}  // namespace
+
+template <class Request>
+Result<nlohmann::json> decode_and_respond(ControlContext& context, const nlohmann::json& object,
+                                          UnknownKeys unknown_keys, const std::stop_token& stop) {
+    // Defined in commands/. A request without such an overload does not link.
+    Result<nlohmann::json> respond(ControlContext&, const Request&, const std::stop_token&);
+    return respond(context, CFSGATE_TRY(requests::decode<Request>(object, unknown_keys)), stop);
+}
 
 namespace {
 
-const std::array kCommands{
-    &kStatus,       &kCheck,
-    &kTree,         &kSnapshot,
-    &kNfsClients,   &kSync,
-    &kVerify,       &kGet,
-    &kLs,           &kPut,
-    &kRm,           &kMkdir,
-    &kMv,           &kLog,
-    &kShow,         &kDiff,
-    &kRestore,      &kSnapshotCreate,
-    &kSnapshotList, &kSnapshotDelete,
-    &kHistoryPurge, &kValues,
-    &kClusterLog,   &kMetrics,
-    &kWatch,        &kForceQuorum,
-    &kSearch,       &kBackup,
-    &kExport,       &kHistory,
-    &kCheckout,     &kTry,
-    &kConfirm,      &kFetch,
-    &kMerge,        &kRollback,
-    &kSavedState,   &kSaves,
+template <class Request>
+constexpr ControlCommand serve(UnknownKeys unknown_keys, InShadow in_shadow) {
+    return {Request::kCommand, unknown_keys, in_shadow, decode_and_respond<Request>};
+}
+
+/// Only a request that changes no existing data may ignore unknown keys.
+constexpr std::array kCommands{
+    serve<requests::Backup>(UnknownKeys::Refused, InShadow::IfCurrent),
+    serve<requests::Check>(UnknownKeys::Ignored, InShadow::EvenIfBehind),
+    serve<requests::Checkout>(UnknownKeys::Ignored, InShadow::EvenIfBehind),
+    serve<requests::ClusterLog>(UnknownKeys::Ignored, InShadow::Refused),
+    serve<requests::Confirm>(UnknownKeys::Refused, InShadow::AtOnce),
+    serve<requests::Diff>(UnknownKeys::Ignored, InShadow::EvenIfBehind),
+    serve<requests::Export>(UnknownKeys::Ignored, InShadow::IfCurrent),
+    serve<requests::Fetch>(UnknownKeys::Ignored, InShadow::IfCurrent),
+    serve<requests::ForceQuorum>(UnknownKeys::Refused, InShadow::Refused),
+    serve<requests::Get>(UnknownKeys::Ignored, InShadow::EvenIfBehind),
+    serve<requests::History>(UnknownKeys::Ignored, InShadow::EvenIfBehind),
+    serve<requests::HistoryPurge>(UnknownKeys::Refused, InShadow::EvenIfBehind),
+    serve<requests::Log>(UnknownKeys::Ignored, InShadow::EvenIfBehind),
+    serve<requests::Ls>(UnknownKeys::Ignored, InShadow::EvenIfBehind),
+    serve<requests::Merge>(UnknownKeys::Refused, InShadow::Refused),
+    serve<requests::Metrics>(UnknownKeys::Ignored, InShadow::AtOnce),
+    serve<requests::Mkdir>(UnknownKeys::Refused, InShadow::IfCurrent),
+    serve<requests::Mv>(UnknownKeys::Refused, InShadow::IfCurrent),
+    serve<requests::NfsClients>(UnknownKeys::Ignored, InShadow::Refused),
+    serve<requests::Put>(UnknownKeys::Refused, InShadow::IfCurrent),
+    serve<requests::Restore>(UnknownKeys::Refused, InShadow::IfCurrent),
+    serve<requests::Rm>(UnknownKeys::Refused, InShadow::IfCurrent),
+    serve<requests::Rollback>(UnknownKeys::Refused, InShadow::IfCurrent),
+    serve<requests::SavedState>(UnknownKeys::Ignored, InShadow::EvenIfBehind),
+    serve<requests::Saves>(UnknownKeys::Ignored, InShadow::EvenIfBehind),
+    serve<requests::Search>(UnknownKeys::Ignored, InShadow::EvenIfBehind),
+    serve<requests::Show>(UnknownKeys::Ignored, InShadow::EvenIfBehind),
+    serve<requests::Snapshot>(UnknownKeys::Refused, InShadow::IfCurrent),
+    serve<requests::SnapshotCreate>(UnknownKeys::Refused, InShadow::IfCurrent),
+    serve<requests::SnapshotDelete>(UnknownKeys::Refused, InShadow::EvenIfBehind),
+    serve<requests::SnapshotList>(UnknownKeys::Ignored, InShadow::EvenIfBehind),
+    serve<requests::Status>(UnknownKeys::Ignored, InShadow::AtOnce),
+    serve<requests::Sync>(UnknownKeys::Ignored, InShadow::IfCurrent),
+    serve<requests::Tree>(UnknownKeys::Ignored, InShadow::IfCurrent),
+    serve<requests::Try>(UnknownKeys::Refused, InShadow::IfCurrent),
+    serve<requests::Values>(UnknownKeys::Ignored, InShadow::Refused),
+    serve<requests::Verify>(UnknownKeys::Ignored, InShadow::Refused),
+    serve<requests::Watch>(UnknownKeys::Ignored, InShadow::AtOnce),
 };
+
+Status prepare_in_shadow(const ControlContext& context, const ControlCommand& command) {
+    if (command.in_shadow == InShadow::Refused) {
+        return fail(Errno::NotSupported, std::string(command.name) +
+                                             " is not available in shadow mode: cfsgate only "
+                                             "follows pmxcfs's database on this host");
+    }
+    if (command.in_shadow == InShadow::AtOnce) return {};
+    Status current = context.catch_up_shadow();
+    return command.in_shadow == InShadow::EvenIfBehind ? Status() : current;
+}
 
 Status require_in_sync(const replication::ClusterSequencer* cluster) {
     if (cluster == nullptr) return {};
@@ -165,15 +191,14 @@ ControlCommands::~ControlCommands() = default;
 Result<nlohmann::json> ControlCommands::run(const nlohmann::json& request,
                                             const std::stop_token& stop) {
     std::string name;
-    CFSGATE_TRY(read_field(request, "command", name));
-    const auto* const command = std::find_if(kCommands.begin(), kCommands.end(),
-                                             [&](const auto* one) { return one->name == name; });
+    CFSGATE_TRY(requests::decode_field(request, "command", name));
+    const auto* const command = std::ranges::find(kCommands, name, &ControlCommand::name);
     if (command == kCommands.end()) {
         return fail(Errno::NotImplemented, "'" + name + "': unknown command");
     }
-    if (context_.catch_up_shadow) CFSGATE_TRY(prepare_shadow_request(context_, name));
-    const ReadingFor purpose((*command)->name);
-    return (*command)->run(context_, request, stop);
+    if (context_.catch_up_shadow) CFSGATE_TRY(prepare_in_shadow(context_, *command));
+    const ReadingFor purpose(command->name);
+    return command->run(context_, request, command->unknown_keys, stop);
 }
 
 }  // namespace cfsgate::gateway::daemon

@@ -40,8 +40,8 @@ public:
                     OptionalParts parts, Logger log);
     ~ControlCommands();
 
-    /// Errors: NotImplemented for an unknown command, Invalid for a missing field, and those of the
-    /// command.
+    /// Errors: NotImplemented for an unknown command, Invalid for a field that is missing,
+    /// malformed or unknown, and those of the command.
     Result<nlohmann::json> run(const nlohmann::json& request, const std::stop_token& stop);
     Result<responses::Status> status() const { return full_status(context_, false); }
 

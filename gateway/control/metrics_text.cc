@@ -9,7 +9,7 @@
 #include <utility>
 #include <vector>
 
-#include "gateway/control/responses.h"
+#include "gateway/api/responses.h"
 #include "store/base/histogram.h"
 
 namespace cfsgate::gateway::daemon {

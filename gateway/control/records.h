@@ -2,8 +2,8 @@
 // Records of the history as the answers of the control socket tell them.
 #pragma once
 
+#include "gateway/api/responses_edits.h"
 #include "gateway/control/command.h"
-#include "gateway/control/responses_edits.h"
 #include "store/base/json.h"
 #include "store/history/history.h"
 

@@ -12,7 +12,7 @@
 #include <cerrno>
 #include <system_error>
 
-#include "gateway/control/requests.h"
+#include "gateway/api/requests.h"
 #include "gateway/net/listening_socket.h"
 #include "store/base/contain.h"
 #include "store/base/json_bytes.h"
@@ -82,10 +82,9 @@ std::string answer_line(std::string_view line, const ControlHandler& handler,
     }
     ++counters.requests;
     decode_byte_strings(request);
-    const auto flag = request.find(requests::kByteStrings);
-    const bool wants_byte_strings =
-        flag != request.end() && flag->is_boolean() && flag->get<bool>();
-    return make_response(contain("handling a control request", [&] {
+    return make_response(contain("handling a control request", [&]() -> Result<json> {
+        bool wants_byte_strings = false;
+        CFSGATE_TRY(requests::decode_field(request, requests::kByteStrings, wants_byte_strings));
         auto response = handler(request, stop);
         if (response && wants_byte_strings) encode_byte_strings(*response);
         return response;

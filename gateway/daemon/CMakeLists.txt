@@ -49,10 +49,8 @@ add_library(cfsgate_daemon STATIC
   control/commands/watch.cc
   control/metrics_text.cc
   control/purge_worker.cc
-  control/read_request.cc
   control/records.cc
   control/server.cc
-  control/shadow_rules.cc
   control/target_file.cc
   daemon/audit/audit_log.cc
   daemon/audit/delivery.cc

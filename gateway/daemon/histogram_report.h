@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "gateway/control/responses.h"
+#include "gateway/api/responses.h"
 #include "store/base/histogram.h"
 
 namespace cfsgate::gateway::daemon {

@@ -4,7 +4,7 @@
 
 #include <string>
 
-#include "gateway/control/responses.h"
+#include "gateway/api/responses.h"
 #include "store/store.h"
 
 namespace cfsgate::gateway::daemon {

@@ -17,7 +17,7 @@
 #include <utility>
 #include <vector>
 
-#include "gateway/control/responses.h"
+#include "gateway/api/responses.h"
 
 namespace cfsgate::health {
 

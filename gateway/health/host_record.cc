@@ -29,7 +29,8 @@ Status record_host_findings(const std::string& control, const Findings& findings
 Findings recorded_host_findings(const std::string& control) {
     const auto text = read_small_file(host_record_path(control), kHostRecordBytesMax);
     if (!text) return {};
-    return responses::decode_node_health(nlohmann::json::parse(*text, nullptr, false)).findings;
+    return responses::decode<responses::NodeHealth>(nlohmann::json::parse(*text, nullptr, false))
+        .findings;
 }
 
 }  // namespace cfsgate::health

@@ -2,7 +2,7 @@
 // A part of the daemon that must be stopped in order, and that contributes to `cfsgate status`.
 #pragma once
 
-#include "gateway/control/responses.h"
+#include "gateway/api/responses.h"
 #include "store/base/result.h"
 
 namespace cfsgate::gateway::daemon {

@@ -2,7 +2,7 @@
 // The `cluster` section of the status response.
 #pragma once
 
-#include "gateway/control/responses.h"
+#include "gateway/api/responses.h"
 #include "gateway/membership/forced_quorum.h"
 #include "gateway/membership/fork_notices.h"
 #include "gateway/membership/link_watch.h"

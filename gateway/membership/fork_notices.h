@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "gateway/control/responses.h"
+#include "gateway/api/responses.h"
 #include "replication/lineage/fork_file.h"
 #include "replication/values/values.h"
 #include "store/base/log.h"

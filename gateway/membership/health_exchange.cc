@@ -90,7 +90,7 @@ void add_published_health(const replication::Values& values, responses::Status& 
         if (!value || std::ranges::count(status.cluster->configuration.plain_members, node.id) > 0)
             continue;
         responses::NodeHealth health =
-            responses::decode_node_health(nlohmann::json::parse(*value, nullptr, false));
+            responses::decode<responses::NodeHealth>(nlohmann::json::parse(*value, nullptr, false));
         if (!health.version.empty()) node.version = health.version;
         for (responses::Finding& finding : health.findings) {
             finding.reporter = finding.node = node.name;

@@ -10,7 +10,7 @@
 #include <set>
 #include <string>
 
-#include "gateway/control/responses.h"
+#include "gateway/api/responses.h"
 #include "replication/values/values.h"
 #include "store/base/log.h"
 #include "store/base/worker.h"

@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-#include "gateway/control/responses.h"
+#include "gateway/api/responses.h"
 #include "replication/cluster_sequencer.h"
 #include "replication/values/values.h"
 #include "store/base/log.h"

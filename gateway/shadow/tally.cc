@@ -4,7 +4,7 @@
 #include <utility>
 #include <vector>
 
-#include "gateway/control/responses.h"
+#include "gateway/api/responses.h"
 #include "store/base/files.h"
 #include "store/base/quoting.h"
 #include "store/files/catalog.h"

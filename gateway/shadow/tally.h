@@ -6,7 +6,7 @@
 #include <optional>
 #include <string>
 
-#include "gateway/control/responses_shadow.h"
+#include "gateway/api/responses_shadow.h"
 #include "store/base/mutex.h"
 #include "store/base/result.h"
 

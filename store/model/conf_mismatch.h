@@ -7,6 +7,7 @@
 #include <string>
 #include <string_view>
 
+#include "store/base/fields.h"
 #include "store/base/result.h"
 
 namespace cfsgate {
@@ -21,15 +22,8 @@ struct ConfMismatch {
     std::string stored_cluster;
     bool is_stored_empty = false;  ///< or missing
 
-    static void fields(auto& self, auto&& field) {
-        field("path", self.path);
-        field("error", self.error);
-        field("local_version", self.local_version);
-        field("stored_version", self.stored_version);
-        field("local_cluster", self.local_cluster);
-        field("stored_cluster", self.stored_cluster);
-        field("is_stored_empty", self.is_stored_empty);
-    }
+    CFSGATE_FIELDS(path, error, local_version, stored_version, local_cluster, stored_cluster,
+                   is_stored_empty);
 };
 
 /// Empty if the copies are identical and not empty. `local` is the result of reading `path`.

@@ -42,9 +42,10 @@ cfsgate_test(console_test
 
 cfsgate_test(gateway_daemon_test
   SOURCES
+    gateway/api/request_codec_test.cc
+    gateway/api/responses_test.cc
     gateway/control/metrics_text_test.cc
     gateway/control/purge_worker_test.cc
-    gateway/control/responses_test.cc
     gateway/control/server_test.cc
     gateway/daemon/config_db_faults_test.cc
     gateway/daemon/config_db_keeper_test.cc

@@ -3,7 +3,7 @@
 
 #include <algorithm>
 
-#include "gateway/control/responses.h"
+#include "gateway/api/responses.h"
 
 namespace cfsgate::clients {
 

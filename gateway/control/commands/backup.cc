@@ -10,15 +10,13 @@
 
 namespace cfsgate::gateway::daemon {
 
-extern const ControlCommand kTree;
-
-namespace {
+Result<nlohmann::json> respond(ControlContext&, const requests::Tree&, const std::stop_token&);
 
 using nlohmann::json;
 
 /// The response of `tree`, with its body written to a file.
-Result<json> answer_backup(ControlContext& context, const requests::Backup& request,
-                           const std::stop_token& stop) {
+Result<json> respond(ControlContext& context, const requests::Backup& request,
+                     const std::stop_token& stop) {
     const store::BackupTarget target{
         .file = request.file,
         .temporary = request.temporary.value_or(store::temporary_beside(request.file)),
@@ -35,7 +33,7 @@ Result<json> answer_backup(ControlContext& context, const requests::Backup& requ
     }
     json response;
     const auto prepare = [&]() -> Result<TargetWriter> {
-        response = CFSGATE_TRY(kTree.run(context, json::object(), stop));
+        response = CFSGATE_TRY(respond(context, requests::Tree(), stop));
         const json::binary_t& body = response[kBody].get_binary();
         std::string bytes(body.begin(), body.end());
         response.erase(kBody);
@@ -45,9 +43,5 @@ Result<json> answer_backup(ControlContext& context, const requests::Backup& requ
     response["file"] = target.file;
     return response;
 }
-
-}  // namespace
-
-extern const ControlCommand kBackup = serve(answer_backup);
 
 }  // namespace cfsgate::gateway::daemon

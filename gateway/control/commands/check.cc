@@ -5,11 +5,10 @@
 #include "store/store.h"
 
 namespace cfsgate::gateway::daemon {
-namespace {
 
 using nlohmann::json;
 
-Result<json> answer_check(ControlContext& context, const requests::Check&, const std::stop_token&) {
+Result<json> respond(ControlContext& context, const requests::Check&, const std::stop_token&) {
     store::CheckReport report = CFSGATE_TRY(store::check_tree(*CFSGATE_TRY(context.store.read())));
     {
         const MutexLock lock(context.past_mutex);
@@ -24,9 +23,5 @@ Result<json> answer_check(ControlContext& context, const requests::Check&, const
                 {"bytes", report.content_bytes},    {"version", report.version},
                 {"checksum", report.tree_checksum}, {"scope", "tree"}};
 }
-
-}  // namespace
-
-extern const ControlCommand kCheck = serve(answer_check);
 
 }  // namespace cfsgate::gateway::daemon

@@ -6,11 +6,10 @@
 #include "store/rescue/backup.h"
 
 namespace cfsgate::gateway::daemon {
-namespace {
 
 /// An earlier state in the format of a backup, and the inodes in it whose content was purged.
-Result<nlohmann::json> answer_checkout(ControlContext& context, const requests::Checkout& request,
-                                       const std::stop_token&) {
+Result<nlohmann::json> respond(ControlContext& context, const requests::Checkout& request,
+                               const std::stop_token&) {
     const MutexLock lock(context.past_mutex);
     const TreeThen tree =
         CFSGATE_TRY(tree_at(context, CFSGATE_TRY(store::parse_position(request.at))));
@@ -26,9 +25,5 @@ Result<nlohmann::json> answer_checkout(ControlContext& context, const requests::
     answer[kBody] = nlohmann::json::binary({bytes.begin(), bytes.end()});
     return answer;
 }
-
-}  // namespace
-
-extern const ControlCommand kCheckout = serve(answer_checkout);
 
 }  // namespace cfsgate::gateway::daemon

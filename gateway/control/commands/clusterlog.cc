@@ -3,13 +3,12 @@
 #include "replication/values/values.h"
 
 namespace cfsgate::gateway::daemon {
-namespace {
 
 using nlohmann::json;
 
 /// The texts as programs have reported them: what the log escapes is undone by reading it as JSON.
-Result<json> answer_clusterlog(ControlContext& context, const requests::ClusterLog& request,
-                               const std::stop_token&) {
+Result<json> respond(ControlContext& context, const requests::ClusterLog& request,
+                     const std::stop_token&) {
     if (request.count > requests::ClusterLog::kCountMax) {
         return fail(Errno::Invalid, "\"count\" must be an integer from 0 to " +
                                         std::to_string(requests::ClusterLog::kCountMax));
@@ -21,9 +20,5 @@ Result<json> answer_clusterlog(ControlContext& context, const requests::ClusterL
         return fail(Errno::InputOutput, "cannot read the cluster log: invalid JSON");
     return json{{"entries", log["data"]}};
 }
-
-}  // namespace
-
-extern const ControlCommand kClusterLog = serve(answer_clusterlog);
 
 }  // namespace cfsgate::gateway::daemon

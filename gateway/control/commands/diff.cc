@@ -30,8 +30,10 @@ Result<store::PathListing> part_to_compare(const TreeThen& tree, const std::stri
     return part;
 }
 
-Result<json> answer_diff(ControlContext& context, const requests::Diff& request,
-                         const std::stop_token&) {
+}  // namespace
+
+Result<json> respond(ControlContext& context, const requests::Diff& request,
+                     const std::stop_token&) {
     const std::string path = context.tree.stored_path(request.path);
     const std::string other_path =
         request.other_path ? context.tree.stored_path(*request.other_path) : path;
@@ -72,9 +74,5 @@ Result<json> answer_diff(ControlContext& context, const requests::Diff& request,
     }
     return json{{"changes", std::move(changes)}};
 }
-
-}  // namespace
-
-extern const ControlCommand kDiff = serve(answer_diff);
 
 }  // namespace cfsgate::gateway::daemon

@@ -9,12 +9,11 @@
 #include "store/store.h"
 
 namespace cfsgate::gateway::daemon {
-namespace {
 
 using nlohmann::json;
 
-Result<json> answer_export(ControlContext& context, const requests::Export& request,
-                           const std::stop_token& stop) {
+Result<json> respond(ControlContext& context, const requests::Export& request,
+                     const std::stop_token& stop) {
     json response;
     const auto prepare = [&]() -> Result<TargetWriter> {
         std::string lineage;
@@ -31,9 +30,5 @@ Result<json> answer_export(ControlContext& context, const requests::Export& requ
     CFSGATE_TRY(write_target_file(context, {request.file}, prepare, stop));
     return response;
 }
-
-}  // namespace
-
-extern const ControlCommand kExport = serve(answer_export);
 
 }  // namespace cfsgate::gateway::daemon

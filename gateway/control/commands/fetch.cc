@@ -21,8 +21,10 @@ Result<nlohmann::json> stored_names(const store::ReadView& view, InodeNumber dir
     return names;
 }
 
-Result<nlohmann::json> answer_fetch(ControlContext& context, const requests::Fetch& request,
-                                    const std::stop_token&) {
+}  // namespace
+
+Result<nlohmann::json> respond(ControlContext& context, const requests::Fetch& request,
+                               const std::stop_token&) {
     const std::string path = context.tree.stored_path(request.path);
     nlohmann::json answer{{"path", path}, {"kind", find_virtual(path) ? "virtual" : "missing"}};
     if (find_virtual(path)) return answer;
@@ -47,9 +49,5 @@ Result<nlohmann::json> answer_fetch(ControlContext& context, const requests::Fet
     answer[kBody] = nlohmann::json::binary({content.begin(), content.end()});
     return answer;
 }
-
-}  // namespace
-
-extern const ControlCommand kFetch = serve(answer_fetch);
 
 }  // namespace cfsgate::gateway::daemon

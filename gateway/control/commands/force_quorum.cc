@@ -14,8 +14,10 @@ Status done_or_there(const Status& done) {
     return !done && done.error().code == Errno::Exists ? Status() : done;
 }
 
-Result<json> answer_force_quorum(ControlContext& context, const requests::ForceQuorum& request,
-                                 const std::stop_token&) {
+}  // namespace
+
+Result<json> respond(ControlContext& context, const requests::ForceQuorum& request,
+                     const std::stop_token&) {
     ForcedQuorum* const quorum = context.forced_quorum;
     if (quorum == nullptr) return fail(Errno::NotSupported, "this node is not in a cluster");
     if (request.minutes == 0) {
@@ -27,9 +29,5 @@ Result<json> answer_force_quorum(ControlContext& context, const requests::ForceQ
     CFSGATE_TRY(done_or_there(quorum->begin(std::chrono::minutes(request.minutes), snapshot)));
     return json{{"snapshot", snapshot}};
 }
-
-}  // namespace
-
-extern const ControlCommand kForceQuorum = serve(answer_force_quorum);
 
 }  // namespace cfsgate::gateway::daemon

@@ -4,18 +4,13 @@
 #include "store/base/base64.h"
 
 namespace cfsgate::gateway::daemon {
-namespace {
 
 using nlohmann::json;
 
-Result<json> answer_get(ControlContext& context, const requests::Get& request,
-                        const std::stop_token&) {
+Result<json> respond(ControlContext& context, const requests::Get& request,
+                     const std::stop_token&) {
     const std::string content = CFSGATE_TRY(context.tree.get(request.path));
     return json{{"data", encode_base64(content)}};
 }
-
-}  // namespace
-
-extern const ControlCommand kGet = serve(answer_get);
 
 }  // namespace cfsgate::gateway::daemon

@@ -98,8 +98,10 @@ Result<store::FoundEdits> next_page(ControlContext& context, const store::SaveSo
     return found;
 }
 
-Result<nlohmann::json> answer_history(ControlContext& context, const requests::History& request,
-                                      const std::stop_token&) {
+}  // namespace
+
+Result<nlohmann::json> respond(ControlContext& context, const requests::History& request,
+                               const std::stop_token&) {
     if (request.count > requests::History::kCountMax) {
         return fail(Errno::Invalid, "\"count\" must be an integer from 0 to " +
                                         std::to_string(requests::History::kCountMax));
@@ -124,9 +126,5 @@ Result<nlohmann::json> answer_history(ControlContext& context, const requests::H
     for (const store::Edit& edit : found.edits) describe_edit(context, edit, request, page.edits);
     return responses::encode(page);
 }
-
-}  // namespace
-
-extern const ControlCommand kHistory = serve(answer_history);
 
 }  // namespace cfsgate::gateway::daemon

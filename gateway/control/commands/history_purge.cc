@@ -80,12 +80,14 @@ json describe_members(const ControlContext& context, Members members) {
     return nodes;
 }
 
+}  // namespace
+
 /// Takes the path out of this node's past, and with `all_nodes` asks the other members of the group to do
 /// the same. Before anything is done: NotSupported in local mode, NoAccess without quorum, Busy out of
 /// sync, Invalid and NameTooLong for a path that cannot be sent. Once this node has done it, what kept the
 /// others from being asked; the text says so.
-Result<json> answer_history_purge(ControlContext& context, const requests::HistoryPurge& request,
-                                  const std::stop_token& stop) {
+Result<json> respond(ControlContext& context, const requests::HistoryPurge& request,
+                     const std::stop_token& stop) {
     const std::string path = context.tree.stored_path(request.path);
     if (!request.all_nodes) return purge_here(context, path);
     const std::string wanted = normalized_path(path);
@@ -105,9 +107,5 @@ Result<json> answer_history_purge(ControlContext& context, const requests::Histo
     answer["nodes"] = describe_members(context, *members);
     return answer;
 }
-
-}  // namespace
-
-extern const ControlCommand kHistoryPurge = serve(answer_history_purge);
 
 }  // namespace cfsgate::gateway::daemon

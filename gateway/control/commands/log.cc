@@ -13,8 +13,10 @@ namespace {
 using nlohmann::json;
 using store::HistoryRecord;
 
-Result<json> answer_log(ControlContext& context, const requests::Log& request,
-                        const std::stop_token&) {
+}  // namespace
+
+Result<json> respond(ControlContext& context, const requests::Log& request,
+                     const std::stop_token&) {
     if (request.count > requests::Log::kCountMax) {
         return fail(Errno::Invalid, "\"count\" must be an integer from 0 to " +
                                         std::to_string(requests::Log::kCountMax));
@@ -37,9 +39,5 @@ Result<json> answer_log(ControlContext& context, const requests::Log& request,
     }
     return responses::encode(log);
 }
-
-}  // namespace
-
-extern const ControlCommand kLog = serve(answer_log);
 
 }  // namespace cfsgate::gateway::daemon

@@ -30,8 +30,9 @@ json item_to_json(const TreeAccess::Item& item, const std::string& path) {
     return entry;
 }
 
-Result<json> answer_ls(ControlContext& context, const requests::Ls& request,
-                       const std::stop_token&) {
+}  // namespace
+
+Result<json> respond(ControlContext& context, const requests::Ls& request, const std::stop_token&) {
     const auto listing = CFSGATE_TRY(context.tree.list(request.path, request.from, request.count));
     const std::string path = context.tree.stored_path(request.path);
     json entries = json::array();
@@ -43,9 +44,5 @@ Result<json> answer_ls(ControlContext& context, const requests::Ls& request,
                 {"entries", std::move(entries)},
                 {"total", listing.total}};
 }
-
-}  // namespace
-
-extern const ControlCommand kLs = serve(answer_ls);
 
 }  // namespace cfsgate::gateway::daemon

@@ -117,8 +117,10 @@ bool has_running_node(const replication::ClusterStatus& cluster, const ForkNotic
     });
 }
 
-Result<json> answer_merge(ControlContext& context, const requests::Merge& request,
-                          const std::stop_token& stop) {
+}  // namespace
+
+Result<json> respond(ControlContext& context, const requests::Merge& request,
+                     const std::stop_token& stop) {
     if (context.cluster == nullptr)
         return fail(Errno::NotSupported, "this node is not in a cluster");
     const replication::ClusterStatus cluster = context.cluster->cluster_status();
@@ -164,9 +166,5 @@ Result<json> answer_merge(ControlContext& context, const requests::Merge& reques
                                    : replication::write_fork(context.state_directory, fork));
     return responses::encode(response);
 }
-
-}  // namespace
-
-extern const ControlCommand kMerge = serve(answer_merge);
 
 }  // namespace cfsgate::gateway::daemon

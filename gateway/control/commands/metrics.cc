@@ -3,18 +3,12 @@
 #include "gateway/control/metrics_text.h"
 
 namespace cfsgate::gateway::daemon {
-namespace {
 
 using nlohmann::json;
 
-Result<json> answer_metrics(ControlContext& context, const requests::Metrics&,
-                            const std::stop_token&) {
+Result<json> respond(ControlContext& context, const requests::Metrics&, const std::stop_token&) {
     const std::string text = metrics_text(CFSGATE_TRY(full_status(context, false)));
     return json{{"text", text}};
 }
-
-}  // namespace
-
-extern const ControlCommand kMetrics = serve(answer_metrics);
 
 }  // namespace cfsgate::gateway::daemon

@@ -3,18 +3,13 @@
 #include "gateway/file_system/by_path.h"
 
 namespace cfsgate::gateway::daemon {
-namespace {
 
 using nlohmann::json;
 
-Result<json> answer_mv(ControlContext& context, const requests::Mv& request,
-                       const std::stop_token& stop) {
+Result<json> respond(ControlContext& context, const requests::Mv& request,
+                     const std::stop_token& stop) {
     CFSGATE_TRY(context.tree.rename(request.path, request.target, stop));
     return json::object();
 }
-
-}  // namespace
-
-extern const ControlCommand kMv = serve(answer_mv);
 
 }  // namespace cfsgate::gateway::daemon

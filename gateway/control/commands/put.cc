@@ -4,19 +4,14 @@
 #include "store/base/base64.h"
 
 namespace cfsgate::gateway::daemon {
-namespace {
 
 using nlohmann::json;
 
-Result<json> answer_put(ControlContext& context, const requests::Put& request,
-                        const std::stop_token& stop) {
+Result<json> respond(ControlContext& context, const requests::Put& request,
+                     const std::stop_token& stop) {
     std::string content = CFSGATE_TRY(decode_base64(request.data));
     CFSGATE_TRY(context.tree.put(request.path, std::move(content), stop));
     return json::object();
 }
-
-}  // namespace
-
-extern const ControlCommand kPut = serve(answer_put);
 
 }  // namespace cfsgate::gateway::daemon

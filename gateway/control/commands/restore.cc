@@ -73,8 +73,10 @@ ChangeOrder undo_order(const ControlContext& context, const requests::Restore& r
             .task = [&undone] { return undo_task(undone); }};
 }
 
-Result<nlohmann::json> answer_restore(ControlContext& context, const requests::Restore& request,
-                                      const std::stop_token& stop) {
+}  // namespace
+
+Result<nlohmann::json> respond(ControlContext& context, const requests::Restore& request,
+                               const std::stop_token& stop) {
     const std::string path = CFSGATE_TRY(path_to_restore(context, request));
     store::HistoryPoint position;
     store::Edit undone;
@@ -99,9 +101,5 @@ Result<nlohmann::json> answer_restore(ControlContext& context, const requests::R
     response.snapshot = outcome.snapshot;
     return responses::encode(response);
 }
-
-}  // namespace
-
-extern const ControlCommand kRestore = serve(answer_restore);
 
 }  // namespace cfsgate::gateway::daemon

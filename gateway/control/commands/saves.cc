@@ -4,9 +4,9 @@
 #include <set>
 #include <utility>
 
+#include "gateway/api/responses_edits.h"
 #include "gateway/changes/past_trees.h"
 #include "gateway/control/command.h"
-#include "gateway/control/responses_edits.h"
 #include "store/base/base64.h"
 #include "store/history/saves/forward_saves.h"
 #include "store/model/embedded_secrets.h"
@@ -34,9 +34,10 @@ responses::SavedFile describe_saved(const std::string& path,
     return file;
 }
 
-Result<nlohmann::json> answer_saved_state(ControlContext& context,
-                                          const requests::SavedState& request,
-                                          const std::stop_token&) {
+}  // namespace
+
+Result<nlohmann::json> respond(ControlContext& context, const requests::SavedState& request,
+                               const std::stop_token&) {
     const MutexLock lock(context.past_mutex);
     const auto history = CFSGATE_TRY(store::History::open(context.state_directory));
     const store::SaveSource source = save_source(context, history);
@@ -53,8 +54,8 @@ Result<nlohmann::json> answer_saved_state(ControlContext& context,
     return responses::encode(response);
 }
 
-Result<nlohmann::json> answer_saves(ControlContext& context, const requests::Saves& request,
-                                    const std::stop_token&) {
+Result<nlohmann::json> respond(ControlContext& context, const requests::Saves& request,
+                               const std::stop_token&) {
     const MutexLock lock(context.past_mutex);
     const auto history = CFSGATE_TRY(store::History::open(context.state_directory));
     const store::SaveSource source = save_source(context, history);
@@ -78,10 +79,5 @@ Result<nlohmann::json> answer_saves(ControlContext& context, const requests::Sav
     }
     return responses::encode(response);
 }
-
-}  // namespace
-
-extern const ControlCommand kSavedState = serve(answer_saved_state);
-extern const ControlCommand kSaves = serve(answer_saves);
 
 }  // namespace cfsgate::gateway::daemon

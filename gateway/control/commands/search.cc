@@ -57,8 +57,10 @@ json line_at(std::string_view content, std::size_t at) {
             {"text", content.substr(begin, std::min(end - begin, kLineBytesMax))}};
 }
 
-Result<json> answer_search(ControlContext& context, const requests::Search& request,
-                           const std::stop_token& stop) {
+}  // namespace
+
+Result<json> respond(ControlContext& context, const requests::Search& request,
+                     const std::stop_token& stop) {
     if (request.text.empty()) return fail(Errno::Invalid, "the search text is empty");
     const std::string below = context.tree.stored_path(request.path.value_or(""));
     const std::uint64_t most = std::min(request.count, requests::Search::kCountMax);
@@ -88,9 +90,5 @@ Result<json> answer_search(ControlContext& context, const requests::Search& requ
               [](const json& one, const json& other) { return one["path"] < other["path"]; });
     return json{{"found", std::move(found)}, {"more", is_cut}};
 }
-
-}  // namespace
-
-extern const ControlCommand kSearch = serve(answer_search);
 
 }  // namespace cfsgate::gateway::daemon

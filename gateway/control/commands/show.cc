@@ -48,8 +48,10 @@ json last_change(const ControlContext& context, const std::string& path, const I
     return then ? made_it({.path = path, .from = Sequence(then->value() + 1)}) : json();
 }
 
-Result<json> answer_show(ControlContext& context, const requests::Show& request,
-                         const std::stop_token&) {
+}  // namespace
+
+Result<json> respond(ControlContext& context, const requests::Show& request,
+                     const std::stop_token&) {
     const std::string path = context.tree.stored_path(request.path);
     const MutexLock lock(context.past_mutex);
     const TreeThen tree =
@@ -87,9 +89,5 @@ Result<json> answer_show(ControlContext& context, const requests::Show& request,
     }
     return answer;
 }
-
-}  // namespace
-
-extern const ControlCommand kShow = serve(answer_show);
 
 }  // namespace cfsgate::gateway::daemon

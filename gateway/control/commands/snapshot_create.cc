@@ -4,20 +4,14 @@
 #include "store/store.h"
 
 namespace cfsgate::gateway::daemon {
-namespace {
 
 using nlohmann::json;
 
-Result<json> answer_snapshot_create(ControlContext& context,
-                                    const requests::SnapshotCreate& request,
-                                    const std::stop_token&) {
+Result<json> respond(ControlContext& context, const requests::SnapshotCreate& request,
+                     const std::stop_token&) {
     const std::string name = request.name.value_or("at-" + time_suffix());
     CFSGATE_TRY(context.store.past().create_snapshot(name));
     return json{{"name", name}};
 }
-
-}  // namespace
-
-extern const ControlCommand kSnapshotCreate = serve(answer_snapshot_create);
 
 }  // namespace cfsgate::gateway::daemon

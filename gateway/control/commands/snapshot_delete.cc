@@ -5,13 +5,11 @@
 #include "store/store.h"
 
 namespace cfsgate::gateway::daemon {
-namespace {
 
 using nlohmann::json;
 
-Result<json> answer_snapshot_delete(ControlContext& context,
-                                    const requests::SnapshotDelete& request,
-                                    const std::stop_token&) {
+Result<json> respond(ControlContext& context, const requests::SnapshotDelete& request,
+                     const std::stop_token&) {
     CFSGATE_TRY(context.store.past().delete_snapshot(request.name));
     for (const replication::Fork& fork :
          CFSGATE_TRY(replication::list_forks(context.state_directory))) {
@@ -21,9 +19,5 @@ Result<json> answer_snapshot_delete(ControlContext& context,
     }
     return json::object();
 }
-
-}  // namespace
-
-extern const ControlCommand kSnapshotDelete = serve(answer_snapshot_delete);
 
 }  // namespace cfsgate::gateway::daemon

@@ -4,12 +4,11 @@
 #include "store/history/snapshots.h"
 
 namespace cfsgate::gateway::daemon {
-namespace {
 
 using nlohmann::json;
 
-Result<json> answer_snapshot_list(ControlContext& context, const requests::SnapshotList&,
-                                  const std::stop_token&) {
+Result<json> respond(ControlContext& context, const requests::SnapshotList&,
+                     const std::stop_token&) {
     json list = json::array();
     for (const store::SnapshotFile& snapshot :
          CFSGATE_TRY(store::list_snapshots(context.state_directory))) {
@@ -27,9 +26,5 @@ Result<json> answer_snapshot_list(ControlContext& context, const requests::Snaps
     }
     return json{{"snapshots", std::move(list)}};
 }
-
-}  // namespace
-
-extern const ControlCommand kSnapshotList = serve(answer_snapshot_list);
 
 }  // namespace cfsgate::gateway::daemon

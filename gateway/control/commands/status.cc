@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <ctime>
 
+#include "gateway/api/responses.h"
 #include "gateway/changes/trial.h"
 #include "gateway/control/command.h"
-#include "gateway/control/responses.h"
 #include "gateway/health/findings.h"
 #include "store/store.h"
 
@@ -19,11 +19,6 @@ responses::History history_status(const store::HistoryReach& reach) {
             .is_short = !reach.is_complete && reach.oldest.value_or(0) > wanted,
             .condensed_bytes = reach.condensed_bytes,
             .failure = reach.failure};
-}
-
-Result<json> answer_status(ControlContext& context, const requests::Status& request,
-                           const std::stop_token&) {
-    return responses::encode(CFSGATE_TRY(full_status(context, request.checksum)));
 }
 
 }  // namespace
@@ -46,6 +41,9 @@ Result<responses::Status> full_status(const ControlContext& context, bool with_c
     return status;
 }
 
-extern const ControlCommand kStatus = serve(answer_status);
+Result<json> respond(ControlContext& context, const requests::Status& request,
+                     const std::stop_token&) {
+    return responses::encode(CFSGATE_TRY(full_status(context, request.checksum)));
+}
 
 }  // namespace cfsgate::gateway::daemon

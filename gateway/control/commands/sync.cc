@@ -4,20 +4,14 @@
 #include "gateway/file_system/file_system.h"
 
 namespace cfsgate::gateway::daemon {
-namespace {
 
 using nlohmann::json;
 
 /// Everything that any node was told is done before this call is seen here after it.
-Result<json> answer_sync(ControlContext& context, const requests::Sync&,
-                         const std::stop_token& stop) {
+Result<json> respond(ControlContext& context, const requests::Sync&, const std::stop_token& stop) {
     CFSGATE_TRY(await<void>([&](auto done) { context.files.catch_up(std::move(done)); },
                             context.deadline, stop));
     return json::object();
 }
-
-}  // namespace
-
-extern const ControlCommand kSync = serve(answer_sync);
 
 }  // namespace cfsgate::gateway::daemon

@@ -8,14 +8,13 @@
 #include "store/store.h"
 
 namespace cfsgate::gateway::daemon {
-namespace {
 
 using nlohmann::json;
 
 /// The tree as it is now, as the bytes of a backup (store/rescue/backup.h). The command writes them where
 /// they are wanted: the daemon writes to no place that it does not own, since a disk that hangs would
 /// keep the daemon from ending, and its transaction would keep all old pages of the tree.
-Result<json> answer_tree(ControlContext& context, const requests::Tree&, const std::stop_token&) {
+Result<json> respond(ControlContext& context, const requests::Tree&, const std::stop_token&) {
     store::BackupHeader header;
     header.time = system_wall_clock()();
     header.file_system = context.store.file_system_id();
@@ -34,9 +33,5 @@ Result<json> answer_tree(ControlContext& context, const requests::Tree&, const s
     answer[kBody] = json::binary({bytes.begin(), bytes.end()});
     return answer;
 }
-
-}  // namespace
-
-extern const ControlCommand kTree = serve(answer_tree);
 
 }  // namespace cfsgate::gateway::daemon

@@ -14,8 +14,10 @@ std::string text_of_value(std::string bytes) {
     return bytes;
 }
 
-Result<json> answer_values(ControlContext& context, const requests::Values& request,
-                           const std::stop_token&) {
+}  // namespace
+
+Result<json> respond(ControlContext& context, const requests::Values& request,
+                     const std::stop_token&) {
     const std::string node = request.node.value_or("");
     const std::string key = request.key.value_or("");
     json found = json::array();
@@ -34,9 +36,5 @@ Result<json> answer_values(ControlContext& context, const requests::Values& requ
     }
     return json{{"values", std::move(found)}};
 }
-
-}  // namespace
-
-extern const ControlCommand kValues = serve(answer_values);
 
 }  // namespace cfsgate::gateway::daemon

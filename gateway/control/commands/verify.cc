@@ -3,21 +3,15 @@
 #include "replication/cluster_sequencer.h"
 
 namespace cfsgate::gateway::daemon {
-namespace {
 
 using nlohmann::json;
 
-Result<json> answer_verify(ControlContext& context, const requests::Verify&,
-                           const std::stop_token&) {
+Result<json> respond(ControlContext& context, const requests::Verify&, const std::stop_token&) {
     if (context.cluster == nullptr) {
         return fail(Errno::NotSupported, "this node is not in a cluster");
     }
     CFSGATE_TRY(context.cluster->verify());
     return json::object();
 }
-
-}  // namespace
-
-extern const ControlCommand kVerify = serve(answer_verify);
 
 }  // namespace cfsgate::gateway::daemon

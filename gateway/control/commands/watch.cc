@@ -137,8 +137,10 @@ private:
     std::vector<responses::Record> events_;
 };
 
-Result<json> answer_watch(ControlContext& context, const requests::Watch& request,
-                          const std::stop_token& stop) {
+}  // namespace
+
+Result<json> respond(ControlContext& context, const requests::Watch& request,
+                     const std::stop_token& stop) {
     using Clock = std::chrono::steady_clock;
     if (request.count == 0 || request.count > requests::Watch::kCountMax) {
         return fail(Errno::Invalid, "\"count\" must be an integer from 1 to " +
@@ -171,9 +173,5 @@ Result<json> answer_watch(ControlContext& context, const requests::Watch& reques
     context.feeds.keep(std::move(feed));
     return responses::encode(responses::Feed{events.take(), cursor, is_behind});
 }
-
-}  // namespace
-
-extern const ControlCommand kWatch = serve(answer_watch);
 
 }  // namespace cfsgate::gateway::daemon

@@ -6,7 +6,7 @@
 #include <memory>
 #include <string>
 
-#include "gateway/control/responses.h"
+#include "gateway/api/responses.h"
 #include "gateway/daemon/startup/startup_options.h"
 #include "replication/sequencer.h"
 #include "store/base/log.h"

@@ -7,6 +7,8 @@
 #include <string>
 #include <vector>
 
+#include "store/base/fields.h"
+
 namespace cfsgate::responses {
 
 struct History {
@@ -19,13 +21,7 @@ struct History {
 
     std::uint64_t configured_days() const { return configured_seconds / (24ULL * 3600); }
 
-    static void fields(auto& self, auto&& field) {
-        field("oldest", self.oldest);
-        field("configured_seconds", self.configured_seconds);
-        field("short", self.is_short);
-        field("condensed_bytes", self.condensed_bytes);
-        field("failure", self.failure);
-    }
+    CFSGATE_FIELDS(oldest, configured_seconds, as(is_short, "short"), condensed_bytes, failure);
 };
 
 struct Trial {
@@ -37,15 +33,7 @@ struct Trial {
     std::optional<std::uint64_t> rolled_back = {};  ///< the time of that
     std::vector<std::string> notes = {};  ///< for display: what the rollback left alone or caused
 
-    static void fields(auto& self, auto&& field) {
-        field("paths", self.paths);
-        field("snapshot", self.snapshot);
-        field("seconds_left", self.seconds_left);
-        field("failure", self.failure);
-        field("node", self.node);
-        field("rolled_back", self.rolled_back);
-        field("notes", self.notes);
-    }
+    CFSGATE_FIELDS(paths, snapshot, seconds_left, failure, node, rolled_back, notes);
 };
 
 }  // namespace cfsgate::responses

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "gateway/control/responses_legacy.h"
+#include "gateway/api/responses_legacy.h"
 
 #include <array>
 #include <optional>

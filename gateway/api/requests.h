@@ -2,8 +2,8 @@
 // The requests of the control socket, for both ends of it: `cfsgate` fills in such a struct, and the
 // daemon gets it back. So the name of a field is written once. docs/reference/api.md has them for others.
 //
-// A text must be there; an optional one need not be. A switch that is missing is off, a number that is
-// missing what it is here.
+// A missing field has the value that it has here, except that a string is required unless it is
+// optional. A new field must be an optional, a boolean or a list; see request_codec.h.
 #pragma once
 
 #include <cstdint>
@@ -12,7 +12,8 @@
 #include <string>
 #include <vector>
 
-#include "store/base/json.h"
+#include "gateway/api/request_codec.h"
+#include "store/base/fields.h"
 
 namespace cfsgate::requests {
 
@@ -20,7 +21,7 @@ struct Status {
     static constexpr const char* kCommand = "status";
     bool checksum = false;
 
-    static void fields(auto& self, auto&& field) { field("checksum", self.checksum); }
+    CFSGATE_FIELDS(checksum);
 };
 
 struct NoFields {
@@ -59,17 +60,13 @@ struct Backup {
     std::optional<std::string> temporary = {};  ///< in the directory of `file`
     bool force = false;                         ///< replace an existing `file`
 
-    static void fields(auto& self, auto&& field) {
-        field("file", self.file);
-        field("temporary", self.temporary);
-        field("force", self.force);
-    }
+    CFSGATE_FIELDS(file, temporary, force);
 };
 struct Export {
     static constexpr const char* kCommand = "export";
     std::string file;
 
-    static void fields(auto& self, auto&& field) { field("file", self.file); }
+    CFSGATE_FIELDS(file);
 };
 
 // --- The tree as it is ---
@@ -78,14 +75,14 @@ struct Get {
     static constexpr const char* kCommand = "get";
     std::string path;
 
-    static void fields(auto& self, auto&& field) { field("path", self.path); }
+    CFSGATE_FIELDS(path);
 };
 /// A stored entry with its content or names, all of one version. A missing one is no error.
 struct Fetch {
     static constexpr const char* kCommand = "fetch";
     std::string path;
 
-    static void fields(auto& self, auto&& field) { field("path", self.path); }
+    CFSGATE_FIELDS(path);
 };
 struct Ls {
     static constexpr const char* kCommand = "ls";
@@ -93,11 +90,7 @@ struct Ls {
     std::uint64_t from = 0;  ///< leaves out so many of the first entries, by name
     std::uint64_t count = std::numeric_limits<std::uint64_t>::max();
 
-    static void fields(auto& self, auto&& field) {
-        field("path", self.path);
-        field("from", self.from);
-        field("count", self.count);
-    }
+    CFSGATE_FIELDS(path, from, count);
 };
 /// Names and contents, but nothing private. Without regard to the case of ASCII letters.
 struct Search {
@@ -108,44 +101,33 @@ struct Search {
     std::optional<std::string> at = {};    ///< a position in the past; without it as it is now
     std::uint64_t count = 200;
 
-    static void fields(auto& self, auto&& field) {
-        field("text", self.text);
-        field("path", self.path);
-        field("at", self.at);
-        field("count", self.count);
-    }
+    CFSGATE_FIELDS(text, path, at, count);
 };
 struct Put {
     static constexpr const char* kCommand = "put";
     std::string path;
     std::string data;  ///< in base64
 
-    static void fields(auto& self, auto&& field) {
-        field("path", self.path);
-        field("data", self.data);
-    }
+    CFSGATE_FIELDS(path, data);
 };
 struct Rm {
     static constexpr const char* kCommand = "rm";
     std::string path;
 
-    static void fields(auto& self, auto&& field) { field("path", self.path); }
+    CFSGATE_FIELDS(path);
 };
 struct Mkdir {
     static constexpr const char* kCommand = "mkdir";
     std::string path;
 
-    static void fields(auto& self, auto&& field) { field("path", self.path); }
+    CFSGATE_FIELDS(path);
 };
 struct Mv {
     static constexpr const char* kCommand = "mv";
     std::string path;
     std::string target;
 
-    static void fields(auto& self, auto&& field) {
-        field("path", self.path);
-        field("target", self.target);
-    }
+    CFSGATE_FIELDS(path, target);
 };
 
 // --- The past. Positions are as store::parse_position() reads them ---
@@ -160,14 +142,7 @@ struct Log {
     bool oldest_first = false;
     std::optional<std::uint64_t> from = {};  ///< the last record of the page before
 
-    static void fields(auto& self, auto&& field) {
-        field("path", self.path);
-        field("since", self.since);
-        field("until", self.until);
-        field("count", self.count);
-        field("oldest_first", self.oldest_first);
-        field("from", self.from);
-    }
+    CFSGATE_FIELDS(path, since, until, count, oldest_first, from);
 };
 /// Answers as soon as there is a change, or after `wait_ms` without one. Its cursor is the next one's
 /// `since`. Without `since` it answers at once, with the cursor of the present.
@@ -180,12 +155,7 @@ struct Watch {
     std::uint64_t count = 1000;
     std::uint64_t wait_ms = kWaitMsMax;
 
-    static void fields(auto& self, auto&& field) {
-        field("paths", self.paths);
-        field("since", self.since);
-        field("count", self.count);
-        field("wait_ms", self.wait_ms);
-    }
+    CFSGATE_FIELDS(paths, since, count, wait_ms);
 };
 struct Show {
     static constexpr const char* kCommand = "show";
@@ -196,14 +166,7 @@ struct Show {
     std::uint64_t from = 0;  ///< as for Ls
     std::uint64_t count = std::numeric_limits<std::uint64_t>::max();
 
-    static void fields(auto& self, auto&& field) {
-        field("path", self.path);
-        field("at", self.at);
-        field("hide_private", self.hide_private);
-        field("change", self.change);
-        field("from", self.from);
-        field("count", self.count);
-    }
+    CFSGATE_FIELDS(path, at, hide_private, change, from, count);
 };
 struct Diff {
     static constexpr const char* kCommand = "diff";
@@ -213,13 +176,7 @@ struct Diff {
     std::optional<std::string> other_at = {};    ///< without it as it is now
     bool names = false;                          ///< no contents
 
-    static void fields(auto& self, auto&& field) {
-        field("path", self.path);
-        field("at", self.at);
-        field("other_path", self.other_path);
-        field("other_at", self.other_at);
-        field("names", self.names);
-    }
+    CFSGATE_FIELDS(path, at, other_path, other_at, names);
 };
 /// Edits, newest first.
 struct History {
@@ -236,18 +193,7 @@ struct History {
     bool hide_credentials = false;  ///< omits their contents
     bool last = false;              ///< only the edit that an undo of `path` would revert
 
-    static void fields(auto& self, auto&& field) {
-        field("path", self.path);
-        field("guest", self.guest);
-        field("since", self.since);
-        field("until", self.until);
-        field("after", self.after);
-        field("before", self.before);
-        field("count", self.count);
-        field("patch", self.patch);
-        field("hide_credentials", self.hide_credentials);
-        field("last", self.last);
-    }
+    CFSGATE_FIELDS(path, guest, since, until, after, before, count, patch, hide_credentials, last);
 };
 /// The files after a journal record, or in the first later state that history has.
 struct SavedState {
@@ -255,7 +201,7 @@ struct SavedState {
     static constexpr bool kReturnsPaths = true;
     std::uint64_t from = 0;
 
-    static void fields(auto& self, auto&& field) { field("from", self.from); }
+    CFSGATE_FIELDS(from);
 };
 /// The next changes of those files, oldest first.
 struct Saves {
@@ -263,29 +209,26 @@ struct Saves {
     static constexpr bool kReturnsPaths = true;
     std::uint64_t after = 0;  ///< a journal record
 
-    static void fields(auto& self, auto&& field) { field("after", self.after); }
+    CFSGATE_FIELDS(after);
 };
 struct Checkout {
     static constexpr const char* kCommand = "checkout";
     std::string at;
 
-    static void fields(auto& self, auto&& field) { field("at", self.at); }
+    CFSGATE_FIELDS(at);
 };
 struct Try {
     static constexpr const char* kCommand = "try";
     std::vector<std::string> paths = {};
     std::uint32_t seconds = 0;
 
-    static void fields(auto& self, auto&& field) {
-        field("paths", self.paths);
-        field("seconds", self.seconds);
-    }
+    CFSGATE_FIELDS(paths, seconds);
 };
 struct Confirm {
     static constexpr const char* kCommand = "confirm";
     std::optional<std::string> node = {};  ///< that started the trial
 
-    static void fields(auto& self, auto&& field) { field("node", self.node); }
+    CFSGATE_FIELDS(node);
 };
 struct Rollback : Confirm {
     static constexpr const char* kCommand = "rollback";
@@ -312,25 +255,8 @@ struct Restore {
     std::optional<std::uint64_t> edit_version = {};  ///< undoes this edit instead
     std::optional<std::string> plan = {};            ///< refuses unless a dry run has returned this
 
-    static void fields(auto& self, auto&& field) {
-        field("path", self.path);
-        field("all", self.all);
-        field("at", self.at);
-        field("time", self.time);
-        field("dry_run", self.dry_run);
-        field("move_guests", self.move_guests);
-        field("credentials", self.credentials);
-        field("force", self.force);
-        field("file", self.file);
-        field("purged", self.purged);
-        field("guests", self.guests);
-        field("reviewed", self.reviewed);
-        field("undo", self.undo);
-        field("edit", self.edit);
-        field("guest", self.guest);
-        field("edit_version", self.edit_version);
-        field("plan", self.plan);
-    }
+    CFSGATE_FIELDS(path, all, at, time, dry_run, move_guests, credentials, force, file, purged,
+                   guests, reviewed, undo, edit, guest, edit_version, plan);
 };
 struct Merge {
     static constexpr const char* kCommand = "merge";
@@ -346,41 +272,27 @@ struct Merge {
     bool reviewed = false;
     std::optional<std::string> plan = {};
 
-    static void fields(auto& self, auto&& field) {
-        field("fork", self.fork);
-        field("dry_run", self.dry_run);
-        field("discard", self.discard);
-        field("rejoin", self.rejoin);
-        field("credentials", self.credentials);
-        field("force", self.force);
-        field("take", self.take);
-        field("keep", self.keep);
-        field("guests", self.guests);
-        field("reviewed", self.reviewed);
-        field("plan", self.plan);
-    }
+    CFSGATE_FIELDS(fork, dry_run, discard, rejoin, credentials, force, take, keep, guests, reviewed,
+                   plan);
 };
 struct SnapshotCreate {
     static constexpr const char* kCommand = "snapshot-create";
     std::optional<std::string> name = {};
 
-    static void fields(auto& self, auto&& field) { field("name", self.name); }
+    CFSGATE_FIELDS(name);
 };
 struct SnapshotDelete {
     static constexpr const char* kCommand = "snapshot-delete";
     std::string name;
 
-    static void fields(auto& self, auto&& field) { field("name", self.name); }
+    CFSGATE_FIELDS(name);
 };
 struct HistoryPurge {
     static constexpr const char* kCommand = "history-purge";
     std::string path;
     bool all_nodes = false;
 
-    static void fields(auto& self, auto&& field) {
-        field("path", self.path);
-        field("all_nodes", self.all_nodes);
-    }
+    CFSGATE_FIELDS(path, all_nodes);
 };
 
 // --- The cluster ---
@@ -390,7 +302,7 @@ struct ForceQuorum {
     static constexpr const char* kCommand = "force-quorum";
     std::uint64_t minutes = 0;  ///< 0: it ends now
 
-    static void fields(auto& self, auto&& field) { field("minutes", self.minutes); }
+    CFSGATE_FIELDS(minutes);
 };
 
 // --- What programs tell other nodes ---
@@ -400,10 +312,7 @@ struct Values {
     std::optional<std::string> node = {};
     std::optional<std::string> key = {};
 
-    static void fields(auto& self, auto&& field) {
-        field("node", self.node);
-        field("key", self.key);
-    }
+    CFSGATE_FIELDS(node, key);
 };
 struct ClusterLog {
     static constexpr const char* kCommand = "clusterlog";
@@ -411,30 +320,7 @@ struct ClusterLog {
     std::uint64_t count = 50;
     std::optional<std::string> user = {};
 
-    static void fields(auto& self, auto&& field) {
-        field("count", self.count);
-        field("user", self.user);
-    }
+    CFSGATE_FIELDS(count, user);
 };
-
-/// A request with this field set accepts byte strings (store/base/json_bytes.h) in its response.
-inline constexpr const char* kByteStrings = "byte_strings";
-
-/// As it goes over the socket.
-template <class Request>
-nlohmann::json encode(const Request& request) {
-    nlohmann::json object = {{"command", Request::kCommand}};
-    Request::fields(request, [&](const char* key, const auto& value) {
-        if constexpr (requires { value.has_value(); }) {
-            if (value) object[key] = *value;
-        } else {
-            object[key] = value;
-        }
-    });
-    if constexpr (requires { request.path; }) object[kByteStrings] = true;
-    if constexpr (requires { request.paths; }) object[kByteStrings] = true;
-    if constexpr (requires { Request::kReturnsPaths; }) object[kByteStrings] = true;
-    return object;
-}
 
 }  // namespace cfsgate::requests

@@ -6,6 +6,8 @@
 #include <optional>
 #include <string>
 
+#include "store/base/fields.h"
+
 namespace cfsgate::responses {
 
 /// The counts begin at the daemon's start.
@@ -15,11 +17,7 @@ struct AuditLog {
     std::uint64_t dropped = 0;
     std::optional<std::string> failure;  ///< why entries are waiting
 
-    static void fields(auto& self, auto&& field) {
-        field("entries", self.entries);
-        field("dropped", self.dropped);
-        field("failure", self.failure);
-    }
+    CFSGATE_FIELDS(entries, dropped, failure);
 };
 
 }  // namespace cfsgate::responses

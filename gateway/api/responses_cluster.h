@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "replication/cluster_states.h"
+#include "store/base/fields.h"
 #include "store/model/conf_mismatch.h"
 
 namespace cfsgate::responses {
@@ -26,17 +27,7 @@ struct Node {
     bool stays_out = false;         ///< it is online, but its state and the cluster's differ
     std::optional<std::string> version = {};  ///< of its daemon, if that is online and publishes it
 
-    static void fields(auto& self, auto&& field) {
-        field("id", self.id);
-        field("name", self.name);
-        field("votes", self.votes);
-        field("addresses", self.addresses);
-        field("online", self.online);
-        field("offline_since", self.offline_since);
-        field("ip", self.ip);
-        field("stays_out", self.stays_out);
-        field("version", self.version);
-    }
+    CFSGATE_FIELDS(id, name, votes, addresses, online, offline_since, ip, stays_out, version);
 };
 
 struct Link {
@@ -45,21 +36,12 @@ struct Link {
     bool connected = false;
     bool failed = false;  ///< has stayed down while another link to the node was up
 
-    static void fields(auto& self, auto&& field) {
-        field("node", self.node);
-        field("link", self.link);
-        field("connected", self.connected);
-        field("failed", self.failed);
-    }
+    CFSGATE_FIELDS(node, link, connected, failed);
 };
 
 /// Replication's flags, with their keys.
 struct DeviceFlags : QDeviceFlags {
-    static void fields(auto& self, auto&& field) {
-        field("alive", self.alive);
-        field("casts_vote", self.casts_vote);
-        field("master_wins", self.master_wins);
-    }
+    CFSGATE_FIELDS(alive, casts_vote, master_wins);
 };
 
 struct Votes {
@@ -71,15 +53,7 @@ struct Votes {
     std::optional<DeviceFlags> device_flags;  ///< empty if no QDevice is registered
     bool last_man_standing = false;
 
-    static void fields(auto& self, auto&& field) {
-        field("expected", self.expected);
-        field("configured", self.configured);
-        field("total", self.total);
-        field("needed", self.needed);
-        field("device", self.device);
-        field("device_flags", self.device_flags);
-        field("last_man_standing", self.last_man_standing);
-    }
+    CFSGATE_FIELDS(expected, configured, total, needed, device, device_flags, last_man_standing);
 };
 
 struct Group {
@@ -95,17 +69,8 @@ struct Group {
     std::optional<std::string> waits_for;      ///< the members that delay a state sync, for display
     std::vector<std::uint32_t> plain_members;  ///< cannot read packed messages
 
-    static void fields(auto& self, auto&& field) {
-        field("state", self.state);
-        field("members", self.members);
-        field("leaves", self.leaves);
-        field(kLastLeave, self.last_leave);
-        field("newer_protocol", self.newer_protocol);
-        field("unsent", self.unsent);
-        field("queued", self.queued);
-        field("waits_for", self.waits_for);
-        field("plain_members", self.plain_members);
-    }
+    CFSGATE_FIELDS(state, members, leaves, as(last_leave, kLastLeave), newer_protocol, unsent,
+                   queued, waits_for, plain_members);
 };
 
 struct Verification {
@@ -115,11 +80,7 @@ struct Verification {
 
     friend bool operator==(const Verification&, const Verification&) = default;
 
-    static void fields(auto& self, auto&& field) {
-        field("number", self.number);
-        field("equal", self.equal);
-        field("at", self.at);
-    }
+    CFSGATE_FIELDS(number, equal, at);
 };
 
 /// This node's tree had diverged and was replaced by another node's.
@@ -129,12 +90,7 @@ struct LostTree {
     std::uint64_t entries = 0;
     std::string snapshot;  ///< empty if the tree could not be saved
 
-    static void fields(auto& self, auto&& field) {
-        field("at", self.at);
-        field("winner", self.winner);
-        field("entries", self.entries);
-        field("snapshot", self.snapshot);
-    }
+    CFSGATE_FIELDS(at, winner, entries, snapshot);
 };
 
 /// Changes that a state sync has displaced, until they are merged or discarded.
@@ -145,13 +101,7 @@ struct Fork {
     std::uint32_t winner = 0;
     std::uint64_t paths = 0;
 
-    static void fields(auto& self, auto&& field) {
-        field("id", self.id);
-        field("node", self.node);
-        field("at", self.at);
-        field("winner", self.winner);
-        field("paths", self.paths);
-    }
+    CFSGATE_FIELDS(id, node, at, winner, paths);
 };
 
 /// A guest that runs on a node which does not have its configuration.
@@ -162,13 +112,7 @@ struct StrayGuest {
     std::optional<std::uint32_t> pid;  ///< of a VM
     std::optional<std::string> owner;  ///< the node that has its configuration, if any
 
-    static void fields(auto& self, auto&& field) {
-        field("vmid", self.vmid);
-        field("type", self.type);
-        field("node", self.node);
-        field("pid", self.pid);
-        field("owner", self.owner);
-    }
+    CFSGATE_FIELDS(vmid, type, node, pid, owner);
 };
 
 /// The last period in which this node forced quorum.
@@ -178,12 +122,7 @@ struct ForcedQuorum {
     std::optional<std::int64_t> ended;  ///< empty while quorum is forced
     std::string snapshot;
 
-    static void fields(auto& self, auto&& field) {
-        field("since", self.since);
-        field("until", self.until);
-        field("ended", self.ended);
-        field("snapshot", self.snapshot);
-    }
+    CFSGATE_FIELDS(since, until, ended, snapshot);
 };
 
 /// The copy in the cluster file system, which corosync may not have loaded.
@@ -193,12 +132,7 @@ struct CorosyncConf {
     bool lists_this_node = true;
     std::optional<std::string> qdevice_host;  ///< empty if no QDevice is configured
 
-    static void fields(auto& self, auto&& field) {
-        field("config_version", self.config_version);
-        field("modified", self.modified);
-        field("lists_this_node", self.lists_this_node);
-        field("qdevice_host", self.qdevice_host);
-    }
+    CFSGATE_FIELDS(config_version, modified, lists_this_node, qdevice_host);
 };
 
 struct Cluster {
@@ -266,44 +200,15 @@ struct Cluster {
         return nullptr;
     }
 
-    static void fields(auto& self, auto&& field) {
-        field("name", self.name);
-        field("config_version", self.config_version);
-        field("reload_rejected", self.reload_rejected);
-        field("corosync_conf", self.corosync_conf);
-        field("conf_mismatch", self.conf_mismatch);
-        field("node_id", self.node_id);
-        field(kNodes, self.nodes);
-        field("quorate", self.quorate);
-        field("quorate_since", self.quorate_since);
-        field("why_not_quorate", self.why_not_quorate);
-        field("votes", self.votes);
-        field("nodes_that_may_fail", self.nodes_that_may_fail);
-        field("links", self.links);
-        field("configuration", self.configuration);
-        // 455f11f has the values group only as `status`, 56b277a only as `values`.
-        field("status", self.values);
-        field("values", self.values);
-        field("awaiting_rotation", self.awaiting_rotation);
-        field("rotations", self.rotations);
-        field("last_leader", self.last_leader);
-        field(kLastVerification, self.last_verification);
-        field("in_flight", self.in_flight);
-        field("held", self.held);
-        field("apply_waiting", self.apply_waiting);
-        field("apply_lag_ms", self.apply_lag_ms);
-        field("corosync_wait_ms", self.corosync_wait_ms);
-        field("lost_tree", self.lost_tree);
-        field("forced_quorum", self.forced_quorum);
-        field("forks", self.forks);
-        field("stray_guests", self.stray_guests);
-        field("ack_limit", self.ack_limit);
-        field("requires_majority", self.requires_majority);
-        field("is_foreign", self.is_foreign);
-        field("excluded_by", self.excluded_by);
-        field("awaits_sync", self.awaits_sync);
-        field("is_other_corosync", self.is_other_corosync);
-    }
+    // 455f11f has the values group only as `status`, 56b277a only as `values`.
+    CFSGATE_FIELDS(name, config_version, reload_rejected, corosync_conf, conf_mismatch, node_id,
+                   as(nodes, kNodes), quorate, quorate_since, why_not_quorate, votes,
+                   nodes_that_may_fail, links, configuration, as(values, "status"), values,
+                   awaiting_rotation, rotations, last_leader,
+                   as(last_verification, kLastVerification), in_flight, held, apply_waiting,
+                   apply_lag_ms, corosync_wait_ms, lost_tree, forced_quorum, forks, stray_guests,
+                   ack_limit, requires_majority, is_foreign, excluded_by, awaits_sync,
+                   is_other_corosync);
 };
 
 }  // namespace cfsgate::responses

@@ -7,7 +7,8 @@
 #include <string>
 #include <vector>
 
-#include "gateway/control/responses_store.h"
+#include "gateway/api/responses_store.h"
+#include "store/base/fields.h"
 
 namespace cfsgate::responses {
 
@@ -19,14 +20,7 @@ struct Mount {
     std::uint64_t notifications = 0;
     std::uint64_t held_truncations = 0;
 
-    static void fields(auto& self, auto&& field) {
-        field("point", self.point);
-        field("fuse_connection", self.fuse_connection);
-        field("requests", self.requests);
-        field("interrupted", self.interrupted);
-        field("notifications", self.notifications);
-        field("held_truncations", self.held_truncations);
-    }
+    CFSGATE_FIELDS(point, fuse_connection, requests, interrupted, notifications, held_truncations);
 };
 
 /// The fields common to the NFS and 9P servers. Addresses and counters are sent only while `on`.
@@ -72,10 +66,7 @@ struct StaleMount {
     std::uint64_t port = 0;
     std::string point;  ///< empty if it is detached, or only in a container
 
-    static void fields(auto& self, auto&& field) {
-        field("port", self.port);
-        field("point", self.point);
-    }
+    CFSGATE_FIELDS(port, point);
 };
 
 struct NfsServer : NetworkServer {
@@ -115,15 +106,7 @@ struct IpcServer {
     std::uint64_t broken = 0;
     std::uint64_t unread = 0;
 
-    static void fields(auto& self, auto&& field) {
-        field("service", self.service);
-        field("open", self.open);
-        field("connections", self.connections);
-        field("refused", self.refused);
-        field("requests", self.requests);
-        field("broken", self.broken);
-        field("unread", self.unread);
-    }
+    CFSGATE_FIELDS(service, open, connections, refused, requests, broken, unread);
 };
 
 struct ControlSocket {
@@ -132,12 +115,7 @@ struct ControlSocket {
     std::uint64_t requests = 0;
     std::uint64_t bad_requests = 0;
 
-    static void fields(auto& self, auto&& field) {
-        field("connections", self.connections);
-        field("refused", self.refused);
-        field("requests", self.requests);
-        field("bad_requests", self.bad_requests);
-    }
+    CFSGATE_FIELDS(connections, refused, requests, bad_requests);
 };
 
 /// Updates of the RRD files.
@@ -145,10 +123,7 @@ struct MetricFiles {
     std::uint64_t written = 0;
     std::uint64_t failed = 0;
 
-    static void fields(auto& self, auto&& field) {
-        field("written", self.written);
-        field("failed", self.failed);
-    }
+    CFSGATE_FIELDS(written, failed);
 };
 
 struct Files {
@@ -158,13 +133,7 @@ struct Files {
     std::uint64_t timed_out = 0;
     std::uint64_t ignored_chmods = 0;
 
-    static void fields(auto& self, auto&& field) {
-        field("open", self.open);
-        field("pinned", self.pinned);
-        field("pinned_bytes", self.pinned_bytes);
-        field("timed_out", self.timed_out);
-        field("ignored_chmods", self.ignored_chmods);
-    }
+    CFSGATE_FIELDS(open, pinned, pinned_bytes, timed_out, ignored_chmods);
 };
 
 struct OperationCounts {
@@ -172,21 +141,14 @@ struct OperationCounts {
     Histogram done;
     std::uint64_t failed = 0;
 
-    static void fields(auto& self, auto&& field) {
-        field("name", self.name);
-        field("done", self.done);
-        field("failed", self.failed);
-    }
+    CFSGATE_FIELDS(name, done, failed);
 };
 
 struct Locks {
     std::uint64_t held = 0;
     std::uint64_t waiting = 0;
 
-    static void fields(auto& self, auto&& field) {
-        field("held", self.held);
-        field("waiting", self.waiting);
-    }
+    CFSGATE_FIELDS(held, waiting);
 };
 
 /// The watchdog's last check of the mount.
@@ -194,10 +156,7 @@ struct Probe {
     bool ok = false;
     std::int64_t seconds_ago = 0;
 
-    static void fields(auto& self, auto&& field) {
-        field("ok", self.ok);
-        field("seconds_ago", self.seconds_ago);
-    }
+    CFSGATE_FIELDS(ok, seconds_ago);
 };
 
 }  // namespace cfsgate::responses

@@ -9,6 +9,8 @@
 #include <string_view>
 #include <vector>
 
+#include "store/base/fields.h"
+
 namespace cfsgate::responses {
 
 enum class Durability : std::uint8_t { Unknown, Durable, Relaxed };
@@ -26,10 +28,7 @@ struct Histogram {
     std::vector<std::uint64_t> counts;  ///< one for each of kDurationBounds, and one for the rest
     double seconds = 0;                 ///< the sum
 
-    static void fields(auto& self, auto&& field) {
-        field("counts", self.counts);
-        field("seconds", self.seconds);
-    }
+    CFSGATE_FIELDS(counts, seconds);
 };
 
 struct Tree {
@@ -46,14 +45,7 @@ struct Tree {
                         bytes_max == 0 ? 0 : bytes * 100 / bytes_max);
     }
 
-    static void fields(auto& self, auto&& field) {
-        field("version", self.version);
-        field("entries", self.entries);
-        field("entries_max", self.entries_max);
-        field("bytes", self.bytes);
-        field("bytes_max", self.bytes_max);
-        field.omit_if_empty("checksum", self.checksum);
-    }
+    CFSGATE_FIELDS(version, entries, entries_max, bytes, bytes_max, if_set(checksum));
 };
 
 struct Journal {
@@ -64,14 +56,7 @@ struct Journal {
     std::uint64_t bytes = 0;
     std::optional<Histogram> flushes;
 
-    static void fields(auto& self, auto&& field) {
-        field("appended", self.appended);
-        field("synced", self.synced);
-        field("in_tree", self.in_tree);
-        field("segments", self.segments);
-        field("bytes", self.bytes);
-        field("flushes", self.flushes);
-    }
+    CFSGATE_FIELDS(appended, synced, in_tree, segments, bytes, flushes);
 };
 
 /// The read transaction that keeps old pages of tree.mdb in use.
@@ -79,10 +64,7 @@ struct OldestReader {
     std::int64_t age_ms = 0;
     std::string purpose;
 
-    static void fields(auto& self, auto&& field) {
-        field("age_ms", self.age_ms);
-        field("purpose", self.purpose);
-    }
+    CFSGATE_FIELDS(age_ms, purpose);
 };
 
 struct Store {
@@ -96,17 +78,8 @@ struct Store {
     std::optional<OldestReader> oldest_reader;
     Journal journal;
 
-    static void fields(auto& self, auto&& field) {
-        field("state", self.directory);
-        field("durability", self.durability);
-        field("start", self.start);
-        field("failure", self.failure);
-        field("trouble", self.trouble);
-        field("free_bytes", self.free_bytes);
-        field("capacity_bytes", self.capacity_bytes);
-        field("oldest_reader", self.oldest_reader);
-        field("journal", self.journal);
-    }
+    CFSGATE_FIELDS(as(directory, "state"), durability, start, failure, trouble, free_bytes,
+                   capacity_bytes, oldest_reader, journal);
 };
 
 struct ConfigDb {
@@ -116,12 +89,7 @@ struct ConfigDb {
     /// Why the edits that this start found are not applied yet, for display.
     std::optional<std::string> unmerged;
 
-    static void fields(auto& self, auto&& field) {
-        field("written", self.written);
-        field("failure", self.failure);
-        field("edited", self.edited);
-        field("unmerged", self.unmerged);
-    }
+    CFSGATE_FIELDS(written, failure, edited, unmerged);
 };
 
 /// Data was replaced or set aside, and the administrator has not acknowledged it yet.
@@ -132,20 +100,14 @@ struct Notice {
     std::string location;  ///< a path, or "@" and a snapshot name; empty if there is no data
     std::string message;   ///< for display
 
-    static void fields(auto& self, auto&& field) {
-        field("id", self.id);
-        field("kind", self.kind);
-        field("time", self.time);
-        field("location", self.location);
-        field("message", self.message);
-    }
+    CFSGATE_FIELDS(id, kind, time, location, message);
 };
 
 /// The last successful backup job.
 struct Backup {
     std::int64_t time = 0;
 
-    static void fields(auto& self, auto&& field) { field("time", self.time); }
+    CFSGATE_FIELDS(time);
 };
 
 struct MassRemoval {
@@ -154,12 +116,7 @@ struct MassRemoval {
     std::string path;                     ///< the common parent; empty for the root
     std::optional<std::string> snapshot;  ///< the tree before the removal
 
-    static void fields(auto& self, auto&& field) {
-        field("time", self.time);
-        field("removed", self.removed);
-        field("path", self.path);
-        field("snapshot", self.snapshot);
-    }
+    CFSGATE_FIELDS(time, removed, path, snapshot);
 };
 
 struct Restore {
@@ -167,11 +124,7 @@ struct Restore {
     std::uint64_t done = 0;
     std::uint64_t total = 0;
 
-    static void fields(auto& self, auto&& field) {
-        field("running", self.running);
-        field("done", self.done);
-        field("total", self.total);
-    }
+    CFSGATE_FIELDS(running, done, total);
 };
 
 struct Sequencer {
@@ -181,23 +134,14 @@ struct Sequencer {
     std::uint64_t flushes = 0;
     std::uint64_t oldest_waiting_ms = 0;
 
-    static void fields(auto& self, auto&& field) {
-        field("submitted", self.submitted);
-        field("completed", self.completed);
-        field("batches", self.batches);
-        field("flushes", self.flushes);
-        field("oldest_waiting_ms", self.oldest_waiting_ms);
-    }
+    CFSGATE_FIELDS(submitted, completed, batches, flushes, oldest_waiting_ms);
 };
 
 struct Certificate {
     std::string path;
     std::int64_t end = 0;
 
-    static void fields(auto& self, auto&& field) {
-        field("path", self.path);
-        field("end", self.end);
-    }
+    CFSGATE_FIELDS(path, end);
 };
 
 }  // namespace cfsgate::responses

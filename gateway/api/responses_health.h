@@ -7,6 +7,8 @@
 #include <string_view>
 #include <vector>
 
+#include "store/base/fields.h"
+
 namespace cfsgate::responses {
 
 enum class Severity : std::uint8_t { Unknown, Warning, Problem };
@@ -33,15 +35,7 @@ struct Finding {
     bool is_problem() const { return severity != Severity::Warning; }
     std::string text() const { return summary + ". " + remedy; }
 
-    static void fields(auto& self, auto&& field) {
-        field("id", self.id);
-        field("severity", self.severity);
-        field("summary", self.summary);
-        field("remedy", self.remedy);
-        field("node", self.node);
-        field("reporter", self.reporter);
-        field("check", self.check);
-    }
+    CFSGATE_FIELDS(id, severity, summary, remedy, node, reporter, check);
 };
 
 /// What a node tells the others about itself.
@@ -49,10 +43,7 @@ struct NodeHealth {
     std::string version;
     std::vector<Finding> findings;
 
-    static void fields(auto& self, auto&& field) {
-        field("version", self.version);
-        field("findings", self.findings);
-    }
+    CFSGATE_FIELDS(version, findings);
 };
 
 }  // namespace cfsgate::responses

@@ -4,7 +4,7 @@
 // part of the protocol: never reword it.
 #pragma once
 
-#include "gateway/control/responses.h"
+#include "gateway/api/responses.h"
 
 namespace cfsgate::responses {
 

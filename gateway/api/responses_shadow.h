@@ -7,16 +7,15 @@
 #include <string>
 #include <vector>
 
+#include "store/base/fields.h"
+
 namespace cfsgate::responses {
 
 struct ShadowFinding {
     std::int64_t time = 0;
     std::string text;  ///< for display
 
-    static void fields(auto& self, auto&& field) {
-        field("time", self.time);
-        field("text", self.text);
-    }
+    CFSGATE_FIELDS(time, text);
 };
 
 /// The counts cover all runs since the shadow's store was created.
@@ -33,19 +32,8 @@ struct Shadow {
     std::int64_t current_at = 0;         ///< when it last had all of pmxcfs's changes; 0: unknown
     bool is_wal_deleted = false;         ///< pmxcfs writes to a deleted WAL
 
-    static void fields(auto& self, auto&& field) {
-        field("source", self.source);
-        field("since", self.since);
-        field("changes", self.changes);
-        field("differences", self.differences);
-        field("gaps", self.gaps);
-        field("transfers", self.transfers);
-        field("last_differences", self.last_differences);
-        field("last_gaps", self.last_gaps);
-        field("failure", self.failure);
-        field("current_at", self.current_at);
-        field("is_wal_deleted", self.is_wal_deleted);
-    }
+    CFSGATE_FIELDS(source, since, changes, differences, gaps, transfers, last_differences,
+                   last_gaps, failure, current_at, is_wal_deleted);
 };
 
 }  // namespace cfsgate::responses

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // The status response of the control socket, shared by the daemon and its clients.
 //
-// Each struct lists its JSON keys once, in fields(). Times are seconds since 1970. An empty optional
+// Each struct lists its JSON keys in CFSGATE_FIELDS. Times are seconds since 1970. An empty optional
 // is sent as null. Decide on enums, booleans and numbers only: a member marked "for display" can be
 // reworded in any version.
 //
@@ -16,14 +16,15 @@
 #include <string_view>
 #include <vector>
 
-#include "gateway/control/responses_audit.h"
-#include "gateway/control/responses_changes.h"
-#include "gateway/control/responses_cluster.h"
-#include "gateway/control/responses_frontends.h"
-#include "gateway/control/responses_health.h"
-#include "gateway/control/responses_history.h"
-#include "gateway/control/responses_shadow.h"
-#include "gateway/control/responses_store.h"
+#include "gateway/api/responses_audit.h"
+#include "gateway/api/responses_changes.h"
+#include "gateway/api/responses_cluster.h"
+#include "gateway/api/responses_frontends.h"
+#include "gateway/api/responses_health.h"
+#include "gateway/api/responses_history.h"
+#include "gateway/api/responses_shadow.h"
+#include "gateway/api/responses_store.h"
+#include "store/base/fields.h"
 #include "store/base/json.h"
 
 namespace cfsgate::responses {
@@ -45,10 +46,7 @@ struct UnownedGuests {
     std::string node;
     std::uint64_t count = 0;
 
-    static void fields(auto& self, auto&& field) {
-        field("node", self.node);
-        field("count", self.count);
-    }
+    CFSGATE_FIELDS(node, count);
 };
 
 struct Status {
@@ -111,67 +109,26 @@ struct Status {
         return cluster ? cluster->qdevice() : std::nullopt;
     }
 
-    static void fields(auto& self, auto&& field) {
-        field("version", self.version);
-        field("mode", self.mode);
-        field("node", self.node);
-        field("pid", self.pid);
-        field("service", self.service);
-        field("is_installed", self.is_installed);
-        field("started", self.started);
-        field("time", self.time);
-        field("quorate", self.quorate);
-        field("internal_errors", self.internal_errors);
-        field("tree", self.tree);
-        field("own_guests", self.own_guests);
-        field("has_corosync_conf", self.has_corosync_conf);
-        field("unowned_guests", self.unowned_guests);
-        field("store", self.store);
-        field("config_db", self.config_db);
-        field("notices", self.notices);
-        field("backup", self.backup);
-        field("guard", self.mass_removal);
-        field("restore", self.restore);
-        field("history", self.history);
-        field("trial", self.trial);
-        field("other_trials", self.other_trials);
-        field("shadow", self.shadow);
-        field("audit_log", self.audit_log);
-        field("mount", self.mount);
-        field("nfs", self.nfs);
-        field("9p", self.p9);
-        field("ipc", self.ipc);
-        field("metrics", self.metric_files);
-        field("sequencer", self.sequencer);
-        field(kCluster, self.cluster);
-        field("invite_port", self.invite_port);
-        field("files", self.files);
-        field("operations", self.operations);
-        field("certificates", self.certificates);
-        field("locks", self.locks);
-        field("probe", self.probe);
-        field("control", self.control);
-        field(kFindings, self.findings);
-    }
+    CFSGATE_FIELDS(version, mode, node, pid, service, is_installed, started, time, quorate,
+                   internal_errors, tree, own_guests, has_corosync_conf, unowned_guests, store,
+                   config_db, notices, backup, as(mass_removal, "guard"), restore, history, trial,
+                   other_trials, shadow, audit_log, mount, nfs, as(p9, "9p"), ipc,
+                   as(metric_files, "metrics"), sequencer, as(cluster, kCluster), invite_port,
+                   files, operations, certificates, locks, probe, control, as(findings, kFindings));
 };
 
-/// Also writes the text fields that released clients depend on.
-nlohmann::json encode(const Status& status);
-nlohmann::json encode(const std::vector<Finding>& findings);
-nlohmann::json encode(const NodeHealth& health);
-nlohmann::json encode(const Trial& trial);
-nlohmann::json encode(const Shadow& shadow);
-nlohmann::json encode(const Position& position);
-nlohmann::json encode(const Restored& restored);
-nlohmann::json encode(const Merged& merged);
+/// Also writes the text fields that released clients depend on. responses.cc lists the types that
+/// these two templates are available for.
+template <class Response>
+nlohmann::json encode(const Response& response);
 
 /// Reads the response of a daemon of any version, and never fails. A key that is missing or
 /// malformed leaves its member at the default, which never claims quorum, sync or a vote. Unknown
 /// keys are ignored, and an unknown identifier reads as Unknown.
+template <class Response>
+Response decode(const nlohmann::json& object);
+
+/// The same, and sets `malformed_fields`.
 Status decode_status(const nlohmann::json& response);
-NodeHealth decode_node_health(const nlohmann::json& value);
-Restored decode_restored(const nlohmann::json& response);
-Merged decode_merged(const nlohmann::json& response);
-Trial decode_trial(const nlohmann::json& response);
 
 }  // namespace cfsgate::responses

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "gateway/control/responses.h"
+#include "gateway/api/responses.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
