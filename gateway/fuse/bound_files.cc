@@ -66,7 +66,13 @@ HandlePtr find_own_handle(std::vector<HandlePtr> handles, pid_t thread) {
 
 }  // namespace
 
-Result<FileId> file_to_open(MountAdapter& adapter, const Caller& caller, KernelNode node) {
+Result<FileId> file_to_open(MountAdapter& adapter, const Caller& caller, KernelNode node,
+                            int flags) {
+    // The kernel's own OPEN has no flags. It adds O_LARGEFILE to that of a 64-bit program.
+    if (flags == 0) {
+        const HandlePtr own = find_own_handle(adapter.handles.open_on(node), caller.pid);
+        if (own) return own->file->id();
+    }
     if (adapter.cache.refuses_open(node, caller.pid)) return fail(Errno::StaleHandle);
     const auto departure = adapter.cache.departure(node, caller.pid);
     if (!departure || departure->was_looked_up) return file_of(node);

@@ -10,9 +10,13 @@
 
 namespace cfsgate::gateway::fuse {
 
-/// The file that an OPEN of `node` means.
+/// The file that an OPEN of `node` with these flags means.
+///
+/// For FS_IOC_GETFLAGS and similar calls on a descriptor, the kernel opens the node once more, and
+/// passes ESTALE on to the program. Such an OPEN means the file of the caller's descriptor.
 /// Errors: StaleHandle if no file has the node's path; NoAccess.
-Result<FileId> file_to_open(MountAdapter& adapter, const Caller& caller, KernelNode node);
+Result<FileId> file_to_open(MountAdapter& adapter, const Caller& caller, KernelNode node,
+                            int flags);
 
 /// The file that a GETATTR or SETATTR of `node` means. `handle` is the request's, or 0.
 ///

@@ -86,7 +86,7 @@ void open_now(MountAdapter& adapter, fuse_req_t request, const RequestName& name
 void do_open(fuse_req_t request, fuse_ino_t ino, fuse_file_info* info) {
     MountAdapter& adapter = begin(request);
     const KernelNode node(ino);
-    const auto meant = file_to_open(adapter, caller_of(request), node);
+    const auto meant = file_to_open(adapter, caller_of(request), node, info->flags);
     // After ESTALE the kernel looks the name up again and comes back.
     if (!meant) return reply_error(request, meant.error());
     const FileId id = *meant;

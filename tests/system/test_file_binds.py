@@ -2,6 +2,7 @@
 """A bind mount of a single file follows its path."""
 import contextlib
 import errno
+import fcntl
 import os
 import random
 import signal
@@ -69,6 +70,29 @@ def read_checked(path):
         data = file.read()
         assert os.fstat(file.fileno()).st_size == len(data)
     return data
+
+
+def assert_has_no_flags(file):
+    fs_ioc_getflags = 0x80086601
+    with cfs.raises(errno.ENOTTY):
+        fcntl.ioctl(file, fs_ioc_getflags, bytes(8))
+
+
+@pytest.mark.parametrize("save", [save_by_mount, save_by_socket, save_by_deleting])
+@pytest.mark.parametrize("is_bound", [False, True], ids=["by name", "bound"])
+def test_an_archiver_can_ask_for_the_flags_of_a_replaced_file(daemon, bind, save, is_bound):
+    path = bind() if is_bound else daemon.path("d/f")
+    with open(path, "rb") as file:
+        save(daemon, "d/f", b"second")
+        assert_has_no_flags(file)
+        assert read_checked(path) == b"second"
+
+
+def test_an_archiver_can_ask_for_the_flags_of_a_deleted_file(daemon):
+    with open(daemon.path("d/f"), "rb") as file:
+        os.unlink(daemon.path("d/f"))
+        assert_has_no_flags(file)
+        assert file.read() == b"first"
 
 
 def restart(daemon, how=signal.SIGUSR1):
