@@ -28,19 +28,19 @@ std::vector<std::string_view> split_words(std::string_view text) {
 
 tl::unexpected<Error> invalid(const std::string& what) { return fail(Errno::Invalid, what); }
 
-std::string quoted(std::string_view text) { return "\"" + std::string(text) + "\""; }
+std::string in_quotes(std::string_view text) { return "\"" + std::string(text) + "\""; }
 
 /// In the one way that the tree's paths are written in.
 Result<std::string> parse_private_path(std::string_view text) {
     std::string path;
     for (const auto component : path_components(text)) {
         if (component == "." || component == "..") {
-            return invalid(quoted(text) + " is not a normalized path");
+            return invalid(in_quotes(text) + " is not a normalized path");
         }
         path = join_path(path, component);
     }
     if (!is_private_path(path)) {
-        return invalid(quoted(text) +
+        return invalid(in_quotes(text) +
                        " is not a private directory such as priv/acme or nodes/n1/priv");
     }
     return path;
@@ -60,7 +60,7 @@ Status parse_squash(std::string_view value, Squash& squash) {
     } else if (value == "none") {
         squash = Squash::None;
     } else {
-        return invalid("squash must be root, all or none, not " + quoted(value));
+        return invalid("squash must be root, all or none, not " + in_quotes(value));
     }
     return {};
 }
@@ -88,7 +88,7 @@ Result<Topic> parse_option(std::string_view word, ExportRule& rule) {
         CFSGATE_TRY(parse_private_paths(value, rule.restriction.private_paths));
         return Topic::Private;
     }
-    return invalid("unknown option " + quoted(word) +
+    return invalid("unknown option " + in_quotes(word) +
                    "; expected ro, rw, squash=, insecure or private=");
 }
 
@@ -96,7 +96,7 @@ Result<Network> parse_network(std::string_view word) {
     const Network network = CFSGATE_TRY(Network::parse(word));
     // A network around it, such as 0.0.0.0/0, is fine: loopback callers do not come by it.
     if (network.address().is_loopback()) {
-        return invalid(quoted(word) + " is a loopback address and needs no rule: the kernel " +
+        return invalid(in_quotes(word) + " is a loopback address and needs no rule: the kernel " +
                        "identifies local clients");
     }
     return network;
@@ -113,7 +113,7 @@ Result<ExportRule> parse_export_rule(std::string_view text) {
     for (auto word = words.begin() + 1; word != words.end(); ++word) {
         const Topic topic = CFSGATE_TRY(parse_option(*word, rule));
         if (std::find(said.begin(), said.end(), topic) != said.end()) {
-            return invalid(quoted(*word) + " repeats or contradicts an earlier option");
+            return invalid(in_quotes(*word) + " repeats or contradicts an earlier option");
         }
         said.push_back(topic);
     }

@@ -50,7 +50,7 @@ bool is_list(std::string_view name) {
     return std::find(kLists.begin(), kLists.end(), name) != kLists.end();
 }
 
-std::string quoted(std::string_view text) { return "'" + std::string(text) + "'"; }
+std::string in_quotes(std::string_view text) { return "'" + std::string(text) + "'"; }
 
 tl::unexpected<Error> wrong(std::size_t line, const std::string& what) {
     return fail(Errno::Invalid, "line " + std::to_string(line) + ": " + what);
@@ -88,7 +88,8 @@ public:
     }
     Result<ConfSection> finish() {
         if (depth() == 0) return std::move(open_.front());
-        return wrong(inner().blocks.back().first, quoted(inner().name + " {") + " is not closed");
+        return wrong(inner().blocks.back().first,
+                     in_quotes(inner().name + " {") + " is not closed");
     }
     std::size_t path_bytes() const {
         std::size_t bytes = 0;
@@ -99,7 +100,7 @@ public:
 private:
     Status attach(ConfSection done, std::size_t line) {
         if (!merge_ && !is_list(done.name) && !inner().section(done.name).name.empty()) {
-            return wrong(line, quoted(done.name) + " appears twice");
+            return wrong(line, in_quotes(done.name) + " appears twice");
         }
         merge(inner().sections, std::move(done));
         return {};
@@ -141,7 +142,7 @@ Status take_line(Builder& builder, std::string_view line, std::size_t number) {
     if (content.find('}') != std::string_view::npos) {
         return wrong(number, "'}' must be on a line of its own");
     }
-    return wrong(number, quoted(content) + " has no value");
+    return wrong(number, in_quotes(content) + " has no value");
 }
 
 struct Word {
@@ -188,7 +189,7 @@ Result<ConfSection> parse_words(std::string_view text) {
             const std::string key(word.substr(0, word.size() - 1));
             builder.inner().values.push_back({key, std::string(words[++i].text), line});
         } else {
-            return wrong(line, quoted(word) + " has no value");
+            return wrong(line, in_quotes(word) + " has no value");
         }
     }
     return builder.finish();
@@ -241,12 +242,12 @@ bool can_stand(std::string_view text) {
 
 Status check_value(std::string_view key, std::string_view value) {
     if (can_stand(key) && can_stand(value) && key.find(':') == std::string_view::npos) return {};
-    return fail(Errno::Invalid, quoted(key) + " has the invalid value " + quoted(value));
+    return fail(Errno::Invalid, in_quotes(key) + " has the invalid value " + in_quotes(value));
 }
 
 Status check_section(const ConfSection& section) {
     if (!can_stand(section.name))
-        return fail(Errno::Invalid, quoted(section.name) + ": missing name");
+        return fail(Errno::Invalid, in_quotes(section.name) + ": missing name");
     for (const ConfValue& one : section.values) CFSGATE_TRY(check_value(one.key, one.value));
     for (const ConfSection& one : section.sections) CFSGATE_TRY(check_section(one));
     return {};
