@@ -17,6 +17,16 @@ using std::chrono::milliseconds;
 
 class StopSignalsTest : public ::testing::Test {
 protected:
+    /// StopSignals changes both permanently, and other tests share this process.
+    StopSignalsTest() {
+        ::pthread_sigmask(SIG_SETMASK, nullptr, &mask);
+        ::sigaction(SIGPIPE, nullptr, &on_broken_pipe);
+    }
+    ~StopSignalsTest() override {
+        ::pthread_sigmask(SIG_SETMASK, &mask, nullptr);
+        ::sigaction(SIGPIPE, &on_broken_pipe, nullptr);
+    }
+
     std::unique_ptr<StopSignals> start(milliseconds grace, milliseconds same_request) {
         StopSignals::Actions actions;
         actions.stop = [this](int signal) { stopped.set_value(signal); };
@@ -30,6 +40,8 @@ protected:
         return std::move(*started);
     }
 
+    sigset_t mask{};
+    struct sigaction on_broken_pipe{};
     std::promise<int> stopped;
     std::promise<std::string> given_up;
     std::atomic<bool> given_up_once{false};
