@@ -199,16 +199,15 @@ def test_what_is_kept_is_given_back(daemon, folder):
             return int(file.read().split()[1]) * 4096
 
     def churn():
-        for _ in range(20):
+        for _ in range(80):
             cfs.replace(path, bytes(MIB))
             with open(path, "rb") as file:
                 cfs.replace(path, bytes(MIB))
                 assert len(file.read()) == MIB
 
-    churn()
+    churn()  # fills the daemon's buffers and the allocator's arenas
     before = resident()
-    churn()
-    churn()
+    churn()  # would keep 80 MiB
     assert resident() < before + 60 * MIB
 
 
