@@ -75,14 +75,17 @@ class LabError(Exception):
 
 def wait_for(condition, seconds, what, every=0.02):
     """Waits until `condition()` is true, and returns what it gave. LabError after `seconds`."""
-    end = time.monotonic() + seconds
+    start = time.monotonic()
     while True:
+        asked = time.monotonic()
         result = condition()
         if result:
             return result
-        if time.monotonic() > end:
+        now = time.monotonic()
+        if now > start + seconds:
             raise LabError(f"after {seconds} s still not: {what}")
-        time.sleep(every)
+        # A condition that starts a program would otherwise occupy a CPU for the whole wait.
+        time.sleep(max(every, min(3 * (now - asked), (now - start) / 4, 0.25)))
 
 
 # --- Processes ---

@@ -8,6 +8,7 @@ import base64
 import contextlib
 import ctypes
 import errno
+import functools
 import grp
 import glob
 import json
@@ -52,10 +53,10 @@ def build_directory():
 
 def find_program(name):
     """The path of a built program, or None. The thread sanitizer's build has no `cfsgate`, which has one
-    thread: then it is that of the debug build."""
+    thread: then it is that of the release build."""
     builds = [build_directory()]
     if name == "cfsgate":
-        builds.append(os.path.join(build_directory(), "..", "debug"))
+        builds.append(os.path.join(build_directory(), "..", "release"))
     for build in builds:
         for folder in ("gateway", "gateway/daemon", "clients", "tests/system", "tests/support",
                        "tests/bench", "."):
@@ -71,6 +72,7 @@ def program(name):
     return path
 
 
+@functools.cache
 def sanitized():
     """Whether the daemon was built with a sanitizer: everything is slower then."""
     with open(program("cfsgated"), "rb") as file:
@@ -102,14 +104,17 @@ class NotInTime(AssertionError):
 
 def wait_for(condition, what, seconds=10.0, every=0.005):
     """The first true value of condition(); fails the test when the deadline passes."""
-    end = time.monotonic() + seconds
+    start = time.monotonic()
     while True:
+        asked = time.monotonic()
         result = condition()
         if result:
             return result
-        if time.monotonic() > end:
+        now = time.monotonic()
+        if now > start + seconds:
             raise NotInTime(f"not within {seconds} s: {what}")
-        time.sleep(every)
+        # A condition that starts a program would otherwise occupy a CPU for the whole wait.
+        time.sleep(max(every, min(3 * (now - asked), (now - start) / 4, 0.25)))
 
 
 @contextlib.contextmanager

@@ -3,13 +3,32 @@
 
 In memory a listing is a dictionary of sets: the entries below each heading.
 """
+import functools
+import lzma
+import os
 import pathlib
+import shutil
+import tempfile
 
 import cfs
 
 DIRECTORY = pathlib.Path(cfs.DATA, "releases")
 NAMES = sorted(path.name for path in DIRECTORY.iterdir() if path.is_dir())
 BUILDS_OF_0_1 = ("455f11f", "56b277a", "e0897f6")
+
+
+@functools.cache
+def _decompressed_samples(release):
+    file = tempfile.TemporaryFile()
+    with lzma.open(DIRECTORY / release / "samples.tar.xz") as archive:
+        shutil.copyfileobj(archive, file)
+    file.flush()
+    return file
+
+
+def samples(release):
+    """The path of the release's samples as a tar file. Decompressing them takes seconds."""
+    return f"/proc/{os.getpid()}/fd/{_decompressed_samples(release).fileno()}"
 
 
 def read(path):
