@@ -17,7 +17,8 @@ set(CFSGATE_SANITIZE "" CACHE STRING "Sanitizers, such as address,undefined")
 find_program(CCACHE ccache)
 if(CCACHE)
   set(CMAKE_C_COMPILER_LAUNCHER ${CCACHE})
-  set(CMAKE_CXX_COMPILER_LAUNCHER ${CCACHE})
+  # ccache stores objects that use a precompiled header only with these settings.
+  set(CMAKE_CXX_COMPILER_LAUNCHER env CCACHE_SLOPPINESS=pch_defines,time_macros ${CCACHE})
 endif()
 
 include(cmake/cfsgate.cmake)
@@ -46,14 +47,9 @@ find_package(nlohmann_json REQUIRED)
 
 add_subdirectory(store)
 add_subdirectory(replication)
-# Simulated clusters run these libraries for minutes: optimised, they take half of the time in them.
-if(CMAKE_BUILD_TYPE STREQUAL "Debug" AND NOT CFSGATE_SANITIZE)
-  foreach(library base model store replication_core replication)
-    target_compile_options(cfsgate_${library} PRIVATE -O1)
-  endforeach()
-endif()
 add_subdirectory(gateway)
 add_subdirectory(clients)
+cfsgate_share_headers(store replication gateway clients)
 # `cfsgate web` and `cfsgate cluster invite` run the last two.
 add_custom_target(programs DEPENDS cfsgated cfsgate cfsgate-console cfsgate-invite)
 include(cmake/packaging.cmake)

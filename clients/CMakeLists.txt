@@ -265,8 +265,6 @@ add_library(cfsgate_clients STATIC
   commands/watch.cc
   commands/web.cc)
 target_link_libraries(cfsgate_clients PUBLIC cfsgate_client_parts PRIVATE PkgConfig::LIBNFS)
-# Commands change most often, so a change recompiles only a third of them.
-set_target_properties(cfsgate_clients PROPERTIES UNITY_BUILD_BATCH_SIZE 34)
 
 add_executable(cfsgate main.cc)
 target_link_libraries(cfsgate PRIVATE cfsgate_clients)

@@ -45,7 +45,7 @@ def is_built(path: pathlib.PurePath, files: Files) -> bool:
             if (f"${{PROJECT_SOURCE_DIR}}/{path}" in words or path.is_relative_to(directory)
                     and str(path.relative_to(directory)) in words):
                 return True
-    return f"/{path}" in files.get("cmake/cfsgate.cmake", "")
+    return False
 
 
 def has_fuzzer(corpus: str, files: Files) -> bool:

@@ -126,10 +126,10 @@ def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("action", choices=["build", "update", "check", "self-test"])
-    parser.add_argument("--cfsgate", default=REPOSITORY / "build/debug/clients/cfsgate",
-                        help="path of cfsgate (default: the debug build)")
-    parser.add_argument("--cfsgated", default=REPOSITORY / "build/debug/gateway/cfsgated",
-                        help="path of cfsgated (default: the debug build)")
+    parser.add_argument("--cfsgate", default=REPOSITORY / "build/release/clients/cfsgate",
+                        help="path of cfsgate (default: the release build)")
+    parser.add_argument("--cfsgated", default=REPOSITORY / "build/release/gateway/cfsgated",
+                        help="path of cfsgated (default: the release build)")
     parser.add_argument("--version", default="0", help="version to print in the man pages")
     parser.add_argument("--output", type=pathlib.Path, help="directory for the man pages")
     arguments = parser.parse_args()

@@ -1,4 +1,8 @@
 find_package(GTest REQUIRED)
+include(${PROJECT_SOURCE_DIR}/cmake/tests.cmake)
+# In every preset, because no installation depends on this code.
+add_compile_options(-Werror)
+add_custom_target(unit_tests)
 add_subdirectory(support)
 add_subdirectory(unit)
 add_subdirectory(system)
@@ -44,30 +48,39 @@ set_tests_properties(check.layers check.layers_self_test check.classes check.cla
   check.man_self-test check.word_size PROPERTIES
   TIMEOUT ${CFSGATE_TEST_SECONDS} LABELS check)
 
-# Most tests wait more than they compute. The linters and the sanitizer builds get the idle CPU time.
-add_test(NAME check.lint COMMAND nice -n 19 ${PROJECT_SOURCE_DIR}/scripts/lint --build ${PROJECT_BINARY_DIR})
-set_tests_properties(check.lint PROPERTIES TIMEOUT 3600 LABELS check RESOURCE_LOCK compiler COST 100000)
+# Most tests wait more than they compute, so compilers and linters run beside them and get the idle
+# CPU time. `scripts/test --changed` sets CFSGATE_LINT_SINCE.
+function(cfsgate_background_job name label cost command)
+  add_test(NAME ${name} WORKING_DIRECTORY ${PROJECT_SOURCE_DIR} COMMAND nice -n 19 sh -c "${command}")
+  set_tests_properties(${name} PROPERTIES TIMEOUT 3600 LABELS ${label} RESOURCE_LOCK compiler COST ${cost})
+  if(label STREQUAL "build")
+    set_tests_properties(${name} PROPERTIES FIXTURES_SETUP ${name})
+  endif()
+endfunction()
+cfsgate_background_job(check.lint check 100000
+  "exec scripts/lint --build '${PROJECT_BINARY_DIR}' \${CFSGATE_LINT_SINCE:+--since $CFSGATE_LINT_SINCE}")
+cfsgate_tier(ci check.lint)
+cfsgate_background_job(build.unit build 20000000
+  "exec '${CMAKE_COMMAND}' --build '${PROJECT_BINARY_DIR}' --target unit_tests")
 if(CFSGATE_SANITIZER_TESTS)
   foreach(preset asan tsan)
-    add_test(NAME build.${preset} WORKING_DIRECTORY ${PROJECT_SOURCE_DIR}
-      COMMAND nice -n 19 sh -c ". scripts/lib/build.sh && build_preset ${preset} ci_tests")
-    set_tests_properties(build.${preset} PROPERTIES
-      TIMEOUT 3600 LABELS build FIXTURES_SETUP build.${preset} RESOURCE_LOCK compiler COST 10000000)
+    cfsgate_background_job(build.${preset} build 10000000
+      ". scripts/lib/build.sh && build_preset ${preset} sanitized_tests")
   endforeach()
-  cfsgate_long_tests(build.tsan)
+  cfsgate_tier(ci build.asan)
+  cfsgate_tier(long build.tsan)
+else()
+  add_dependencies(unit_tests replay)
 endif()
 
-# What scripts/test builds of each preset: unit tests run with the sanitizers, mounted ones mostly
-# without.
-set(mounted_tests cfsgated cfsgate)
-get_property(unit_tests GLOBAL PROPERTY CFSGATE_UNIT_TESTS)
+# What scripts/test builds before it starts CTest: for the default tier, and also for any other.
+add_custom_target(default_tools DEPENDS programs
+  clock_shim fault_shim ghost_shim sent_shim stall_shim step_shim throw_shim
+  ipc_intruder ipc_load power_disk simulate winner_probe)
+add_custom_target(further_tools DEPENDS
+  empty_fuse fs_load group_probe history_year random_acts ring_load simulate_cluster)
 if(CFSGATE_SANITIZE STREQUAL "thread")
-  set(tests_here cfsgated ${CFSGATE_UNIT_TESTS_tsan} power_disk ghost_shim)
+  add_custom_target(sanitized_tests DEPENDS cfsgated unit_replication unit_gateway power_disk ghost_shim)
 elseif(CFSGATE_SANITIZE)
-  set(tests_here ${mounted_tests} ${unit_tests} fault_shim)
-else()
-  set(tests_here programs empty_fuse fs_load ring_load group_probe simulate simulate_cluster stall_shim fault_shim ghost_shim throw_shim
-    power_disk history_year random_acts ipc_load ipc_intruder sent_shim step_shim clock_shim winner_probe)
+  add_custom_target(sanitized_tests DEPENDS programs unit_tests fault_shim)
 endif()
-add_custom_target(ci_tests DEPENDS ${tests_here})
-add_custom_target(unit_tests DEPENDS ${unit_tests} cfsgated cfsgate)

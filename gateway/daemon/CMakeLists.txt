@@ -118,7 +118,3 @@ target_link_libraries(cfsgate_daemon
 
 add_executable(cfsgated daemon/main.cc)
 target_link_libraries(cfsgated PRIVATE cfsgate_daemon)
-if(CMAKE_BUILD_TYPE STREQUAL "Debug")
-  # tests/support/throw_shim.cc finds functions by their names.
-  set_target_properties(cfsgated PROPERTIES ENABLE_EXPORTS ON)
-endif()

@@ -2,6 +2,7 @@
 
 # What decoding may allocate; the generated code below calls it.
 add_library(cfsgate_nfs_bounds STATIC nfs/protocol/bounded_xdr.cc)
+set_target_properties(cfsgate_nfs_bounds PROPERTIES UNITY_BUILD OFF)
 target_link_libraries(cfsgate_nfs_bounds PRIVATE cfsgate_options PkgConfig::TIRPC)
 
 # XDR types and codecs, generated from the protocols' descriptions.

@@ -9,12 +9,15 @@ packages_to_build="cmake g++ libboost-dev libboost-program-options-dev libcmap-d
 packages_to_run="fuse3 mount"
 # scripts/package.
 packages_to_package="dpkg-dev file git gzip python3"
-# The tests: their framework, the checks, and the tools whose behaviour on the mount they look at.
-packages_to_test="ansible-core btrfs-progs chromium chromium-driver clang-format corosync corosync-qdevice corosync-qnetd curl dropbear-bin e2fsprogs git
-    groff-base iproute2 libgmock-dev libgtest-dev libqb-dev mmdebstrap mold nano nfs-common openssh-client openssl procps prometheus
-    python3 python3-pytest rrdcached rrdtool rsync sqlite3 strace sudo systemd-container tzdata user-mode-linux util-linux vim"
+# The default tier: its frameworks, the checks, and the tools whose behaviour on the mount it tests.
+packages_to_test="ansible-core btrfs-progs clang-format-22 corosync corosync-qdevice corosync-qnetd curl e2fsprogs git
+    groff-base iproute2 libgmock-dev libgtest-dev libqb-dev nano openssl procps
+    python3 python3-pytest rrdcached rrdtool rsync sqlite3 strace sudo tzdata util-linux vim"
+# Every other tier: the browser, SSH, guest kernels and real hosts.
+packages_for_further_tiers="chromium chromium-driver dropbear-bin mmdebstrap nfs-common openssh-client prometheus
+    systemd-container user-mode-linux"
 # The presets asan, tsan and fuzz. LLVM's symbolizer names the functions in their reports.
-packages_to_sanitize="clang-22 libclang-rt-22-dev llvm-22"
+packages_to_sanitize="clang-22 libclang-rt-22-dev llvm-22 mold"
 # scripts/lint; ESLint comes from npm.
 packages_to_lint="clang-tidy-22 flake8 git mypy python3 shellcheck"
 # Only the tiers package and suites.

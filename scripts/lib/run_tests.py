@@ -2,6 +2,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """Runs ctest and prints, for each tier, how many tests passed, failed, were retried or did not run.
 
+CFSGATE_TIERS selects the tiers, separated by commas.
+
 Up to two system test files that failed run once more, alone. If they pass then, the run passes, and
 the summary counts them as retried. Nothing else is retried: no unit test, check or simulation, and
 no failure that shows lost or wrong data, a crash or a sanitizer report.
@@ -10,12 +12,13 @@ import argparse
 import collections
 import json
 import os
+import pathlib
 import re
-import shutil
 import subprocess
 import sys
 import xml.etree.ElementTree as ElementTree
 
+import changed_tests
 from tier_summary import Counts, after_retry, count_entry, format_summary, results_file
 
 UNSTABLE_MAX = 2
@@ -59,18 +62,36 @@ def run_ctest(directory, arguments):
     return code, [case.get("name") for case in cases], failed
 
 
+def listed_property(test, name):
+    return next((one["value"] for one in test.get("properties", []) if one["name"] == name), [])
+
+
 def tier_of(test: dict) -> str:
-    properties = {one["name"]: one["value"] for one in test.get("properties", [])}
-    return "long" if "long" in properties.get("LABELS", []) else "default"
+    return next((tier for tier in ("long", "ci") if tier in listed_property(test, "LABELS")), "default")
 
 
 def inventory(directory):
-    """{name: (tier, number of tests)} of every entry, selected or not. A program that did not run counts as one."""
+    """{name: (tier, number of tests)} of every entry, selected or not, and {name: the builds that it requires}.
+
+    A program that did not run counts as one test.
+    """
     listed = subprocess.run(["ctest", "--test-dir", directory, "--show-only=json-v1"], check=True,
                             stdout=subprocess.PIPE).stdout
-    entries = {test["name"]: (tier_of(test), 1) for test in json.loads(listed)["tests"]}
+    tests = json.loads(listed)["tests"]
+    entries = {test["name"]: (tier_of(test), 1) for test in tests}
     with open(os.path.join(directory, "Testing", "system-tests.json"), encoding="utf-8") as file:
-        return entries | {name: (entry["tier"], entry["tests"]) for name, entry in json.load(file).items()}
+        entries |= {name: (entry["tier"], entry["tests"]) for name, entry in json.load(file).items()}
+    return entries, {test["name"]: listed_property(test, "FIXTURES_REQUIRED") for test in tests}
+
+
+def selected(entries, builds, since):
+    """The entries of the selected tiers, and the builds that they require."""
+    tiers = (os.environ.get("CFSGATE_TIERS") or "default").split(",")
+    names = {name for name, (tier, _) in entries.items() if tier in tiers and not name.startswith("build.")}
+    if since:
+        optional = {name for name in names if entries[name][0] == "ci"}
+        names -= optional - changed_tests.select(optional, changed_tests.changed_files(since))
+    return names.union(*(builds[name] for name in names))
 
 
 def keep(folder, name, which, output):
@@ -81,18 +102,23 @@ def keep(folder, name, which, output):
     return path
 
 
-def run(directory, arguments):
+def run(directory, arguments, since):
     directory = os.path.abspath(directory)
     kept = os.path.join(directory, "Testing", "failures")
-    for folder in (kept, os.path.join(directory, "Testing", "results")):
-        if os.path.exists(folder):
-            shutil.rmtree(folder)
-    entries = inventory(directory)
+    entries, builds = inventory(directory)
+    chosen = selected(entries, builds, since)
+    # The files of the other tiers stay, because CI runs one tier after the other.
+    for name in chosen:
+        for path in (results_file(directory, name), f"{kept}/{name}.first.txt", f"{kept}/{name}.second.txt"):
+            pathlib.Path(path).unlink(missing_ok=True)
 
     def count(name, failed):
         return count_entry(results_file(directory, name), name not in failed, entries[name][1])
 
-    code, ran, failed = run_ctest(directory, arguments)
+    if since:
+        os.environ["CFSGATE_LINT_SINCE"] = since
+    exclusion = "|".join(map(re.escape, sorted(entries.keys() - chosen)))
+    code, ran, failed = run_ctest(directory, [*arguments, "-E", f"^({exclusion})$"])
     if code != 0 and not failed:
         return code
     counts = {name: count(name, failed) for name in ran}
@@ -148,6 +174,8 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--self-test", action="store_true", help="check this script itself")
+    parser.add_argument("--since", metavar="COMMIT",
+                        help="run only the ci tests that the changes since this commit need")
     parser.add_argument("directory", nargs="?", help="the build whose tests run")
     parser.add_argument("arguments", nargs=argparse.REMAINDER, help="for ctest")
     options = parser.parse_args()
@@ -155,7 +183,7 @@ def main():
         return self_test()
     if not options.directory:
         parser.error("which build?")
-    return run(options.directory, options.arguments)
+    return run(options.directory, options.arguments, options.since)
 
 
 if __name__ == "__main__":

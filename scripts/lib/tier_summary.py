@@ -7,6 +7,7 @@ from collections.abc import Mapping
 
 HOW_TO_RUN = {
     "default": "scripts/test",
+    "ci": "scripts/test --tier ci",
     "long": "scripts/test --long",
     "package": "scripts/test --tier package",
     "pmxcfs": "CFSGATE_PEER=FILE CFSGATE_PEER_ROOT=DIR scripts/test --tier pmxcfs",

@@ -12,10 +12,12 @@ add_executable(simulate_cluster
   use_cases.cc
   world.cc)
 target_link_libraries(simulate_cluster PRIVATE cfsgate_clients Boost::program_options)
+cfsgate_cold_code(simulate_cluster)
 
 if(NOT CFSGATE_SANITIZE)
   add_test(NAME cluster_simulation.sample COMMAND simulate_cluster)
   add_test(NAME cluster_simulation.self_test COMMAND simulate_cluster --self-test)
   set_tests_properties(cluster_simulation.sample cluster_simulation.self_test PROPERTIES
     TIMEOUT 1200 LABELS simulation)
+  cfsgate_tier(ci cluster_simulation.sample cluster_simulation.self_test)
 endif()

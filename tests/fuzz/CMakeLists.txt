@@ -1,4 +1,8 @@
 # Each fuzzer, and the replay of its corpus as a test. See scripts/fuzz.
+add_executable(replay replay_main.cc)
+set_target_properties(replay PROPERTIES ENABLE_EXPORTS ON)
+target_link_libraries(replay PRIVATE ${CMAKE_DL_LIBS})
+
 cfsgate_fuzz(backup
   SOURCES backup.cc
   LIBRARIES cfsgate_store)
@@ -69,14 +73,11 @@ cfsgate_fuzz(wal
 # Proxmox VE's file formats. The seeded tests in pve_test check the same invariants.
 add_library(cfsgate_pve_invariants STATIC pve_invariants.cc)
 target_link_libraries(cfsgate_pve_invariants PUBLIC cfsgate_pve)
+cfsgate_cold_code(cfsgate_pve_invariants)
 foreach(format ceph_config datacenter firewall guest_config hosts json list node_lines
     property_string section_config user_config vzdump_cron)
   cfsgate_fuzz(pve_${format}
     SOURCES pve_format.cc
-    LIBRARIES cfsgate_pve_invariants)
-  foreach(program fuzz_pve_${format} replay_pve_${format})
-    if(TARGET ${program})
-      target_compile_definitions(${program} PRIVATE CFSGATE_PVE_FORMAT="${format}")
-    endif()
-  endforeach()
+    LIBRARIES cfsgate_pve_invariants
+    DEFINITIONS CFSGATE_PVE_FORMAT="${format}")
 endforeach()

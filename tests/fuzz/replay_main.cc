@@ -1,6 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
+// Usage: replay FUZZER PATH...
+//
 // Stands in for libFuzzer where there is none: runs each file of the given directories, or each
 // given file, through the fuzzer's function once. What it finds wrong stops the process.
+#include <dlfcn.h>
+
 #include <algorithm>
 #include <cstdint>
 #include <cstdio>
@@ -11,9 +15,14 @@
 #include <string>
 #include <vector>
 
-extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size);
-
 namespace {
+
+using Fuzzer = int (*)(const std::uint8_t* data, std::size_t size);
+
+/// The build renames each fuzzer's LLVMFuzzerTestOneInput; see cfsgate_fuzz().
+Fuzzer find_fuzzer(const std::string& name) {
+    return reinterpret_cast<Fuzzer>(::dlsym(RTLD_DEFAULT, ("replay_" + name).c_str()));
+}
 
 std::vector<std::filesystem::path> files_of(const std::filesystem::path& place) {
     if (!std::filesystem::is_directory(place)) return {place};
@@ -25,7 +34,7 @@ std::vector<std::filesystem::path> files_of(const std::filesystem::path& place) 
     return files;
 }
 
-bool replay(const std::filesystem::path& path) {
+bool replay(Fuzzer fuzzer, const std::filesystem::path& path) {
     std::ifstream in(path, std::ios::binary);
     const std::string bytes(std::istreambuf_iterator<char>(in), {});
     if (!in.good() && !in.eof()) {
@@ -35,7 +44,7 @@ bool replay(const std::filesystem::path& path) {
     // Before it runs: a crash leaves the name as the last line.
     std::printf("%s\n", path.c_str());
     std::fflush(stdout);
-    LLVMFuzzerTestOneInput(reinterpret_cast<const std::uint8_t*>(bytes.data()), bytes.size());
+    fuzzer(reinterpret_cast<const std::uint8_t*>(bytes.data()), bytes.size());
     return true;
 }
 
@@ -43,10 +52,15 @@ bool replay(const std::filesystem::path& path) {
 
 int main(int argc, char** argv) {
     try {
+        const Fuzzer fuzzer = argc > 2 ? find_fuzzer(argv[1]) : nullptr;
+        if (fuzzer == nullptr) {
+            std::fprintf(stderr, "usage: replay FUZZER PATH...; see scripts/fuzz --list\n");
+            return 2;
+        }
         std::size_t count = 0;
-        for (int i = 1; i < argc; ++i) {
+        for (int i = 2; i < argc; ++i) {
             for (const auto& path : files_of(argv[i])) {
-                if (!replay(path)) return 1;
+                if (!replay(fuzzer, path)) return 1;
                 ++count;
             }
         }

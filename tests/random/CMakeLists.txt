@@ -20,6 +20,7 @@ add_executable(random_acts
   simulated_disk.cc
   tree.cc)
 target_link_libraries(random_acts PRIVATE cfsgate_daemon cfsgate_clients PkgConfig::SQLITE3)
+cfsgate_cold_code(random_acts)
 # It defines functions of the C library that the other sources call.
 set_source_files_properties(io_calls.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 
@@ -28,6 +29,7 @@ function(cfsgate_random name)
   add_test(NAME random.${name} COMMAND nice -n 19 $<TARGET_FILE:random_acts> ${ARGN})
   set_tests_properties(random.${name} PROPERTIES
     TIMEOUT 5400 LABELS simulation RESOURCE_LOCK simulation COST 10000000)
+  cfsgate_tier(ci random.${name})
 endfunction()
 cfsgate_random(store --sequences 30)
 cfsgate_random(admin --admin --sequences 100)

@@ -13,8 +13,9 @@ from harness import findings, forks, journald, recordings, replay
 from harness.shadows import Shadow
 from harness.sqlite_writer import SqliteWriter
 
-pytestmark = [pytest.mark.needs(cluster.why_not), pytest.mark.needs(journald.why_not),
-              pytest.mark.lane("cluster"), pytest.mark.seconds(400)]
+pytestmark = [pytest.mark.ci, pytest.mark.needs(cluster.why_not),
+              pytest.mark.needs(journald.why_not), pytest.mark.lane("cluster"),
+              pytest.mark.seconds(400)]
 
 SECRET = "planted-secret"
 ON = ("--local", "--audit-log", "on")

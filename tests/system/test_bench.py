@@ -18,6 +18,8 @@ sys.path.insert(0, BENCH)
 import report  # noqa: E402  pylint: disable=wrong-import-position
 import servers  # noqa: E402  pylint: disable=wrong-import-position
 
+pytestmark = pytest.mark.ci
+
 LOAD = os.path.join(os.path.abspath(cfs.build_directory()), "tests/bench/fs_load")
 EMPTY = os.path.join(os.path.abspath(cfs.build_directory()), "tests/bench/empty_fuse")
 

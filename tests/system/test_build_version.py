@@ -12,7 +12,11 @@ from harness import checkout, packages
 
 COMMITTED = 1798321500
 COMMITTED_TEXT = "20261226214500"
-RELEASED_PACKAGES = ["0.1.0-1", "0.1.0-1+deb12", "0.1.0-1+deb13"]
+RELEASED_PACKAGES = ["0.1.0-1", "0.1.0-1+deb12", "0.1.0-1+deb13",
+                     "0.2.0+20261229054852.g129cd1c-1+deb12",
+                     "0.2.0+20261229054852.g129cd1c-1+deb13"]
+RELEASE = re.search(r"project\(cfsgate VERSION (\S+)",
+                    cfs.read(f"{checkout.REPOSITORY}/CMakeLists.txt").decode())[1]
 
 
 def git(directory, *words, time=COMMITTED):
@@ -47,7 +51,7 @@ def make_source(tmp_path):
 def version_of(source):
     output = source / "build/version"
     # Packagers set this variable. It must not make all builds equal.
-    cfs.run("env", "SOURCE_DATE_EPOCH=1", "cmake", f"-DSOURCE={source}", "-DRELEASE=0.2.0",
+    cfs.run("env", "SOURCE_DATE_EPOCH=1", "cmake", f"-DSOURCE={source}", f"-DRELEASE={RELEASE}",
             f"-DOUTPUT={output}", "-P", source / "cmake/build_version.cmake", check=True)
     version = re.search(r'return "(.*)"', output.with_suffix(".cc").read_text())[1]
     assert f" {version})" in output.with_suffix(".cmake").read_text()
@@ -67,7 +71,7 @@ def assert_upgrades(*versions):
 
 
 def test_a_commit_has_one_version_in_any_form(source, tmp_path):
-    expected = f"0.2.0+{COMMITTED_TEXT}.g{git(source, 'rev-parse', 'HEAD')[:7]}"
+    expected = f"{RELEASE}+{COMMITTED_TEXT}.g{git(source, 'rev-parse', 'HEAD')[:7]}"
     git(tmp_path, "clone", "--depth", "1", f"file://{source}", "shallow")
     archive = unpack_archive(source, source / "unpacked")
     edit(source / "tests/test.cc", COMMITTED + 5)
@@ -94,7 +98,7 @@ def test_later_sources_are_upgrades(source, tmp_path):
     shutil.rmtree(source / ".git")
     edit(source / "store/file.cc", COMMITTED + 30)
     versions.append(version_of(source))
-    assert versions[-1] == "0.2.0+20261226214530.unknown"
+    assert versions[-1] == f"{RELEASE}+20261226214530.unknown"
     assert_upgrades(*RELEASED_PACKAGES, *(f"{version}-1+deb12" for version in versions))
 
 
@@ -106,6 +110,7 @@ def test_an_unchanged_version_causes_no_rebuild(source):
     assert generated.stat().st_mtime == 1
 
 
+@pytest.mark.ci
 @pytest.mark.needs(packages.missing)
 def test_programs_and_packages_report_one_version(daemon, tmp_path):
     version = daemon.status()["version"]

@@ -8,7 +8,7 @@ import pytest
 import cfs
 import machines
 
-pytestmark = [pytest.mark.needs(machines.why_not), pytest.mark.lane("cluster")]
+pytestmark = [pytest.mark.ci, pytest.mark.needs(machines.why_not), pytest.mark.lane("cluster")]
 
 CA, CA_KEY = "pve-root-ca.pem", "priv/pve-root-ca.key"
 CERTIFICATE, KEY = "nodes/n1/pve-ssl.pem", "nodes/n1/pve-ssl.key"

@@ -236,6 +236,7 @@ def fetch(file, at):
     return dict(zip(names.split(), (float(value) for value in values)))
 
 
+@pytest.mark.ci
 @pytest.mark.seconds(60 + 2 * COLLECTED["seconds"])
 def test_the_collectors_traffic(ring):
     """All nodes send their metrics at once, and each stores those of all, in the right columns."""
@@ -453,6 +454,7 @@ def write_until_it_fails(node, folder):
     return count
 
 
+@pytest.mark.ci
 @pytest.mark.seconds(30 * VANISHINGS)
 def test_the_disk_of_a_member_vanishes_and_returns(ring):
     """The machine goes on, and some of what its kernel had not written is gone. The others must neither
@@ -500,6 +502,7 @@ def times_mended(node):
         return stream.read().count("rebuilt corrupt tree.mdb up to")
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize("found_by", ["a reader", "a state sync"])
 def test_a_damaged_tree_costs_its_own_node_the_group(ring, found_by):
     """It is mended while the daemon serves. The others stay members and lose nothing."""
@@ -537,6 +540,7 @@ def is_member(node, number):
     return re.search(rf"\s{number} \(", members[1]) is not None
 
 
+@pytest.mark.ci
 def test_a_ghost_stops_nobody(ring):
     """Node 1 enters the ring, and its corosync ends within the same sync, as with an old
     config_version. The others' corosyncs then call its daemon a member for ever, and it is the
@@ -560,6 +564,7 @@ def test_a_ghost_stops_nobody(ring):
         ring[1].start_corosync()
 
 
+@pytest.mark.ci
 def test_an_acknowledged_write_is_not_lost(ring):
     """Two nodes write on while the third one's daemon and corosync are killed in turn."""
     def writer(number):
@@ -598,6 +603,7 @@ def test_an_acknowledged_write_is_not_lost(ring):
         assert read(ring[3], name) == name.encode()
 
 
+@pytest.mark.ci
 def test_verification(ring):
     for number in NODES:
         write(ring[number], f"verified-{number}", b"x")
@@ -654,6 +660,7 @@ def expect_in_log(node, level, text):
     cluster.wait_for(there, 5, f"node {node.number} has logged: {text}", every=0.05)
 
 
+@pytest.mark.ci
 def test_a_secret_is_purged_on_all_nodes(ring):
     os.makedirs(path(ring[1], "priv"), exist_ok=True)
     version = secret_that_was_overwritten(ring, "priv/key", SECRET)
@@ -674,6 +681,7 @@ def test_a_secret_is_purged_on_all_nodes(ring):
     assert refused.returncode == 1 and "'..'" in refused.stdout
 
 
+@pytest.mark.ci
 def test_a_node_that_is_down_is_not_asked_to_purge(ring):
     secret = SECRET + b"-2"
     version = secret_that_was_overwritten(ring, "secret-2", secret)
@@ -697,6 +705,7 @@ def test_a_node_that_is_down_is_not_asked_to_purge(ring):
     expect_purged(ring, secret, "secret-2", version)
 
 
+@pytest.mark.ci
 def test_the_page_for_one_damaged_node(ring):
     """docs/backup.md, its commands exactly as written; systemctl is played."""
     node = ring[3]

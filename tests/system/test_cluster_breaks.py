@@ -18,7 +18,7 @@ import machines
 from test_cluster_changes import addresses, conf_of, give_addresses, links_of
 from test_cluster_manager import check_certificates
 
-pytestmark = [pytest.mark.needs(machines.why_not), pytest.mark.lane("cluster")]
+pytestmark = [pytest.mark.ci, pytest.mark.needs(machines.why_not), pytest.mark.lane("cluster")]
 
 KEY = "/etc/corosync/authkey"
 

@@ -10,7 +10,7 @@ import machines
 from test_cluster_breaks import killed_at_each_step
 from test_cluster_changes import conf_of
 
-pytestmark = [pytest.mark.needs(machines.why_not), pytest.mark.lane("cluster")]
+pytestmark = [pytest.mark.ci, pytest.mark.needs(machines.why_not), pytest.mark.lane("cluster")]
 
 
 def start_witness(node):

@@ -18,7 +18,7 @@ import cluster
 from harness import findings
 from harness.forks import await_group, cfsgate, cluster_status, content, restart_daemon, save
 
-pytestmark = [pytest.mark.needs(cluster.why_not), pytest.mark.lane("cluster")]
+pytestmark = [pytest.mark.ci, pytest.mark.needs(cluster.why_not), pytest.mark.lane("cluster")]
 
 SERIES = range(4 if cfs.LONG else 1)
 CABLE_PULLS = 50 if cfs.LONG else 2

@@ -12,7 +12,7 @@ import cfs
 import cluster
 from test_cluster import check_equal, path, read, settle, status, sync, write
 
-pytestmark = [pytest.mark.needs(cluster.why_not), pytest.mark.lane("alone")]
+pytestmark = [pytest.mark.ci, pytest.mark.needs(cluster.why_not), pytest.mark.lane("alone")]
 
 NODES = (1, 2, 3)
 DEADLINE = 6  # of a change, in seconds

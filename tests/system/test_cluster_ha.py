@@ -10,7 +10,7 @@ import pytest
 import cluster
 import machines
 
-pytestmark = [pytest.mark.needs(machines.why_not), pytest.mark.lane("cluster")]
+pytestmark = [pytest.mark.ci, pytest.mark.needs(machines.why_not), pytest.mark.lane("cluster")]
 
 UNITS = ("pve-ha-lrm", "pve-ha-crm")
 

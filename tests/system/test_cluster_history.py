@@ -22,7 +22,7 @@ import cluster
 from linearizability import Entry, Operation, Place, Register, check, going_back
 from test_cluster import check_equal, settle, status, sync
 
-pytestmark = pytest.mark.needs(cluster.why_not)
+pytestmark = [pytest.mark.ci, pytest.mark.needs(cluster.why_not)]
 
 NODES = (1, 2, 3)
 SECONDS = 120 if cfs.LONG else 20

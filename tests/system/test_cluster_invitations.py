@@ -9,7 +9,7 @@ import pytest
 import cluster
 import machines
 
-pytestmark = [pytest.mark.needs(machines.why_not), pytest.mark.lane("cluster")]
+pytestmark = [pytest.mark.ci, pytest.mark.needs(machines.why_not), pytest.mark.lane("cluster")]
 
 PORT = 8010
 NOT_CONNECTED = 7  # of curl

@@ -8,7 +8,7 @@ import pytest
 import cluster
 import machines
 
-pytestmark = [pytest.mark.needs(machines.why_not), pytest.mark.lane("cluster")]
+pytestmark = [pytest.mark.ci, pytest.mark.needs(machines.why_not), pytest.mark.lane("cluster")]
 
 KEY = "/etc/corosync/authkey"
 LOGIN = "priv/authkey.key"

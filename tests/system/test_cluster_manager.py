@@ -12,7 +12,7 @@ import cfs
 import cluster
 import machines
 
-pytestmark = [pytest.mark.needs(machines.why_not), pytest.mark.lane("cluster")]
+pytestmark = [pytest.mark.ci, pytest.mark.needs(machines.why_not), pytest.mark.lane("cluster")]
 
 # What a member has beside its tree.
 FILES = ("/etc/corosync/corosync.conf", "/etc/corosync/authkey")

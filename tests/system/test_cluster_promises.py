@@ -11,7 +11,7 @@ import cfs
 import cluster
 from harness.forks import await_group, cfsgate, cluster_status, content, save
 
-pytestmark = [pytest.mark.needs(cluster.why_not), pytest.mark.lane("cluster"),
+pytestmark = [pytest.mark.ci, pytest.mark.needs(cluster.why_not), pytest.mark.lane("cluster"),
               pytest.mark.seconds(300)]
 
 DEBIAN_SAMPLE = """totem {

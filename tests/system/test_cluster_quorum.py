@@ -13,7 +13,7 @@ from harness import findings
 from test_cluster_breaks import killed, steps_of
 from test_cluster_changes import addresses, give_addresses
 
-pytestmark = [pytest.mark.needs(machines.why_not), pytest.mark.lane("cluster")]
+pytestmark = [pytest.mark.ci, pytest.mark.needs(machines.why_not), pytest.mark.lane("cluster")]
 
 CONF = "/etc/corosync/corosync.conf"
 

@@ -10,7 +10,7 @@ import machines
 from harness import proxmox_files
 from harness.proxmox_files import read, referring_to, write
 
-pytestmark = [pytest.mark.needs(machines.why_not), pytest.mark.lane("cluster"),
+pytestmark = [pytest.mark.ci, pytest.mark.needs(machines.why_not), pytest.mark.lane("cluster"),
               pytest.mark.seconds(400)]
 
 RRD = "/var/lib/rrdcached/db"

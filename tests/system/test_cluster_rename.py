@@ -12,7 +12,7 @@ import machines
 from test_cluster_breaks import killed_at_each_step
 from test_cluster_ha import UNITS, processes, state_of, write
 
-pytestmark = [pytest.mark.needs(machines.why_not), pytest.mark.lane("cluster")]
+pytestmark = [pytest.mark.ci, pytest.mark.needs(machines.why_not), pytest.mark.lane("cluster")]
 
 
 

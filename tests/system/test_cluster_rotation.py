@@ -9,7 +9,7 @@ import cfs
 import cluster
 from test_cluster import check_equal, read, settle, status, sync, write
 
-pytestmark = pytest.mark.needs(cluster.why_not)
+pytestmark = [pytest.mark.ci, pytest.mark.needs(cluster.why_not)]
 
 
 @pytest.fixture(scope="module")

@@ -15,7 +15,7 @@ from harness import findings
 from harness.forks import (await_forks, await_group, cfsgate, cluster_status, content,
                            force_quorum, restart_daemon, save)
 
-pytestmark = [pytest.mark.needs(cluster.why_not), pytest.mark.lane("cluster"),
+pytestmark = [pytest.mark.ci, pytest.mark.needs(cluster.why_not), pytest.mark.lane("cluster"),
               pytest.mark.seconds(300)]
 
 GUEST = "nodes/{}/qemu-server/100.conf".format

@@ -7,7 +7,7 @@ import pytest
 import cluster
 import machines
 
-pytestmark = [pytest.mark.needs(machines.why_not), pytest.mark.lane("cluster")]
+pytestmark = [pytest.mark.ci, pytest.mark.needs(machines.why_not), pytest.mark.lane("cluster")]
 
 # A terminal takes no longer line.
 LINE_MAX = 4095

@@ -14,7 +14,7 @@ import nfs_tree
 from harness import forks, journald, released_formats, releases
 from harness.released_formats import GIT_EXPORT, GIT_OUTCOMES, GIT_REMOTE
 
-pytestmark = pytest.mark.lane("cluster")
+pytestmark = [pytest.mark.ci, pytest.mark.lane("cluster")]
 
 # The samples get older, and their history must not expire.
 KEEP_HISTORY = ["--history-days", "36500"]
@@ -26,7 +26,7 @@ def make_unpack(request):
     def unpack(sample, directory):
         """Unpacks the contents of a directory of the archive."""
         os.makedirs(directory, exist_ok=True)
-        cfs.run("tar", "-xf", releases.DIRECTORY / request.param / "samples.tar.xz",
+        cfs.run("tar", "-xf", releases.samples(request.param),
                 "--numeric-owner", "-C", directory, f"--strip-components={sample.count('/') + 1}",
                 sample, check=True)
     return unpack

@@ -8,7 +8,7 @@ import pytest
 import machines
 from harness import interface_scenario, releases
 
-pytestmark = [pytest.mark.needs(machines.why_not), pytest.mark.lane("cluster"),
+pytestmark = [pytest.mark.ci, pytest.mark.needs(machines.why_not), pytest.mark.lane("cluster"),
               pytest.mark.seconds(400)]
 
 

@@ -19,8 +19,8 @@ ARCHIVES = sorted(releases.DIRECTORY.glob("*/samples.tar.xz"))
 @pytest.fixture(name="unpack", params=ARCHIVES, ids=lambda archive: archive.parent.name)
 def make_unpack(request):
     def unpack(sample, directory):
-        cfs.run("tar", "-xf", request.param, "-C", directory, "--strip-components=1", sample,
-                check=True)
+        cfs.run("tar", "-xf", releases.samples(request.param.parent.name), "-C", directory,
+                "--strip-components=1", sample, check=True)
     return unpack
 
 
@@ -71,6 +71,7 @@ def test_shadow_store(unpack, tmp_path):
         shadow.remove()
 
 
+@pytest.mark.ci
 @pytest.mark.needs(cluster.why_not)
 def test_lineage_and_fork(unpack):
     with cluster.Cluster(3, agents=False) as ring:

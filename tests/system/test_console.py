@@ -21,7 +21,8 @@ import cluster
 import machines
 from browser import Browser, Console, proof
 
-pytestmark = pytest.mark.needs(browser.why_not)
+from harness.clusters import start_cluster
+pytestmark = [pytest.mark.ci, pytest.mark.needs(browser.why_not)]
 
 REPOSITORY = os.path.dirname(os.path.dirname(cfs.HERE))
 PAGES = os.path.join(REPOSITORY, "clients", "console", "pages")
@@ -182,7 +183,7 @@ def test_the_state_of_a_node_without_a_cluster(places, page):
 
 def test_axe_core_is_there():
     """The other tests let it look at each view."""
-    assert os.path.exists(AXE), "axe-core is missing; scripts/test installs it"
+    assert os.path.exists(AXE), "axe-core is missing; scripts/test --tier ci installs it"
 
 
 def test_the_page_fits_a_phone(places):
@@ -631,8 +632,7 @@ needs_hosts = pytest.mark.needs(machines.why_not)
 @pytest.mark.seconds(400)
 def test_a_ring_that_is_cut_and_healed_while_the_page_is_open(page):
     with cluster.Cluster(3) as ring:
-        ring.start_daemons()
-        ring.wait_quorate()
+        start_cluster(ring)
         for node in ring.nodes:  # as the management stack does
             os.makedirs(f"{ring[1].tree}/nodes/{node.name}/qemu-server", exist_ok=True)
         cfs.write(f"{ring[1].tree}/nodes/n3/qemu-server/100.conf", b"name: web\n")

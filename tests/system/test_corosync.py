@@ -13,7 +13,7 @@ import cluster
 GROUP = "probe_group"
 WHOLE_BYTES_MAX = cfs.MIB - 1024  # CpgGroup::kWholeBytesMax
 
-pytestmark = [pytest.mark.needs(cluster.why_not), pytest.mark.lane("alone")]
+pytestmark = [pytest.mark.ci, pytest.mark.needs(cluster.why_not), pytest.mark.lane("alone")]
 
 
 class Probe:

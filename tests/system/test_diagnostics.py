@@ -12,7 +12,7 @@ import cluster
 import machines
 from harness import findings
 
-pytestmark = [pytest.mark.needs(machines.why_not), pytest.mark.lane("cluster"),
+pytestmark = [pytest.mark.ci, pytest.mark.needs(machines.why_not), pytest.mark.lane("cluster"),
               pytest.mark.seconds(400)]
 
 CONF = "/etc/corosync/corosync.conf"

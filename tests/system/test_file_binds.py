@@ -235,6 +235,7 @@ def test_binds_follow_through_saves_restarts_and_crashes(daemon, bind, seed):
             assert read_checked(bound) == contents[path], f"step {step}"
 
 
+@pytest.mark.ci
 @pytest.mark.needs(cluster.why_not)
 def test_saves_on_another_node_are_followed():
     with cluster.Cluster(3, agents=False) as ring:

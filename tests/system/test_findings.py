@@ -15,7 +15,7 @@ import machines
 from harness import findings
 from harness.forks import await_group, cfsgate, content, force_quorum, restart_daemon, save
 
-pytestmark = [pytest.mark.needs(machines.why_not), pytest.mark.lane("cluster"),
+pytestmark = [pytest.mark.ci, pytest.mark.needs(machines.why_not), pytest.mark.lane("cluster"),
               pytest.mark.seconds(300)]
 
 CONF = "/etc/corosync/corosync.conf"

@@ -2,7 +2,11 @@
 """The history benchmark's generator works, on a small scale. Nothing is timed."""
 import json
 
+import pytest
+
 import cfs
+
+pytestmark = pytest.mark.ci
 
 
 def test_every_save_of_a_simulated_day_is_verified(tmp_path):

@@ -6,7 +6,7 @@ from harness import lifecycle
 from harness.lab import PREREQUISITES
 
 pytest_plugins = ["harness.lab_fixtures"]
-pytestmark = [pytest.mark.lane("cluster"), pytest.mark.needs(*PREREQUISITES)]
+pytestmark = [pytest.mark.ci, pytest.mark.lane("cluster"), pytest.mark.needs(*PREREQUISITES)]
 
 
 @pytest.mark.seconds(900)

@@ -9,7 +9,7 @@ from harness.lab import PREREQUISITES, on_each
 from harness.manual import follow
 
 pytest_plugins = ["harness.lab_fixtures"]
-pytestmark = [pytest.mark.lane("cluster"), pytest.mark.needs(*PREREQUISITES),
+pytestmark = [pytest.mark.ci, pytest.mark.lane("cluster"), pytest.mark.needs(*PREREQUISITES),
               pytest.mark.seconds(900)]
 
 

@@ -13,6 +13,7 @@ import cluster
 pytestmark = pytest.mark.lane("cluster")
 
 
+@pytest.mark.ci
 @pytest.mark.needs(cluster.why_not)
 @pytest.mark.seconds(400)
 def test_no_command_reaches_the_live_instance_if_another_is_selected(make_daemon):

@@ -7,6 +7,8 @@ import pytest
 import cfs
 from harness import checkout
 
+pytestmark = pytest.mark.ci
+
 UNLOCKED_ACCESS = """#include "store/base/mutex.h"
 class Counter {
 public:
@@ -53,8 +55,8 @@ class Clone:
         (self.root / name).parent.mkdir(exist_ok=True)
         (self.root / name).write_text(text)
 
-    def lint(self, base="base"):
-        return cfs.run(self.root / "scripts/lint", "--base", base,
+    def lint(self, base="base", *options):
+        return cfs.run(self.root / "scripts/lint", "--base", base, *options,
                        "--build", cfs.build_directory(), timeout=100)
 
 
@@ -98,6 +100,16 @@ def test_a_name_defined_twice_hides_no_finding_in_its_batch(clone):
 def test_an_untracked_file_is_new(clone):
     clone.write("unused.py", "import os\n")
     assert "F401" in clone.lint().stdout
+
+
+def test_since_lints_the_changed_files_or_all_if_the_rules_have_changed(clone):
+    clone.write("earlier.py", "import os\n")
+    clone.commit()
+    clone.write("later.py", "import os\n")
+    findings = clone.lint("base", "--since", "HEAD").stdout
+    assert "later.py" in findings and "earlier.py" not in findings
+    clone.write(".clang-tidy", "Checks: '-*'\n")
+    assert "earlier.py" in clone.lint("base", "--since", "HEAD").stdout
 
 
 def test_tests_need_no_type_annotations(clone):

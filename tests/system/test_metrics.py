@@ -47,6 +47,7 @@ def names(text):
     return set(re.findall(r"^# TYPE (\S+)", text, re.M))
 
 
+@pytest.mark.ci
 @needs_promtool
 def test_they_are_valid(daemon):
     cfs.write(daemon.path("x"), b"x")
@@ -107,6 +108,7 @@ def test_a_port_that_is_taken_costs_nobody_the_tree(daemon):
         cfs.write(other.path("x"), b"x")
 
 
+@pytest.mark.ci
 @needs_promtool
 def test_the_rules_and_the_example_are_valid():
     for kind, name in (("rules", "cfsgate-alerts.yml"), ("config", "cfsgate.yml")):
@@ -133,6 +135,7 @@ def test_the_page_says_what_the_alerts_say():
             assert f"`{command}" in action, name
 
 
+@pytest.mark.ci
 @needs_promtool
 def test_each_alert_fires_when_it_should_and_only_then(tmp_path):
     known = re.findall(r"- alert: (\w+)", cfs.read(RULES).decode())
@@ -143,6 +146,7 @@ def test_each_alert_fires_when_it_should_and_only_then(tmp_path):
     assert done.returncode == 0, done.stdout + done.stderr
 
 
+@pytest.mark.ci
 @needs_promtool
 def test_the_dashboard_is_one(tmp_path):
     """What Grafana needs of it, and that Prometheus takes each question."""

@@ -312,6 +312,7 @@ def test_it_converges_after_random_changes_and_kills(daemon, mirror, seed):
     await_health(daemon)
 
 
+@pytest.mark.ci
 @pytest.mark.needs(cluster.why_not)
 def test_it_follows_a_state_transfer():
     with cluster.Cluster(3, agents=False) as ring:

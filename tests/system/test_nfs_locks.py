@@ -16,13 +16,11 @@ import cfs
 import guest
 from harness import prerequisites
 
-pytestmark = [
-    pytest.mark.needs(guest.missing, prerequisites.program("rpcbind"),
+pytestmark = [pytest.mark.ci,
+              pytest.mark.needs(guest.missing, prerequisites.program("rpcbind"),
                       prerequisites.program("rpc.statd", "nfs-common")),
-    pytest.mark.without_sanitizers("they do not run in a guest"),
-    pytest.mark.seconds(400),
-    pytest.mark.lane("guest"),
-]
+              pytest.mark.without_sanitizers("they do not run in a guest"),
+              pytest.mark.seconds(400), pytest.mark.lane("guest")]
 
 PORT = 2049
 GRACE = 15  # seconds

@@ -11,7 +11,7 @@ import cfs
 import cluster
 import machines
 
-pytestmark = [pytest.mark.needs(machines.why_not), pytest.mark.lane("cluster")]
+pytestmark = [pytest.mark.ci, pytest.mark.needs(machines.why_not), pytest.mark.lane("cluster")]
 
 WEB_API = os.path.join(os.path.dirname(cfs.HERE), "support", "web_api.py")
 PASSWORD = "correct horse"

@@ -11,7 +11,7 @@ import cluster
 import machines
 from harness import prerequisites, proxmox_tools
 
-pytestmark = [pytest.mark.needs(machines.why_not), pytest.mark.lane("cluster")]
+pytestmark = [pytest.mark.ci, pytest.mark.needs(machines.why_not), pytest.mark.lane("cluster")]
 
 OURS = "/run/pvecm"
 SAMPLE = """totem {

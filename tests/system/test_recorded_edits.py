@@ -48,6 +48,7 @@ def test_on_the_writing_node():
             daemon.mount, lambda *words: daemon.client(*words, check=False)))
 
 
+@pytest.mark.ci
 @pytest.mark.needs(cluster.why_not)
 def test_on_another_node():
     with cluster.Cluster(2, agents=False) as ring:

@@ -10,6 +10,8 @@ import cfs
 from harness import checkout
 from harness.tiers import OPTIONAL
 
+pytestmark = pytest.mark.ci
+
 FAILS_ONCE = """
     def test_stable(): pass
     def test_unstable():
@@ -72,6 +74,25 @@ def test_other_tiers_are_counted_as_not_run(project):
     assert "scripts/test --long" in project.output and "\n1 passed, 0 failed\n" in project.output
     code, rows = project.run(tests, tiers="long")
     assert (code, rows["default"], rows["long"]) == (0, (0, 0, 0, 0, 2), (2, 0, 0, 0, 0))
+
+
+def test_each_tier_runs_only_its_own_entries_and_the_builds_that_they_require(project):
+    tests = """
+        def test_default(): pass
+        @pytest.mark.ci
+        def test_ci(): pass
+    """
+    entries = """
+        add_test(check.sample true)
+        add_test(build.sample true)
+        add_test(asan.sample true)
+        set_tests_properties(build.sample PROPERTIES LABELS ci FIXTURES_SETUP build.sample)
+        set_tests_properties(asan.sample PROPERTIES LABELS ci FIXTURES_REQUIRED build.sample)
+    """
+    code, rows = project.run(tests, entries=entries)
+    assert (code, rows["default"], rows["ci"]) == (0, (2, 0, 0, 0, 0), (0, 0, 0, 0, 3))
+    code, rows = project.run(tests, tiers="ci", entries=entries)
+    assert (code, rows["default"], rows["ci"]) == (0, (0, 0, 0, 0, 2), (3, 0, 0, 0, 0))
 
 
 @pytest.mark.parametrize("test", [

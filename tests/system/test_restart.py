@@ -389,6 +389,7 @@ def start_kept(node, keeper, dies_after=None):
     node.daemon = node.spawn(*command, log="daemon", env=environment, pass_fds=files)
 
 
+@pytest.mark.ci
 @pytest.mark.needs(cluster.why_not)
 @pytest.mark.seconds(1200)
 @BOTH_WAYS

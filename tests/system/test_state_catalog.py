@@ -32,6 +32,7 @@ def holders(directory):
                   if path.is_file() and SECRET in path.read_bytes())
 
 
+@pytest.mark.ci
 @pytest.mark.needs(machines.why_not)
 @pytest.mark.seconds(300)
 def test_clean_deletes_every_copy_of_the_cluster_state_and_reports_other_files():

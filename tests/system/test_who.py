@@ -127,6 +127,7 @@ def test_a_program_whose_own_memory_waits_for_the_mount(daemon):
     assert last_change(daemon, "target19")["program"] == "python3"
 
 
+@pytest.mark.ci
 @pytest.mark.needs(machines.why_not)
 def test_asked_on_another_node():
     with machines.Machines(2) as hosts:

@@ -1,4 +1,4 @@
-cfsgate_test(store_base_test
+cfsgate_test(store_base_test PROGRAM store
   SOURCES
     store/base/base64_test.cc
     store/base/bytes_test.cc
@@ -16,7 +16,7 @@ cfsgate_test(store_base_test
     store/base/worker_test.cc
   LIBRARIES cfsgate_base)
 
-cfsgate_test(store_model_test
+cfsgate_test(store_model_test PROGRAM store
   SOURCES
     store/model/cluster_id_test.cc
     store/model/corosync_conf_test.cc
@@ -28,19 +28,19 @@ cfsgate_test(store_model_test
     store/model/tree_shape_test.cc
   LIBRARIES cfsgate_model cfsgate_test_support)
 
-cfsgate_test(store_config_db_test
+cfsgate_test(store_config_db_test PROGRAM store
   SOURCES
     store/config_db/config_db_test.cc
   LIBRARIES cfsgate_config_db cfsgate_test_support PkgConfig::SQLITE3)
 
-cfsgate_test(console_test
+cfsgate_test(console_test PROGRAM clients
   SOURCES
     clients/console/calls_test.cc
     clients/console/entrance_test.cc
     clients/console/tasks_test.cc
   LIBRARIES cfsgate_console_parts cfsgate_test_support)
 
-cfsgate_test(gateway_daemon_test
+cfsgate_test(gateway_daemon_test PROGRAM gateway
   SOURCES
     gateway/api/request_codec_test.cc
     gateway/api/responses_test.cc
@@ -70,7 +70,7 @@ cfsgate_test(gateway_daemon_test
     gateway/rrd/metric_files_test.cc
   LIBRARIES cfsgate_daemon cfsgate_test_support PkgConfig::SQLITE3)
 
-cfsgate_test(nfs_test
+cfsgate_test(nfs_test PROGRAM gateway
   SOURCES
     gateway/net/caller_test.cc
     gateway/net/export_rules_test.cc
@@ -96,7 +96,7 @@ cfsgate_test(nfs_test
     gateway/nfs/xdr_test.cc
   LIBRARIES cfsgate_nfs cfsgate_test_support PkgConfig::LIBNFS)
 
-cfsgate_test(p9_test
+cfsgate_test(p9_test PROGRAM gateway
   SOURCES
     gateway/p9/message_test.cc
     gateway/p9/server_test.cc
@@ -104,21 +104,22 @@ cfsgate_test(p9_test
     gateway/p9/session_test.cc
   LIBRARIES cfsgate_p9 cfsgate_test_support)
 
-cfsgate_test(store_apply_test
+cfsgate_test(store_apply_test PROGRAM store
   SOURCES
     store/change/apply_guests_test.cc
     store/change/apply_test.cc
     store/change/apply_vectors_test.cc
   LIBRARIES cfsgate_store cfsgate_test_support)
 
-cfsgate_test(store_rescue_test
+cfsgate_test(store_rescue_test PROGRAM store
   SOURCES
     store/rescue/backup_test.cc
     store/rescue/repair_test.cc
     store/rescue/saved_tree_test.cc
   LIBRARIES cfsgate_store cfsgate_test_support)
 
-cfsgate_test(store_test
+# failing_disk.cc replaces I/O functions of the C library, and with them their checks in ASan.
+cfsgate_test(store_test PROGRAM store_faults
   SOURCES
     store/change/take_over_test.cc
     store/files/catalog_test.cc
@@ -142,14 +143,14 @@ cfsgate_test(store_test
     store/tree/lock_leases_test.cc
   LIBRARIES cfsgate_store cfsgate_test_support)
 
-cfsgate_test(store_recovery_test
+cfsgate_test(store_recovery_test PROGRAM store
   SOURCES
     store/recovery/deletion_test.cc
     store/recovery/leftovers_test.cc
     store/recovery/plan_test.cc
   LIBRARIES cfsgate_store cfsgate_test_support)
 
-cfsgate_test(store_history_test
+cfsgate_test(store_history_test PROGRAM store_faults
   SOURCES
     store/changeset/credentials_test.cc
     store/changeset/effects_test.cc
@@ -164,10 +165,9 @@ cfsgate_test(store_history_test
     store/history/saves_test.cc
     store/history/snapshots_test.cc
     store/history/time_lookup_test.cc
-    ${PROJECT_SOURCE_DIR}/tests/support/failing_disk.cc
   LIBRARIES cfsgate_store cfsgate_test_support)
 
-cfsgate_test(replication_core_test
+cfsgate_test(replication_core_test PROGRAM replication
   SOURCES
     replication/core/claim_test.cc
     replication/core/epoch_protocol_test.cc
@@ -187,12 +187,12 @@ cfsgate_test(replication_core_test
     replication/core/winner_test.cc
   LIBRARIES cfsgate_replication_core cfsgate_store cfsgate_test_support)
 
-cfsgate_test(released_formats_test
+cfsgate_test(released_formats_test PROGRAM clients
   SOURCES
     released_formats_test.cc
   LIBRARIES cfsgate_clients cfsgate_fuse)
 
-cfsgate_test(values_test
+cfsgate_test(values_test PROGRAM replication
   SOURCES
     replication/values/log_test.cc
     replication/values/metric_file_test.cc
@@ -201,7 +201,7 @@ cfsgate_test(values_test
     replication/values/values_test.cc
   LIBRARIES cfsgate_values cfsgate_test_support)
 
-cfsgate_test(replication_test
+cfsgate_test(replication_test PROGRAM replication THREADS
   SOURCES
     replication/apply/applier_test.cc
     replication/apply/prepare_test.cc
@@ -220,7 +220,7 @@ cfsgate_test(replication_test
   LIBRARIES cfsgate_replication cfsgate_test_support)
 
 # corosync's libraries are played by an object file, which the linker takes before them.
-cfsgate_test(cluster_sequencer_test
+cfsgate_test(cluster_sequencer_test PROGRAM replication
   SOURCES
     ${PROJECT_SOURCE_DIR}/tests/support/fake_corosync.cc
     replication/cluster_sequencer_test.cc
@@ -228,7 +228,7 @@ cfsgate_test(cluster_sequencer_test
     replication/corosync/node_list_test.cc
   LIBRARIES cfsgate_replication cfsgate_test_support PkgConfig::COROSYNC)
 
-cfsgate_test(gateway_test
+cfsgate_test(gateway_test PROGRAM gateway THREADS
   SOURCES
     gateway/file_system/access_test.cc
     gateway/file_system/deadlines_test.cc
@@ -248,7 +248,7 @@ cfsgate_test(gateway_test
     gateway/fuse/request_loop_test.cc
   LIBRARIES cfsgate_fuse cfsgate_gateway cfsgate_test_support)
 
-cfsgate_test(ipc_test
+cfsgate_test(ipc_test PROGRAM gateway
   SOURCES
     gateway/ipc/conversation_test.cc
     gateway/ipc/guest_properties_test.cc
@@ -257,7 +257,7 @@ cfsgate_test(ipc_test
     gateway/ipc/server_test.cc
   LIBRARIES cfsgate_ipc cfsgate_test_support PkgConfig::QB)
 
-cfsgate_test(pve_test
+cfsgate_test(pve_test PROGRAM store
   SOURCES
     store/pve/formats_test.cc
     store/pve/guest_import_test.cc
@@ -267,7 +267,7 @@ cfsgate_test(pve_test
   LIBRARIES cfsgate_pve_invariants cfsgate_test_support)
 target_compile_definitions(pve_test PRIVATE CFSGATE_CORPUS="${PROJECT_SOURCE_DIR}/tests/fuzz/corpus")
 
-cfsgate_test(clients_test
+cfsgate_test(clients_test PROGRAM clients
   SOURCES
     clients/cli/arguments_test.cc
     clients/cluster/certificates_test.cc

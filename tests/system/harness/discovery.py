@@ -17,14 +17,17 @@ import pytest
 import cfs
 from harness import tiers
 
-# How many files of each lane run at a time. The lane "alone" takes all of these slots.
-SLOTS = {
-    "machine": 1,  # CPU-bound
-    "cluster": 3,  # mostly waits for corosync or systemd
-    "guest": 1,  # boots a user-mode kernel
+SLOTS = {"host": 9, "guest": 1}
+# The slots that a file of each lane takes while it runs.
+LANES = {
+    "machine": {"host": 3},  # CPU-bound
+    "cluster": {"host": 2},  # mostly waits for corosync or systemd
+    "guest": {"guest": 1},  # boots a user-mode kernel
+    "alone": SLOTS,  # measures time
 }
 # For fixtures, and for all tests of a file that have no limit of their own.
 FILE_SECONDS = 900
+SANITIZER_TIERS = {"asan": "ci", "tsan": "long"}
 SLOWDOWN = 3  # of a guest kernel or a sanitizer
 
 
@@ -48,9 +51,9 @@ class Entry:
 
     def slots(self):
         lane = self.lane()
-        if lane != "alone" and lane not in SLOTS:
+        if lane not in LANES:
             raise ValueError(f"{self.items[0].path}: unknown lane '{lane}'")
-        return SLOTS if lane == "alone" else {lane: 1}
+        return LANES[lane]
 
     def timeout(self):
         limits = [item.get_closest_marker("seconds") for item in self.items]
@@ -89,7 +92,8 @@ class Collector:
 
 def collect():
     collector = Collector()
-    code = pytest.main(["--collect-only", "-qqq", "-p", "no:cacheprovider", cfs.HERE], [collector])
+    code = pytest.main(["--collect-only", "--assert=plain", "-qqq", "-p", "no:cacheprovider",
+                        cfs.HERE], [collector])
     if code not in (pytest.ExitCode.OK, pytest.ExitCode.NO_TESTS_COLLECTED):
         sys.exit("cannot collect the system tests")
     return collector.items
@@ -107,9 +111,9 @@ def entries_of(items, build, with_sanitizers):
             applicable = [one for one in group if not one.get_closest_marker("without_sanitizers")]
             for preset in marker.args:
                 other = os.path.join(os.path.dirname(build), preset)
-                runs_in = "long" if (preset, tier) == ("tsan", tiers.DEFAULT) else tier
+                runs_in = SANITIZER_TIERS[preset] if tier in (tiers.DEFAULT, "ci") else tier
                 yield Entry(f"{preset}.{name}", runs_in, other, applicable, sanitized=True)
-            if tier == tiers.DEFAULT and "asan" in marker.args and applicable == group:
+            if tier == "ci" and "asan" in marker.args and applicable == group:
                 plain.tier = "long"  # it would only repeat the sanitizer's run
         yield plain
 

@@ -10,7 +10,8 @@ OPTIONAL = {
     "proxmox": "compares cfsgate with pmxcfs under the Proxmox VE services",
     "suites": "runs a third-party file system test suite",
     "package": "runs a packaging test or a documented procedure on real hosts",
-    "long": "takes too long for the default tier",
+    "long": "takes too long for CI",
+    "ci": "takes too long for the default tier, or needs packages that it does not install",
 }
 
 
@@ -25,5 +26,6 @@ def selected():
 
 
 def tier_of(item):
-    """The tier of a collected pytest item."""
-    return next((name for name in OPTIONAL if item.get_closest_marker(name)), DEFAULT)
+    """The tier of a collected pytest item. The default tier boots no guest kernel."""
+    unmarked = "ci" if item.get_closest_marker("guest") else DEFAULT
+    return next((name for name in OPTIONAL if item.get_closest_marker(name)), unmarked)
