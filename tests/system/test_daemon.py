@@ -851,9 +851,9 @@ def test_it_stands_a_deep_path_over_the_limit(make_daemon):
 
 
 @pytest.mark.without_sanitizers("a sanitizer's memory cannot be locked")
-def test_an_exporting_daemon_needs_no_memory_to_free_memory():
+def test_an_exporting_daemon_needs_no_memory_to_free_memory(make_daemon):
     """A loopback mount writes its pages back to the daemon when memory is short."""
-    daemon = cfs.Daemon(nfs=True)
+    daemon = make_daemon(nfs=True)
     try:
         daemon.start()
         with open(f"/proc/{daemon.process.pid}/status") as status:
