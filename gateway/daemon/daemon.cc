@@ -95,6 +95,7 @@ int Daemon::run() {
 
 Status Daemon::start() {
     node_.start_time = system_wall_clock()();
+    node_.is_handed_over = options_.take_over || handover_.descriptors().has_inherited();
     CFSGATE_TRY(start_signals());
     CFSGATE_TRY(
         handover_.begin_start([this](std::chrono::milliseconds time) { return sleep(time); }));

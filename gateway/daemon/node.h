@@ -30,6 +30,7 @@ struct NodeIdentity {
     Result<std::string> address = fail(Errno::NotFound);
     gid_t www_data = 0;
     std::uint32_t start_time = 0;  ///< of the daemon, in seconds since 1970
+    bool is_handed_over = false;   ///< the daemon replaces one that was running, or had crashed
 };
 
 }  // namespace cfsgate::gateway::daemon

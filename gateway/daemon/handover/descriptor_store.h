@@ -31,6 +31,8 @@ public:
 
     /// Whether anybody keeps files for this process.
     bool works() const { return works_; }
+    /// Whether an earlier process has passed any file to this one. A stop leaves none.
+    bool has_inherited() const { return !taken_.empty(); }
     /// The file that the process before has kept; invalid if there is none. systemd keeps it all the same, until drop().
     UniqueFd take(const std::string& name);
     /// The same file, still there for left() and take(); -1 if there is none.
