@@ -170,13 +170,20 @@ StrayGuests::StrayGuests(const store::Store& store, std::string directory, const
     });
 }
 
-Result<bool> StrayGuests::must_be_fenced(const std::vector<responses::StrayGuest>& found) const {
-    if (found.empty() || CFSGATE_TRY(replication::list_forks(directory_)).empty()) return false;
+Result<bool> StrayGuests::must_be_fenced(const std::vector<RunningGuest>& running,
+                                         const std::vector<responses::StrayGuest>& found) const {
+    if (found.empty()) return false;
+    const bool has_fork = !CFSGATE_TRY(replication::list_forks(directory_)).empty();
     const auto view = CFSGATE_TRY(store_.read());
-    const std::string resources =
-        CFSGATE_TRY(store::file_text(*view, pve::kHaResourcesFile)).value_or("");
-    return std::ranges::any_of(found, [&](const responses::StrayGuest& guest) {
-        return guest.owner && !pve::ha_resource_of(std::to_string(guest.vmid), resources).empty();
+    const auto states =
+        pve::ha_states(CFSGATE_TRY(store::file_text(*view, pve::kHaResourcesFile)).value_or(""));
+    return std::ranges::any_of(running, [&](const RunningGuest& guest) {
+        const auto stray = std::ranges::find(found, guest.vmid, &responses::StrayGuest::vmid);
+        const auto state = states.find(guest.vmid);
+        // The target of a failed migration stays paused, and is not worth the node's other guests.
+        const bool is_paused = guest.is_incoming && !finder_.was_settled(guest.vmid) && !has_fork;
+        return stray != found.end() && stray->owner && state != states.end() &&
+               state->second.is_started && !is_paused;
     });
 }
 
@@ -184,12 +191,13 @@ Status StrayGuests::scan() {
     const auto now = std::chrono::steady_clock::now();
     const std::uint32_t version = store_.guests().version();
     if (version == scanned_version_ && now < next_scan_ && !finder_.has_suspects()) return {};
-    const auto found = CFSGATE_TRY(finder_.find(CFSGATE_TRY(list_running_guests()), now));
+    const auto running = CFSGATE_TRY(list_running_guests());
+    const auto found = CFSGATE_TRY(finder_.find(running, now));
     {
         const MutexLock lock(mutex_);
         found_ = found;
     }
-    const bool withholds = CFSGATE_TRY(must_be_fenced(found));
+    const bool withholds = CFSGATE_TRY(must_be_fenced(running, found));
     if (std::exchange(withholds_lock_, withholds) != withholds) {
         cluster_.withhold_lock(withholds ? agent_lock_ : "");
         if (withholds) {

@@ -46,6 +46,8 @@ public:
     /// Returns the guests that have been stray in every call for long enough. `node` is left at 0.
     Result<std::vector<responses::StrayGuest>> find(const std::vector<RunningGuest>& running,
                                                     Time now);
+    /// Whether this running guest has been configured on this node.
+    bool was_settled(std::uint32_t vmid) const { return settled_.contains(vmid); }
     bool has_suspects() const { return !suspected_since_.empty(); }
 
 private:
@@ -59,7 +61,7 @@ private:
 ///
 /// HA relies on a node being fenced before its guests start elsewhere. After a split-brain, the winning
 /// state can still hold the loser's old agent lock, so both instances would run indefinitely. A node
-/// that has lost a fork and runs a stray HA guest is therefore denied that lock.
+/// that runs a stray HA guest is therefore denied that lock, also if it was only behind.
 class StrayGuests {
 public:
     /// Borrows the store, the cluster and the values. `directory` is the store's.
@@ -74,7 +76,8 @@ public:
 
 private:
     Status scan() CFSGATE_EXCLUDES(mutex_);
-    Result<bool> must_be_fenced(const std::vector<responses::StrayGuest>& found) const;
+    Result<bool> must_be_fenced(const std::vector<RunningGuest>& running,
+                                const std::vector<responses::StrayGuest>& found) const;
 
     const store::Store& store_;
     const std::string directory_;
