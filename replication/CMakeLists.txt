@@ -56,6 +56,8 @@ add_library(cfsgate_replication STATIC
   lineage/lineage_keeper.cc
   local_sequencer.cc
   node/absences.cc
+  node/activity_file.cc
+  node/activity_record.cc
   node/change_queue.cc
   node/cluster_node.cc
   node/group_link.cc
@@ -64,8 +66,6 @@ add_library(cfsgate_replication STATIC
   node/own_cluster.cc
   node/quorum.cc
   node/rotation_gate.cc
-  node/serving_file.cc
-  node/serving_record.cc
   node/values_group.cc)
 target_link_libraries(cfsgate_replication 
   PUBLIC cfsgate_store cfsgate_replication_core cfsgate_values

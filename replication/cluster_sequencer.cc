@@ -16,10 +16,10 @@
 #include "replication/corosync/node_list.h"
 #include "replication/corosync/quorum_source.h"
 #include "replication/lineage/lineage_keeper.h"
+#include "replication/node/activity_file.h"
 #include "replication/node/cluster_node.h"
 #include "replication/node/own_cluster.h"
 #include "replication/node/reload_gate.h"
-#include "replication/node/serving_file.h"
 #include "store/base/check.h"
 #include "store/base/contain.h"
 #include "store/base/mailbox.h"
@@ -90,7 +90,7 @@ public:
           log_(log),
           mailbox_(std::move(mailbox)),
           node_(store, options, *this, log),
-          serving_file_(options.run_directory, node_.serving(), log),
+          activity_file_(options.run_directory, node_.activity(), log),
           lineage_(store, lineage_options(store_options, options), log),
           applier_(store, listener(), applier_callbacks(), options.apply_bytes_max, lineage_, log),
           published_(node_.describe()) {}
@@ -235,7 +235,7 @@ private:
     CorosyncIdentity corosync_;
     ReloadGate reloads_;
     ClusterNode node_;
-    ServingFile serving_file_;
+    ActivityFile activity_file_;
     ShownQuorum& shown_quorum_ = node_.shown_quorum();
     SteadyTime next_tick_{};
     bool more_configuration_ = false;  // not taken to its end
@@ -295,7 +295,7 @@ void Cluster::stop() {
         post([this] { stopping_ = true; });
         thread_.join();
     }
-    serving_file_.update();
+    activity_file_.update();
     applier_.stop();
     if (const Status closed = lineage_.close(); !closed) {
         log_->warn("cannot close the lineage: {}", closed.error().detail);
@@ -431,7 +431,7 @@ void Cluster::tick() {
     if (!quorum_ && corosync_.is_own()) connect_quorum();
     reloads_.release_overdue(now());
     node_.tick();
-    serving_file_.update();
+    activity_file_.update();
 }
 
 void Cluster::connect_quorum() {

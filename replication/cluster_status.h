@@ -86,10 +86,6 @@ struct ClusterStatus {
     bool has_new_stores = false;     ///< as AckLimit::NewStores, whatever the ack option
     bool requires_majority = false;  ///< configuration changes are refused without one
     bool is_foreign = false;  ///< stays out of the group, because its state has another cluster ID
-    /// The nodes that run without this one, because their state may not replace its own.
-    std::vector<NodeId> excluded_by;
-
-    bool stays_out() const { return is_foreign || !excluded_by.empty(); }
 };
 
 /// By corosync.conf; 0: the list of nodes is not known yet.

@@ -171,7 +171,7 @@ struct Cluster {
     replication::AckLimit ack_limit = replication::AckLimit::Unknown;
     bool requires_majority = false;
     bool is_foreign = false;  ///< stays out of the group, because its state has another cluster ID
-    /// The nodes that run without this one, because they lack changes that a majority has stored.
+    /// Only from 0.2: the nodes that run without this one, although they lack its confirmed saves.
     std::vector<std::uint32_t> excluded_by;
     bool awaits_sync = false;        ///< corosync has quorum, but the replica is not current yet
     bool is_other_corosync = false;  ///< corosync runs another cluster's configuration

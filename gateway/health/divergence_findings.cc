@@ -51,35 +51,16 @@ Finding judge_stray_guest(const responses::StrayGuest& guest, const std::string&
 }
 
 /// Once this node's state wins, HA starts the guests where that state has them.
-std::string how_to_impose(const std::string& winners) {
-    return "To impose this node's state on all nodes: power off " + winners +
-           ", whose guests could otherwise run twice; then run cfsgate backup FILE, stop the "
-           "daemon, run cfsgate recover --replace --authoritative FILE, and start the daemon";
-}
-
 Finding judge_exclusion(const responses::Cluster& cluster) {
-    const std::string adopt =
-        "To adopt the cluster's state and merge this node's changes later: cfsgate merge "
-        "--rejoin. ";
-    if (cluster.is_foreign) {
-        return problem(
-            "stays-out",
-            "This node stays out of the cluster, because its state has another cluster ID",
-            adopt + how_to_impose("the other nodes"));
-    }
-    std::string winners;
-    for (const std::uint32_t node : cluster.excluded_by)
-        winners += (winners.empty() ? "" : ", ") + member_text(cluster, node);
-    const std::string summary =
-        "This node stays out of the cluster and is read-only, because it has changes that the "
-        "running state of " +
-        winners + " lacks";
-    const bool can_rejoin = std::ranges::any_of(
-        cluster.nodes, [](const responses::Node& node) { return node.online && !node.stays_out; });
-    if (can_rejoin) return problem("stays-out", summary, adopt + how_to_impose(winners));
     return problem(
-        "stays-out", summary + ". That state is unreachable, and its guests may still be running",
-        "Bring back " + winners + ", then run cfsgate merge --rejoin. " + how_to_impose(winners));
+        "stays-out",
+        "This node stays out of the cluster, because " +
+            std::string(cluster.is_foreign ? "its state has another cluster ID"
+                                           : "it has changes that the running nodes lack"),
+        "To adopt the cluster's state and merge this node's changes later: cfsgate merge --rejoin. "
+        "To impose this node's state on all nodes: power off the other nodes, whose guests could "
+        "otherwise run twice; then run cfsgate backup FILE, stop the daemon, run cfsgate recover "
+        "--replace --authoritative FILE, and start the daemon");
 }
 
 void check_replicas(const responses::Status& status, Report& report) {

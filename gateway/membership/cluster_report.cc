@@ -112,11 +112,10 @@ Result<responses::Cluster> describe_cluster(const replication::ClusterStatus& cl
     part.ack_limit = cluster.ack_limit;
     part.requires_majority = cluster.requires_majority;
     part.is_foreign = cluster.is_foreign;
-    for (const NodeId node : cluster.excluded_by) part.excluded_by.push_back(node.value());
     part.awaits_sync = cluster.awaits_sync;
     part.is_other_corosync = cluster.is_other_corosync;
     for (responses::Node& node : part.nodes) {
-        node.stays_out = node.id == part.node_id ? cluster.stays_out()
+        node.stays_out = node.id == part.node_id ? cluster.is_foreign
                                                  : node.online && forks.stays_out(node.name);
     }
     part.forks = CFSGATE_TRY(forks.list(part));

@@ -47,7 +47,7 @@ Membership::Membership(const store::Store& store, replication::ClusterSequencer&
         options_.state_directory, values, [conf] { return conf->revert(); },
         [this] {
             const replication::ClusterStatus status = cluster_.cluster_status();
-            return status.stays_out() || status.cannot_sync;
+            return status.is_foreign || status.cannot_sync;
         },
         log_);
     stray_guests_ = std::make_unique<StrayGuests>(store_, options_.state_directory,
@@ -79,7 +79,7 @@ void Membership::await_sync(FileSystem& files,
          now = std::chrono::steady_clock::now()) {
         const auto status = cluster_.cluster_status();
         const auto& votes = status.votes;
-        if (status.stays_out() || status.is_other_corosync) return;
+        if (status.is_foreign || status.is_other_corosync) return;
         if (votes && !status.quorate && votes->total < votes->needed) return;
         if (status.quorate && status.configuration.state == replication::GroupState::InSync) {
             const auto caught_up = await<void>(

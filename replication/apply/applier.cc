@@ -74,7 +74,7 @@ std::vector<OrderedChange> Applier::perform_next(std::deque<Work>& works) {
     }
     Work work = std::move(works.front());
     works.pop_front();
-    if (broken_ && !std::holds_alternative<StaysOut>(work)) {
+    if (broken_) {
         drop_one(work);
         return changes;
     }
@@ -91,8 +91,13 @@ void Applier::perform(std::vector<OrderedChange>& changes) {
         for (OrderedChange& change : changes) change.result = tl::unexpected(kDropped);
         return;
     }
-    Status applied =
-        lineage_ != nullptr ? record(lineage_->before_changes(changes.back().basis)) : Status();
+    const bool has_save = std::ranges::any_of(changes, [](const OrderedChange& change) {
+        const auto* const operation = std::get_if<Operation>(&change.what.operation);
+        return operation != nullptr && changes_configuration(*operation);
+    });
+    Status applied;
+    if (lineage_ != nullptr)
+        applied = record(lineage_->before_changes(changes.back().basis, has_save));
     if (applied) applied = tree_.apply(changes);
     if (applied) return note_in_lineage(changes);
     // The others apply what is ordered.
@@ -111,7 +116,8 @@ void Applier::note_in_lineage(std::vector<OrderedChange>& changes) {
     for (OrderedChange& change : changes) {
         if (!change.result || change.result->version == Version()) continue;
         lineage_->note_change(change.result->version, change.what.from.node, change.change_class);
-        note_use(change);
+        if (change.change_class == ChangeClass::HaLock)
+            callbacks_.answer(EpochEvent(HaLockWritten{change.use}));
         if (!change.own && changes_configuration(std::get<Operation>(change.what.operation)))
             last = &change;
     }
@@ -120,13 +126,6 @@ void Applier::note_in_lineage(std::vector<OrderedChange>& changes) {
     last->flushed = [this, report = lineage_->report_of(last->result->version)] {
         if (report) callbacks_.answer(EpochEvent(*report));
     };
-}
-
-void Applier::note_use(const OrderedChange& change) {
-    const bool is_lock = change.change_class == ChangeClass::HaLock;
-    if (!is_lock && change.change_class != ChangeClass::Configuration) return;
-    if (!is_lock && !change.may_start_serving) return;
-    callbacks_.answer(EpochEvent(QuorumUsed{{change.serving, is_lock}}));
 }
 
 void Applier::break_off(const Error& error) {
@@ -138,15 +137,11 @@ void Applier::break_off(const Error& error) {
 
 /// The group orders nothing for a node that has left, so whatever comes later is of a new time.
 void Applier::restart(std::deque<Work> works) {
-    // The node has left because of it.
-    for (Work& work : works) {
-        if (auto* const why = std::get_if<StaysOut>(&work)) perform(*why);
-    }
     drop(std::move(works));
     tree_.stop_reading_updates();
     Status ready;
     if (broken_ || tree_.has_failed()) ready = tree_.recover();
-    if (ready && lineage_ != nullptr) ready = lineage_->save_pending_fork();
+    if (ready && lineage_ != nullptr) ready = lineage_->before_joining();
     if (ready) broken_ = false;
     callbacks_.restarted(ready);
 }
@@ -204,11 +199,6 @@ void Applier::perform(ReadState& work) {
 void Applier::perform(BeginEpoch& work) { begin_epoch(lineage_->begin(work)); }
 
 void Applier::perform(Seal& work) { break_off_unless(record(lineage_->seal(work))); }
-
-void Applier::perform(StaysOut& work) {
-    const Status noted = lineage_->stay_out(std::move(work.winners));
-    if (!noted) log_->warn("cannot record that this node stays out: {}", noted.error().detail);
-}
 
 void Applier::perform(ReadUpdates& work) { answer(tree_.read_updates(work)); }
 

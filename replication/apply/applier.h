@@ -77,10 +77,8 @@ private:
     void perform(PrepareChange& work);
     void perform(BeginEpoch& work);
     void perform(Seal& work);
-    void perform(StaysOut& work);
     static void perform(Barrier& work) { work.reached(); }
     void note_in_lineage(std::vector<OrderedChange>& changes);
-    void note_use(const OrderedChange& change);
     void begin_epoch(DueWrite due);
     Status record(DueWrite due);
     /// Threads: any.

@@ -31,9 +31,8 @@ struct OrderedChange {
     Apply what;
     std::optional<OwnChange> own;
     Result<Outcome> result = fail(Errno::InputOutput);
-    Basis basis = Basis::None;       ///< of this node's quorum when it was delivered
-    Basis serving = Basis::None;     ///< the same, if a use of that quorum counted as serving
-    bool may_start_serving = false;  ///< the node did not serve with that basis yet
+    Basis basis = Basis::None;  ///< of this node's quorum when it was delivered
+    Basis use = Basis::None;    ///< the same, unless it rested on nodes without a daemon
     ChangeClass change_class = ChangeClass::Routine;  ///< set with the result
     /// Set for another node's configuration change, which is flushed at once. Called after that.
     std::function<void()> flushed = {};

@@ -22,6 +22,6 @@ struct Barrier {
 
 using Work =
     std::variant<OrderedChange, ReadState, ReadUpdates, ReadMoreUpdates, StopReadingUpdates, Commit,
-                 ComputeChecksum, PrepareChange, BeginEpoch, Seal, StaysOut, Barrier>;
+                 ComputeChecksum, PrepareChange, BeginEpoch, Seal, Barrier>;
 
 }  // namespace cfsgate::replication

@@ -2,6 +2,21 @@
 #include "replication/core/claim.h"
 
 namespace cfsgate::replication {
+namespace {
+
+void put_nodes(ByteWriter& out, const std::set<NodeId>& nodes) {
+    out.put(static_cast<std::uint16_t>(nodes.size()));
+    for (const NodeId node : nodes) out.put(node.value());
+}
+
+}  // namespace
+
+std::set<NodeId> take_nodes(ByteReader& in) {
+    std::set<NodeId> nodes;
+    for (auto count = in.take<std::uint16_t>(); count > 0 && !in.failed(); --count)
+        nodes.emplace(in.take<std::uint32_t>());
+    return nodes;
+}
 
 bool is_majority_of(const Voters& voters, const std::set<NodeId>& nodes) {
     std::uint64_t all = 0;
@@ -54,24 +69,34 @@ void put_standing(ByteWriter& out, const Standing& standing) {
     put_lineage(out, standing.lineage);
     out.put(standing.promise.founding);
     out.put(standing.promise.number);
-    out.put(static_cast<std::uint16_t>(standing.waits_for.size()));
-    for (const NodeId node : standing.waits_for) out.put(node.value());
+    put_nodes(out, {});
     out.put(static_cast<std::uint8_t>(standing.rank.has_value()));
-    if (!standing.rank) return;
-    out.put(standing.rank->founding);
-    out.put(standing.rank->number);
-    out.put(standing.rank->sealed.value());
-    out.put(standing.rank->protected_change.value());
-    put_voters(out, standing.rank->voters);
+    if (standing.rank) {
+        out.put(standing.rank->founding);
+        out.put(standing.rank->number);
+        out.put(standing.rank->sealed.value());
+        out.put(standing.rank->protected_change.value());
+        put_voters(out, standing.rank->voters);
+    }
+    out.put(standing.lineage.version_offset);
+    out.put(standing.lineage.digest);
+    for (const Epoch& epoch : standing.lineage.epochs) out.put(epoch.digest);
 }
 
 Standing take_standing(ByteReader& in) {
+    Standing standing = take_standing_2(in);
+    standing.lineage.version_offset = in.take<std::uint64_t>();
+    standing.lineage.digest = in.take<std::uint64_t>();
+    for (Epoch& epoch : standing.lineage.epochs) epoch.digest = in.take<std::uint64_t>();
+    return standing;
+}
+
+Standing take_standing_2(ByteReader& in) {
     Standing standing;
     standing.lineage = take_lineage(in);
     standing.promise.founding = in.take<std::uint64_t>();
     standing.promise.number = in.take<std::uint64_t>();
-    for (auto count = in.take<std::uint16_t>(); count > 0 && !in.failed(); --count)
-        standing.waits_for.emplace(in.take<std::uint32_t>());
+    take_nodes(in);  // the winners that a node of 0.2 stayed out for
     if (in.take<std::uint8_t>() == 0) return standing;
     Rank& rank = standing.rank.emplace();
     rank.founding = in.take<std::uint64_t>();
@@ -85,25 +110,26 @@ Standing take_standing(ByteReader& in) {
 std::string encode_claim(const Claim& claim) {
     ByteWriter out;
     put_standing(out, claim);
-    out.put(static_cast<std::uint8_t>(claim.serving.basis));
+    put_nodes(out, claim.activity.witnesses);
     out.put_sized(claim.cluster_id);
     put_electorate(out, claim.electorate);
-    out.put(static_cast<std::uint8_t>((claim.serving.holds_locks ? 1U : 0U) |
-                                      (claim.is_durable ? 2U : 0U) |
-                                      (claim.wants_reports ? 4U : 0U)));
+    out.put(static_cast<std::uint8_t>(
+        (claim.activity.holds_locks ? 1U : 0U) | (claim.is_durable ? 2U : 0U) |
+        (claim.wants_reports ? 4U : 0U) | (claim.activity.is_running ? 8U : 0U)));
     return out.take();
 }
 
 Result<Claim> decode_claim(std::string_view bytes) {
     ByteReader in(bytes);
     Claim claim{take_standing(in)};
-    claim.serving.basis = take_basis(in);
+    claim.activity.witnesses = take_nodes(in);
     claim.cluster_id = in.take_bytes(in.take<std::uint32_t>());
     claim.electorate = take_electorate(in);
     const auto flags = in.take<std::uint8_t>();
-    claim.serving.holds_locks = (flags & 1U) != 0;
+    claim.activity.holds_locks = (flags & 1U) != 0;
     claim.is_durable = (flags & 2U) != 0;
     claim.wants_reports = (flags & 4U) != 0;
+    claim.activity.is_running = (flags & 8U) != 0;
     if (in.failed()) return fail(Errno::BadMessage, "claim: truncated");
     return claim;
 }

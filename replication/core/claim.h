@@ -19,6 +19,7 @@ using Voters = std::map<NodeId, std::uint32_t>;
 bool is_majority_of(const Voters& voters, const std::set<NodeId>& nodes);
 void put_voters(ByteWriter& out, const Voters& voters);
 Voters take_voters(ByteReader& in);
+std::set<NodeId> take_nodes(ByteReader& in);
 
 /// The part of corosync's configuration that defines a majority.
 struct Electorate {
@@ -56,8 +57,6 @@ struct Standing {
     Lineage lineage = {};
     std::optional<Rank> rank = {};
     Promise promise = {};
-    /// The winners of the state sync that left this node out, until its next epoch.
-    std::set<NodeId> waits_for = {};
 
     /// Records a change in the lineage's last epoch, which must exist.
     void note_change(Version version, NodeId writer, bool is_configuration);
@@ -66,17 +65,22 @@ struct Standing {
 };
 void put_standing(ByteWriter& out, const Standing& standing);
 Standing take_standing(ByteReader& in);
+/// As the lineage file's format 2 has it, without the digests and the offset.
+Standing take_standing_2(ByteReader& in);
 
-/// How a group has used its quorum since it gained it.
-struct Serving {
-    Basis basis = Basis::None;  ///< None, Forced or Quorum
-    bool holds_locks = false;   ///< it has written an HA lock within the lock's lease
+/// How a group has used its quorum since it gained it. Saves do not count, or one save at boot would
+/// displace a survivor's week.
+struct Activity {
+    bool holds_locks = false;  ///< it has written an HA lock within the lock's lease
+    bool is_running = false;   ///< it has had real quorum for ten minutes, or with an HA lock
+    /// Its members since it gained real quorum. Against one that has left, it counts as running.
+    std::set<NodeId> witnesses = {};
 
-    friend bool operator==(const Serving&, const Serving&) = default;
+    friend bool operator==(const Activity&, const Activity&) = default;
 };
 
 struct Claim : Standing {
-    Serving serving = {};
+    Activity activity = {};
     std::string cluster_id = {};  ///< empty if the state has none, or is not worth protecting
     Electorate electorate = {};
     bool is_durable = false;

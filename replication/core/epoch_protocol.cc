@@ -84,14 +84,8 @@ EpochStart plan_epoch(const SyncRound& round, const std::map<Member, std::string
     start.is_legacy ? add_claims(start, legacy) : add_claims(start, claims);
     // The voters are part of the winning state.
     if (!start.is_mixed) start.electorate = claims.at(decision.leader).electorate;
-    start.serving = decision.serving;
-    for (const Member& member : decision.synced) {
-        const auto claim = claims.find(member);
-        if (claim == claims.end()) continue;
-        start.serving.basis = std::max(start.serving.basis, claim->second.serving.basis);
-        start.serving.holds_locks = start.serving.holds_locks || claim->second.serving.holds_locks;
-    }
-    if (decision.heir) start.inherited = claims.at(*decision.heir).lineage;
+    if (decision.heir) start.activity = decision.heir->activity;
+    if (decision.heir) start.inherited = decision.heir->lineage;
     start.rank = decision.rank;
     start.next = rank_after(start);
     return start;
@@ -99,10 +93,9 @@ EpochStart plan_epoch(const SyncRound& round, const std::map<Member, std::string
 
 Claim EpochProtocol::complete(Claim claim) const {
     claim.electorate = electorate_;
-    // A node in local mode does not know its ID, and the file format 1 has no authors.
+    // A node in local mode does not know its ID.
     for (Epoch& epoch : claim.lineage.epochs) {
-        const bool is_solitary = epoch.basis == Basis::Local || epoch.basis == Basis::Forced;
-        if (is_solitary && epoch.author == NodeId()) epoch.author = self_.node;
+        if (epoch.basis == Basis::Local && epoch.author == NodeId()) epoch.author = self_.node;
     }
     return claim;
 }
@@ -120,12 +113,8 @@ EpochProtocol::Output EpochProtocol::note_quorum(bool is_quorate) {
     return output;
 }
 
-EpochProtocol::Output EpochProtocol::stay_out(StaysOut why) {
-    Output output;
-    output.leave = why.is_foreign ? "this node's state has another cluster ID"
-                                  : "the running nodes lack changes that a majority has stored";
-    output.effects.emplace_back(std::move(why));
-    return output;
+EpochProtocol::Output EpochProtocol::stay_out(std::set<NodeId> winners) {
+    return {{}, {StaysOut{std::move(winners)}}, "this node's state has another cluster ID"};
 }
 
 void EpochProtocol::conclude(EpochStart start) {
@@ -177,7 +166,7 @@ EpochProtocol::Output EpochProtocol::on_event(const EpochEvent& event) {
     } else if (std::holds_alternative<CommitRefused>(event)) {
         std::set<NodeId> others = current_ ? current_->nodes() : std::set<NodeId>();
         others.erase(self_.node);
-        return stay_out({true, std::move(others)});
+        return stay_out(std::move(others));
     }
     return output;
 }

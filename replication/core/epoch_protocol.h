@@ -26,7 +26,7 @@ enum class AsideKind : std::uint8_t {
     Renew,
     LegacyMerge,
     Reconcile,
-    Claim,
+    Claim = 8,  ///< 7 is that of 129cd1c5, whose rules differ
 };
 
 struct Aside {
@@ -61,8 +61,8 @@ public:
     /// Adds what the applier does not know.
     Claim complete(Claim claim) const;
     Output note_quorum(bool is_quorate);
-    /// This node's state must stay as it is.
-    static Output stay_out(StaysOut why);
+    /// This node's state is foreign, and must stay as it is.
+    static Output stay_out(std::set<NodeId> winners);
 
     /// The round has concluded. Reports count from here on.
     void conclude(EpochStart start);

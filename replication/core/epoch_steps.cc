@@ -100,19 +100,12 @@ bool GroupMachine::EpochSteps::has_majority(const CollectingIndexes& round,
 
 bool GroupMachine::EpochSteps::stays_out(const CollectingIndexes& round,
                                          const SyncDecision& decision) const {
-    StaysOut why{decision.foreign.contains(machine.self_), {}};
-    if (!why.is_foreign && !decision.staying_out.contains(machine.self_)) {
-        // The node that it has waited for may be about to leave, which starts this sync again.
-        const auto own = round.claims.find(machine.self_);
-        if (own == round.claims.end() || own->second.waits_for.empty()) return false;
-        for (const Member& member : decision.synced) why.winners.insert(member.node);
-        machine.effects_.emplace_back(EpochEffect(std::move(why)));
-        return false;
-    }
+    if (!decision.foreign.contains(machine.self_)) return false;
+    std::set<NodeId> winners;
     for (const auto& state : round.received) {
-        if (!decision.excludes(state.first)) why.winners.insert(state.first.node);
+        if (!decision.excludes(state.first)) winners.insert(state.first.node);
     }
-    carry_out(EpochProtocol::stay_out(std::move(why)));
+    carry_out(EpochProtocol::stay_out(std::move(winners)));
     return true;
 }
 

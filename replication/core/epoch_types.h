@@ -22,7 +22,7 @@ struct EpochStart {
     std::optional<Lineage> inherited;  ///< of the winning state, unless only older members have it
     std::optional<Rank> rank;          ///< of the winning state, until this epoch is established
     std::optional<Rank> next;          ///< after that; none if it cannot be established
-    Serving serving;                   ///< of the winning state
+    Activity activity;                 ///< of the winning state
     bool is_mixed = false;             ///< pmxcfs or an older cfsgate takes part
     bool is_legacy = false;            ///< mixed, but all members have sent a legacy claim
     bool is_durable = true;            ///< every member flushes
@@ -48,7 +48,8 @@ struct EpochBegun {
     std::uint64_t id = 0;
     Sequence sequence;            ///< the last record before the epoch
     std::optional<Version> kept;  ///< after a takeover: the last own version that the new state has
-    std::optional<Serving> serving = {};  ///< of the state that this node has now; none: as before
+    std::optional<Activity> activity =
+        {};  ///< of the state that this node has now; none: as before
 };
 /// This node's progress, on stable storage. `confirmed` is the sealed version, or 0.
 struct Flushed {
@@ -64,13 +65,13 @@ struct SealWanted {
 };
 /// Answers Commit instead of Committed: the winning state has another cluster ID.
 struct CommitRefused {};
-/// The applier has applied a configuration change, or has written an HA lock. For the driver.
-struct QuorumUsed {
-    Serving serving;
+/// The applier has written an HA lock. For the driver.
+struct HaLockWritten {
+    Basis use = Basis::None;
 };
 
 using EpochEvent =
-    std::variant<ElectorateChanged, EpochBegun, Flushed, SealWanted, CommitRefused, QuorumUsed>;
+    std::variant<ElectorateChanged, EpochBegun, Flushed, SealWanted, CommitRefused, HaLockWritten>;
 
 // --- Effects ---
 
@@ -93,10 +94,9 @@ struct Confirmed {
 };
 /// This node's own request to seal has come back, so the ring was intact when it was sent.
 struct SealEchoed {};
-/// This node forms no group without one of the winners, until its next epoch begins.
+/// This node's state belongs to another cluster than that of these nodes.
 struct StaysOut {
-    bool is_foreign = false;   ///< it belongs to another cluster; otherwise it is protected
-    std::set<NodeId> winners;  ///< the nodes that form the group
+    std::set<NodeId> winners;
 };
 
 using EpochEffect = std::variant<BeginEpoch, Seal, Confirmed, SealEchoed, StaysOut>;

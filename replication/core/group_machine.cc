@@ -416,10 +416,6 @@ void GroupMachine::conclude(CollectingIndexes round, SyncDecision decision, std:
     for (const Member& member : decision.foreign) {
         effects_.push_back(LeftOut{member, "its state has another cluster ID"});
     }
-    for (const Member& member : decision.staying_out) {
-        effects_.push_back(
-            LeftOut{member, "it has acknowledged changes that the running nodes lack"});
-    }
     std::optional<BeginEpoch> begin;
     if (conduct_ == Conduct::Ranked) {
         begin = BeginEpoch{plan_epoch(round_, states, round.claims, round.legacy_claims, decision)};

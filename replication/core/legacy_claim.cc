@@ -50,7 +50,7 @@ std::string encode_legacy_claim(const Claim& claim) {
     out.put(claim.lineage.authority);
     out.put(rank.number);
     out.put(rank.sealed.value());
-    out.put(static_cast<std::uint8_t>(claim.serving.basis == Basis::Quorum));
+    out.put(static_cast<std::uint8_t>(claim.activity.is_running));
     out.put(claim.lineage.home);
     put_voters(out, rank.voters);
     out.put(std::uint64_t{0});  // abandoned_at
@@ -75,9 +75,7 @@ LegacyClaim take_legacy_standing(ByteReader& in) {
     rank.voters = take_voters(in);
     if (rank.number != 0) claim.rank = rank;
     claim.abandoned_at = in.take<std::uint64_t>();
-    for (auto count = in.take<std::uint16_t>(); count > 0 && !in.failed(); --count) {
-        claim.abandoned.emplace(in.take<std::uint32_t>());
-    }
+    claim.abandoned = take_nodes(in);
     for (auto count = in.take<std::uint16_t>(); count > 0 && !in.failed(); --count) {
         claim.lineage.epochs.push_back(take_legacy_epoch(in));
     }

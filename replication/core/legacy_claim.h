@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-// The claims and the ranking of release e0897f6, for a rolling upgrade from it.
+// The claims and the ranking of release e0897f6, for a rolling upgrade from it or from 129cd1c5.
 //
-// That release treats a member without its claim as pmxcfs, and with `ack = majority` it then
-// refuses all saves. Every member therefore sends this claim too. If all have sent it, but not all a
-// current one, they must choose the winner exactly as e0897f6 does. Do not improve these rules.
+// Those releases treat a member without this claim as pmxcfs, and with `ack = majority` they then
+// refuse all saves. Every member therefore sends it too. If all have sent it, but not all a current
+// one, they must choose the winner exactly as e0897f6 does. Do not improve these rules.
 #pragma once
 
 #include <cstdint>

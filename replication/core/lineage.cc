@@ -77,10 +77,18 @@ void keep_last_runs(std::vector<WriterRun>& tail, std::size_t count) {
         tail.erase(tail.begin(), tail.end() - static_cast<std::ptrdiff_t>(count));
 }
 
+/// 0 if unknown.
+std::uint64_t digest_at(const Lineage& lineage, Version version) {
+    const auto next = std::ranges::find_if(
+        lineage.epochs, [&](const Epoch& epoch) { return epoch.last_change > version; });
+    if (next == lineage.epochs.end()) return lineage.digest;
+    return version != Version() && next->start >= version ? next->digest : 0;
+}
+
 }  // namespace
 
 Basis take_basis(ByteReader& in) {
-    return std::min(static_cast<Basis>(in.take<std::uint8_t>()), Basis::Quorum);
+    return std::min(static_cast<Basis>(in.take<std::uint8_t>()), Basis::Majority);
 }
 
 Version Lineage::last_change() const {
@@ -117,10 +125,11 @@ Lineage lineage_of_unknown_state(std::uint64_t id, Version version) {
 void append_epoch(Lineage& lineage, Epoch epoch) {
     auto& epochs = lineage.epochs;
     if (!epochs.empty() && epochs.back().start == epochs.back().end &&
-        epochs.back().basis != Basis::Quorum) {
+        epochs.back().basis < Basis::Quorum) {
         epochs.pop_back();
     }
     epoch.end = epoch.start;
+    epoch.digest = lineage.digest;
     if (epoch.is_mixed) lineage.unrecorded = epoch.start;
     epochs.push_back(std::move(epoch));
     if (epochs.size() <= kRecentEpochs) return;
@@ -134,6 +143,7 @@ void note_change(Lineage& lineage, Version version, NodeId writer, bool is_confi
     Epoch& epoch = lineage.epochs.back();
     epoch.end = version;
     if (epoch.is_mixed) lineage.unrecorded = version;
+    if (is_configuration) lineage.digest = 0;
     if (is_configuration && std::exchange(epoch.last_change, version) == Version())
         epoch.author = writer;
     if (!epoch.tail.empty() && epoch.tail.back().writer == writer) return;
@@ -161,6 +171,15 @@ bool contains(const Lineage& one, const Lineage& other, Version version) {
     return common_version(one, other) >= version;
 }
 
+/// Only the configuration at the common version is a valid reference. An earlier one would hide that
+/// `one` has undone a save which both states had.
+bool has_own_saves(const Lineage& one, const Lineage& other) {
+    const Version common = common_version(one, other);
+    if (common >= one.last_change()) return false;
+    return one.digest == 0 || (one.digest != other.digest && one.digest != digest_at(one, common) &&
+                               one.digest != digest_at(other, common));
+}
+
 bool has_changed_between(const Lineage& lineage, Version one, Version other) {
     return one != other && std::ranges::any_of(lineage.epochs, [&](const Epoch& epoch) {
                return epoch.last_change > std::min(one, other) &&
@@ -171,7 +190,7 @@ bool has_changed_between(const Lineage& lineage, Version one, Version other) {
 const Epoch* first_solitary_epoch(const Lineage& lineage) {
     const Epoch* first = nullptr;
     for (const Epoch& epoch : lineage.epochs | std::views::reverse) {
-        if (epoch.basis == Basis::Quorum || epoch.is_mixed || epoch.end <= lineage.unrecorded)
+        if (epoch.basis >= Basis::Quorum || epoch.is_mixed || epoch.end <= lineage.unrecorded)
             break;
         if (epoch.start < epoch.end) first = &epoch;
     }

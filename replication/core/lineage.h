@@ -21,8 +21,9 @@
 
 namespace cfsgate::replication {
 
-/// What allows changes. Stored, and ordered by strength.
-enum class Basis : std::uint8_t { None, Local, Forced, Quorum };
+/// What allows changes. Stored, and ordered by strength. Quorum is real, but that of half of the votes
+/// or fewer, as with a QDevice or `two_node`. Older releases store Majority as Quorum.
+enum class Basis : std::uint8_t { None, Local, Forced, Quorum, Majority };
 Basis take_basis(ByteReader& in);
 
 /// The changes from `first` up to the next run came from one node.
@@ -44,6 +45,7 @@ struct Epoch {
     bool is_established = false;  ///< a majority has recorded its number
     bool is_mixed = false;        ///< pmxcfs or an older cfsgate took part
     std::vector<WriterRun> tail = {};
+    std::uint64_t digest = 0;  ///< of the configuration at its start; 0 if unknown
 
     friend bool operator==(const Epoch&, const Epoch&) = default;
 };
@@ -55,6 +57,10 @@ struct Lineage {
     /// Up to this version, other replicas may have shared the state without recording its epochs.
     Version unrecorded = {};
     std::vector<Epoch> epochs = {};  ///< oldest first
+    std::uint64_t digest = 0;        ///< of the present configuration; 0 if unknown
+    /// How much higher pmxcfs's version would be, because it lets the highest one win every sync.
+    /// Without this, an absent node that has a loser's state could win later.
+    std::uint64_t version_offset = 0;
 
     /// The last configuration change; 0 if there is none.
     Version last_change() const;
@@ -62,6 +68,7 @@ struct Lineage {
     friend bool operator==(const Lineage&, const Lineage&) = default;
 };
 
+/// Without the digests and the offset, which put_standing() adds.
 void put_lineage(ByteWriter& out, const Lineage& lineage);
 /// Valid if the reader has not failed.
 Lineage take_lineage(ByteReader& in);
@@ -79,6 +86,9 @@ bool share_an_epoch(const Lineage& one, const Lineage& other);
 Version common_version(const Lineage& one, const Lineage& other);
 /// Whether the state `one` has the changes that `other` has up to `version`.
 bool contains(const Lineage& one, const Lineage& other, Version version);
+/// Whether `one` has configuration changes that `other` lacks, and that have a net effect. Missing
+/// evidence counts as a change.
+bool has_own_saves(const Lineage& one, const Lineage& other);
 /// Whether the configuration may have changed after the lower and up to the higher version.
 bool has_changed_between(const Lineage& lineage, Version one, Version other);
 /// The epoch since which the state has been changed only in local mode or under forced quorum, and

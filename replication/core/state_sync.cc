@@ -37,31 +37,14 @@ Contenders contenders_among(const std::map<Member, Index>& indexes, const ClaimM
     return contenders;
 }
 
-/// A group serves a state, not a node. An identical one with a better lineage may therefore win.
-Claims share_serving(Claims claims, const std::map<Member, std::string>& indexes) {
-    const auto strength = [](const Serving& one) { return std::pair(one.holds_locks, one.basis); };
-    for (auto& [member, claim] : claims) {
-        for (const auto& [other, other_claim] : claims) {
-            if (strength(other_claim.serving) > strength(claim.serving) &&
-                indexes.contains(member) && indexes.contains(other) &&
-                indexes.at(member) == indexes.at(other)) {
-                claim.serving = other_claim.serving;
-            }
-        }
-    }
-    return claims;
-}
-
 void choose_by_claims(const std::map<Member, Index>& indexes, const Claims& claims,
                       SyncDecision& decision) {
     Contenders contenders = contenders_among(indexes, claims);
     decision.foreign = set_foreign_states_aside(contenders);
-    Verdict verdict = choose_winner(contenders);
     decision.rule = SyncDecision::Rule::Ranked;
-    decision.heir = decision.leader = verdict.winner;
-    decision.staying_out = std::move(verdict.staying_out);
-    decision.rank = std::move(verdict.rank);
-    decision.serving = verdict.serving;
+    decision.heir = choose_winner(contenders);
+    decision.leader = decision.heir->winner;
+    decision.rank = decision.heir->rank;
 }
 
 void choose_by_legacy_claims(const std::map<Member, Index>& indexes, const LegacyClaims& claims,
@@ -102,7 +85,7 @@ Result<SyncDecision> decide_sync(const std::map<Member, std::string>& indexes, c
                                    [&](const auto& one) { return sent.contains(one.first); });
     };
     if (is_from_all(claims)) {
-        choose_by_claims(decoded, share_serving(claims, indexes), decision);
+        choose_by_claims(decoded, claims, decision);
     } else if (is_from_all(legacy)) {
         choose_by_legacy_claims(decoded, legacy, decision);
     } else {
@@ -117,13 +100,10 @@ Result<SyncDecision> decide_sync(const std::map<Member, std::string>& indexes, c
             collect_missing(decoded.at(decision.leader), index, missing);
         }
     }
-    if (!decision.heir) {
-        Contenders heirs = contenders_among(decoded, claims);
-        std::erase_if(heirs,
-                      [&](const auto& one) { return !decision.synced.contains(one.member); });
-        if (!heirs.empty()) decision.heir = choose_winner(heirs).winner;
-    }
     decision.send.assign(missing.begin(), missing.end());
+    Contenders heirs = contenders_among(decoded, claims);
+    std::erase_if(heirs, [&](const auto& one) { return !decision.synced.contains(one.member); });
+    if (!decision.heir && !heirs.empty()) decision.heir = choose_winner(heirs);
     return decision;
 }
 

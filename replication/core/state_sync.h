@@ -24,16 +24,14 @@ struct SyncDecision {
     std::vector<InodeNumber> send;  ///< ascending: what some member lacks or has otherwise
     /// Those whose index makes no sense, and why. They count for nothing.
     std::map<Member, std::string> left_out;
-    std::set<Member> foreign;      ///< their states belong to another cluster
-    std::set<Member> staying_out;  ///< the leader may not replace their states
-    std::optional<Member> heir;    ///< a synced member whose lineage all adopt
-    std::optional<Rank> rank;      ///< that all adopt
-    Serving serving = {};          ///< that the winner has counted as
+    std::set<Member> foreign;  ///< their states belong to another cluster
+    /// The synced member whose lineage and activity all adopt. None if only older ones are synced.
+    std::optional<Verdict> heir;
+    std::optional<Rank> rank;  ///< that all adopt
     enum class Rule : std::uint8_t { Version, Legacy, Ranked } rule = Rule::Version;
 
     bool excludes(const Member& member) const {
-        return left_out.contains(member) || foreign.contains(member) ||
-               staying_out.contains(member);
+        return left_out.contains(member) || foreign.contains(member);
     }
 };
 

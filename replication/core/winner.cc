@@ -15,77 +15,91 @@ bool is_at_least(const Rank& one, const Rank& other) {
            std::tie(one.number, one.sealed) >= std::tie(other.number, other.sealed);
 }
 
-bool is_only_behind(const Lineage& one, const Lineage& other) {
-    const Version common = common_version(one, other);
-    return common != Version() && common >= one.last_change() &&
-           std::ranges::any_of(other.epochs, [&](const Epoch& epoch) {
-               return epoch.basis == Basis::Quorum && epoch.last_change > common;
-           });
-}
-
-/// Emptied stores that form a majority must not keep out the only intact one.
+/// Emptied stores that form a majority must not displace the only intact one.
 bool is_emptied(const Claim& claim) { return claim.lineage.is_emptied && !claim.rank; }
 
-Serving serving_of(const Claim& claim) { return is_emptied(claim) ? Serving() : claim.serving; }
-
-/// A serving group that is only behind this state has no advantage over it, apart from its locks.
-/// Otherwise a stale node that idles with a QDevice's vote would displace all that its peer has saved
-/// before a reboot.
-Serving counted_serving(const Claim& claim, const Contenders& contenders) {
-    Serving serving = serving_of(claim);
-    for (const Contender& other : contenders) {
-        const Basis theirs = serving_of(*other.claim).basis;
-        if (theirs > serving.basis && is_only_behind(other.claim->lineage, claim.lineage))
-            serving.basis = theirs;
-    }
-    return serving;
+/// HA locks count first, because a side that loses them is fenced. Then whether it is running.
+std::pair<bool, bool> activity_against(const Claim& claim, NodeId rival) {
+    if (is_emptied(claim)) return {};
+    const Activity& activity = claim.activity;
+    return {activity.holds_locks, activity.is_running || activity.witnesses.contains(rival)};
 }
 
-/// Whether a member stays out for this state, and still has to. A state that was given up has version 0.
-bool is_awaited(const Contender& one, const Contenders& contenders) {
-    const Claim& claim = *one.claim;
-    return claim.waits_for.empty() && !is_emptied(claim) && one.head.version != Version() &&
-           std::ranges::any_of(contenders, [&](const Contender& other) {
-               return other.claim->waits_for.contains(one.member.node) &&
-                      !may_replace(claim, *other.claim);
+/// For a stale state: no minority has made any of its own saves, so they are the last changes of a
+/// majority that went on without them.
+bool is_unconfirmed(const Claim& one, const Claim& other) {
+    const Version common = common_version(one.lineage, other.lineage);
+    return one.rank && std::ranges::all_of(one.lineage.epochs, [&](const Epoch& epoch) {
+               return epoch.last_change <= common || epoch.is_established ||
+                      epoch.basis == Basis::Majority;
            });
 }
 
-/// The first difference decides:
-/// - Authority is the administrator's choice.
-/// - A side that loses its HA locks is fenced. Nodes that return get quorum two minutes before they
-///   get locks, so locks count for more than the kind of quorum.
-/// - A side that serves has guests running on its configuration. Real quorum beats forced quorum.
-/// - A side that has won before stops serving when the nodes that stay out reboot, because it needs
-///   their votes. Its guests keep running, so it must win again.
-/// - A state that may replace all others lets every member join.
-/// - Otherwise the version decides, as in pmxcfs, which lets a repair on a single node win.
-auto strength_of(const Contender& one, const Contenders& contenders) {
-    const Claim& claim = *one.claim;
-    const Serving serving = counted_serving(claim, contenders);
-    const bool is_safe = std::ranges::all_of(
-        contenders, [&](const Contender& other) { return may_replace(claim, *other.claim); });
-    return std::tuple(claim.lineage.authority, serving.holds_locks, serving.basis,
-                      is_awaited(one, contenders), is_safe, one.head.version, one.head.mtime,
-                      claim.lineage.epochs.size());
+/// A later epoch went on without the last save of `one`. That save may have been undone since, by a
+/// side whose lineage did not win.
+bool is_superseded(const Claim& one, const Claim& other) {
+    return one.rank && other.rank && one.rank->protected_change >= one.lineage.last_change() &&
+           is_at_least(*other.rank, *one.rank) && !is_at_least(*one.rank, *other.rank);
 }
 
-/// A winner with a lower rank takes over the protection of the states that it replaces. Otherwise a
+/// Whether the state that pmxcfs would choose loses to `challenger`.
+bool gives_way(const Contender& highest, const Contender& challenger, const Contenders& all) {
+    const Claim& first = *highest.claim;
+    const Claim& other = *challenger.claim;
+    if (!may_replace(other, first)) return false;
+    const auto own = activity_against(first, challenger.member.node);
+    const auto theirs = activity_against(other, highest.member.node);
+    const bool is_stale = !may_replace(first, other);
+    if (is_stale && theirs.second) return true;
+    if (theirs < own) return false;
+    if (has_own_saves(first.lineage, other.lineage))
+        return is_stale && (is_emptied(first) || is_unconfirmed(first, other));
+    // A member with the same configuration may have undone the challenger's saves.
+    const auto has_undone = [&](const Contender& one) {
+        const Lineage& lineage = one.claim->lineage;
+        return lineage.authority == first.lineage.authority &&
+               has_own_saves(lineage, other.lineage) && !has_own_saves(lineage, first.lineage) &&
+               !has_own_saves(first.lineage, lineage);
+    };
+    if (std::ranges::any_of(all, has_undone)) return false;
+    if (theirs > own) return true;
+    return has_own_saves(other.lineage, first.lineage) ? !is_superseded(other, first)
+                                                       : other.rank && !first.rank;
+}
+
+std::uint64_t version_on_pmxcfs(const Contender& one) {
+    return one.head.version.value() + one.claim->lineage.version_offset;
+}
+
+Contender strongest(const Contenders& contenders) {
+    const Contender first = std::ranges::max(contenders, {}, [](const Contender& one) {
+        const Lineage& lineage = one.claim->lineage;
+        return std::tuple(lineage.authority, version_on_pmxcfs(one), lineage.version_offset,
+                          one.head.mtime, lineage.epochs.size());
+    });
+    Contenders better = contenders;
+    std::erase_if(better, [&](const Contender& one) { return !gives_way(first, one, contenders); });
+    return better.empty() ? first : strongest(better);
+}
+
+/// A winner with a lower rank takes over the protection of the states whose saves it has. Otherwise a
 /// third state could replace it, and with it their acknowledged changes.
-std::optional<Rank> inherited_rank(const Claim& winner, const Contenders& group) {
-    std::vector<const Claim*> ranked;
-    for (const Contender& one : group) {
-        if (one.claim->rank && one.claim->lineage.authority == winner.lineage.authority)
-            ranked.push_back(one.claim);
-    }
+std::optional<Rank> inherited_rank(const Claim& winner, Contenders ranked) {
+    std::erase_if(ranked, [&](const Contender& one) {
+        return !one.claim->rank || one.claim->lineage.authority != winner.lineage.authority;
+    });
     std::optional<Rank> best;
-    for (const Claim* const one : ranked) {
-        const Rank& rank = *one->rank;
-        const bool is_outranked = std::ranges::any_of(ranked, [&](const Claim* other) {
-            return other->rank->founding == rank.founding && !is_at_least(rank, *other->rank);
+    for (const Contender& one : ranked) {
+        Rank rank = one.claim->rank.value();
+        const bool is_outranked = std::ranges::any_of(ranked, [&](const Contender& other) {
+            const Rank& theirs = other.claim->rank.value();
+            return theirs.founding == rank.founding && !is_at_least(rank, theirs);
         });
-        if (is_outranked || !contains(winner.lineage, one->lineage, rank.protected_change))
-            continue;
+        if (is_outranked) continue;
+        if (!contains(winner.lineage, one.claim->lineage, rank.protected_change)) {
+            if (has_own_saves(one.claim->lineage, winner.lineage)) continue;
+            rank.protected_change = winner.lineage.last_change();
+        }
         if (!best || std::tie(rank.protected_change, rank.number) >
                          std::tie(best->protected_change, best->number)) {
             best = rank;
@@ -96,38 +110,30 @@ std::optional<Rank> inherited_rank(const Claim& winner, const Contenders& group)
 
 }  // namespace
 
-bool is_fork(const Lineage& loser, const Lineage& winner) {
-    return !contains(winner, loser, loser.last_change());
-}
-
 bool may_replace(const Standing& one, const Standing& other) {
     if (one.lineage.authority != other.lineage.authority)
         return one.lineage.authority > other.lineage.authority;
     if (!other.rank || (one.rank && is_at_least(*one.rank, *other.rank))) return true;
     // Nodes that only reboot raise their rank. That must not displace a repair or a survivor.
-    return contains(one.lineage, other.lineage, other.rank->protected_change);
+    return contains(one.lineage, other.lineage, other.rank->protected_change) ||
+           !has_own_saves(other.lineage, one.lineage);
 }
 
 Verdict choose_winner(const Contenders& contenders) {
-    std::vector<decltype(strength_of(contenders.front(), contenders))> strengths;
-    strengths.reserve(contenders.size());
-    for (const Contender& one : contenders) strengths.push_back(strength_of(one, contenders));
-    const Contender& winner =
-        *(contenders.begin() + (std::ranges::max_element(strengths) - strengths.begin()));
-    Verdict verdict{winner.member};
-    // If the group forgot what it was lent, the next node to join could displace it.
-    verdict.serving = counted_serving(*winner.claim, contenders);
-    // A serving side can lack an acknowledged change. Replacing it would stop the guests, and
-    // replacing the others would lose the change, so the administrator has to choose.
-    Contenders group;
+    const Contender winner = strongest(contenders);
+    const Claim& claim = *winner.claim;
+    Verdict verdict{winner.member, claim.lineage, inherited_rank(claim, contenders), {}};
+    Activity& activity = verdict.activity;
+    activity.holds_locks = claim.activity.holds_locks && !is_emptied(claim);
+    std::uint64_t highest = 0;
     for (const Contender& one : contenders) {
-        if (may_replace(*winner.claim, *one.claim)) {
-            group.push_back(one);
-        } else {
-            verdict.staying_out.insert(one.member);
-        }
+        highest = std::max(highest, version_on_pmxcfs(one));
+        if (is_emptied(*one.claim)) continue;
+        const Activity& theirs = one.claim->activity;
+        activity.is_running = activity.is_running || theirs.is_running;
+        activity.witnesses.insert(theirs.witnesses.begin(), theirs.witnesses.end());
     }
-    verdict.rank = inherited_rank(*winner.claim, group);
+    verdict.lineage.version_offset = highest - winner.head.version.value();
     return verdict;
 }
 

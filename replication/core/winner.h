@@ -1,9 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
-// The rules that decide which replica wins a state sync, and what becomes of the others.
+// The rules that decide which replica wins a state sync.
 //
-// They read only claims and corosync's votes, so all members reach the same result. The winner's
-// state is served whole, locks included; nothing is merged automatically. tests/model/ checks the
-// same rules on all small histories, and plays its stories against these functions.
+// pmxcfs serves the state with the highest version. That choice stands unless another state is
+// provably better:
+// 1. A running majority beats any state that lacks one of its confirmed saves.
+// 2. Otherwise the highest version wins, unless it is only behind a side that is at least as active.
+// 3. Every node joins, and a loser's changes become a reported fork.
+//
+// The rules read only claims and corosync's votes, so all members reach the same result. The winner's
+// state is served whole, locks included; nothing is merged automatically. tests/model/ compares the
+// same rules with pmxcfs on all small histories, and checks these functions against them.
 // docs/internals/epochs.md has the safety argument.
 #pragma once
 
@@ -25,26 +31,23 @@ struct Contender {
 };
 using Contenders = std::vector<Contender>;
 
+/// What all members adopt.
 struct Verdict {
     Member winner;
-    std::set<Member> staying_out = {};  ///< the winner may not replace their states
-    std::optional<Rank> rank = {};      ///< that the others have afterwards
-    Serving serving = {};               ///< likewise
+    Lineage lineage;
+    std::optional<Rank> rank;
+    Activity activity;
 };
 
-/// Rule 1: nothing is silent. Whether a replaced state is to be kept and reported, unless its
-/// configuration equals the winner's. Missing evidence counts as a fork.
-bool is_fork(const Lineage& loser, const Lineage& winner);
-
-/// Rule 2: protection. Whether `one` has every change of `other` that a majority may have
-/// acknowledged, or the administrator has overruled `other`.
+/// Whether `one` has every change of `other` that a majority may have acknowledged, or the
+/// administrator has overruled `other`.
 bool may_replace(const Standing& one, const Standing& other);
 
-/// Rules 3 and 4: the choice, and who stays out. `contenders` is not empty, and has no foreign state.
+/// `contenders` is not empty, and has no foreign state.
 Verdict choose_winner(const Contenders& contenders);
 
-/// Rule 5: foundings. The rank that a new epoch gives once it is established, without its versions.
-/// None if these members cannot establish one. `founding` is used if the epoch starts a new one.
+/// The rank that a new epoch gives once it is established, without its versions. None if these
+/// members cannot establish one. `founding` is used if the epoch starts a new one.
 std::optional<Rank> next_rank(const std::optional<Rank>& rank, const Voters& voters,
                               const std::map<NodeId, Promise>& promises, std::uint64_t founding);
 
@@ -56,7 +59,7 @@ struct VoteCount {
     std::uint32_t expected = 0;
     bool has_last_man_standing = false;
 };
-/// Rule 6: quorum is corosync's. Returns Quorum or Forced.
+/// Returns Quorum or Forced.
 Basis basis_of_quorum(const VoteCount& votes);
 
 }  // namespace cfsgate::replication

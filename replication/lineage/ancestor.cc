@@ -57,16 +57,17 @@ Result<Fingerprints> read_past_ancestor(const std::string& directory, Version ve
 
 }  // namespace
 
-Status keep_ancestor(const std::string& directory, const store::ReadView& view) {
+Status keep_ancestor(const std::string& directory, const store::ReadView& view, Version version,
+                     Flush flush) {
     const std::string file = directory + "/" + kAncestorFileName;
     if (exists(file)) return {};
     ByteWriter out;
-    out.put(view.head().version.value());
+    out.put(version.value());
     for (const auto& [path, fingerprint] : fingerprints_of(CFSGATE_TRY(store::list_tree(view)))) {
         out.put_sized(path);
         out.put_bytes(std::string(fingerprint.begin(), fingerprint.end()));
     }
-    return write_checked_file(file, kAncestorTitle, out.bytes());
+    return write_checked_file(file, kAncestorTitle, out.bytes(), flush);
 }
 
 std::optional<Fingerprints> find_ancestor(const std::string& directory, const Lineage& lineage,

@@ -12,12 +12,13 @@
 
 namespace cfsgate::replication {
 
-Status write_checked_file(const std::string& path, std::string_view title, std::string_view body) {
+Status write_checked_file(const std::string& path, std::string_view title, std::string_view body,
+                          Flush flush) {
     ByteWriter out;
     out.put_bytes(title);
     out.put_bytes(body);
     out.put(Crc32c::of(out.bytes()));
-    return write_file_atomically(path, out.bytes(), 0600, Flush::Yes);
+    return write_file_atomically(path, out.bytes(), 0600, flush);
 }
 
 Result<std::string> read_checked_file(const std::string& path, std::string_view title) {
@@ -32,9 +33,10 @@ Result<std::string> read_checked_file(const std::string& path, std::string_view 
     return fail(Errno::Corrupt, path + ": corrupt, or written by a newer release");
 }
 
-Status remove_durably(const std::string& directory, const std::string& name) {
+Status remove_file(const std::string& directory, const std::string& name, Flush flush) {
     const std::string path = directory + "/" + name;
-    if (::unlink(path.c_str()) == 0) return store::sync_directory(directory);
+    if (::unlink(path.c_str()) == 0)
+        return flush == Flush::Yes ? store::sync_directory(directory) : Status();
     return errno == ENOENT ? Status() : fail_posix(errno, "cannot remove " + path);
 }
 

@@ -5,15 +5,16 @@
 #include <string>
 #include <string_view>
 
-#include "store/base/result.h"
+#include "store/base/files.h"
 
 namespace cfsgate::replication {
 
-/// Atomic, and durable on return.
-Status write_checked_file(const std::string& path, std::string_view title, std::string_view body);
+/// Atomic.
+Status write_checked_file(const std::string& path, std::string_view title, std::string_view body,
+                          Flush flush = Flush::Yes);
 /// Returns the body. Errors: NotFound; Corrupt, also for another title; system errors.
 Result<std::string> read_checked_file(const std::string& path, std::string_view title);
-/// Durable on return. A missing file is no error.
-Status remove_durably(const std::string& directory, const std::string& name);
+/// A missing file is no error.
+Status remove_file(const std::string& directory, const std::string& name, Flush flush = Flush::Yes);
 
 }  // namespace cfsgate::replication

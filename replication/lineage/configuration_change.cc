@@ -4,6 +4,8 @@
 #include <optional>
 #include <string_view>
 
+#include "replication/core/epoch_protocol.h"
+#include "store/changeset/listing.h"
 #include "store/model/path_rules.h"
 
 namespace cfsgate::replication {
@@ -42,14 +44,14 @@ struct ChangeClassifier {
     ChangeClass operator()(const WriteFile& write) const {
         if (is_routine_path(write.path)) return ChangeClass::Routine;
         const bool is_same = write.offset == 0 && stored_content(tree, write.path) == write.data;
-        return is_same ? ChangeClass::SameContent : ChangeClass::Configuration;
+        return is_same ? ChangeClass::Routine : ChangeClass::Configuration;
     }
     ChangeClass operator()(const Rename& rename) const {
         if (!is_routine_path(rename.path)) return ChangeClass::Configuration;
         if (is_routine_path(rename.target)) return ChangeClass::Routine;
         const auto saved = stored_content(tree, rename.path);
         const bool is_same = saved && saved == stored_content(tree, rename.target);
-        return is_same ? ChangeClass::SameContent : ChangeClass::Configuration;
+        return is_same ? ChangeClass::Routine : ChangeClass::Configuration;
     }
 };
 
@@ -57,6 +59,16 @@ struct ChangeClassifier {
 
 ChangeClass classify_change(const store::ReadView& tree, const Operation& operation) {
     return std::visit(ChangeClassifier{tree}, operation);
+}
+
+Result<std::uint64_t> configuration_digest(const store::ReadView& tree) {
+    ByteWriter out;
+    for (const auto& [path, entry] : CFSGATE_TRY(store::list_tree(tree))) {
+        if (is_routine_path(path)) continue;
+        out.put_sized(path);
+        out.put(entry.is_directory() ? std::uint64_t{0} : hash_to_id(entry.content));
+    }
+    return hash_to_id(out.bytes());
 }
 
 }  // namespace cfsgate::replication

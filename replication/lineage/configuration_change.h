@@ -11,12 +11,14 @@
 namespace cfsgate::replication {
 
 enum class ChangeClass : std::uint8_t {
-    Routine,
-    HaLock,       ///< an HA service takes or renews its lock
-    SameContent,  ///< a save of configuration that changes nothing; each boot makes some
+    Routine,  ///< also a save that leaves the content unchanged; each boot makes some
+    HaLock,   ///< an HA service takes or renews its lock
     Configuration,
 };
 /// What the operation is if it succeeds on this tree.
 ChangeClass classify_change(const store::ReadView& tree, const Operation& operation);
+
+/// Of the paths and contents that only a configuration change can alter.
+Result<std::uint64_t> configuration_digest(const store::ReadView& tree);
 
 }  // namespace cfsgate::replication

@@ -64,7 +64,7 @@ Result<std::vector<Fork>> list_forks(const std::string& directory) {
 }
 
 Status remove_fork(const std::string& directory, const std::string& id) {
-    return remove_durably(directory, kForkPrefix + id);
+    return remove_file(directory, kForkPrefix + id);
 }
 
 }  // namespace cfsgate::replication

@@ -5,7 +5,6 @@
 #include <ranges>
 #include <utility>
 
-#include "replication/core/winner.h"
 #include "replication/lineage/ancestor.h"
 #include "store/model/cluster_id.h"
 #include "store/model/corosync_conf.h"
@@ -23,7 +22,7 @@ const Epoch* first_of_latest_edits(const Lineage& winner, Version common) {
     for (const Epoch& epoch : winner.epochs | std::views::reverse) {
         if (epoch.last_change <= common) continue;
         if (epoch.basis != Basis::Local && epoch.basis != Basis::Forced) break;
-        first = &epoch;
+        if (epoch.basis == Basis::Local) first = &epoch;
     }
     return first;
 }
@@ -44,7 +43,7 @@ public:
         ForkFinding finding;
         finding.kept = common_;
         if (common_ == Version()) finding.is_foreign = CFSGATE_TRY(has_other_cluster_id());
-        const bool has_own_changes = is_fork(own_, winner_lineage_);
+        const bool has_own_changes = has_own_saves(own_, winner_lineage_);
         const Epoch* const edits =
             common_ == Version() ? nullptr : first_of_latest_edits(winner_lineage_, common_);
         if (!has_own_changes && edits == nullptr) return finding;
@@ -97,7 +96,7 @@ private:
                         : differences_between(winner_, loser_);
     }
 
-    /// Older members pass changes on without a lineage, so rule 1 would report each of their reboots.
+    /// Older members pass changes on without a lineage, which would report each of their reboots.
     bool is_beyond_lineages() const {
         return start_.is_mixed ||
                own_.last_change() <= std::min(own_.unrecorded, winner_lineage_.unrecorded);

@@ -17,8 +17,7 @@ struct ForkFinding {
     Version kept;
     bool is_foreign = false;  ///< the winning state has another cluster ID
     ChangedPaths paths;       ///< own changes that it lacks
-    /// The first of the winner's latest epochs in local mode or under forced quorum, if they change
-    /// this node's configuration.
+    /// The first of the winner's latest epochs in local mode, if they change this node's configuration.
     std::optional<Epoch> adopted_edits;
 };
 

@@ -18,9 +18,10 @@
 namespace cfsgate::replication {
 namespace {
 
-constexpr std::string_view kLineageTitle = "cfsgate lineage 2\n";
-constexpr std::string_view kLineageTitle1 = "cfsgate lineage 1\n";
+constexpr int kLineageFormat = 3;
 constexpr std::uint8_t kLineageCopyFormat = 1;
+
+std::string lineage_title(int format) { return "cfsgate lineage " + std::to_string(format) + "\n"; }
 
 void put_lineage_record(ByteWriter& out, const LineageRecord& record) {
     put_standing(out, record);
@@ -28,8 +29,8 @@ void put_lineage_record(ByteWriter& out, const LineageRecord& record) {
     out.put(record.version.value());
 }
 
-LineageRecord take_lineage_record(ByteReader& in) {
-    LineageRecord record{take_standing(in)};
+LineageRecord take_lineage_record(ByteReader& in, int format) {
+    LineageRecord record{format == 2 ? take_standing_2(in) : take_standing(in)};
     record.sequence = Sequence(in.take<std::uint64_t>());
     record.version = Version(in.take<std::uint64_t>());
     return record;
@@ -64,7 +65,7 @@ tl::unexpected<Error> outdated_lineage() {
                 "the store was replaced, rolled back or changed by another program");
 }
 
-/// The journal does not say whether a save changed the content, so each one counts.
+/// The journal does not say whether a save changed the content, so each one counts. The digests cancel it.
 bool may_change_configuration(const store::HistoryRecord& change) {
     using Kind = store::HistoryRecord::Kind;
     return change.kind != Kind::SetMtime &&
@@ -118,22 +119,26 @@ Status write_lineage_file(const std::string& directory, const LineageFile& file)
     out.put(static_cast<std::uint8_t>(file.is_closed));
     put_lineage_record(out, file.record);
     if (file.after_takeover) put_lineage_record(out, *file.after_takeover);
-    return write_checked_file(directory + "/" + kLineageFileName, kLineageTitle, out.bytes());
+    return write_checked_file(directory + "/" + kLineageFileName, lineage_title(kLineageFormat),
+                              out.bytes());
 }
 
 Result<LineageFile> read_lineage_file(const std::string& directory) {
     const std::string path = directory + "/" + kLineageFileName;
-    auto body = read_checked_file(path, kLineageTitle);
-    const bool is_format_1 = !body && body.error().code == Errno::Corrupt;
-    if (is_format_1) body = read_checked_file(path, kLineageTitle1);
+    int format = kLineageFormat;
+    auto body = read_checked_file(path, lineage_title(format));
+    while (!body && body.error().code == Errno::Corrupt && format > 1)
+        body = read_checked_file(path, lineage_title(--format));
     if (!body) return tl::unexpected(body.error());
-    const auto take_record = is_format_1 ? take_lineage_record_1 : take_lineage_record;
     ByteReader in(*body);
+    const auto take_record = [&] {
+        return format == 1 ? take_lineage_record_1(in) : take_lineage_record(in, format);
+    };
     LineageFile file;
     file.store_id = in.take<std::uint64_t>();
     file.is_closed = in.take<std::uint8_t>() != 0;
-    file.record = take_record(in);
-    if (in.remaining() > 0) file.after_takeover = take_record(in);
+    file.record = take_record();
+    if (in.remaining() > 0) file.after_takeover = take_record();
     if (!in.finish("lineage")) return fail(Errno::Corrupt, path + ": invalid length");
     return file;
 }
@@ -187,7 +192,7 @@ Status adopt_lineage_copy(const std::string& directory, const store::Store& stor
         return fail(Errno::Corrupt, "it was written by a newer release");
     file.record.lineage = take_lineage(in);
     CFSGATE_TRY(in.finish("lineage"));
-    CFSGATE_TRY(remove_durably(directory, kAncestorFileName));
+    CFSGATE_TRY(remove_file(directory, kAncestorFileName));
     return write_lineage_file(directory, file);
 }
 

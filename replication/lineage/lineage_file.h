@@ -4,7 +4,7 @@
 // It holds a node's standing at one position of the journal. The changes after that position follow
 // from the journal, so they are flushed with it and cost no further write. The file counts only if the
 // store can have come from that position by plain changes; a restored, repaired or rolled-back store
-// has no lineage. Format 1 is converted. Releases that know only format 1 serve the store without a rank.
+// has no lineage. Formats 1 and 2 are converted. Older releases serve the store without a rank.
 #pragma once
 
 #include <cstdint>

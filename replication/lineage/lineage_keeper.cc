@@ -16,15 +16,6 @@
 #include "store/files/state_file.h"
 
 namespace cfsgate::replication {
-namespace {
-
-std::string describe_edits(const Epoch& edits, const std::string& author) {
-    return "Changes that " + author + " made " +
-           (edits.basis == Basis::Local ? "in local mode" : "under forced quorum") +
-           " have replaced this node's previous configuration";
-}
-
-}  // namespace
 
 LineageKeeper::LineageKeeper(store::Store& store, LineageOptions options, Logger log)
     : store_(store), options_(std::move(options)), log_(std::move(log)) {}
@@ -50,8 +41,8 @@ Status LineageKeeper::load() {
         if (code == Errno::Corrupt)
             log_->warn("this node's state has no rank: {}", record.error().detail);
         // Later changes could make the files look valid again.
-        CFSGATE_TRY(remove_durably(directory, kAncestorFileName));
-        CFSGATE_TRY(remove_durably(directory, kLineageFileName));
+        CFSGATE_TRY(remove_file(directory, kAncestorFileName));
+        CFSGATE_TRY(remove_file(directory, kLineageFileName));
     }
     const auto view = CFSGATE_TRY(store_.read());
     store_id_ = store_id;
@@ -65,10 +56,9 @@ Status LineageKeeper::load() {
     }
     if (!exists(directory + "/" + store::kAuthoritativeMarker)) return {};
     record_.lineage.authority = options_.clock();
-    record_.waits_for.clear();
     const LineageWrite due = CFSGATE_TRY(prepare(LineageWrite::Wait::Fully));
     if (!CFSGATE_TRY(write(due))) return {};
-    return remove_durably(directory, store::kAuthoritativeMarker);
+    return remove_file(directory, store::kAuthoritativeMarker);
 }
 
 Result<LineageWrite> LineageKeeper::prepare(LineageWrite::Wait wait) {
@@ -76,7 +66,6 @@ Result<LineageWrite> LineageKeeper::prepare(LineageWrite::Wait wait) {
     record_.sequence = view->journal();
     record_.version = view->head().version;
     saved_at_ = options_.clock();
-    is_misleading_ = false;
     LineageWrite due{{store_id_.value(), false, record_, {}}, ++writes_prepared_, wait};
     if (epoch_ && epoch_->is_majority()) {
         const bool is_sealed = record_.lineage.epochs.back().is_established;
@@ -116,38 +105,29 @@ Status LineageKeeper::save(bool is_closed, const std::optional<LineageRecord>& a
 
 /// Other nodes have its changes too, so the file is not the only evidence of a fork.
 bool LineageKeeper::is_routine_epoch() const {
-    return epoch_ && (epoch_->is_majority() || epoch_->is_mixed) && record_.waits_for.empty() &&
+    return epoch_ && (epoch_->is_majority() || epoch_->is_mixed) &&
            record_.lineage.epochs.back().basis != Basis::Forced;
-}
-
-LineageWrite::Wait LineageKeeper::wait_in_epoch() const {
-    return is_routine_epoch() ? LineageWrite::Wait::Briefly : LineageWrite::Wait::Fully;
 }
 
 Status LineageKeeper::describe(StateRead& state) {
     CFSGATE_TRY(store_.check_files());
     CFSGATE_TRY(load());
+    const auto view = CFSGATE_TRY(store_.read());
+    std::uint64_t& digest = record_.lineage.digest;
+    if (digest == 0) digest = CFSGATE_TRY(configuration_digest(*view));
     Claim& claim = state.claim.emplace();
     claim.is_durable = options_.is_durable;
     claim.wants_reports = options_.wants_reports;
     state.steps_back = has_given_up_;
     if (state.steps_back) return {};
     static_cast<Standing&>(claim) = record_;
-    claim.cluster_id = CFSGATE_TRY(protected_cluster_id(*CFSGATE_TRY(store_.read())));
+    claim.cluster_id = CFSGATE_TRY(protected_cluster_id(*view));
     return {};
-}
-
-Status LineageKeeper::stay_out(std::set<NodeId> winners) {
-    CFSGATE_TRY(load());
-    if (winners == record_.waits_for && !has_failed_) return {};
-    record_.waits_for = std::move(winners);
-    return save();
 }
 
 LineageRecord LineageKeeper::with_epoch(const BeginEpoch& begin, Version version) const {
     const EpochStart& start = begin.start;
     LineageRecord record = record_;
-    record.waits_for.clear();
     if (start.inherited) {
         record.lineage = *start.inherited;
         record.rank = start.rank;
@@ -170,12 +150,15 @@ LineageRecord LineageKeeper::with_epoch(const BeginEpoch& begin, Version version
 EpochBegun LineageKeeper::begun() const {
     const EpochStart& start = epoch_.value();
     return {start.id, record_.sequence, kept_,
-            start.is_renewal ? std::nullopt : std::optional(start.serving)};
+            start.is_renewal ? std::nullopt : std::optional(start.activity)};
 }
 
 DueWrite LineageKeeper::begin(const BeginEpoch& begin) {
     CFSGATE_TRY(load());
     CFSGATE_TRY(forget_fork_without_takeover());
+    // The others may have applied a last change of this node that it has missed itself. After a
+    // crash, its heartbeats in the new epoch would pass for that change.
+    const auto wait = epoch_ ? LineageWrite::Wait::Briefly : LineageWrite::Wait::Fully;
     const bool was_routine = is_routine_epoch();
     BeginEpoch own = begin;
     // Its claim was empty, and nobody had another state to offer.
@@ -185,7 +168,8 @@ DueWrite LineageKeeper::begin(const BeginEpoch& begin) {
     needs_ancestor_ = !epoch_->is_majority() && !epoch_->is_mixed;
     kept_.reset();
     first_write_of_epoch_ = writes_prepared_ + 1;
-    return prepare(was_routine ? wait_in_epoch() : LineageWrite::Wait::Fully);
+    if (!was_routine || !is_routine_epoch()) write_before_saves_ = first_write_of_epoch_;
+    return prepare(wait);
 }
 
 /// A fork is written before its takeover, which can fail.
@@ -214,7 +198,7 @@ DueWrite LineageKeeper::seal(const Seal& seal) {
         record_.rank.value().protected_change = lineage.last_change();
         lineage.home = epoch_->electorate.home;
         lineage.is_emptied = false;
-        CFSGATE_TRY(remove_durably(options_.directory, kAncestorFileName));
+        CFSGATE_TRY(remove_file(options_.directory, kAncestorFileName, Flush::No));
     }
     Version& sealed = record_.rank.value().sealed;
     sealed = std::max(sealed, std::min(seal.version, CFSGATE_TRY(store_.read())->head().version));
@@ -224,9 +208,14 @@ DueWrite LineageKeeper::seal(const Seal& seal) {
 DueWrite LineageKeeper::record_if_due() {
     if (!epoch_) return std::nullopt;
     const std::uint64_t later = store_.journal_status().appended.value() - record_.sequence.value();
-    const bool is_due = has_failed_ || is_misleading_ || later >= kRecordsAfterLineageMax / 2;
+    const bool is_due = has_failed_ || later >= kRecordsAfterLineageMax / 2;
     if (!is_due || saved_at_ == options_.clock()) return std::nullopt;
     return prepare(LineageWrite::Wait::Briefly);
+}
+
+Status LineageKeeper::before_joining() {
+    epoch_.reset();
+    return save_pending_fork();
 }
 
 Status LineageKeeper::save_pending_fork() {
@@ -245,8 +234,10 @@ Status LineageKeeper::post_adopted_edits(const Epoch& edits, const std::string& 
     if (!saved && saved.error().code != Errno::Exists) return saved;
     const std::string author = options_.name_of ? options_.name_of(edits.author)
                                                 : "node " + std::to_string(edits.author.value());
-    const store::Notice notice{name, "edits-adopted", options_.clock(), "@" + name,
-                               describe_edits(edits, author)};
+    const store::Notice notice{
+        name, "edits-adopted", options_.clock(), "@" + name,
+        "Changes that " + author +
+            " made in local mode have replaced this node's previous configuration"};
     log_->warn("{}; the snapshot {} undoes them", notice.message, name);
     return store::post_notice(options_.directory, notice);
 }
@@ -281,7 +272,7 @@ Result<bool> LineageKeeper::before_takeover(const Commit& commit) {
     takeover_->record.sequence = Sequence(store_.journal_status().appended.value() + 1);
     takeover_->record.version = version;
     CFSGATE_TRY(save(false, takeover_->record));
-    CFSGATE_TRY(remove_durably(options_.directory, kAncestorFileName));
+    CFSGATE_TRY(remove_file(options_.directory, kAncestorFileName));
     return true;
 }
 
@@ -301,33 +292,35 @@ DueWrite LineageKeeper::after_takeover() {
     return due;
 }
 
-void LineageKeeper::keep_ancestor_if_possible() {
+void LineageKeeper::keep_ancestor_if_possible(Flush flush) {
     const auto view = store_.read();
-    const Status kept =
-        view ? keep_ancestor(options_.directory, **view) : tl::unexpected(view.error());
+    const Version start = record_.lineage.epochs.back().start;
+    const Status kept = view ? keep_ancestor(options_.directory, **view, start, flush)
+                             : tl::unexpected(view.error());
     if (!kept) log_->warn("cannot keep the ancestor of a possible fork: {}", kept.error().detail);
 }
 
-DueWrite LineageKeeper::before_changes(Basis basis) {
+DueWrite LineageKeeper::before_changes(Basis basis, bool has_save) {
     if (!epoch_) return std::nullopt;
-    if (std::exchange(needs_ancestor_, false)) {
+    if (has_save && std::exchange(needs_ancestor_, false)) {
         CFSGATE_TRY(store_.check_files());
-        keep_ancestor_if_possible();
+        // HA locks wait behind this save. Until the file is on disk, history has the ancestor.
+        keep_ancestor_if_possible(Flush::No);
     }
     // The first one stays: a node learns of a larger ring's quorum before its epoch has ended.
     Epoch& epoch = record_.lineage.epochs.back();
-    if (epoch.basis != Basis::None || basis == Basis::None) return std::nullopt;
-    epoch.basis = basis;
-    return prepare(wait_in_epoch());
+    const bool has_new_basis = epoch.basis == Basis::None && basis != Basis::None;
+    if (has_new_basis) epoch.basis = basis;
+    if (has_new_basis && !is_routine_epoch()) write_before_saves_ = writes_prepared_ + 1;
+    if (has_save && last_write_ < write_before_saves_) return prepare(LineageWrite::Wait::Fully);
+    if (has_new_basis) return prepare(LineageWrite::Wait::Briefly);
+    return std::nullopt;
 }
 
 void LineageKeeper::note_change(Version version, NodeId writer, ChangeClass change) {
     if (!epoch_ || version <= record_.version) return;
     record_.version = version;
     record_.note_change(version, writer, change == ChangeClass::Configuration);
-    if (change == ChangeClass::SameContent &&
-        record_.lineage.epochs.back().last_change == Version())
-        is_misleading_ = true;
 }
 
 std::optional<Flushed> LineageKeeper::report_of(Version version) const {
@@ -341,11 +334,10 @@ Status LineageKeeper::begin_local_epoch() {
     CFSGATE_TRY(load());
     CFSGATE_TRY(forget_fork_without_takeover());
     CFSGATE_TRY(store_.check_files());
-    keep_ancestor_if_possible();
-    record_.waits_for.clear();
     const auto start = CFSGATE_TRY(store_.read())->head().version;
     append_epoch(record_.lineage,
                  {.id = new_id(), .start = start, .time = options_.clock(), .basis = Basis::Local});
+    keep_ancestor_if_possible(Flush::Yes);
     return save();
 }
 

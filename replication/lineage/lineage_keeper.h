@@ -6,7 +6,6 @@
 #include <cstdint>
 #include <functional>
 #include <optional>
-#include <set>
 #include <string>
 #include <vector>
 
@@ -15,6 +14,7 @@
 #include "replication/lineage/fork_file.h"
 #include "replication/lineage/lineage_file.h"
 #include "store/base/clock.h"
+#include "store/base/files.h"
 #include "store/base/log.h"
 #include "store/base/mutex.h"
 
@@ -57,10 +57,6 @@ public:
     /// The next state sync may replace this node's state, whatever its rank and cluster ID. Threads: any.
     void give_up_state() { has_given_up_ = true; }
 
-    /// Records the winners of a state sync that has left this node out. If the write fails, they are
-    /// kept until the daemon stops.
-    Status stay_out(std::set<NodeId> winners);
-
     /// The caller passes each DueWrite to write().
     DueWrite begin(const BeginEpoch& begin);
     DueWrite seal(const Seal& seal);
@@ -78,10 +74,12 @@ public:
     /// Call it after changes. A write is due if the last one has failed, or if the journal would not
     /// say enough after a crash; at most once a second.
     DueWrite record_if_due();
-    /// While this fails, another state sync would fail too, and would pause the whole cluster.
-    Status save_pending_fork();
+    /// This node has left the group, which ends its epoch. While this fails, another state sync
+    /// would fail too, and would pause the whole cluster.
+    Status before_joining();
 
-    DueWrite before_changes(Basis basis);
+    /// `has_save`: not all of the changes are locks, heartbeats or temporary files.
+    DueWrite before_changes(Basis basis, bool has_save);
     void note_change(Version version, NodeId writer, ChangeClass change);
     /// What to report once this version is flushed, if any member waits for that.
     std::optional<Flushed> report_of(Version version) const;
@@ -102,11 +100,11 @@ private:
     Status save(bool is_closed = false, const std::optional<LineageRecord>& after_takeover = {});
     Result<LineageWrite> prepare(LineageWrite::Wait wait);
     bool is_routine_epoch() const;
-    LineageWrite::Wait wait_in_epoch() const;
+    Status save_pending_fork();
     LineageRecord with_epoch(const BeginEpoch& begin, Version version) const;
     Status forget_fork_without_takeover();
     Result<ChangedPaths> paths_of_fork_without_takeover() const;
-    void keep_ancestor_if_possible();
+    void keep_ancestor_if_possible(Flush flush);
     Status post_adopted_edits(const Epoch& edits, const std::string& id);
     std::uint64_t new_id() const;
 
@@ -116,9 +114,7 @@ private:
     std::atomic<bool> has_given_up_{false};
     std::optional<std::uint64_t> store_id_;  ///< set once loaded
     LineageRecord record_;
-    bool is_misleading_ =
-        false;  ///< the journal's later records look like the epoch's first change
-    bool needs_ancestor_ = false;  ///< before the next change
+    bool needs_ancestor_ = false;  ///< before the next save
     std::uint32_t saved_at_ = 0;   ///< the last attempt
     std::optional<EpochStart> epoch_;
     std::optional<Version> kept_;  ///< by the takeover that began the epoch
@@ -128,6 +124,7 @@ private:
 
     std::uint64_t writes_prepared_ = 0;
     std::uint64_t first_write_of_epoch_ = 0;
+    std::uint64_t write_before_saves_ = 0;  ///< no save is applied before this one has ended
     std::atomic<std::uint64_t> last_write_{0};
     std::atomic<bool> has_failed_{false};  ///< the last write
     Mutex file_mutex_;

@@ -16,6 +16,7 @@ using std::chrono::milliseconds;
 using std::chrono::seconds;
 
 constexpr seconds kVotesEvery{10};
+constexpr const char* kIsForeign = "its state belongs to another cluster";
 /// A change that is not sent is given up before its caller is: then it is certain that nothing has
 /// happened.
 constexpr milliseconds kBeforeDeadline{1000};
@@ -35,9 +36,8 @@ std::string why_not_current(const std::optional<Error>& refusal) {
     return refusal ? "it cannot sync: " + refusal->detail : "waiting for the state sync";
 }
 
-const char* why_excluded(const StaysOut& why) {
-    return why.is_foreign ? "its state belongs to another cluster"
-                          : "it has changes that the running nodes lack";
+bool has_any_of(const std::vector<NodeId>& nodes, const std::set<NodeId>& wanted) {
+    return std::ranges::any_of(nodes, [&](NodeId node) { return wanted.contains(node); });
 }
 
 /// Logs each of `nodes` that `others` lacks.
@@ -67,7 +67,7 @@ ClusterNode::ClusterNode(store::Store& store, ClusterOptions options, NodePorts&
       rotation_(ports, [this](SyncCompletion back) { catch_up(std::move(back)); }),
       majority_(options_, ports, configuration_, quorum_),
       next_verify_(ports.now() + options_.verify_every),
-      shown_(ports, configuration_, options_.clock) {}
+      shown_(ports, configuration_, quorum_, options_.clock, !options_.is_handed_over) {}
 
 // --- Callers ---
 
@@ -143,19 +143,18 @@ void ClusterNode::on_quorum(bool quorate, std::vector<NodeId> ring) {
     configuration_.feed(RingChanged{quorum_.ring()});
     values_.link().feed(RingChanged{quorum_.ring()});
     // Not otherwise: a corosync that is ending takes a second to answer.
-    const bool may_be_forced =
-        quorate && (!quorum_.has_majority() || quorum_.basis() != Basis::Quorum);
+    const bool may_be_forced = quorate && quorum_.basis() != Basis::Majority;
     const auto& votes = quorum_.votes();
     const bool are_outdated = quorate && (!votes || votes->total < votes->needed);
     if (options_.ack == Ack::Rotation || may_be_forced || are_outdated)
         quorum_.set_votes(ports_.votes());
-    serving_.on_quorum(quorum_.basis(), quorum_.ring(), ports_.now());
+    activity_.on_quorum(quorum_.basis(), quorum_.ring(), ports_.now());
     consider_quorum();
 }
 
 void ClusterNode::on_corosync_lost() {
     quorum_.lose_corosync();
-    serving_.on_quorum(Basis::None, {}, ports_.now());
+    activity_.on_quorum(Basis::None, {}, ports_.now());
     configuration_.feed(RingChanged{});
     values_.link().feed(RingChanged{});
     consider_quorum();
@@ -177,14 +176,13 @@ void ClusterNode::on_config(ClusterConfig config) {
 void ClusterNode::consider_quorum() {
     const std::vector<NodeId> present = configuration_.members();
     may_apply_ = quorum_.may_write(present);
-    exclusion_.on_ring(quorum_.ring());
-    if (exclusion_.is_overruled(quorum_.basis(), quorum_.ring())) configuration_.reset_backoff();
-    const bool quorate = may_apply_ && !exclusion_.why();
+    if (!has_any_of(quorum_.ring(), foreign_to_)) foreign_to_.clear();
+    const bool quorate = may_apply_ && foreign_to_.empty();
     if (!quorate) shown_.on_quorum_lost();
     if (quorate_.exchange(quorate) != quorate) {
         if (quorate && !refusal_.get()) configuration_.reset_backoff();
         std::string why = quorum_.daemons_are_few(present) ? quorum_.why_not(present) : "";
-        if (const auto& excluded = exclusion_.why()) why = why_excluded(*excluded);
+        if (!foreign_to_.empty()) why = kIsForeign;
         log_->info("this node {}{}{}", quorate ? "has quorum" : "lost quorum",
                    why.empty() ? "" : ": ", why);
     }
@@ -207,7 +205,7 @@ void ClusterNode::view_changed() {
     log_missing(logged_members_, present, corosync_config_, "left", log_);
     logged_members_ = present;
     shown_.on_view();
-    serving_.on_view();
+    activity_.on_view();
     majority_.gate().suspend();
     if (options_.ack == Ack::Rotation) consider_quorum();
 }
@@ -223,7 +221,7 @@ void ClusterNode::tick() {
     values_.send_metrics();
     absences_.update(corosync_config_.nodes, values_.link().members(), options_.clock());
     majority_.advance();
-    serving_.tick(now);
+    activity_.tick(now);
     if (now >= next_verify_) verify();
     if (quorum_.corosync_is_there() && now >= next_votes_) {
         // A question without an answer changes nothing.
@@ -233,7 +231,7 @@ void ClusterNode::tick() {
         const bool may_change = known && (known->device_flags || known->total != known->expected);
         next_votes_ = may_change ? now : now + kVotesEvery;
         if (quorum_.may_write(configuration_.members()) != may_apply_) consider_quorum();
-        serving_.on_quorum(quorum_.basis(), quorum_.ring(), now);
+        activity_.on_quorum(quorum_.basis(), quorum_.ring(), now);
     }
 }
 
@@ -252,22 +250,19 @@ void ClusterNode::on_applier_answer(Event event) {
     }
     const auto* const epoch_event = std::get_if<EpochEvent>(&event);
     if (const auto* const begun = std::get_if<EpochBegun>(epoch_event)) {
-        serving_.on_begun(*begun, ports_.now());
-        if (exclusion_.end()) consider_quorum();
+        activity_.on_begun(*begun, ports_.now());
+        if (!std::exchange(foreign_to_, {}).empty()) consider_quorum();
         majority_.gate().begin(*begun);
         majority_.advance();
     }
     if (const auto* const own = std::get_if<Flushed>(epoch_event))
         majority_.gate().note_report(*own);
-    if (const auto* const used = std::get_if<QuorumUsed>(epoch_event))
-        return serving_.on_use(used->serving, ports_.now());
+    if (const auto* const lock = std::get_if<HaLockWritten>(epoch_event))
+        return activity_.on_lock(lock->use, ports_.now());
     if (auto* const state = std::get_if<StateRead>(&event); state != nullptr && state->claim) {
-        if (exclusion_.restore(*state->claim) && quorate()) consider_quorum();
-        if (exclusion_.forbids_group_of(configuration_.members(), *state->claim) &&
-            !exclusion_.is_overruled(quorum_.basis(), quorum_.ring())) {
+        if (!foreign_to_.empty() && !has_any_of(configuration_.members(), foreign_to_))
             return configuration_.feed(ApplierFailed{"this node waits for the running nodes"});
-        }
-        state->claim->serving = serving_.claim(state->claim->lineage, ports_.now());
+        state->claim->activity = activity_.claim(state->claim->lineage, ports_.now());
     }
     configuration_.feed(event);
 }
@@ -310,8 +305,7 @@ struct ClusterNode::Performer {
         if (apply.own_count) change.own = node.queue_.take_ordered(*apply.own_count);
         change.what = std::move(apply);
         change.basis = node.quorum_.basis();
-        change.serving = node.serving_.basis_of_use();
-        change.may_start_serving = node.serving_.awaits_use();
+        change.use = node.activity_.basis_of_use();
         node.works_.emplace_back(std::move(change));
     }
     void operator()(Commit commit) const {
@@ -323,7 +317,7 @@ struct ClusterNode::Performer {
         begin.basis = node.quorum_.basis();
         node.has_older_members_ = begin.start.is_mixed;
         node.majority_.expect(begin.start);
-        node.serving_.on_concluded(begin.start);
+        node.activity_.on_concluded(begin.start);
     }
     void operator()(EpochEffect effect) const { std::visit(*this, std::move(effect)); }
     void operator()(BeginEpoch begin) const {
@@ -331,7 +325,7 @@ struct ClusterNode::Performer {
         node.works_.emplace_back(std::move(begin));
     }
     void operator()(Seal seal) const {
-        node.serving_.on_established();
+        node.activity_.on_established();
         node.works_.emplace_back(seal);
     }
     void operator()(const Confirmed& confirmed) const {
@@ -343,9 +337,7 @@ struct ClusterNode::Performer {
         node.majority_.advance();
     }
     void operator()(StaysOut why) const {
-        node.serving_.on_excluded();
-        if (!why.is_foreign) node.works_.emplace_back(why);
-        node.exclusion_.begin(std::move(why));
+        node.foreign_to_ = std::move(why.winners);
         node.consider_quorum();
     }
     void operator()(ReadState read) const { node.works_.emplace_back(std::move(read)); }
@@ -362,7 +354,7 @@ struct ClusterNode::Performer {
     /// Other members may have the changes that were sent, and may apply them.
     void operator()(const Leave& leave) const {
         node.out_since_ = node.ports_.now();
-        node.serving_.on_left();
+        node.activity_.on_left();
         node.majority_.gate().suspend();
         node.queue_.give_up_sent("this node has left the group: " + leave.reason);
     }
@@ -495,12 +487,8 @@ ClusterStatus ClusterNode::describe() const {
     status.quorate_since = shown_.since();
     if (!quorate()) status.why_not_quorate = quorum_.why_not(configuration_.members());
     if (status.awaits_sync) status.why_not_quorate = why_not_current(refusal_.get());
-    if (const auto& excluded = exclusion_.why()) {
-        status.why_not_quorate = why_excluded(*excluded);
-        status.is_foreign = excluded->is_foreign;
-        if (!excluded->is_foreign)
-            status.excluded_by.assign(excluded->winners.begin(), excluded->winners.end());
-    }
+    status.is_foreign = !foreign_to_.empty();
+    if (status.is_foreign) status.why_not_quorate = kIsForeign;
     status.cannot_sync = status.awaits_sync && refusal_.get().has_value();
     status.votes = quorum_.votes();
     status.ack_limit = majority_.limit();

@@ -15,21 +15,21 @@
 #include <atomic>
 #include <functional>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "replication/apply/work.h"
 #include "replication/node/absences.h"
+#include "replication/node/activity_record.h"
 #include "replication/node/change_queue.h"
 #include "replication/node/cluster_options.h"
-#include "replication/node/exclusion.h"
 #include "replication/node/group_link.h"
 #include "replication/node/majority_answers.h"
 #include "replication/node/ports.h"
 #include "replication/node/quorum.h"
 #include "replication/node/rotation_gate.h"
-#include "replication/node/serving_record.h"
 #include "replication/node/shown_quorum.h"
 #include "replication/node/values_group.h"
 
@@ -91,7 +91,7 @@ public:
     ValuesGroup& values() { return values_; }
     const ValuesGroup& values() const { return values_; }
     ShownQuorum& shown_quorum() { return shown_; }
-    ServingRecord& serving() { return serving_; }
+    ActivityRecord& activity() { return activity_; }
 
     /// Leaves the groups.
     void stop();
@@ -152,10 +152,11 @@ private:
     ChangeQueue queue_;
     RotationAnswers rotation_;
     MajorityAnswers majority_;
-    ServingRecord serving_;
-    Exclusion exclusion_;
+    ActivityRecord activity_;
+    /// The nodes of another cluster, while corosync lists one. This node forms no group without them.
+    std::set<NodeId> foreign_to_;
     bool has_older_members_ = true;
-    bool may_apply_ = false;  // as quorate_, but also while this node is excluded
+    bool may_apply_ = false;  // as quorate_, but also while this node stays out
     std::vector<Work> works_;
     SteadyTime out_since_{};   // of the configuration group
     bool takes_over_ = false;  // the commit under way brings another tree

@@ -33,7 +33,7 @@ struct ClusterOptions {
     /// Ordered changes that wait to be applied. Above that this node leaves the group, and catches up by a
     /// state sync.
     std::size_t apply_bytes_max = 256UL << 20;
-    std::string run_directory;  ///< for what outlasts only a restart; empty: nothing does
+    std::string run_directory;    ///< for what outlasts only a restart; empty: nothing does
     bool is_handed_over = false;  ///< this process took over from a running daemon
     WallClock clock = system_wall_clock();
 };

@@ -38,14 +38,15 @@ bool Quorum::has_majority() const {
 
 Basis Quorum::basis() const {
     if (!quorate_) return Basis::None;
-    if (!votes_) return has_majority() ? Basis::Quorum : Basis::Forced;
+    if (!votes_) return has_majority() ? Basis::Majority : Basis::Forced;
     VoteCount count{votes_of(ring_), 0, votes_->total, votes_->expected, votes_->shrinks};
     for (const ConfiguredNode& node : nodes_) count.configured_expected += node.votes;
     if (const auto& device = votes_->device_flags) {
         count.configured_expected += votes_->device_votes;
         if (device->is_voting()) count.configured_total += votes_->device_votes;
     }
-    return basis_of_quorum(count);
+    const Basis basis = basis_of_quorum(count);
+    return basis == Basis::Quorum && has_majority() ? Basis::Majority : basis;
 }
 
 std::uint32_t Quorum::votes_of(const std::vector<NodeId>& nodes) const {

@@ -5,16 +5,23 @@
 // appeared before the state sync had ended, they would write stale content for the whole cluster.
 // Once shown, quorum stays through later state syncs, because the HA services would otherwise give
 // up their locks at every membership change.
+//
+// At boot, corosync can list a node whose daemon has yet to start, and whose state is newer. Before
+// it first shows quorum, a node therefore waits up to 10 s for the daemons of its ring.
 #pragma once
 
+#include <algorithm>
 #include <atomic>
+#include <chrono>
 #include <cstdint>
 #include <optional>
 #include <utility>
+#include <vector>
 
 #include "replication/apply/work.h"
 #include "replication/node/group_link.h"
 #include "replication/node/ports.h"
+#include "replication/node/quorum.h"
 #include "store/base/clock.h"
 
 namespace cfsgate::replication {
@@ -22,9 +29,15 @@ namespace cfsgate::replication {
 /// Threads: the node's, except is_shown().
 class ShownQuorum {
 public:
-    /// Borrows the ports and the link of the configuration group.
-    ShownQuorum(NodePorts& ports, const GroupLink& link, WallClock clock)
-        : ports_(ports), link_(link), clock_(std::move(clock)), since_(clock_()) {}
+    /// Borrows the ports, the link of the configuration group and the quorum.
+    ShownQuorum(NodePorts& ports, const GroupLink& link, const Quorum& quorum, WallClock clock,
+                bool is_cold)
+        : ports_(ports),
+          link_(link),
+          quorum_(quorum),
+          clock_(std::move(clock)),
+          since_(clock_()),
+          is_cold_(is_cold) {}
 
     bool is_shown() const { return is_shown_.load(std::memory_order_acquire); }
     /// The last change of is_shown(), in seconds since 1970.
@@ -34,7 +47,7 @@ public:
     /// view before it reports that ring's quorum, so the link has seen the view. If the link is
     /// synced, returns a barrier that shows quorum once the applier has reached it.
     std::optional<Barrier> on_group_drained() {
-        if (is_shown() || awaited_ || !link_.can_send()) return {};
+        if (is_shown() || awaited_ || !link_.can_send() || awaits_daemons()) return {};
         awaited_ = ++barriers_;
         return Barrier{
             [this, number = barriers_] { ports_.post([this, number] { on_barrier(number); }); }};
@@ -47,19 +60,32 @@ public:
     }
 
 private:
+    static constexpr std::chrono::seconds kWaitForDaemons{10};
+
+    bool awaits_daemons() {
+        const std::vector<NodeId> members = link_.members();
+        const auto is_member = [&](NodeId node) { return std::ranges::count(members, node) > 0; };
+        if (!is_cold_ || std::ranges::all_of(quorum_.ring(), is_member)) return false;
+        if (!waits_until_) waits_until_ = ports_.now() + kWaitForDaemons;
+        return ports_.now() < *waits_until_;
+    }
     void on_barrier(std::uint64_t number) {
         if (awaited_ != number) return;
         awaited_.reset();
         if (!link_.can_send()) return;
         since_ = clock_();
+        is_cold_ = false;
         is_shown_.store(true, std::memory_order_release);
     }
 
     NodePorts& ports_;
     const GroupLink& link_;
+    const Quorum& quorum_;
     const WallClock clock_;
     std::atomic<bool> is_shown_{false};
     std::uint32_t since_;
+    bool is_cold_;  ///< neither this process nor one that handed over to it has shown quorum
+    std::optional<SteadyTime> waits_until_;
     std::optional<std::uint64_t> awaited_;
     std::uint64_t barriers_ = 0;
 };

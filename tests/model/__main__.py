@@ -43,7 +43,10 @@ def run_searches(rules, searches):
     failures = 0
     for one in searches:
         try:
-            print(f"{search.run(rules, one):7} states: {one}", flush=True)
+            states, verdicts = search.run(rules, one)
+            print(f"{states:7} states: {one}", *(
+                f"{count:15} {verdict}" for verdict, count in sorted(verdicts.items())),
+                sep="\n", flush=True)
         except Violation as violation:
             print(violation, flush=True)
             failures += 1

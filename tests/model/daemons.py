@@ -4,11 +4,13 @@ import subprocess
 
 from .stories import CLAUSES, STORIES
 
-# There, a partition does not deliver a last change to chosen nodes only.
-UNPLAYABLE_STORIES = {"majority lacks an unacknowledged change"}
+# There, a partition does not deliver a last change to chosen nodes only, and no save is undone.
+# tests/unit/replication/lineage/net_effect_test.cc plays the reverts on real stores.
+UNPLAYABLE_STORIES = {"majority lacks an unacknowledged change",
+                      "lms, local edit against an unacknowledged change",
+                      *(name for name, story in STORIES.items() if "revert" in story.steps)}
 # Hiding evidence does not remove all of these clauses, so they need other stories.
-OTHER_STORIES = {"promise needed to vote": "old copy votes",
-                 "foundings differ": "raised votes, then a save"}
+OTHER_STORIES = {"sealing needs quorum": "lms, local edit"}
 
 
 def simulate(program, story, *options):
@@ -36,6 +38,8 @@ def remove_clauses(program):
     """The simulator's own checks must fail. It does not know the expected outcome."""
     failures = 0
     for clause, name in (CLAUSES | OTHER_STORIES).items():
+        if name in UNPLAYABLE_STORIES:
+            continue
         done = simulate(program, STORIES[name], "--histories", "1",
                         "--sabotage", f"without {clause}")
         found = done.stdout.partition(", in the story")[0] if done.returncode else "NOT FOUND"

@@ -3,21 +3,19 @@
 
 A request is a list of members. A list is its length, followed by its entries.
 
-  member    node, version, time, lineage, 0 or 1 and a rank, promise, serving, voters,
-            a list of the nodes that it waits for
-  lineage   authority, emptied, a list of (epoch ID, basis)
+  member    node, version, time, lineage, 0 or 1 and a rank, promise, activity, voters
+  lineage   authority, emptied, a list of (epoch ID, by a majority, digest before it), digest
   rank      founding, number, sealed version, protected change, voters
+  activity  locks, running, a list of witnesses
 
-The response is: winner | staying out | forks | inherited rank | next rank | serving.
+The response is: winner | forks | inherited rank | next rank | version | activity.
 """
 import subprocess
 
 from .checks import check
-from .rules import FORCED, NO_CHANGE, NONE, REAL, Rules, is_emptied
+from .rules import NO_CHANGE, Rules, configuration, is_emptied, newest
 
 NEW_FOUNDING = 9999
-SERVING_BASIS = {NONE: 0, FORCED: 2, REAL: 3}  # replication::Basis
-CHANGE_BASIS = {**SERVING_BASIS, NONE: 1}
 
 
 def listed(entries):
@@ -39,23 +37,32 @@ class Encoder:
         return [self.id_of(rank.founding), rank.number, rank.sealed,
                 (NO_CHANGE, *lineage).index(rank.protected), len(rank.voters), *rank.voters]
 
+    def digest(self, data):
+        return self.id_of(("digest", *configuration(data)))
+
     def member(self, i, claim, is_newest):
-        epochs = [(self.id_of(change), CHANGE_BASIS[change.basis]) for change in claim.lineage]
+        unrecorded = len(claim.data) - len(claim.lineage)
+        epochs = [(self.id_of(change), int(change.by_majority),
+                   self.digest(claim.data[:unrecorded + at]) if at else 0)
+                  for at, change in enumerate(claim.lineage)]
+        activity = claim.activity
         return [i + 1, claim.version + 1, int(is_newest), claim.authority,
                 int(is_emptied(claim._replace(rank=None))), *listed(epochs),
-                int(bool(claim.rank)), *self.rank(claim.rank, claim.lineage),
-                self.id_of(claim.promise.founding), claim.promise.number,
-                SERVING_BASIS[claim.serving.quorum], int(claim.serving.locks),
-                len(claim.voters), *claim.voters, *listed([[j + 1] for j in claim.waits])]
+                self.digest(claim.data), int(bool(claim.rank)),
+                *self.rank(claim.rank, claim.lineage), self.id_of(claim.promise.founding),
+                claim.promise.number, int(activity.locks), int(activity.running),
+                *listed([[j + 1] for j in activity.witnesses]), len(claim.voters), *claim.voters]
 
     def response(self, claims, decision):
         lineage, new = claims[decision.winner].lineage, decision.next_rank
         next_rank = self.rank(new and new._replace(protected=NO_CHANGE), lineage)
         if new and not (decision.rank and decision.rank.founding == new.founding):
             next_rank[0] = NEW_FOUNDING
-        return [[decision.winner + 1], [i + 1 for i in sorted(set(claims) - decision.group)],
-                [i + 1 for i in decision.uncontained], self.rank(decision.rank, lineage), next_rank,
-                [SERVING_BASIS[decision.serving.quorum], int(decision.serving.locks)]]
+        activity = decision.activity
+        return [[decision.winner + 1], [i + 1 for i in decision.uncontained],
+                self.rank(decision.rank, lineage), next_rank, [decision.version + 1],
+                [int(activity.locks), int(activity.running),
+                 *(i + 1 for i in sorted(activity.witnesses))]]
 
 
 class ComparedRules(Rules):
@@ -74,15 +81,14 @@ class ComparedRules(Rules):
         return [[int(word) for word in field.split()] for field in line.split("|")]
 
     def decide(self, claims):
-        """The time breaks a tie, so each member must win with the newest one iff it can win."""
-        strongest = self.strongest(claims)
-        for newest in claims:
+        """The time breaks a tie, so each member with the highest version gets the newest once."""
+        for first in newest(claims):
             encoder = Encoder()
-            response = self.ask(listed([encoder.member(i, claim, i == newest)
+            response = self.ask(listed([encoder.member(i, claim, i == first)
                                         for i, claim in sorted(claims.items())]))
             winner = response[0][0] - 1
-            check(winner == newest if newest in strongest else winner in strongest,
+            check(winner in self.choose(claims, first),
                   f"the daemon's rules differ: node {winner + 1} wins")
-            expected = encoder.response(claims, self.follow(winner, claims))
+            expected = encoder.response(claims, self.follow(first, winner, claims))
             check(response == expected, f"the daemon's rules differ: {response}, not {expected}")
         return super().decide(claims)

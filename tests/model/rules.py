@@ -3,24 +3,27 @@
 from collections import namedtuple
 
 NONE, FORCED, REAL = range(3)  # quorum
+NOBODY = frozenset()
 
-# A configuration change, and the quorum that allowed it. A lineage is a tuple of them.
-Change = namedtuple("Change", "number basis")
-FIRST_CHANGE = Change(1, REAL)  # it created the cluster
-NO_CHANGE = Change(0, NONE)
+# A configuration change. A lineage is a tuple of them. `by_majority` says that corosync listed a
+# majority of the voters. A revert has the number of the save that it `undoes`.
+Change = namedtuple("Change", "number by_majority undoes", defaults=(0,))
+FIRST_CHANGE = Change(1, True)  # it created the cluster
+NO_CHANGE = Change(0, False)
 
 # `voters` has the votes of each node. A founding is a tuple that stands for its ID.
 Rank = namedtuple("Rank", "founding number sealed protected voters")
 Promise = namedtuple("Promise", "founding number", defaults=((), 0))
-Serving = namedtuple("Serving", "locks quorum")  # ordered by strength
-IDLE = Serving(False, NONE)
-# `waits` has the winning nodes, if the member stays out.
-Claim = namedtuple("Claim", "lineage voters rank authority version promise serving waits")
+# `witnesses` have been members since the group gained real quorum. A running group needs none.
+Activity = namedtuple("Activity", "locks running witnesses")
+IDLE = Activity(False, False, NOBODY)
+# `data` has the changes that the store really has. The rules use it only in place of the digests.
+Claim = namedtuple("Claim", "lineage data voters rank authority version promise activity")
 
-# `group` adopts the winner's state, `rank` and `serving`. The other members stay out.
-# `uncontained` are the members whose state is a fork unless its configuration equals the winner's.
-# `next_rank` is promised at once, and sealed with quorum.
-Decision = namedtuple("Decision", "winner group uncontained rank next_rank serving")
+# pmxcfs would choose `first`. All members adopt the winner's state, `rank`, `version` and
+# `activity`. `uncontained` are those that report a fork unless their configuration equals the
+# winner's. `next_rank` is promised at once, and sealed with quorum.
+Decision = namedtuple("Decision", "first winner uncontained rank next_rank version activity")
 
 
 def tip(claim):
@@ -31,6 +34,16 @@ def contains(claim, change):
     return change == NO_CHANGE or change in claim.lineage
 
 
+def beyond(one, other):
+    return [change for change in one if change not in other]
+
+
+def configuration(data):
+    """The saves that are in effect."""
+    undone = [change.undoes for change in data]
+    return [change for change in data if not change.undoes and change.number not in undone]
+
+
 def is_majority(voters, nodes):
     return 2 * sum(voters[i] for i in nodes) > sum(voters)
 
@@ -39,15 +52,26 @@ def is_emptied(claim):
     return not claim.rank and all(change.number > 1 for change in claim.lineage)
 
 
-def further_changes(ahead, behind):
-    """The changes of the lineage `ahead` after the last one of `behind`, if it has that one."""
-    if not behind or behind[-1] not in ahead:
-        return ()
-    return ahead[ahead.index(behind[-1]) + 1:]
+def is_at_least(one, other):
+    return (one and one.founding == other.founding
+            and (one.number, one.sealed) >= (other.number, other.sealed))
 
 
-def position(rank):
-    return rank.number, rank.sealed
+def level(activity, rival):
+    """How active a side is against the node `rival`. Levels are ordered."""
+    return activity.locks, activity.running or rival in activity.witnesses
+
+
+def joined(locks, activities):
+    running = any(one.running for one in activities)
+    witnesses = NOBODY if running else NOBODY.union(*(one.witnesses for one in activities))
+    return Activity(locks, running, witnesses)
+
+
+def newest(claims):
+    """What pmxcfs can choose. A search leaves versions out, so that can be each member."""
+    top = max((one.authority, one.version) for one in claims.values())
+    return [i for i, one in sorted(claims.items()) if (one.authority, one.version) == top]
 
 
 class Rules:
@@ -60,86 +84,109 @@ class Rules:
         return clause != self.removed
 
     def decide(self, claims):
-        """One decision for each state that can win. `claims` maps the members to their claims."""
-        states = {claims[i][:5]: i for i in reversed(self.strongest(claims))}
-        return [self.follow(winner, claims) for winner in states.values()]
+        """One decision for each way to break ties. `claims` maps the members to their claims."""
+        firsts = newest(claims) if self.has("version") else sorted(claims)
+        return [self.follow(first, winner, claims)
+                for first in firsts for winner in self.choose(claims, first)]
 
-    def strongest(self, claims):
-        keys = {i: self.strength(one, claims.values(), self.is_awaited(i, claims))
-                for i, one in claims.items()}
-        return [i for i in sorted(claims) if keys[i] == max(keys.values())]
+    def choose(self, claims, first):
+        """The states that can win if `first` has the highest version."""
+        better = {i: one for i, one in claims.items() if self.gives_way(claims, first, i)}
+        if not better:
+            return [first]
+        return sorted({winner for i in newest(better) for winner in self.choose(better, i)})
 
-    def follow(self, winner, claims):
-        won = claims[winner]
-        group = {i: one for i, one in sorted(claims.items()) if self.may_replace(won, one)}
-        uncontained = [i for i, one in group.items() if not self.is_contained(one, won)]
-        rank = self.inherited_rank(won, group.values())
-        serving = self.counted_serving(won, claims.values())
-        return Decision(winner, frozenset(group), uncontained, rank,
-                        self.next_rank(won, rank, group),
-                        serving if self.has("the winner keeps lent serving") else won.serving)
+    def gives_way(self, claims, i, j):
+        """Whether node i, which has the highest version, loses to node j."""
+        first, other = claims[i], claims[j]
+        if not self.may_replace(other, first):
+            return False
+        own_level, other_level = self.level(first, j), self.level(other, i)
+        is_stale = not self.may_replace(first, other)
+        if is_stale and other_level[1] and self.has("a running majority wins"):
+            return True
+        if other_level < own_level and self.has("at least as active"):
+            return False
+        if self.has_own_saves(first, other):
+            return is_stale and (is_emptied(first) or self.is_unconfirmed(first, other))
+        if self.has("equal states count") and any(
+                self.has_own_saves(one, other) and self.is_equal(one, first)
+                for one in claims.values()):
+            return False
+        if other_level > own_level:
+            return True
+        if self.has_own_saves(other, first):
+            return self.has("only behind") and not self.is_superseded(other, first)
+        return bool(other.rank and not first.rank)
 
-    def is_contained(self, loser, winner):
-        if not self.has("missing evidence is a fork"):
-            if not set(loser.lineage) & set(winner.lineage):
-                return True
-        return contains(winner, tip(loser))
+    def level(self, one, rival):
+        locks, running = level(self.activity(one), rival)
+        return locks and self.has("locks count"), running
+
+    def activity(self, one):
+        return IDLE if is_emptied(one) and self.has("emptied stores are idle") else one.activity
+
+    def has_own_saves(self, one, other):
+        own = beyond(one.lineage, other.lineage)
+        if not own or not self.has("digests"):
+            return bool(own)
+        present = configuration(one.data)
+        has_ancestor = len(own) < len(one.lineage)
+        return present != configuration(other.data) and not (
+            has_ancestor and present == configuration(one.data[:-len(own)]))
+
+    def is_equal(self, one, other):
+        return (one.authority == other.authority and not self.has_own_saves(one, other)
+                and not self.has_own_saves(other, one))
+
+    def is_unconfirmed(self, one, other):
+        """For a stale state: no minority has made any of its own saves."""
+        return one.rank and self.has("unconfirmed saves lose") and all(
+            change.by_majority or not self.has("a minority's saves count")
+            for change in beyond(one.lineage, other.lineage))
+
+    def is_superseded(self, one, other):
+        """A later epoch went on without its last save, which may have been undone since."""
+        return (self.has("superseded saves") and one.rank and other.rank
+                and one.rank.protected == tip(one)
+                and is_at_least(other.rank, one.rank) and not is_at_least(one.rank, other.rank))
 
     def may_replace(self, one, other):
         if one.authority != other.authority:
             return one.authority > other.authority
-        if not other.rank or not self.has("protection"):
+        if not other.rank or not self.has("protection") or is_at_least(one.rank, other.rank):
             return True
-        if (one.rank and one.rank.founding == other.rank.founding
-                and position(one.rank) >= position(other.rank)):
-            return True
-        return self.has("containment") and contains(one, other.rank.protected)
+        return self.has("containment") and (
+            contains(one, other.rank.protected) or not self.has_own_saves(other, one))
 
-    def own_serving(self, one):
-        if not self.has("serving") or is_emptied(one) and self.has("emptied stores do not serve"):
-            return IDLE
-        return Serving(one.serving.locks and self.has("locks before quorum"),
-                       min(one.serving.quorum, REAL if self.has("real beats forced") else FORCED))
+    def follow(self, first, winner, claims):
+        won = claims[winner]
+        uncontained = [i for i, one in sorted(claims.items()) if self.is_fork(one, won)]
+        rank = self.inherited_rank(won, claims.values())
+        highest = max(one.version for one in claims.values())
+        return Decision(first, winner, uncontained, rank, self.next_rank(won, rank, claims),
+                        highest if self.has("the highest version is kept") else won.version,
+                        joined(self.activity(won).locks, list(map(self.activity, claims.values()))))
 
-    def continues(self, one, other):
-        """Whether `one` has all changes of `other`, and a further one with real quorum."""
-        return any(change.basis == REAL or not self.has("continuing needs real quorum")
-                   for change in further_changes(one.lineage, other.lineage))
-
-    def counted_serving(self, one, claims):
-        """A state counts as serving with the quorum of any group that it continues."""
-        serving = self.own_serving(one)
-        if not self.has("continuing"):
-            return serving
-        for other in claims:
-            if self.continues(one, other):
-                lent = self.own_serving(other)
-                has_locks = lent.locks and not self.has("locks are not lent")
-                serving = Serving(serving.locks or has_locks, max(serving.quorum, lent.quorum))
-        return serving
-
-    def is_awaited(self, i, claims):
-        """Whether a member stays out for node i, and still has to. A rejoin has the version -1."""
-        one = claims[i]
-        return (self.has("the awaited state wins") and not one.waits and not is_emptied(one)
-                and one.version >= 0 and any(i in other.waits and not self.may_replace(one, other)
-                                             for other in claims.values()))
-
-    def strength(self, one, claims, is_awaited):
-        is_safe = (not self.has("safe before version")
-                   or all(self.may_replace(one, other) for other in claims))
-        serving = self.counted_serving(one, claims)
-        version = one.version if self.has("version") else 0
-        if not self.has("staying out"):
-            return one.authority, is_safe, serving, version
-        return one.authority, serving, is_awaited, is_safe, version
+    def is_fork(self, loser, winner):
+        if not self.has("missing evidence is a fork"):
+            if not set(loser.lineage) & set(winner.lineage):
+                return False
+        return self.has_own_saves(loser, winner)
 
     def inherited_rank(self, winner, claims):
         if not self.has("inheritance"):
             return winner.rank
-        ranks = [one.rank for one in claims if one.rank and one.authority == winner.authority]
-        highest = [a for a in ranks if contains(winner, a.protected) and not any(
-            a.founding == b.founding and position(a) < position(b) for b in ranks)]
+        ranked = [one for one in claims if one.rank and one.authority == winner.authority]
+        highest = []
+        for one in ranked:
+            if any(other.rank.founding == one.rank.founding
+                   and not is_at_least(one.rank, other.rank) for other in ranked):
+                continue
+            if contains(winner, one.rank.protected):
+                highest.append(one.rank)
+            elif not self.has_own_saves(one, winner):
+                highest.append(one.rank._replace(protected=tip(winner)))
         order = (NO_CHANGE, *winner.lineage)
         return max(highest, default=winner.rank, key=lambda a: (order.index(a.protected), a.number))
 

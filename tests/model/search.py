@@ -15,10 +15,10 @@ from .world import World, begin
 
 # `words` are the steps besides ALWAYS. The word `torn` sets Cluster.is_torn.
 Search = namedtuple("Search", "nodes mode changes words")
-ALWAYS = ["save", "lock", "minute", "force", "reboot", "rejoin"]
-CHANGES = {"save", "seal", "tail", "local", "voters"}
+ALWAYS = ["save", "lock", "idle", "force", "reboot"]
+CHANGES = {"save", "revert", "seal", "tail", "local", "voters"}
 FAULTS = {"empty", "forget", "restore", "choose"}
-OF_THE_GROUP = {"save", "lock", "minute"}
+OF_THE_GROUP = {"save", "revert", "lock", "idle"}
 
 SEARCHES = {
     "quick": [
@@ -31,7 +31,7 @@ SEARCHES = {
         Search(2, "two_node", 2, "local tail stop start empty forget restore choose"),
         Search(2, "two_node", 1, "local empty forget restore choose voters"),
         Search(2, "device", 1, "local tail stop start empty forget restore choose"),
-        Search(2, "device", 2, "local stop start"),
+        Search(2, "device", 2, "local stop start revert"),
         Search(3, "plain", 1, "local stop start"),
         Search(3, "plain", 1, "local empty forget restore choose"),
         Search(3, "plain", 1, "voters"),
@@ -46,6 +46,7 @@ SEARCHES = {
         Search(3, "plain", 1, "voters torn"),
         Search(3, "plain", 2, "local stop start"),
         Search(3, "plain", 2, "local restore"),
+        Search(3, "plain", 2, "revert"),
         Search(4, "plain", 1, "local seal"),
     ],
 }
@@ -99,7 +100,8 @@ def renumbered(node, epochs):
 def shape(node):
     """What does not depend on the names of the nodes."""
     return (node.data, node.lineage, node.rank[:4] if node.rank else (), node.promise,
-            node.serving, node.epoch, node.down, node.quorum, len(node.ring), len(node.waits))
+            node.activity[:2], len(node.activity.witnesses), node.epoch, node.down, node.quorum,
+            len(node.ring))
 
 
 @lru_cache(maxsize=None)
@@ -109,9 +111,12 @@ def renamed(node, order):
 
     def votes(old):
         return tuple(old[i] for i in order)
+
+    def activity(old):
+        return old._replace(witnesses=nodes(old.witnesses))
     return node._replace(rank=node.rank and node.rank._replace(voters=votes(node.rank.voters)),
-                         voters=votes(node.voters), ring=nodes(node.ring),
-                         group=nodes(node.group), waits=nodes(node.waits))
+                         voters=votes(node.voters), ring=nodes(node.ring), group=nodes(node.group),
+                         activity=activity(node.activity), busy=activity(node.busy))
 
 
 def canonical(world):
@@ -128,7 +133,7 @@ def canonical(world):
 
 
 def run(rules, search):
-    """Returns the number of states. A Violation has the shortest story that leads to it."""
+    """Returns the number of states, and the verdicts. A Violation has the shortest story."""
     cluster = Cluster(rules, search.mode, "torn" in search.words)
     actions, start = list(actions_of(search)), begin(search.nodes)
     seen, queue = {canonical(start)[1]}, deque([(start, ())])
@@ -146,4 +151,4 @@ def run(rules, search):
                 if key not in seen:
                     seen.add(key)
                     queue.append((after, (*path, action)))
-    return len(seen)
+    return len(seen), cluster.verdicts

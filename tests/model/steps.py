@@ -3,13 +3,13 @@
 
 A node that is alone and does nothing is as good as powered off.
 """
-from .checks import check
-from .rules import FORCED, IDLE, NONE, REAL, Change, Promise, Serving, is_majority
-from .world import ENDING, ESTABLISHED, NOBODY, WEAK, put
+from .rules import (FORCED, IDLE, NOBODY, NONE, REAL, Activity, Change, Promise, configuration,
+                    is_majority)
+from .sync import has_own_votes
+from .world import ENDING, ESTABLISHED, WEAK, put
 
-STOPPED = dict(serving=IDLE, busy=IDLE, epoch=WEAK)
-RELEASED = dict(STOPPED, waits=NOBODY)
-BLANK = dict(RELEASED, rank=None, promise=Promise(), authority=0, acked=NOBODY)
+STOPPED = dict(activity=IDLE, busy=IDLE, epoch=WEAK)
+BLANK = dict(STOPPED, rank=None, promise=Promise(), authority=0, acked=NOBODY)
 
 STEPS = {}
 
@@ -34,29 +34,34 @@ def is_stable(world, node):
     return all(world.nodes[i].epoch <= ESTABLISHED for i in node.ring)
 
 
-def use(cluster, world, who, locks=None):
-    """These members use their quorum. `locks` says whether they hold HA locks, if that changes."""
-    node = world.nodes[min(who)]
-    world = put(world, who, version=node.version + 1)
-    if node.epoch not in (ESTABLISHED, ENDING) and node.group != node.ring:
-        if cluster.rules.has("serving needs own votes"):
-            return world
-
-    def used(serving):
-        return Serving(serving.locks if locks is None else locks, node.quorum)
-    return put(world, who, serving=used(node.serving), busy=used(node.busy))
+def use(cluster, world, node, locks):
+    """The group of this node is running, if its quorum is real."""
+    world = put(world, node.group, version=node.version + 1)
+    used = Activity(locks, node.quorum == REAL, NOBODY)
+    if has_own_votes(node):
+        return put(world, node.group, activity=used, busy=used)
+    if cluster.rules.has("activity needs own votes"):
+        return world
+    return put(world, node.group, activity=used)
 
 
-def write(cluster, world, who, basis, **fields):
+def write(cluster, world, who, by_majority, undoes=0, **fields):
     """One configuration change reaches these nodes."""
-    change = Change(world.changes + 1, basis)
+    change = Change(world.changes + 1, by_majority, undoes)
     for i in who:
         node = world.nodes[i]
         is_protected = node.epoch in (ESTABLISHED, ENDING)
-        world = put(use(cluster, world, {i}), {i}, data=node.data + (change,),
-                    lineage=node.lineage + (change,), **fields,
+        world = put(world, {i}, data=node.data + (change,), lineage=node.lineage + (change,),
+                    version=node.version + 1, **fields,
+                    reverts=node.reverts | {change} if undoes else node.reverts,
                     rank=node.rank._replace(protected=change) if is_protected else node.rank)
+        if node.quorum == REAL and not cluster.rules.has("a save is no activity"):
+            world = put(world, {i}, activity=Activity(node.activity.locks, True, NOBODY))
     return world._replace(changes=change.number)
+
+
+def in_majority(node):
+    return is_majority(node.voters, node.ring)
 
 
 def acknowledge(world, who):
@@ -68,7 +73,7 @@ def acknowledge(world, who):
 
 
 def write_to_group(cluster, world, node, **fields):
-    world = write(cluster, world, node.group, node.quorum, **fields)
+    world = write(cluster, world, node.group, in_majority(node), **fields)
     return acknowledge(world, node.group) if node.epoch == ESTABLISHED else world
 
 
@@ -86,13 +91,13 @@ def fault(cluster, world, i, **fields):
 @step(is_writable)
 def lock(cluster, world, i):
     """The group writes an HA lock."""
-    return [(use(cluster, world, world.nodes[i].group, locks=True), [])]
+    return [(use(cluster, world, world.nodes[i], locks=True), [])]
 
 
 @step(is_writable)
-def minute(cluster, world, i):
-    """The group has had quorum for a minute, and holds no HA lock."""
-    return [(use(cluster, world, world.nodes[i].group, locks=False), [])]
+def idle(cluster, world, i):
+    """The group has had quorum for ten minutes, and holds no HA lock."""
+    return [(use(cluster, world, world.nodes[i], locks=False), [])]
 
 
 @step(is_writable)
@@ -105,6 +110,13 @@ def beat(_, world, i, count):
 def save(cluster, world, i):
     """A configuration change that all members flush. A merge is one too."""
     return [(write_to_group(cluster, world, world.nodes[i]), [])]
+
+
+@step(lambda world, node: is_writable(world, node) and len(configuration(node.data)) > 1)
+def revert(cluster, world, i):
+    """A configuration change that undoes the last save."""
+    node = world.nodes[i]
+    return [(write_to_group(cluster, world, node, undoes=configuration(node.data)[-1].number), [])]
 
 
 @step(is_writable)
@@ -124,7 +136,7 @@ def seal(cluster, world, i):
     if not is_majority(node.voters, who):
         return []
     world = put(world, node.group, epoch=ENDING)
-    world = acknowledge(write(cluster, world, who, node.quorum), who)
+    world = acknowledge(write(cluster, world, who, in_majority(node)), who)
     return [(put(world, who, rank=world.nodes[min(who)].rank._replace(sealed=1)), [])]
 
 
@@ -134,7 +146,7 @@ def tail(cluster, world, i):
     node = world.nodes[i]
     if is_stable(world, node):
         world = put(world, node.group, epoch=ENDING)
-    return [(write(cluster, world, {i}, node.quorum), [])]
+    return [(write(cluster, world, {i}, in_majority(node)), [])]
 
 
 @step(lambda world, node: is_stable(world, node) and not node.quorum)
@@ -155,9 +167,11 @@ def reboot(cluster, world, i):
 def stop(cluster, world, i):
     """Only the daemon stops, and for less than a minute."""
     node = world.nodes[i]
-    is_alone = node.group == {i}
-    serving = node.serving if is_alone and cluster.rules.has("restart") else IDLE
-    world = put(world, {i}, down=True, busy=node.busy if is_alone else IDLE, serving=serving)
+
+    def kept(activity):
+        return activity._replace(witnesses=NOBODY) if node.group == {i} else IDLE
+    world = put(world, {i}, down=True, busy=kept(node.busy),
+                activity=kept(node.activity) if cluster.rules.has("restart") else IDLE)
     return resync(cluster, world, i)
 
 
@@ -169,20 +183,20 @@ def start(cluster, world, i):
 @step(lambda world, node: is_stable(world, node) and (len(node.ring) == 1 or node.down))
 def local(cluster, world, i):
     """A configuration change in local mode."""
-    world = write(cluster, put(world, {i}, **RELEASED), {i}, NONE)
-    return resync(cluster, put(world, {i}, **RELEASED), i)
+    world = write(cluster, put(world, {i}, **STOPPED), {i}, False)
+    return resync(cluster, put(world, {i}, **STOPPED), i)
 
 
 @step(is_stable)
 def empty(cluster, world, i):
     """The store is emptied."""
-    return fault(cluster, world, i, data=(), lineage=(), version=0, **BLANK)
+    return fault(cluster, world, i, data=(), lineage=(), reverts=NOBODY, version=0, **BLANK)
 
 
 @step(is_stable)
 def forget(cluster, world, i):
     """The lineage is lost. The new one begins with a change that no other state has."""
-    return fault(cluster, world, i, lineage=(Change(-2 - world.faults, NONE),), **BLANK)
+    return fault(cluster, world, i, lineage=(Change(-2 - world.faults, False),), **BLANK)
 
 
 @step(is_stable)
@@ -194,27 +208,17 @@ def restore(cluster, world, i, count):
     fields = BLANK
     if not cluster.rules.has("copies lose rank"):
         rank = node.rank and node.rank._replace(protected=node.data[count - 1])
-        fields = dict(RELEASED, acked=NOBODY, rank=rank)
-    return fault(cluster, world, i, data=node.data[:count], lineage=node.lineage[:count], **fields)
+        fields = dict(STOPPED, acked=NOBODY, rank=rank)
+    data = node.data[:count]
+    return fault(cluster, world, i, data=data, lineage=node.lineage[:count],
+                 reverts=node.reverts.intersection(data), **fields)
 
 
 @step(is_stable)
 def choose(cluster, world, i):
     """`recover --authoritative`"""
     authority = max(node.authority for node in world.nodes) + 1
-    return fault(cluster, world, i, authority=authority, **RELEASED)
-
-
-@step(lambda world, node: is_stable(world, node) and node.waits and not node.down
-      and any(world.nodes[i].group for i in node.ring))
-def rejoin(cluster, world, i):
-    """`merge --rejoin`"""
-    fields = dict(BLANK, version=-1)
-    if not cluster.rules.has("a rejoin drops the promise"):
-        del fields["promise"]
-    results = resync(cluster, put(world, {i}, **fields), i)
-    check(all(after.nodes[i].group for after, _ in results), "a rejoin does not help")
-    return results
+    return fault(cluster, world, i, authority=authority, **STOPPED)
 
 
 def perform(cluster, world, word, i, argument=None):

@@ -3,7 +3,7 @@
 
 In a story, `12|3` partitions the nodes, and `*` marks the side with the QDevice's vote. Each other
 step is a function of steps.py, followed by a node and its argument. The outcome names the node
-whose state won the last step, the forks, and the nodes that stay out.
+whose state won the last step, and the forks.
 """
 from collections import namedtuple
 
@@ -14,152 +14,185 @@ from .world import begin
 
 Story = namedtuple("Story", "nodes mode steps outcome")
 
-# Node 3 is forced, and lacks an acknowledged change.
-STALE = "12|3, save 1, 1|2|3, force 3, lock 3, 13|2"
-# Node 2 runs alone for a week.
-WEEK = "1|2, force 2, save 2, beat 2 99"
-# Node 3 has recovered the HA guests. The other nodes are back, but cannot reach it yet.
+# Node 3 recovers the HA guests after the other nodes have lost power.
+OUTAGE = "1|2|3, force 3, lock 3, save 3, beat 3 50"
+# Node 3 misses an acknowledged change.
+STALE = "12|3, save 1, beat 1 9"
+# Node 3 runs alone for a week.
+WEEK = "1|2|3, force 3, save 3, beat 3 99"
+# So does node 2 of two.
+ALONE = "1|2, force 2, save 2, beat 2 99"
+# Node 3 holds the HA locks. The other nodes are back, but cannot reach it yet.
 BACK = "12|3, 1|2|3, force 3, lock 3, 12|3"
-# Node 2 stays out for node 1, and node 1 for node 3.
-CHAIN = ("1|23, save 2, force 1, voters 1 311, lock 1, 12|3, 1|2|3, reboot 1, force 3, lock 3, "
-         "13|2")
+# Node 3 has a save that nodes 1 and 2 have undone. Node 4 has neither, and holds the HA locks.
+UNDONE = "1235|4, save 1, 125|3|4, revert 1, 1|2|3|4|5, force 4, lock 4, beat 4 9"
 
 STORIES = {
     "only behind": Story(3, "plain", "12|3, save 1, 123", "1 wins"),
     "forced minority": Story(
-        3, "plain", "12|3, save 1, force 3, save 3, beat 3 9, 123", "1 wins, fork 3"),
+        3, "plain", "1|2|3, 123, 12|3, save 1, force 3, save 3, beat 3 9, 123", "1 wins, fork 3"),
     "local minority": Story(
-        3, "plain", "12|3, save 1, local 3, local 3, 1|2|3, 123", "1 wins, fork 3"),
+        3, "plain", "12|3, save 1, local 3, local 3, 1|2|3, 123", "3 wins, fork 1, fork 2"),
     "local edits, running majority": Story(
-        3, "plain", "12|3, lock 1, local 3, local 3, 123", "1 wins, fork 3"),
+        3, "plain", "12|3, lock 1, save 1, local 3, local 3, local 3, 123", "1 wins, fork 3"),
     "local edits, all reboot": Story(
         3, "plain", "12|3, local 3, local 3, beat 1 1, 1|2|3, 13|2", "3 wins"),
-    "outage, then idle": Story(
-        3, "plain", "12|3, force 3, save 3, beat 1 1, 1|2|3, 12|3, 123", "3 wins"),
-    "outage, then a lock": Story(
-        3, "plain", "12|3, force 3, save 3, beat 3 9, 1|2|3, 12|3, lock 1, 123", "1 wins, fork 3"),
-    "survivor": Story(
-        3, "plain", "12|3, beat 1 99, 1|2|3, force 3, lock 3, save 3, 13|2", "3 wins"),
-    "survivor restarts": Story(
-        3, "plain", "12|3, beat 1 99, 1|2|3, force 3, lock 3, stop 3, 13|2, start 3", "3 wins"),
-    "stale survivor": Story(3, "plain", f"{STALE}, 123", "3 wins, out 1, out 2"),
-    "stale survivor restarts": Story(3, "plain", f"{STALE}, stop 3, start 3", "3 wins, out 1"),
-    "stale survivor reboots": Story(
-        3, "plain", f"{STALE}, save 3, beat 3 9, reboot 3", "3 wins, out 1"),
-    "stale survivor reboots before they meet": Story(
-        3, "plain", "12|3, save 1, 1|2|3, force 3, save 3, beat 3 9, reboot 3, 13|2",
-        "1 wins, fork 3"),
-    "excluded nodes reboot": Story(
-        3, "plain", f"{STALE}, 123, 1|2|3, reboot 1, reboot 2, 123", "3 wins, out 1, out 2"),
-    "excluded nodes are cut off": Story(3, "plain", f"{STALE}, 123, 12|3", "3 wins, out 1, out 2"),
-    "excluded node is forced": Story(3, "plain", f"{STALE}, 123, 1|2|3, force 1", "1 wins, out 2"),
-    "a chain of waiting nodes": Story(3, "plain", f"{CHAIN}, 123", "3 wins, out 1"),
-    "stale survivor is emptied": Story(3, "plain", f"{STALE}, 123, empty 3", "1 wins"),
-    "rejoin": Story(3, "plain", f"{STALE}, rejoin 1", "3 wins, fork 1"),
-    "rejoin hides voters": Story(
-        3, "plain", "1|23, force 1, lock 1, voters 2 010, 1|2|3, 13|2, save 2, rejoin 3",
-        "1 wins, fork 3"),
-    "rank passes on": Story(
-        3, "plain", "12|3, save 1, 1|2|3, restore 1 2, local 1, 12|3, force 3, beat 3 9, 1|23",
-        "1 wins"),
     "repair in local mode": Story(3, "plain", "12|3, 1|2|3, local 3, 12|3, 123", "3 wins"),
     "repair under forced quorum": Story(
         3, "plain", "12|3, 1|2|3, force 3, save 3, 12|3, 123", "3 wins"),
-    "replace dead nodes": Story(
-        3, "plain", "1|2|3, force 1, voters 1 100, empty 2, empty 3, 123, voters 1 111, 1|23, "
-        "save 2, force 1, save 1, beat 1 9, reboot 1, 123",
-        "2 wins, fork 1"),
-    "raised votes": Story(
-        3, "plain", "12|3, save 1, beat 1 9, force 3, voters 3 113, 123", "1 wins, out 3"),
-    "raised votes, then a save": Story(
-        3, "plain", "12|3, save 1, beat 1 9, force 3, voters 3 113, save 3, 123", "1 wins, out 3"),
-    "week alone": Story(2, "plain", f"{WEEK}, 12", "2 wins"),
-    "week alone, reboot": Story(2, "plain", f"{WEEK}, reboot 2, 12", "2 wins"),
-    "peer's daemon starts first": Story(
-        2, "plain", f"{WEEK}, reboot 2, stop 2, 12, lock 1, start 2", "2 wins"),
-    "peer boots first": Story(2, "device", "1|2*, save 2, beat 2 99, 1*|2, beat 1 1, 12", "2 wins"),
-    "stale daemon starts first": Story(
-        3, "plain", "12|3, save 1, 1|2|3, stop 1, stop 2, 123, lock 3, start 1", "1 wins"),
-    "in turns": Story(2, "device", "1*|2, save 1, beat 1 9, 1|2*, lock 2, 12", "2 wins, fork 1"),
-    "in turns, idle": Story(2, "device", "1*|2, save 1, 1|2*, beat 2 2, 12", "2 wins, fork 1"),
-    "two_node split": Story(2, "two_node", "1|2, save 1, save 2, beat 2 1, 12", "2 wins, fork 1"),
-    "lms": Story(3, "device", "12|3*, lock 3, save 3, 123", "3 wins"),
-    "lms, local edit": Story(
-        3, "device", "1|2|3*, lock 3, local 1, 12|3*, 123", "3 wins, fork 1, fork 2"),
-    "tie breaker": Story(2, "device", "1*|2, save 1, local 2, local 2, 12", "1 wins, fork 2"),
-    "emptied majority": Story(
-        3, "plain", "save 1, 1|2|3, empty 1, empty 2, 12|3, save 1, beat 1 9, 123",
-        "3 wins, fork 1, fork 2"),
-    "lost lineage": Story(
-        3, "plain", "12|3, save 1, force 3, beat 3 9, forget 3, 1|2|3, 123", "1 wins, fork 3"),
-    "lost lineage, running": Story(2, "plain", f"{WEEK}, forget 2, lock 2, 12", "2 wins, out 1"),
-    "emptied sole voter": Story(3, "plain", "1|23, voters 2 010, 1|2|3, empty 2, 12|3", "1 wins"),
-    "old config.db": Story(3, "plain", "save 1, 12|3, restore 3 1, 123", "1 wins"),
-    "old copy votes": Story(3, "plain", "12|3, save 1, 1|2|3, restore 1 1, 13|2, 123", "2 wins"),
-    "survivor's config.db": Story(2, "plain", f"{WEEK}, restore 2 2, 12", "2 wins"),
-    "lone daemon": Story(
-        3, "plain", "stop 1, stop 2, save 3, 12|3, reboot 3, start 1, start 2, beat 1 9, 123",
-        "1 wins, fork 3"),
-    "authority": Story(3, "plain", "12|3, save 1, choose 3, 123", "3 wins, fork 1, fork 2"),
-    "outage, then a minute": Story(
-        3, "plain", "12|3, force 3, save 3, beat 3 9, 1|2|3, 12|3, minute 1, 123",
-        "1 wins, fork 3"),
-    "returning nodes idle": Story(3, "plain", f"{BACK}, minute 1, beat 1 9, 123", "3 wins"),
-    "returning nodes save": Story(3, "plain", f"{BACK}, save 1, 123", "3 wins, out 1, out 2"),
+    "repair with the lower version": Story(
+        3, "plain", "12|3, beat 1 9, 1|2|3, local 3, 12|3, 123", "3 wins"),
+    "forced edits, idle majority runs": Story(
+        3, "plain", "12|3, idle 1, beat 1 99, force 3, save 3, 123", "1 wins, fork 3"),
+
+    "outage, back at once": Story(3, "plain", f"{OUTAGE}, 123", "3 wins"),
+    "outage, back after 10 or 45 s": Story(3, "plain", f"{OUTAGE}, 12|3, beat 1 9, 123", "3 wins"),
+    "outage, they save meanwhile": Story(
+        3, "plain", f"{OUTAGE}, 12|3, save 1, 123", "3 wins, fork 1, fork 2"),
+    "outage, back after 150 s": Story(
+        3, "plain", f"{OUTAGE}, 12|3, lock 1, beat 1 30, 123", "3 wins"),
+    "outage, survivor is lower": Story(3, "plain", f"12|3, beat 1 99, {OUTAGE}, 123", "3 wins"),
+    "survivor restarts": Story(
+        3, "plain", "12|3, beat 1 99, 1|2|3, force 3, lock 3, stop 3, 13|2, start 3", "3 wins"),
+    "returning nodes idle": Story(3, "plain", f"{BACK}, idle 1, beat 1 9, 123", "3 wins"),
     "both sides hold locks": Story(3, "plain", f"{BACK}, beat 3 9, lock 1, 123", "1 wins"),
     "the survivor's locks expire": Story(
-        3, "plain", f"{BACK}, minute 3, beat 3 9, minute 1, 123", "1 wins"),
-    "stale peer idles": Story(2, "device", "1|2*, save 2, beat 2 99, 1*|2, minute 1, 12", "2 wins"),
-    "stale peer holds locks": Story(
-        2, "device", "1|2*, save 2, beat 2 99, 1*|2, lock 1, 12", "1 wins, fork 2"),
-    "stale peer saves": Story(
-        2, "device", "1|2*, save 2, beat 2 99, 1*|2, save 1, 12", "1 wins, fork 2"),
-    "stale peer, forced third node": Story(
-        3, "device", "1|2|3*, save 3, beat 3 99, 1*|2|3, minute 1, force 2, save 2, 123",
-        "3 wins, fork 2"),
+        3, "plain", f"{BACK}, idle 3, beat 3 9, idle 1, 123", "1 wins"),
+
+    "stale HA survivor, higher": Story(
+        3, "plain", f"{STALE}, {OUTAGE}, 123", "3 wins, fork 1, fork 2"),
+    "stale HA survivor, lower": Story(
+        3, "plain", f"{STALE}, beat 1 99, {OUTAGE}, 123", "1 wins, fork 3"),
+    "stale HA survivor, 150 s": Story(
+        3, "plain", f"{STALE}, {OUTAGE}, 12|3, lock 1, 123", "1 wins, fork 3"),
+    "stale HA node, majority without HA": Story(
+        3, "plain", f"{STALE}, force 3, lock 3, beat 3 99, 123", "1 wins"),
+    "stale survivor, a week": Story(3, "plain", f"{STALE}, {WEEK}, 123", "3 wins, fork 1, fork 2"),
+    "stale survivor, a week, reboot": Story(
+        3, "plain", f"{STALE}, {WEEK}, reboot 3, 123", "3 wins, fork 1, fork 2"),
+    "stale survivor, idle majority runs": Story(
+        3, "plain", f"{STALE}, {WEEK}, 12|3, idle 1, 123", "1 wins, fork 3"),
+    "stale node only idles": Story(
+        3, "plain", f"{STALE}, 1|2|3, force 3, idle 3, beat 3 99, 123", "1 wins"),
+    "stale daemon starts first": Story(
+        3, "plain", "12|3, save 1, 1|2|3, stop 1, stop 2, 123, lock 3, beat 3 9, start 1", "1 wins"),
+    "lone daemon": Story(
+        3, "plain", "stop 1, stop 2, save 3, beat 3 9, 12|3, reboot 3, start 1, start 2, save 1, "
+        "1|2|3, 123", "1 wins, fork 3"),
+    "a week, the others lock first": Story(
+        3, "plain", f"{WEEK}, reboot 3, 12|3, lock 1, 123", "3 wins"),
+    "a week, the others save once": Story(
+        3, "plain", f"{WEEK}, 12|3, save 1, 123", "3 wins, fork 1, fork 2"),
+    "a forced node returns late": Story(
+        5, "plain", "123|45, save 1, force 4, save 4, beat 4 99, 1234|5, save 1, 1|2|3|4|5, 12345",
+        "1 wins, fork 5"),
     "majority lacks an unacknowledged change": Story(
-        5, "plain", "1234|5, save 1, tail 4, 123|4|5, minute 1, beat 1 9, force 5, save 5, 12345",
+        5, "plain", "1234|5, save 1, tail 4, 123|4|5, idle 1, beat 1 9, force 5, save 5, 12345",
         "1 wins, fork 4, fork 5"),
-    "stale side is continued": Story(
-        5, "device", "12|345*, save 3, 12*|345, save 1, 1*|2|345, save 1, beat 1 9, 1|2*|345, "
-        "minute 2, stop 3, 123*|45, start 3", "1 wins, out 3"),
-    "late QDevice vote": Story(
-        3, "device", "12|3*, 12*|3, save 1, 1|2|3, local 3, local 3, 123", "1 wins, fork 3"),
-    "promise without a seal": Story(3, "device", "12|3*, save 3, 1|2|3, 123", "3 wins"),
+
+    "a week, the others run a backup": Story(
+        3, "plain", f"{WEEK}, 12|3, idle 1, save 1, revert 1, 123", "3 wins"),
+    "equal configurations": Story(
+        3, "plain", "12|3, save 1, revert 1, 1|2|3, force 3, save 3, revert 3, beat 3 9, 123",
+        "3 wins"),
+    "a confirmed revert": Story(
+        3, "plain", "save 1, 12|3, revert 1, 1|2|3, force 3, beat 3 9, 123", "1 wins"),
+    "an undone save returns late": Story(
+        5, "plain", f"{UNDONE}, 1245|3, 1|2|3|4|5, 12345", "1 wins, fork 3"),
+    "an undone save and its revert return together": Story(
+        5, "plain", f"{UNDONE}, force 3, lock 3, 12345", "4 wins, fork 3"),
+
+    "week alone": Story(2, "plain", f"{ALONE}, 12", "2 wins"),
+    "week alone, reboot": Story(2, "plain", f"{ALONE}, reboot 2, 12", "2 wins"),
+    "peer's daemon starts first": Story(
+        2, "plain", f"{ALONE}, reboot 2, stop 2, 12, lock 1, start 2", "2 wins"),
+    "in turns, the idle node is lower": Story(
+        2, "plain", f"{ALONE}, reboot 2, force 1, idle 1, 12", "2 wins"),
+    "in turns, the idle node is higher": Story(
+        2, "plain", "1|2, force 2, save 2, reboot 2, force 1, idle 1, beat 1 99, 12", "2 wins"),
+    "in turns, both save": Story(
+        2, "plain", f"{ALONE}, reboot 2, force 1, save 1, 12", "2 wins, fork 1"),
+    "two_node split": Story(2, "two_node", "1|2, save 1, save 2, beat 2 1, 12", "2 wins, fork 1"),
+
+    "peer boots first": Story(2, "device", "1|2*, save 2, beat 2 99, 1*|2, beat 1 1, 12", "2 wins"),
     "peer boots first, repair": Story(
-        2, "device", "1|2, local 2, local 2, 1*|2, reboot 1, beat 1 1, 12", "2 wins"),
+        2, "device", "1|2, local 2, local 2, 1*|2, reboot 1, beat 1 9, 12", "2 wins"),
+    "stale peer holds locks": Story(
+        2, "device", "1|2*, save 2, beat 2 99, 1*|2, lock 1, 12", "2 wins"),
+    "QDevice, stale node saves": Story(
+        2, "device", "1|2*, save 2, beat 2 99, 1*|2, save 1, 12", "2 wins, fork 1"),
+    "QDevice, idle node is higher": Story(
+        2, "device", "1|2*, save 2, 1*|2, idle 1, beat 1 99, 12", "1 wins, fork 2"),
+    "QDevice was down for a week": Story(
+        2, "device", f"{ALONE}, reboot 2, 1*|2, save 1, 12", "2 wins, fork 1"),
+    "QDevice, stale last node, a week": Story(
+        3, "device", "12*|3, save 1, 1|2|3*, save 3, beat 3 99, reboot 3, 123",
+        "3 wins, fork 1, fork 2"),
+    "stale peer, forced third node": Story(
+        3, "device", "1|2|3*, save 3, beat 3 99, 1*|2|3, idle 1, force 2, save 2, 123",
+        "3 wins, fork 2"),
+    "lms": Story(3, "device", "12|3*, lock 3, save 3, 123", "3 wins"),
+    "lms, local edit": Story(
+        3, "device", "1|2|3*, lock 3, save 3, local 1, 12|3*, 123", "3 wins, fork 1, fork 2"),
+    "lms, local edit against an unacknowledged change": Story(
+        3, "device", "tail 3, 1|2|3*, beat 3 9, local 1, 12|3*, reboot 3, 123",
+        "3 wins, fork 1, fork 2"),
+    "late QDevice vote": Story(
+        3, "device", "12|3*, 12*|3, save 1, idle 1, local 3, local 3, local 3, 123",
+        "1 wins, fork 3"),
+    "promise without a seal": Story(3, "device", "12|3*, save 3, 1|2|3, 123", "3 wins"),
+
+    "rank passes on": Story(
+        3, "plain", "12|3, save 1, 1|2|3, restore 1 2, local 1, 12|3, idle 1, force 3, save 3, "
+        "beat 3 9, 123", "1 wins, fork 3"),
+    "replace dead nodes": Story(
+        3, "plain", "1|2|3, force 1, voters 1 100, empty 2, empty 3, 123, voters 1 111, 1|23, "
+        "save 2, force 1, save 1, beat 1 9, reboot 1, 123", "2 wins, fork 1"),
+    "raised votes": Story(
+        3, "plain", "12|3, save 1, beat 1 9, force 3, voters 3 113, save 3, reboot 3, lock 3, "
+        "123", "1 wins, fork 3"),
+    "emptied majority": Story(
+        3, "plain", "save 1, 1|2|3, empty 1, empty 2, 12|3, save 1, idle 1, beat 1 99, 123",
+        "3 wins, fork 1, fork 2"),
+    "emptied sole voter": Story(3, "plain", "1|23, voters 2 010, 1|2|3, empty 2, 12|3", "1 wins"),
+    "lost lineage": Story(
+        3, "plain", "12|3, save 1, force 3, beat 3 9, forget 3, 123", "1 wins, fork 3"),
+    "lost lineage, running": Story(
+        2, "plain", f"{ALONE}, force 1, save 1, forget 2, lock 2, 12", "2 wins, fork 1"),
+    "old config.db": Story(3, "plain", "save 1, 12|3, restore 3 1, 123", "1 wins"),
+    "old copy votes": Story(3, "plain", "12|3, save 1, 1|2|3, restore 1 1, 13|2, 123", "2 wins"),
+    "survivor's config.db": Story(2, "plain", f"{ALONE}, restore 2 2, 12", "2 wins"),
+    "authority": Story(3, "plain", "12|3, save 1, choose 3, 123", "3 wins, fork 1, fork 2"),
 }
 
 CLAUSES = {
     "missing evidence is a fork": "emptied majority",
-    "protection": "stale survivor reboots before they meet",
-    "containment": "repair in local mode",
+    "digests": "a week, the others run a backup",
+    "protection": "forced minority",
+    "containment": "repair with the lower version",
     "inheritance": "rank passes on",
-    "promise needed to vote": "emptied majority",
+    "version": "in turns, both save",
+    "the highest version is kept": "a forced node returns late",
+    "a running majority wins": "stale survivor, idle majority runs",
+    "at least as active": "forced edits, idle majority runs",
+    "only behind": "in turns, the idle node is higher",
+    "unconfirmed saves lose": "lone daemon",
+    "a minority's saves count": "stale survivor, a week",
+    "superseded saves": "an undone save returns late",
+    "equal states count": "an undone save and its revert return together",
+    "locks count": "returning nodes idle",
+    "witnesses": "forced minority",
+    "a save is no activity": "a week, the others save once",
+    "activity needs own votes": "stale daemon starts first",
+    "emptied stores are idle": "emptied majority",
+    "restart": "survivor restarts",
+    "promise needed to vote": "old copy votes",
     "copies lose rank": "old copy votes",
-    "a rejoin drops the promise": "rejoin hides voters",
     "promise per founding": "emptied sole voter",
     "foundings differ": "raised votes",
     "new founding": "replace dead nodes",
-    "serving": "survivor",
-    "real beats forced": "outage, then a minute",
-    "serving needs use": "peer boots first, repair",
-    "serving needs own votes": "peer's daemon starts first",
-    "emptied stores do not serve": "emptied majority",
-    "restart": "survivor restarts",
-    "staying out": "stale survivor",
-    "waiting": "stale survivor restarts",
-    "waiting lasts": "excluded nodes are cut off",
-    "the awaited state wins": "excluded nodes reboot",
-    "safe before version": "local minority",
-    "version": "week alone, reboot",
-    "sealing needs quorum": "lms, local edit",
+    "sealing needs quorum": "lms, local edit against an unacknowledged change",
     "gaining quorum seals": "late QDevice vote",
-    "locks before quorum": "returning nodes idle",
-    "continuing": "stale peer idles",
-    "continuing needs real quorum": "outage, then a minute",
-    "the winner keeps lent serving": "stale side is continued",
-    "locks are not lent": "stale peer holds locks",
 }
 
 
@@ -186,12 +219,12 @@ def describe(word, i, argument):
 
 
 def outcome_of(before, after, forks):
-    served = max((node for node in after.nodes if node.group), default=None,
+    """Of the nodes that had the winning changes, it names the most active, then the highest."""
+    served = max((node for node in after.nodes if node.group),
                  key=lambda node: (node.quorum, len(node.ring)))
-    winners = [i for i, node in enumerate(before.nodes)
-               if served and (node.data, node.version) == (served.data, served.version)]
-    return ", ".join([f"{i + 1} wins" for i in winners[:1]] + [f"fork {i + 1}" for i in forks]
-                     + [f"out {i + 1}" for i, node in enumerate(after.nodes) if node.waits])
+    keys = {i: (node.busy.locks == served.busy.locks, node.busy.running, node.version)
+            for i, node in enumerate(before.nodes) if node.data == served.data}
+    return ", ".join([f"{max(keys, key=keys.get) + 1} wins"] + [f"fork {i + 1}" for i in forks])
 
 
 def play(rules, story):

@@ -3,21 +3,26 @@
 
 Each function returns a list of (world, forks), with one entry for each possible outcome.
 """
+from collections import Counter
 from functools import lru_cache
 
 from . import checks
-from .checks import check
-from .rules import FORCED, IDLE, NONE, REAL, Promise, Rank, Serving, is_majority, tip
-from .world import ENDING, ESTABLISHED, NOBODY, PROMISED, UNSEALED, WEAK, World, claim_of, put
+from .comparison import Comparison
+from .rules import (FORCED, IDLE, NOBODY, NONE, REAL, Promise, Rank, configuration, is_emptied,
+                    is_majority, joined, tip)
+from .world import ENDING, ESTABLISHED, PROMISED, UNSEALED, WEAK, World, claim_of, put
 
 
-def without_waiting(nodes, ring, members):
-    """A node that stays out needs a winning node, unless quorum is forced without any of them."""
-    def must_wait(node):
-        is_released = node.quorum == FORCED and not node.waits & ring
-        return node.waits and not node.waits & members and not is_released
-    rest = {i for i in members if not must_wait(nodes[i])}
-    return rest if rest == members else without_waiting(nodes, ring, rest)
+def has_own_votes(node):
+    """Otherwise its quorum rests on nodes whose daemons have yet to start."""
+    return node.epoch in (ESTABLISHED, ENDING) or node.group == node.ring
+
+
+def under_quorum(activity, node, counts):
+    """The activity of a group, once it knows its quorum."""
+    if node.quorum != REAL:
+        return IDLE._replace(locks=activity.locks and node.quorum == FORCED)
+    return joined(activity.locks, [activity, IDLE._replace(witnesses=node.group if counts else ())])
 
 
 class Cluster:
@@ -28,11 +33,13 @@ class Cluster:
     two_node  every ring
 
     With `is_torn`, a ring can also break when only one member has sealed a new epoch.
+    `verdicts` counts the distinct syncs with each accepted loss.
     """
 
     def __init__(self, rules, mode, is_torn=False):
         self.rules, self.mode, self.is_torn = rules, mode, is_torn
         self.sync_alone = lru_cache(maxsize=None)(self.sync_ring)
+        self.verdicts = Counter()
 
     def connect(self, world, rings, favoured=None):
         """corosync forms these rings. The device picks the ring of the node `favoured`."""
@@ -52,20 +59,25 @@ class Cluster:
         return results
 
     def change_quorum(self, world, ring, quorum):
-        """The members stay the same, so no epoch begins unless a node that stays out retries."""
+        """The members stay the same, so no epoch begins."""
         world = put(world, ring, quorum=quorum)
         if not quorum:
-            world = put(world, ring, serving=IDLE, busy=IDLE)
-        if any(world.nodes[i].waits for i in ring):
-            return self.sync(world, ring)
+            world = put(world, ring, activity=IDLE, busy=IDLE)
         group = frozenset(i for i in ring if world.nodes[i].group)
         if not quorum or not group:
             return [(world, [])]
-        node = world.nodes[min(group)]
+        node, worlds = world.nodes[min(group)], [world]
         if node.epoch == PROMISED and self.rules.has("gaining quorum seals"):
-            return [(after, []) for after in self.seal(world, group)]
-        checks.check_majority_is_regained(node, node.epoch == ESTABLISHED)
-        return [(world, [])]
+            worlds = self.seal(world, group)
+        else:
+            checks.check_majority_is_regained(node, node.epoch == ESTABLISHED)
+        return [(self.note_quorum(after, group), []) for after in worlds]
+
+    def note_quorum(self, world, group):
+        node = world.nodes[min(group)]
+        counts = has_own_votes(node)
+        activity = under_quorum(node.activity, node, counts and self.rules.has("witnesses"))
+        return put(world, group, activity=activity, busy=under_quorum(node.busy, node, counts))
 
     def seal(self, world, group):
         """The worlds after the group has sealed the epoch that it promised."""
@@ -79,60 +91,61 @@ class Cluster:
         return worlds
 
     def sync(self, world, ring):
-        """The outcomes are cached without the other rings, which do not affect them."""
-        nodes = tuple(node if i in ring else None for i, node in enumerate(world.nodes))
-        return [(World(tuple(new or old for new, old in zip(after.nodes, world.nodes)), *world[1:]),
-                 forks) for after, forks in self.sync_alone(World(nodes, world.acked, 0, 0), ring)]
-
-    def sync_ring(self, world, ring):
-        nodes, quorum = world.nodes, world.nodes[min(ring)].quorum
-        up = {i for i in ring if not nodes[i].down}
-        waiting = up - without_waiting(nodes, ring, up)
-        present = up - waiting if self.rules.has("waiting") else up
-        if not self.rules.has("waiting lasts"):
-            present |= {i for i in up if not nodes[i].waits & ring}
-        check(present or len(up) < len(nodes), "all daemons run, but none serves")
-        parted = put(world, ring, group=NOBODY, epoch=WEAK)
-        if not present:
-            return [(parted, [])]
-        claims = {i: claim_of(nodes[i] if quorum else nodes[i]._replace(serving=IDLE))
-                  for i in present}
+        """The outcomes are cached without the other rings, which only forget what it overrules."""
+        inside = tuple(node if i in ring else None for i, node in enumerate(world.nodes))
         results = []
-        for decision in self.rules.decide(claims):
-            winner = nodes[decision.winner]
-            forks = [i for i in decision.uncontained if nodes[i].data != winner.data]
-            busy = checks.continued_service([nodes[i] for i in present], winner)
-            checks.check_replacements(world, present, decision, forks, busy)
-            checks.check_earlier_choice(world, present, decision, busy)
-            checks.check_running_side([nodes[i] for i in present], busy)
-            check(not (quorum and decision.group & waiting),
-                  "a node that stayed out serves beside the running side")
-            after = put(parted, present - decision.group, waits=decision.group, serving=IDLE,
-                        busy=IDLE)
-            after = self.adopt(after, decision, busy)
-            results += [(begun, forks) for begun in self.begin_epoch(after, decision)]
+        for after, forks in self.sync_alone(World(inside, world.acked, 0, 0), ring):
+            gone = {change for change, _ in world.acked - after.acked}
+            nodes = tuple(new or (old._replace(acked=old.acked - gone) if gone else old)
+                          for new, old in zip(after.nodes, world.nodes))
+            results.append((World(nodes, after.acked, *world[2:]), forks))
         return results
 
-    def adopt(self, world, decision, busy):
-        winner = world.nodes[decision.winner]
-        serving = max(decision.serving, winner.serving) if winner.quorum else IDLE
-        if not self.rules.has("serving needs use"):
-            serving = Serving(serving.locks, winner.quorum)
-        for i in decision.group:
-            world = put(world, {i}, data=winner.data, lineage=winner.lineage, voters=winner.voters,
-                        rank=decision.rank, authority=winner.authority, version=winner.version,
-                        group=decision.group, waits=NOBODY, serving=serving, busy=busy,
-                        acked=world.nodes[i].acked & set(winner.data))
-        return world
+    def sync_ring(self, world, ring):
+        if not world.nodes[min(ring)].quorum:
+            world = put(world, ring, activity=IDLE, busy=IDLE)
+        members = {i: world.nodes[i] for i in sorted(ring) if not world.nodes[i].down}
+        parted = put(world, ring, group=NOBODY, epoch=WEAK)
+        if not members:
+            return [(parted, [])]
+        group, results, seen = frozenset(members), [], set()
+        for decision in self.rules.decide({i: claim_of(node) for i, node in members.items()}):
+            winner = members[decision.winner]
+            forks = [i for i in decision.uncontained
+                     if configuration(members[i].data) != configuration(winner.data)]
+            checks.check_reports(members, winner, forks)
+            comparison = Comparison(world, members, decision.first, decision.winner)
+            self.verdicts.update(comparison.verdicts())
+            after = self.adopt(parted, members, decision)
+            if after not in seen:
+                seen.add(after)
+                results += [(self.note_quorum(begun, group), forks)
+                            for begun in self.begin_epoch(after, group, decision)]
+        return results
 
-    def begin_epoch(self, world, decision):
+    @staticmethod
+    def adopt(world, members, decision):
+        """A save that the winner overrules no longer counts as acknowledged."""
+        winner, nodes = members[decision.winner], members.values()
+        gone = {change for node in nodes for change in checks.lost(node, winner)}
+        active = [node for node in nodes if not is_emptied(node)]
+        has_locks = winner.busy.locks and not is_emptied(winner)
+        world = put(world, members, data=winner.data, lineage=winner.lineage, voters=winner.voters,
+                    rank=decision.rank, authority=winner.authority, version=decision.version,
+                    group=frozenset(members), activity=decision.activity,
+                    busy=joined(has_locks, [node.busy for node in active]),
+                    reverts=NOBODY.union(*(node.reverts for node in nodes)) - gone)
+        for i in members if gone else ():
+            world = put(world, {i}, acked=members[i].acked - gone)
+        return world._replace(acked=frozenset(one for one in world.acked if one[0] not in gone))
+
+    def begin_epoch(self, world, group, decision):
         winner, rank = world.nodes[decision.winner], decision.next_rank
         if winner.quorum:
             checks.check_majority_is_regained(winner, rank is not None)
         if not rank:
             return [world]
-        world = put(world, decision.group, promise=Promise(rank.founding, rank.number),
-                    epoch=PROMISED)
+        world = put(world, group, promise=Promise(rank.founding, rank.number), epoch=PROMISED)
         if winner.quorum or not self.rules.has("sealing needs quorum"):
-            return self.seal(world, decision.group)
+            return self.seal(world, group)
         return [world]

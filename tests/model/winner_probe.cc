@@ -36,11 +36,13 @@ Lineage read_lineage(std::istream& in) {
     lineage.authority = take(in);
     lineage.is_emptied = take(in) != 0;
     for (std::uint32_t version = 1, count = take(in); version <= count; ++version) {
-        append_epoch(
-            lineage,
-            {.id = take(in), .start = Version(version - 1), .basis = static_cast<Basis>(take(in))});
+        const std::uint32_t id = take(in);
+        const Basis basis = take(in) != 0 ? Basis::Majority : Basis::Forced;
+        lineage.digest = take(in);
+        append_epoch(lineage, {.id = id, .start = Version(version - 1), .basis = basis});
         note_change(lineage, Version(version), NodeId(1), true);
     }
+    lineage.digest = take(in);
     return lineage;
 }
 
@@ -51,9 +53,10 @@ Claim read_claim(std::istream& in) {
         claim.rank = {take(in), take(in), Version(take(in)), Version(take(in)), read_voters(in)};
     }
     claim.promise = {take(in), take(in)};
-    claim.serving = {static_cast<Basis>(take(in)), take(in) != 0};
+    claim.activity = {take(in) != 0, take(in) != 0};
+    for (std::uint32_t count = take(in); count > 0; --count)
+        claim.activity.witnesses.emplace(take(in));
     claim.electorate.voters = read_voters(in);
-    for (std::uint32_t count = take(in); count > 0; --count) claim.waits_for.emplace(take(in));
     return decode_claim(encode_claim(claim)).value();
 }
 
@@ -78,19 +81,20 @@ void decide(std::istream& in) {
     const Verdict verdict = choose_winner(contenders);
     const Claim& winner = claims.at(verdict.winner);
     std::cout << verdict.winner.node.value() << " |";
-    for (const Member& member : verdict.staying_out) std::cout << ' ' << member.node.value();
-    std::cout << " |";
     std::map<NodeId, Promise> promises;
     for (const auto& [member, claim] : claims) {
-        if (verdict.staying_out.contains(member)) continue;
         promises[member.node] = claim.promise;
-        if (is_fork(claim.lineage, winner.lineage)) std::cout << ' ' << member.node.value();
+        if (has_own_saves(claim.lineage, winner.lineage)) std::cout << ' ' << member.node.value();
     }
     print(verdict.rank);
     print(next_rank(verdict.rank, winner.electorate.voters, promises, kNewFounding));
-    std::cout << " | " << static_cast<int>(verdict.serving.basis) << ' '
-              << verdict.serving.holds_locks << '\n'
-              << std::flush;
+    const TreeHead head = std::ranges::find(contenders, verdict.winner, &Contender::member)->head;
+    const Activity& activity = verdict.activity;
+    std::cout << " | " << head.version.value() + verdict.lineage.version_offset << " | "
+              << activity.holds_locks << ' ' << activity.is_running;
+    for (const NodeId node : activity.is_running ? std::set<NodeId>() : activity.witnesses)
+        std::cout << ' ' << node.value();
+    std::cout << '\n' << std::flush;
 }
 
 }  // namespace

@@ -160,7 +160,7 @@ void Simulation::check_forks() {
         totals_.guaranteed += caller.is_guaranteed ? 1 : 0;
         if (view->resolve(caller.unique_path)) continue;
         const std::string name = "call " + std::to_string(number) + " for " + caller.unique_path;
-        if (caller.is_guaranteed && !given_up_.contains(caller.unique_path))
+        if (caller.is_guaranteed && !overruled_.contains(caller.unique_path))
             throw Broken(name + " was acknowledged by a majority, and is lost");
         if (reported.contains(caller.unique_path)) {
             ++totals_.kept_for_merge;
@@ -172,7 +172,7 @@ void Simulation::check_forks() {
     }
 }
 
-/// Older members lose changes silently.
+/// Older members lose changes silently. A story's referee judges which confirmed saves may lose.
 void Simulation::took_over(std::size_t node, const Takeover& takeover) {
     if (on_takeover_) {
         on_takeover_(node, takeover);  // it knows which lineages were lost
@@ -181,17 +181,10 @@ void Simulation::took_over(std::size_t node, const Takeover& takeover) {
                      " was only behind, and reports " + *takeover.reported.begin());
     }
     for (const std::string& path : takeover.lost) {
-        if (takeover.has_given_up) given_up_.insert(path);
+        if (has_minority_run_ || replaced_ || on_takeover_) overruled_.insert(path);
         if (options_.has_old_members || takeover.reported.contains(path)) continue;
         throw Broken("node " + std::to_string(node + 1) + " loses " + path + " silently");
     }
-}
-
-/// A node stays out only for a side that has served without a majority.
-void Simulation::check_staying_out(std::size_t node) const {
-    if (forces_quorum_ || has_qdevice_ || replaced_ || options_.has_old_members) return;
-    throw Broken("node " + std::to_string(node + 1) +
-                 " stays out, but only majorities have served");
 }
 
 }  // namespace cfsgate::simulation

@@ -26,6 +26,7 @@ std::vector<std::size_t> Simulation::choose_favoured(
     }
     say(has_qdevice_ ? "the QDevice votes for the partition of node " + std::to_string(ring[0] + 1)
                      : "quorum is forced in the partition of node " + std::to_string(ring[0] + 1));
+    has_minority_run_ = true;
     return ring;
 }
 
@@ -54,6 +55,7 @@ void Simulation::run_in_local_mode(std::size_t node) {
 
 void Simulation::edit_locally(std::size_t node, std::size_t files) {
     say("node " + std::to_string(node + 1) + ": runs in local mode");
+    has_minority_run_ = true;
     std::vector<std::string> paths(files);
     for (std::string& path : paths) {
         path = "f" + std::to_string(++creations_);
@@ -87,17 +89,6 @@ void Simulation::replace_store(std::size_t node) {
     say("node " + std::to_string(node + 1) +
         (is_replacement_foreign_ ? ": gets a foreign store" : ": gets an empty store"));
     start(node);
-}
-
-void Simulation::rejoin_excluded_nodes() {
-    for (std::size_t node = 0; node < nodes_.size(); ++node) {
-        Process* const process = nodes_[node].process.get();
-        if (process == nullptr || process->excluded_by().empty()) continue;
-        check_staying_out(node);
-        say("node " + std::to_string(node + 1) + ": merge --rejoin");
-        ++totals_.rejoins;
-        process->give_up_state();
-    }
 }
 
 std::vector<replication::LineageRecord> Simulation::records_in_ring(std::size_t node) const {

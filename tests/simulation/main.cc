@@ -106,10 +106,8 @@ void print(const Totals& totals, double seconds) {
         number(totals.calls), number(totals.acknowledged), number(totals.creations),
         number(totals.lost_apart), number(totals.lost_overruled), number(totals.lost_undone));
     if (totals.guaranteed + totals.forks == 0) return;
-    std::printf(
-        "%llu creations acknowledged by a majority, %llu kept in %llu forks, %llu rejoins\n",
-        number(totals.guaranteed), number(totals.kept_for_merge), number(totals.forks),
-        number(totals.rejoins));
+    std::printf("%llu creations acknowledged by a majority, %llu kept in %llu forks\n",
+                number(totals.guaranteed), number(totals.kept_for_merge), number(totals.forks));
 }
 
 /// Every `jobs`-th history, beginning with number `job`. Returns an exit code.

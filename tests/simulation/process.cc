@@ -258,8 +258,7 @@ Result<Committed> Process::Tree::commit(Commit effect) {
     const Replaced replaced{must(process_.store_->encoded_index(), "index"),
                             must(protected_cluster_id(*must(process_.store_->read())), "ID"),
                             process_.creations(),
-                            winner && share_an_epoch(process_.claimed_.lineage, *winner),
-                            winner && winner->authority > process_.claimed_.lineage.authority};
+                            winner && share_an_epoch(process_.claimed_.lineage, *winner)};
     const Committed committed = must(TreeApplier::commit(std::move(effect)), "takeover");
     if (theirs == nullptr) throw Broken("a takeover from one whose tree was not read");
     process_.say("took over version " + std::to_string(theirs->version));
@@ -310,7 +309,7 @@ Process::Process(Setup setup, World& world, test::Prng& prng, History& history,
     values_.connect([this](SubmitValue message) {
         post([this, message = std::move(message)] { node_.values().send(message); });
     });
-    if (setup_.serving) node_.serving().restore(*setup_.serving, now());
+    if (setup_.activity) node_.activity().restore(*setup_.activity, now());
     node_.on_config(setup_.config);
     say("starts: " + std::string(store::to_string(store_->start_kind())) + ", version " +
         std::to_string(tree_->version));

@@ -52,7 +52,6 @@ struct Takeover {
     bool was_only_behind = false;
     bool may_lack_epoch = false;  ///< a process may have died before it had recorded one
     bool has_given_up = false;
-    bool is_overruled = false;  ///< by a higher authority
 };
 
 /// What a process needs of the simulation.
@@ -89,8 +88,8 @@ public:
         std::size_t nodes = 0;   ///< in the cluster, with a vote each
         replication::ClusterConfig config;
         std::uint64_t uptime_ms = 0;
-        std::optional<replication::KeptServing> serving;  ///< from the previous process
-        Sabotage sabotage = Sabotage::None;               ///< of this node
+        std::optional<replication::KeptActivity> activity;  ///< from the previous process
+        Sabotage sabotage = Sabotage::None;                 ///< of this node
         /// The trees that the store had, by the journal's sequence. Borrowed; empty: a new store.
         std::map<std::uint64_t, const Step*>* trees = nullptr;
         std::uint64_t durable = 0;  ///< what was surely kept of them
@@ -168,10 +167,9 @@ public:
         return must(store_->read())->resolve(path).has_value();
     }
     std::uint64_t uptime_ms() const { return now_ms_; }
-    std::optional<replication::KeptServing> serving_to_keep() {
-        return node_.serving().to_keep(now());
+    std::optional<replication::KeptActivity> activity_to_keep() {
+        return node_.activity().to_keep(now());
     }
-    std::vector<NodeId> excluded_by() const { return node_.describe().excluded_by; }
     /// The files that no caller changes after creating them.
     std::set<std::string> creations() const;
     bool nothing_to_apply() const {
@@ -201,7 +199,6 @@ private:
         std::string cluster_id;
         std::set<std::string> creations;
         bool shares_an_epoch = false;  ///< with the winner
-        bool is_overruled = false;
     };
 
     // NodePorts
@@ -248,7 +245,7 @@ private:
     void sabotage_answer(replication::Event& event);
     void sabotage_claim_in(std::string& message);
     void sabotage_standing(replication::Standing& claim) const;
-    void sabotage_serving(replication::Claim& claim) const;
+    void sabotage_activity(replication::Activity& activity) const;
     void sabotage_node();
     /// Returns whether the work is lost on purpose.
     bool sabotage_work(replication::Work& work);
@@ -286,7 +283,6 @@ private:
     bool awaits_majority_ = false;
     bool has_given_up_ = false;
     replication::Standing claimed_;  // in the last state sync, unless it had given up
-    replication::Serving claimed_serving_;
     bool has_begun_without_quorum_ = false;
     std::deque<replication::Work> works_;
     std::deque<Mark> marks_;  ///< of the changes in works_

@@ -59,8 +59,7 @@ void Process::check_takeover(const Step* winner, const Replaced& replaced) {
         .reported = {},
         .was_only_behind = winner->contains(tree_),
         .may_lack_epoch = setup_.overtaken_writes != nullptr && *setup_.overtaken_writes > 0,
-        .has_given_up = std::exchange(has_given_up_, false),
-        .is_overruled = replaced.is_overruled};
+        .has_given_up = std::exchange(has_given_up_, false)};
     if (!replaced.cluster_id.empty() && !id.empty() && id != replaced.cluster_id &&
         !takeover.has_given_up) {
         throw Broken("a state with another cluster ID was overwritten");

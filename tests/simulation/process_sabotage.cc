@@ -7,7 +7,6 @@
 #include <vector>
 
 #include "replication/core/epoch_protocol.h"
-#include "replication/core/winner.h"
 #include "tests/simulation/process.h"
 
 namespace cfsgate::simulation {
@@ -20,13 +19,6 @@ void Process::sabotage_answer(replication::Event& event) {
     auto* const state = std::get_if<replication::StateRead>(&event);
     if (state == nullptr || !state->claim || state->steps_back) return;
     claimed_ = *state->claim;
-    auto& winners = state->claim->waits_for;
-    const bool is_cut_off =
-        std::ranges::none_of(ring_, [&](NodeId node) { return winners.contains(node); });
-    if (setup_.sabotage == Sabotage::NoWaiting ||
-        (setup_.sabotage == Sabotage::WaitingEnds && is_cut_off)) {
-        winners.clear();
-    }
 }
 
 void Process::sabotage_claim_in(std::string& message) {
@@ -38,9 +30,8 @@ void Process::sabotage_claim_in(std::string& message) {
     if (aside.kind != replication::AsideKind::Claim) return;
     replication::Claim claim = must(replication::decode_claim(aside.payload));
     if (setup_.sabotage == Sabotage::NoClusterId) claim.cluster_id.clear();
-    claimed_serving_ = claim.serving;
     sabotage_standing(claim);
-    sabotage_serving(claim);
+    sabotage_activity(claim.activity);
     sync->body =
         replication::encode_aside({aside.kind, aside.id, replication::encode_claim(claim)});
     message = replication::encode_message(*sync, 1);
@@ -56,12 +47,19 @@ void Process::sabotage_standing(replication::Standing& claim) const {
             std::ranges::find_if(records, [](const auto& one) { return !!one.rank; });
         return ranked == records.end() ? otherwise : ranked->rank->founding;
     };
+    const auto holds_for_all = [this](const auto& predicate) {
+        return std::ranges::all_of(world_.records_in_ring(setup_.node), predicate);
+    };
     switch (setup_.sabotage) {
         case Sabotage::NoProtection:
             if (claim.rank) claim.rank->protected_change = {};
             break;
         case Sabotage::NoContainment:
-            if (claim.rank) claim.rank->protected_change = Version(UINT64_MAX);
+            if (!holds_for_all([&](const auto& other) {
+                    return !other.rank || !claim.rank || other.rank->number <= claim.rank->number;
+                })) {
+                epochs.clear();
+            }
             break;
         case Sabotage::NoPromise:
             promise.number = std::min<std::uint64_t>(promise.number, 1);
@@ -70,20 +68,20 @@ void Process::sabotage_standing(replication::Standing& claim) const {
             if (promise.number == 0) promise = {founding_in_ring(0), 1};
             break;
         case Sabotage::PromiseOfAnyFounding: promise.founding = founding_in_ring(0); break;
-        case Sabotage::RejoinKeepsPromise:
-            if (has_given_up_) promise = claimed_.promise;
-            break;
         case Sabotage::OneFounding:
             promise.founding = 1;
             if (claim.rank) claim.rank->founding = 1;
             break;
-        case Sabotage::NobodyIsAwaited: claim.waits_for.clear(); break;
-        case Sabotage::EmptiedStoresServe: claim.lineage.is_emptied = false; break;
-        case Sabotage::NoContinuing:
-            for (auto& epoch : epochs) epoch.basis = std::min(epoch.basis, Basis::Forced);
+        case Sabotage::NoVersion:
+            claim.lineage.version_offset = UINT32_MAX - (2 * tree_->version);
             break;
-        case Sabotage::AnyQuorumContinues:
-            for (auto& epoch : epochs) epoch.basis = Basis::Quorum;
+        case Sabotage::EmptiedStoresAreActive: claim.lineage.is_emptied = false; break;
+        case Sabotage::NobodyIsBehind: claim.lineage.digest = 1; break;
+        case Sabotage::NoSaveIsUnconfirmed:
+            for (auto& epoch : epochs) epoch.basis = std::min(epoch.basis, Basis::Quorum);
+            break;
+        case Sabotage::EverySaveIsUnconfirmed:
+            for (auto& epoch : epochs) epoch.basis = Basis::Majority;
             break;
         case Sabotage::NoTail:
             for (auto& epoch : epochs) epoch.tail.clear();
@@ -95,53 +93,19 @@ void Process::sabotage_standing(replication::Standing& claim) const {
     }
 }
 
-void Process::sabotage_serving(replication::Claim& claim) const {
-    using replication::Basis;
-    replication::Serving& serving = claim.serving;
-    const auto holds_for_all = [this](const auto& predicate) {
-        return std::ranges::all_of(world_.records_in_ring(setup_.node), predicate);
-    };
-    const auto may_replace = [&](const auto& other) {
-        return replication::may_replace(claim, other);
-    };
-    const Version version(tree_->version);
-    const auto get_ahead_if = [&](bool condition) {
-        if (condition) serving.basis = std::max(serving.basis, Basis::Forced);
-    };
+void Process::sabotage_activity(replication::Activity& activity) const {
     switch (setup_.sabotage) {
-        case Sabotage::NoServing: serving = {}; break;
-        case Sabotage::ForcedEqualsReal:
-            serving.basis = std::min(serving.basis, Basis::Forced);
-            break;
-        case Sabotage::LocksDoNotCount: serving.holds_locks = false; break;
-        case Sabotage::NoStayingOut:
-            if (!holds_for_all(may_replace)) serving = {};
-            break;
-        case Sabotage::VersionBeforeSafe:
-            get_ahead_if(
-                holds_for_all([&](const auto& other) { return other.version <= version; }));
-            break;
-        case Sabotage::NoVersion:
-            get_ahead_if(holds_for_all(
-                [&](const auto& other) { return may_replace(other) && other.version >= version; }));
-            break;
-        case Sabotage::LocksAreLent:
-            serving.holds_locks = serving.holds_locks && holds_for_all([&](const auto& other) {
-                                      return replication::is_fork(claim.lineage, other.lineage) ||
-                                             !replication::is_fork(other.lineage, claim.lineage);
-                                  });
-            break;
+        case Sabotage::NobodyRuns: activity = {activity.holds_locks}; break;
+        case Sabotage::LocksDoNotCount: activity.holds_locks = false; break;
+        case Sabotage::NoWitnesses: activity.witnesses.clear(); break;
+        case Sabotage::AnyQuorumRuns: activity.is_running = !activity.witnesses.empty(); break;
         default: break;
     }
 }
 
 void Process::sabotage_node() {
-    replication::ServingRecord& serving = node_.serving();
     switch (setup_.sabotage) {
-        case Sabotage::ServingWithoutUse:
-            serving.on_use({serving.basis_of_use(), false}, now());
-            break;
-        case Sabotage::ServingWithOthersVotes: serving.on_established(); break;
+        case Sabotage::ActiveWithOthersVotes: node_.activity().on_established(); break;
         case Sabotage::SealWithoutQuorum:
             if (!has_quorum_ && is_synced())
                 node_.configuration().feed(replication::QuorumChanged{true});
@@ -168,8 +132,8 @@ bool Process::sabotage_work(replication::Work& work) {
         // The winner keeps its rank, and the others get none.
         start.rank = commit == nullptr ? claimed_.rank : std::nullopt;
     }
-    if (setup_.sabotage == Sabotage::LentServingEnds)
-        start.serving = commit == nullptr ? claimed_serving_ : replication::Serving();
+    if (setup_.sabotage == Sabotage::NoVersionOffset && start.inherited)
+        start.inherited->version_offset = 0;
     return false;
 }
 

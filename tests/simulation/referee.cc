@@ -22,27 +22,6 @@ Ring nodes_where(const Ring& nodes, Predicate predicate) {
     return chosen;
 }
 
-bool waits_for(const NodeView& view, std::size_t node) {
-    return view.stored.waits_for.contains(NodeId(static_cast<std::uint32_t>(node + 1)));
-}
-
-/// Those among `daemons` that take part in a sync. One that stays out needs a winning node, unless
-/// quorum is forced without any of them.
-template <class Predicate>
-Ring without_waiting(Ring daemons, const Ring& ring, const NodeViews& views, Predicate rejoins) {
-    for (std::size_t count = 0; count != daemons.size();) {
-        count = daemons.size();
-        daemons = nodes_where(daemons, [&](std::size_t node) {
-            const NodeView& view = views[node];
-            const auto is_winner = [&](std::size_t other) { return waits_for(view, other); };
-            return view.stored.waits_for.empty() || rejoins(node) ||
-                   std::ranges::any_of(daemons, is_winner) ||
-                   (view.quorum == Basis::Forced && std::ranges::none_of(ring, is_winner));
-        });
-    }
-    return daemons;
-}
-
 bool has_own_votes(const Ring& ring, const Ring& group, const NodeViews& views) {
     return views[group.front()].is_established() || group == ring;
 }
@@ -55,12 +34,12 @@ Ring group_in(const Ring& ring, const NodeViews& views) {
 
 // --- The record ---
 
-void Referee::note_use(const Ring& ring, const NodeViews& views, bool is_lock) {
+void Referee::note_lock(const Ring& ring, const NodeViews& views) {
     const Ring group = group_in(ring, views);
     if (!has_own_votes(ring, group, views)) return;
     for (const std::size_t node : group) {
-        Strength& serving = facts_[node].serving;
-        serving = {serving.first || is_lock, views[node].quorum};
+        facts_[node].activity.holds_locks = true;
+        facts_[node].activity.is_running = views[node].quorum >= Basis::Quorum;
     }
 }
 
@@ -68,7 +47,9 @@ void Referee::note_change(const Ring& group, const NodeViews& views, const std::
     for (const std::size_t node : group) {
         Basis& basis = facts_[node].basis;
         if (basis == Basis::None) basis = views[node].quorum;
-        if (basis == Basis::Quorum) real_changes_.insert(name);
+        if (basis == Basis::Majority || views[node].is_established())
+            majority_changes_.insert(name);
+        if (views[node].is_established()) protected_changes_.insert(name);
     }
 }
 
@@ -79,14 +60,15 @@ void Referee::note_acknowledgement(const std::string& name, const Ring& group,
     for (const std::size_t node : group) facts_[node].vouched.insert(name);
 }
 
-void Referee::note_idle_time(std::size_t node, bool has_quorum) {
-    facts_[node].serving.first = false;
-    facts_[node].has_idled = has_quorum;
+void Referee::note_idle_time(std::size_t node) {
+    facts_[node].activity.holds_locks = false;
+    facts_[node].has_idled = true;
 }
 
-void Referee::note_stop(std::size_t node, bool keeps_serving) {
+void Referee::note_stop(std::size_t node, bool keeps_activity) {
     Facts& facts = facts_[node];
-    if (!keeps_serving || facts.group.size() > 1) facts.serving = {};
+    if (!keeps_activity || facts.group.size() > 1) facts.activity = {};
+    facts.activity.witnesses.clear();
     facts.has_idled = false;
     facts.group.clear();
 }
@@ -97,71 +79,155 @@ void Referee::note_store_fault(std::size_t node, bool loses_lineage) {
     is_undisturbed_ = false;
 }
 
-void Referee::note_rejoin(std::size_t node) {
-    facts_[node].rejoins = true;
-    note_store_fault(node, false);
-}
-
 void Referee::pass_on(const Sync& sync) {
-    Strength shared;
-    bool has_synced = sync.group.size() < sync.contenders.size();
+    Activity shared;
     for (const std::size_t node : sync.group) {
-        has_synced = has_synced || facts_[node].group != sync.group;
+        const Activity& own = facts_[node].activity;
+        if (sync.before[node].is_emptied && facts_[node].group != sync.group) continue;
         if (sync.before[node].tree == sync.served().tree)
-            shared = std::max(shared, facts_[node].serving);
+            shared.holds_locks = shared.holds_locks || own.holds_locks;
+        shared.is_running = shared.is_running || own.is_running;
+        shared.witnesses.insert(own.witnesses.begin(), own.witnesses.end());
     }
-    for (const std::size_t node : sync.contenders) {
-        if (!sync.group.empty() && continues(sync.served(), sync.before[node]))
-            shared.second = std::max(shared.second, strength_of(sync, node).second);
+    if (sync.served().quorum >= Basis::Quorum && has_own_votes(sync.ring, sync.group, sync.after)) {
+        shared.witnesses.insert(sync.group.begin(), sync.group.end());
+        for (const std::size_t node : sync.group)
+            shared.is_running = shared.is_running || facts_[node].has_idled;
     }
-    for (const std::size_t node : sync.ring) {
+    for (const std::size_t node : sync.group) {
         Facts& facts = facts_[node];
         const NodeView& view = sync.after[node];
-        if (!view.is_up) continue;
         std::erase_if(facts.vouched, [&](const auto& one) { return !view.changes.contains(one); });
-        facts.rejoins = false;
-        facts.group = view.is_synced ? sync.group : Ring();
-        if (!view.is_synced || has_synced) facts.serving = view.is_synced ? shared : Strength();
-        if (!view.is_synced) continue;
+        facts.group = sync.group;
+        facts.activity = shared;
         const std::uint64_t epoch = view.stored.lineage.epochs.back().id;
         if (std::exchange(facts.epoch, epoch) != epoch) {
             facts.has_had_quorum = false;
             facts.basis = view.quorum;
         }
         facts.has_had_quorum = facts.has_had_quorum || view.quorum != Basis::None;
-        if (facts.has_idled && has_own_votes(sync.ring, sync.group, sync.after))
-            facts.serving.second = view.quorum;
+        if (view.is_established())
+            protected_changes_.insert(view.changes.begin(), view.changes.end());
     }
     std::erase_if(acknowledged_, [this](const auto& change) {
-        return std::ranges::none_of(
-            facts_, [&](const Facts& facts) { return facts.vouched.contains(change.first); });
+        return displaced_.contains(change.first) ||
+               std::ranges::none_of(facts_, [&](const Facts& facts) {
+                   return facts.vouched.contains(change.first);
+               });
     });
+    displaced_.clear();
 }
 
-Referee::Strength Referee::strength_of(const Sync& sync, std::size_t node) const {
-    return sync.before[node].is_emptied ? Strength() : facts_[node].serving;
-}
-
-bool Referee::continues(const NodeView& ahead, const NodeView& behind) const {
-    return ahead.began_empty == behind.began_empty &&
-           std::ranges::includes(ahead.history, behind.history) &&
-           std::ranges::any_of(ahead.changes, [&](const std::string& name) {
-               return real_changes_.contains(name) && !behind.changes.contains(name);
-           });
-}
-
-bool Referee::Sync::has_one_founding(const NodeViews& views) const {
+bool Referee::Sync::has_one_founding() const {
     std::set<std::uint64_t> foundings;
-    for (const std::size_t node : contenders) {
-        if (const auto& rank = views[node].stored.rank) foundings.insert(rank->founding);
+    for (const std::size_t node : group) {
+        if (const auto& rank = before[node].stored.rank) foundings.insert(rank->founding);
     }
     return foundings.size() <= 1;
 }
 
-bool Referee::Sync::is_awaited(std::size_t node) const {
-    return std::ranges::any_of(contenders,
-                               [&](std::size_t other) { return waits_for(before[other], node); });
-}
+// --- The comparison with pmxcfs ---
+
+/// pmxcfs would serve the state of `first`. Each method returns what is worse than that, unless it
+/// is a trade of docs/internals/epochs.md.
+class Referee::Comparison {
+public:
+    const Referee& referee;
+    const Sync& sync;
+    std::size_t first;
+    std::size_t winner;
+
+    const char* violation() const {
+        if (const char* const found = judge_confirmed_saves()) return found;
+        return sync.before[first].tree == sync.served().tree ? judge_only_behind() : judge_first();
+    }
+
+private:
+    template <class Predicate>
+    bool loses(std::size_t node, std::size_t to, Predicate counts) const {
+        return std::ranges::any_of(sync.before[node].changes, [&](const std::string& name) {
+            return !sync.before[to].changes.contains(name) && counts(name);
+        });
+    }
+    bool loses_any(std::size_t node, std::size_t to) const {
+        return loses(node, to, [](const std::string& /*name*/) { return true; });
+    }
+    bool loses_confirmed(std::size_t node, std::size_t to) const {
+        return loses(node, to, [&](const std::string& name) {
+            return referee.acknowledged_.contains(name) &&
+                   referee.facts_[node].vouched.contains(name);
+        });
+    }
+    bool loses_minority_saves(std::size_t node, std::size_t to) const {
+        return loses(node, to, [&](const std::string& name) {
+            return !referee.majority_changes_.contains(name);
+        });
+    }
+    Level level(std::size_t node, std::size_t rival) const {
+        const Activity& activity = referee.facts_[node].activity;
+        if (sync.before[node].is_emptied) return {};
+        return {activity.holds_locks, activity.is_running || activity.witnesses.contains(rival)};
+    }
+    /// Whether `first` lacks a change of the winner that may have been confirmed.
+    bool is_stale() const {
+        const replication::Standing& won = sync.before[winner].stored;
+        return won.rank && (!contains(sync.before[first].stored.lineage, won.lineage,
+                                      won.rank->protected_change) ||
+                            loses(winner, first, [&](const std::string& name) {
+                                return referee.protected_changes_.contains(name);
+                            }));
+    }
+
+    const char* judge_confirmed_saves() const {
+        if (loses_confirmed(first, winner))
+            return "a confirmed save becomes a fork, and pmxcfs keeps it";
+        const auto is_displaced = [&](std::size_t node) {
+            return loses_confirmed(node, winner) && level(node, winner).second;
+        };
+        return sync.has_one_founding() && std::ranges::any_of(sync.group, is_displaced)
+                   ? "a stale state displaces a running majority"
+                   : nullptr;
+    }
+
+    const char* judge_first() const {
+        if (sync.before[first].is_emptied) return nullptr;
+        const auto [had_locks, was_running] = level(first, winner);
+        const auto [has_locks, is_running] = level(winner, first);
+        if (had_locks && !has_locks)
+            return is_running && is_stale() ? nullptr
+                                            : "the side with HA locks loses to one without";
+        if (!loses_any(first, winner)) {
+            return was_running && !is_running && !has_locks && loses_minority_saves(winner, first)
+                       ? "a minority's edits replace a running side"
+                       : nullptr;
+        }
+        return is_stale() && (is_running || !loses_minority_saves(first, winner))
+                   ? nullptr
+                   : "saves become a fork, and pmxcfs keeps them";
+    }
+
+    const char* judge_only_behind() const {
+        for (const std::size_t node : sync.group) {
+            const auto is_contained = [&](std::size_t other) {
+                return sync.before[node].began_empty == sync.before[other].began_empty &&
+                       std::ranges::includes(sync.before[node].history, sync.before[other].history);
+            };
+            if (!referee.has_all_lineages_ || sync.before[node].tree == sync.served().tree ||
+                level(node, first) < level(first, node) ||
+                !std::ranges::all_of(sync.group, is_contained)) {
+                continue;
+            }
+            if (level(node, first).first != level(first, node).first)
+                return "a side that is only behind displaces HA locks";
+            const auto counts = [&](const std::string& name) {
+                return !referee.majority_changes_.contains(name) &&
+                       !referee.protected_changes_.contains(name);
+            };
+            if (loses(node, first, counts)) return "a side that is only behind displaces saves";
+        }
+        return nullptr;
+    }
+};
 
 // --- The checks ---
 
@@ -176,129 +242,58 @@ void Referee::check_takeover(std::size_t node, const Takeover& takeover, bool is
     require(has_lost || !is_new || lacks_evidence,
             node_name(node) + " was only behind, and reports a fork");
     for (const std::string& name : takeover.lost) {
-        require(takeover.is_overruled || !facts_[node].vouched.contains(name),
-                "the acknowledged change " + name + " is displaced on " + node_name(node));
+        require(!facts_[node].vouched.contains(name) || has_minority_run_ || !is_undisturbed_,
+                "the acknowledged change " + name + " is displaced on " + node_name(node) +
+                    ", although no minority has run alone");
+        displaced_.insert(name);
     }
 }
 
 void Referee::check_ring(const Ring& ring, const NodeViews& before, const NodeViews& after) {
-    Sync sync{ring, before, after, group_in(ring, after), {}};
+    const Sync sync{ring, before, after, group_in(ring, after)};
     std::set<std::uint64_t> authorities;
-    const Ring daemons = nodes_where(ring, [&](std::size_t node) { return after[node].is_up; });
-    for (const std::size_t node : daemons) {
-        if (after[node].quorum != Basis::None) continue;
-        facts_[node].serving = {};
-        facts_[node].has_idled = false;
-    }
-    const auto rejoins = [this](std::size_t node) { return facts_[node].rejoins; };
-    for (const std::size_t node : without_waiting(daemons, ring, before, rejoins)) {
-        if (rejoins(node)) continue;
-        sync.contenders.push_back(node);
+    for (const std::size_t node : ring) {
+        const NodeView& view = after[node];
+        if (!view.is_up) continue;
+        require(view.is_synced, node_name(node) + " has not joined");
+        require(view.shows_quorum == (view.quorum != Basis::None),
+                node_name(node) + " shows the wrong quorum");
         authorities.insert(before[node].stored.lineage.authority);
+        if (view.quorum >= Basis::Quorum) continue;
+        Facts& facts = facts_[node];
+        facts.activity = {facts.activity.holds_locks && view.quorum == Basis::Forced, false, {}};
+        facts.has_idled = false;
     }
-    check_members(sync);
-    if (!sync.group.empty() && authorities.size() == 1) {
-        check_running_side(sync);
-        check_earlier_choice(sync);
-        check_highest_version(sync);
+    if (sync.group.empty()) return;
+    if (authorities.size() == 1) {
+        check_against_pmxcfs(sync);
         check_intact_store(sync);
     }
     pass_on(sync);
-    if (sync.group.empty()) return;
     check_epoch(sync);
-    const bool stays_out = std::ranges::any_of(
-        sync.contenders, [&](std::size_t node) { return !after[node].is_synced; });
-    const bool is_running = std::ranges::any_of(
-        sync.group, [&](std::size_t node) { return facts_[node].serving != Strength(); });
-    const bool was_awaited =
-        std::ranges::any_of(sync.group, [&](std::size_t node) { return sync.is_awaited(node); });
-    require(!stays_out || is_running || was_awaited || !sync.has_one_founding(after),
-            "a node stays out although no side is running");
 }
 
-void Referee::check_members(const Sync& sync) const {
-    require(!sync.group.empty() || sync.ring.size() < facts_.size() ||
-                std::ranges::any_of(sync.ring,
-                                    [&](std::size_t node) { return !sync.after[node].is_up; }),
-            "all daemons run, but none serves");
-    for (const std::size_t node : sync.ring) {
-        const NodeView& view = sync.after[node];
-        if (!view.is_up) continue;
-        require(view.is_synced == view.excluded_by.empty(),
-                node_name(node) + " must either be in sync or say why not");
-        require(view.shows_quorum == (view.is_synced && view.quorum != Basis::None),
-                node_name(node) + " shows the wrong quorum");
-        require(view.is_synced == view.stored.waits_for.empty(),
-                node_name(node) + " has not recorded whether it stays out");
-        require(!view.is_synced || facts_[node].rejoins ||
-                    std::ranges::count(sync.contenders, node) > 0,
-                node_name(node) + " stayed out, and serves beside the running side");
-        require(view.is_synced || !facts_[node].rejoins, "a rejoin does not help");
+/// Several nodes can have the highest version, or the winning state. One pair must pass.
+void Referee::check_against_pmxcfs(const Sync& sync) const {
+    std::uint64_t highest = 0;
+    for (const std::size_t node : sync.group)
+        highest = std::max(highest, sync.before[node].version_on_pmxcfs());
+    require(sync.served().version_on_pmxcfs() >= highest, "the group forgets the highest version");
+    const char* violation = nullptr;
+    for (const std::size_t first : sync.group) {
+        for (const std::size_t winner : sync.group) {
+            if (sync.before[first].version_on_pmxcfs() != highest ||
+                sync.before[winner].tree != sync.served().tree) {
+                continue;
+            }
+            violation = Comparison{*this, sync, first, winner}.violation();
+            if (violation == nullptr) return;
+        }
     }
+    if (violation != nullptr) throw Broken(violation);
 }
 
-/// A side may yield to a state that continues its own with real quorum, unless only it holds HA locks.
-void Referee::check_running_side(const Sync& sync) const {
-    Strength strongest;
-    for (const std::size_t node : sync.contenders) {
-        strongest = std::max(strongest, strength_of(sync, node));
-    }
-    if (strongest == Strength()) return;
-    const NodeView& served = sync.served();
-    const bool has_locks = std::ranges::any_of(sync.contenders, [&](std::size_t node) {
-        return sync.before[node].tree == served.tree && strength_of(sync, node).first;
-    });
-    const auto prevails = [&](std::size_t node) {
-        const NodeView& view = sync.before[node];
-        if (strength_of(sync, node) != strongest) return false;
-        return view.tree == served.tree ||
-               (has_locks == strongest.first && continues(served, view));
-    };
-    require(std::ranges::any_of(sync.contenders, prevails),
-            strongest.first ? "the running side loses its locks"
-                            : "a serving side loses to a weaker one");
-}
-
-/// Under pmxcfs, the nodes that stay out would have the winner's state by now. Only they know of it, so
-/// another node that is quicker to meet the winner can still displace it.
-void Referee::check_earlier_choice(const Sync& sync) const {
-    const Ring others = nodes_where(sync.contenders, [&](std::size_t node) {
-        return sync.before[node].stored.waits_for.empty();
-    });
-    if (others.size() != 1 || !sync.before[others.front()].stored.rank) return;
-    const NodeView& winner = sync.before[others.front()];
-    const auto has_to_wait = [&](std::size_t node) {
-        const NodeView& view = sync.before[node];
-        return node == others.front() ||
-               (waits_for(view, others.front()) &&
-                std::ranges::any_of(facts_[node].vouched, [&](const std::string& name) {
-                    return !winner.changes.contains(name);
-                }));
-    };
-    require(!std::ranges::all_of(sync.contenders, has_to_wait) || sync.served().tree == winner.tree,
-            "a node that stayed out displaces the state that it waited for");
-}
-
-/// pmxcfs would choose that state. If it has all changes, only a serving side is a reason not to.
-void Referee::check_highest_version(const Sync& sync) const {
-    const std::size_t highest = std::ranges::max(
-        sync.contenders, {}, [&](std::size_t node) { return sync.before[node].tree->version; });
-    const NodeView& best = sync.before[highest];
-    const auto yields = [&](std::size_t node) {
-        const NodeView& view = sync.before[node];
-        const Strength strength = strength_of(sync, node);
-        return view.tree == best.tree ||
-               (view.tree->version < best.tree->version && !sync.is_awaited(node) &&
-                std::ranges::includes(best.history, view.history) &&
-                (strength <= strength_of(sync, highest) ||
-                 (!strength.first && continues(best, view))));
-    };
-    require(!has_all_lineages_ || !best.stored.rank ||
-                !std::ranges::all_of(sync.contenders, yields) || sync.served().tree == best.tree,
-            "the state with all changes and the highest version loses");
-}
-
-void Referee::check_intact_store(const Sync& sync) const {
+void Referee::check_intact_store(const Sync& sync) {
     const auto is_ranked = [&](std::size_t node) { return sync.before[node].stored.rank; };
     const auto wins_emptied = [&](std::size_t node) {
         return sync.before[node].is_emptied && sync.before[node].tree == sync.served().tree;
@@ -306,13 +301,12 @@ void Referee::check_intact_store(const Sync& sync) const {
     const auto wins_intact = [&](std::size_t node) {
         return !sync.before[node].is_emptied && sync.before[node].tree == sync.served().tree;
     };
-    require(
-        std::ranges::none_of(sync.contenders, wins_emptied) ||
-            std::ranges::any_of(sync.contenders, wins_intact) ||
-            std::ranges::none_of(sync.contenders,
-                                 [&](std::size_t node) { return is_ranked(node).has_value(); }) ||
-            !sync.has_one_founding(sync.before),
-        "an emptied store wins over an intact one");
+    require(std::ranges::none_of(sync.group, wins_emptied) ||
+                std::ranges::any_of(sync.group, wins_intact) ||
+                std::ranges::none_of(
+                    sync.group, [&](std::size_t node) { return is_ranked(node).has_value(); }) ||
+                !sync.has_one_founding(),
+            "an emptied store wins over an intact one");
 }
 
 void Referee::check_epoch(const Sync& sync) const {

@@ -27,7 +27,6 @@ constexpr std::uint64_t kStepsToQuiet = 200'000;
 /// For more nodes than kNodesMostly: where all join one after the other there is a view for each, in which everybody
 /// sends his state to everybody.
 constexpr std::uint64_t kStepsForEachState = 8;
-constexpr std::uint64_t kStepsUntilRejoin = 2000;
 constexpr int kVerificationsMax = 6;
 constexpr std::uint64_t kRecordHeaderBytes = 20;
 /// Each store allocates a share of its map in advance, which would take a third of a history's time.
@@ -73,7 +72,6 @@ void Totals::add(const Totals& other) {
     guaranteed += other.guaranteed;
     kept_for_merge += other.kept_for_merge;
     forks += other.forks;
-    rejoins += other.rejoins;
     takeovers += other.takeovers;
     kills += other.kills;
     rings += other.rings;
@@ -240,7 +238,7 @@ void Simulation::start(std::size_t node) {
     setup.config = vote_quorum_ ? vote_quorum_->cluster_config(node)
                                 : VoteQuorum(QuorumMode::Plain, nodes_.size()).cluster_config(node);
     setup.uptime_ms = at.uptime_ms;
-    if (options_.sabotage != Sabotage::RestartEndsServing) setup.serving = at.serving;
+    if (options_.sabotage != Sabotage::RestartEndsActivity) setup.activity = at.activity;
     setup.store.directory = at.directory;
     setup.store.durability = durable_ ? store::Durability::Durable : store::Durability::Relaxed;
     setup.trees = &at.trees;
@@ -294,7 +292,7 @@ void Simulation::end(std::size_t node, bool power) {
         at.appended = journal.appended.value();
         at.durable = std::max(at.durable, journal.synced.value());
         at.uptime_ms = at.process->uptime_ms();
-        at.serving = at.process->serving_to_keep();
+        at.activity = at.process->activity_to_keep();
         configuration_->disconnect(node);
         if (values_) values_->disconnect(node);
         at.process.reset();
@@ -312,7 +310,7 @@ void Simulation::end(std::size_t node, bool power) {
 void Simulation::cut_power(std::size_t number) {
     Node& node = nodes_[number];
     ++node.boots;
-    node.serving.reset();
+    node.activity.reset();
     std::ofstream(node.directory + "/tree.mdb", std::ios::binary | std::ios::trunc)
         << std::string(8192, '\xa5');
     std::uint64_t unsure = node.appended - std::min(node.appended, node.durable);
@@ -688,7 +686,6 @@ void Simulation::run_until_quiet(std::optional<std::size_t> away) {
         last += kStepsForEachState * nodes_.size() * nodes_.size() * nodes_.size();
     }
     while (step()) {
-        if (step_ % kStepsUntilRejoin == 0) rejoin_excluded_nodes();
         if (step_ < last) continue;
         std::string text = "no peace:";
         for (const Node& node : nodes_) text += "\n  " + node.process->describe();

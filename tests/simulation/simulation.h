@@ -53,7 +53,6 @@ struct Totals {
     std::uint64_t guaranteed = 0;  ///< creations that a majority has acknowledged
     std::uint64_t kept_for_merge = 0;
     std::uint64_t forks = 0;
-    std::uint64_t rejoins = 0;  ///< of nodes that stayed out
     std::uint64_t takeovers = 0;
     std::uint64_t kills = 0;
     std::uint64_t rings = 0;
@@ -96,10 +95,10 @@ private:
         std::map<std::uint64_t, const Step*> trees;  ///< by the journal's sequence
         std::uint64_t appended = 0;                  ///< when the process ended
         std::uint64_t durable = 0;
-        std::vector<std::uint64_t> stalled;               ///< until which step, by action
-        std::uint64_t uptime_ms = 100'000;                ///< when the process ended
-        std::optional<replication::KeptServing> serving;  ///< as in its run directory
-        UniqueFd kept;                                    ///< tree.mdb, as systemd holds it
+        std::vector<std::uint64_t> stalled;                 ///< until which step, by action
+        std::uint64_t uptime_ms = 100'000;                  ///< when the process ended
+        std::optional<replication::KeptActivity> activity;  ///< as in its run directory
+        UniqueFd kept;                                      ///< tree.mdb, as systemd holds it
     };
     struct Caller {
         std::size_t node = 0;
@@ -179,7 +178,6 @@ private:
     void edit_locally(std::size_t node, std::size_t files);
     void empty_store(std::size_t node);
     void replace_store(std::size_t node);
-    void rejoin_excluded_nodes();
 
     void check_position(std::size_t node);
     void check_quiet_rings();
@@ -194,7 +192,6 @@ private:
     void check_callers();
     void check_values();
     void check_forks();
-    void check_staying_out(std::size_t node) const;
 
     const Options options_;
     test::Prng prng_;
@@ -222,7 +219,8 @@ private:
     bool forces_quorum_ = false;
     std::optional<std::size_t> replaced_;  ///< the node whose store was replaced
     bool is_replacement_foreign_ = false;
-    std::set<std::string> given_up_;         ///< files that `merge --rejoin` has displaced
+    bool has_minority_run_ = false;          ///< by forced quorum, a QDevice or local mode
+    std::set<std::string> overruled_;        ///< files that were displaced after that
     std::optional<VoteQuorum> vote_quorum_;  ///< in a story
     std::function<void(std::size_t, const Takeover&)> on_takeover_;
     std::string outcome_;

@@ -18,12 +18,12 @@ struct VerbName {
     std::size_t weight;  ///< in a random story
 };
 /// In the order of Verb.
-constexpr std::array<VerbName, 19> kVerbs{{{"net", 24},
+constexpr std::array<VerbName, 18> kVerbs{{{"net", 24},
                                            {"torn", 2},
                                            {"save", 16},
                                            {"voters", 5},
                                            {"lock", 9},
-                                           {"minute", 5},
+                                           {"idle", 5},
                                            {"beat", 6},
                                            {"seal", 2},
                                            {"tail", 2},
@@ -35,8 +35,7 @@ constexpr std::array<VerbName, 19> kVerbs{{{"net", 24},
                                            {"empty", 1},
                                            {"forget", 1},
                                            {"restore", 2},
-                                           {"choose", 1},
-                                           {"rejoin", 6}}};
+                                           {"choose", 1}}};
 
 bool forms_rings(Verb verb) { return verb == Verb::Net || verb == Verb::Torn; }
 

@@ -20,7 +20,7 @@ enum class Verb : std::uint8_t {
     Save,
     Voters,
     Lock,
-    Minute,
+    Idle,
     Beat,
     Seal,
     Tail,
@@ -33,7 +33,6 @@ enum class Verb : std::uint8_t {
     Forget,
     Restore,
     Choose,
-    Rejoin,
 };
 
 struct StoryStep {

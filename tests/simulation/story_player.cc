@@ -19,7 +19,7 @@ using replication::Basis;
 constexpr std::uint64_t kStepsOfStoryStepMax = 100'000;
 constexpr int kRetryRoundsMax = 10;
 constexpr std::size_t kStoreFaultsMax = 2;
-constexpr std::uint64_t kLongerThanLeaseMs = 121'000;
+constexpr std::uint64_t kUntilRunningMs = 601'000;
 constexpr std::uint64_t kUntilSealMs = 150;
 constexpr std::string_view kVotesInfix = "-votes-";
 /// Services rewrite it by themselves.
@@ -78,6 +78,7 @@ std::string StoryPlayer::play() {
         referee_.check_takeover(node, takeover, !process(node).has("nodes"));
     };
     try {
+        if (story_.mode != QuorumMode::Plain) referee_.note_minority();
         quorum_.form({all_nodes()}, {});
         simulation_.set_up(story_.nodes);
         settle();
@@ -102,12 +103,10 @@ void StoryPlayer::take(const StoryStep& step) {
     settle();
 }
 
-/// The cluster must be able to write again with no other command than `merge --rejoin`.
+/// The cluster must be able to write again without any command.
 void StoryPlayer::heal() {
     take({.rings = {all_nodes()}});
-    for (const Verb verb : {Verb::Start, Verb::Rejoin}) {
-        for (const std::size_t node : all_nodes()) take({verb, node});
-    }
+    for (const std::size_t node : all_nodes()) take({Verb::Start, node});
     take({Verb::Force, 0});  // only if the running nodes expect votes that no node has any more
     if (group_in(all_nodes(), views_) != all_nodes()) throw Broken("a node is still out");
     if (!is_possible({Verb::Save, 0}) && views_[0].config.votes_of(all_nodes()) > 0)
@@ -125,9 +124,6 @@ std::string StoryPlayer::outcome() const {
     if (winner != before_step_.end())
         text += ", " + std::to_string(winner - before_step_.begin() + 1) + " wins";
     for (const std::size_t node : forks_) text += ", fork " + std::to_string(node + 1);
-    for (const std::size_t node : all_nodes()) {
-        if (!views_[node].excluded_by.empty()) text += ", out " + std::to_string(node + 1);
-    }
     return text.erase(0, 2);
 }
 
@@ -146,7 +142,7 @@ void StoryPlayer::run(std::uint64_t steps_max) {
     }
 }
 
-/// Nodes that stay out retry forever, so it ends with a round that changes nothing.
+/// A node that has left the group retries, so it ends with a round that changes nothing.
 void StoryPlayer::run_until_stable() {
     std::vector<std::pair<bool, const Step*>> previous;
     for (int round = 0; round < kRetryRoundsMax; ++round) {
@@ -168,11 +164,7 @@ void StoryPlayer::run_until_stable() {
 void StoryPlayer::settle() {
     do {
         NodeViews before = look();
-        if (chosen_) {
-            replication::Standing& stored = before[*std::exchange(chosen_, {})].stored;
-            stored.lineage.authority = UINT64_MAX;
-            stored.waits_for.clear();
-        }
+        if (chosen_) before[*std::exchange(chosen_, {})].stored.lineage.authority = UINT64_MAX;
         run_until_stable();
         for (const std::size_t node : all_nodes()) {
             if (is_up(node) && process(node).is_synced()) process(node).pass_time(0);
@@ -220,7 +212,6 @@ NodeViews StoryPlayer::look() const {
         view.is_up = true;
         view.is_synced = daemon.is_synced();
         view.shows_quorum = daemon.is_quorate();
-        for (const NodeId id : daemon.excluded_by()) view.excluded_by.push_back(id.value() - 1);
         view.tree = daemon.tree();
         view.changes = daemon.creations();
         for (const std::string& name : view.changes) {
@@ -247,7 +238,7 @@ bool StoryPlayer::is_possible(const StoryStep& step) const {
         case Verb::Torn:
         case Verb::Reboot: return true;
         case Verb::Save:
-        case Verb::Minute:
+        case Verb::Idle:
         case Verb::Beat: return view.shows_quorum;
         case Verb::Voters: return view.shows_quorum && story_.mode == QuorumMode::Plain;
         case Verb::Lock: return view.shows_quorum && process(node).has("priv/lock");
@@ -265,7 +256,6 @@ bool StoryPlayer::is_possible(const StoryStep& step) const {
             return may_break && (copies_.contains({node, step.count()}) ||
                                  (view.changes.size() + 1 == step.count() && view.stored.rank &&
                                   process(node).has("nodes")));
-        case Verb::Rejoin: return !view.excluded_by.empty() && !group.empty();
     }
     return false;
 }
@@ -282,8 +272,8 @@ void StoryPlayer::perform(const StoryStep& step) {
         case Verb::Voters: return save(node, std::string(kVotesInfix) + step.digits);
         case Verb::Lock:
             send(node, MakeDirectory{"priv/lock/ha_" + std::to_string(played_.steps.size())});
-            return referee_.note_use(ring_of(node), views_, true);
-        case Verb::Minute: return idle(node);
+            return referee_.note_lock(ring_of(node), views_);
+        case Verb::Idle: return idle(node);
         case Verb::Beat:
             for (std::size_t count = 0; count < step.count(); ++count) {
                 send(node, process(node).has(kRoutineFile)
@@ -294,6 +284,7 @@ void StoryPlayer::perform(const StoryStep& step) {
         case Verb::Seal: return save_before_outage(node, false);
         case Verb::Tail: return save_before_outage(node, true);
         case Verb::Force:
+            referee_.note_minority();
             quorum_.expect_only_ring_of(node);
             return simulation_.tell_quorum({ring_of(node)});
         case Verb::Reboot: return reboot(node);
@@ -304,10 +295,6 @@ void StoryPlayer::perform(const StoryStep& step) {
         case Verb::Forget:
         case Verb::Restore:
         case Verb::Choose: return break_store(step);
-        case Verb::Rejoin:
-            ++simulation_.totals_.rejoins;
-            referee_.note_rejoin(node);
-            return process(node).give_up_state();
     }
 }
 
@@ -337,7 +324,6 @@ void StoryPlayer::save(std::size_t node, const std::string& suffix) {
     const Simulation::Caller& caller = simulation_.callers_.at(create(node, suffix));
     run();
     if (!caller.acknowledged) throw Broken("a group with quorum cannot save");
-    referee_.note_use(ring_of(node), views_, false);
     referee_.note_acknowledgement(caller.unique_path, group_in(ring_of(node), views_),
                                   views_[node]);
 }
@@ -353,10 +339,9 @@ void StoryPlayer::send(std::size_t node, Operation operation) {
 void StoryPlayer::idle(std::size_t node) {
     for (const std::size_t member : ring_of(node)) {
         if (!is_up(member)) continue;
-        process(member).pass_time(kLongerThanLeaseMs);
-        referee_.note_idle_time(member, views_[member].quorum != Basis::None);
+        process(member).pass_time(kUntilRunningMs);
+        referee_.note_idle_time(member);
     }
-    referee_.note_use(ring_of(node), views_, false);
     if (story_.mode != QuorumMode::LastManStanding) return;
     quorum_.expect_only_ring_of(node);
     simulation_.tell_quorum({ring_of(node)});
@@ -419,14 +404,15 @@ void StoryPlayer::reboot(std::size_t node) {
     if (was_up) simulation_.start(node);
 }
 
-void StoryPlayer::stop(std::size_t node, bool keeps_serving) {
+void StoryPlayer::stop(std::size_t node, bool keeps_activity) {
     if (is_up(node) && prng_.one_in(2)) process(node).close_lineage();
     simulation_.end(node, false);
-    referee_.note_stop(node, keeps_serving);
+    referee_.note_stop(node, keeps_activity);
 }
 
 void StoryPlayer::edit_locally(std::size_t node) {
     const bool was_up = is_up(node);
+    referee_.note_minority();
     stop(node, false);
     simulation_.start(node);
     simulation_.edit_locally(node, 1);
@@ -439,7 +425,7 @@ void StoryPlayer::break_store(const StoryStep& step) {
     Simulation::Node& at = simulation_.nodes_[node];
     ++store_faults_;
     stop(node, false);
-    at.serving.reset();
+    at.activity.reset();
     if (step.verb == Verb::Choose) {
         std::ofstream(at.directory + "/" + store::kAuthoritativeMarker).flush();
         chosen_ = node;
@@ -449,7 +435,7 @@ void StoryPlayer::break_store(const StoryStep& step) {
         simulation_.empty_store(node);
         if (step.verb == Verb::Restore) restore(step);
     }
-    if (step.verb != Verb::Choose) referee_.note_store_fault(node, step.verb == Verb::Forget);
+    referee_.note_store_fault(node, step.verb == Verb::Forget);
     simulation_.start(node);
 }
 
@@ -484,7 +470,6 @@ void StoryPlayer::restore(const StoryStep& step) {
     replication::LineageRecord& record = current_record(file, Sequence(UINT64_MAX));
     record.rank.reset();
     record.promise = {};
-    record.waits_for.clear();
     record.lineage.authority = 0;
     must(replication::write_lineage_file(at.directory, file));
 }

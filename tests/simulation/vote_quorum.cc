@@ -100,6 +100,7 @@ replication::Basis VoteQuorum::basis(std::size_t node) const {
     const std::uint32_t expected = configs_[node].all_votes() + device_votes();
     const bool is_real = mode_ == QuorumMode::LastManStanding || 2 * total > expected ||
                          (expected_[node] == expected && is_enough(ring, total, expected));
+    if (is_real && config(node).is_majority(ring)) return replication::Basis::Majority;
     return is_real ? replication::Basis::Quorum : replication::Basis::Forced;
 }
 

@@ -210,13 +210,14 @@ cfsgate_test(replication_test PROGRAM replication THREADS
     replication/core/purge_message_test.cc
     replication/lineage/fork_finder_test.cc
     replication/lineage/lineage_file_test.cc
+    replication/lineage/net_effect_test.cc
     replication/local_sequencer_test.cc
     replication/node/absences_test.cc
     replication/node/cluster_node_test.cc
     replication/node/majority_gate_test.cc
     replication/node/own_cluster_test.cc
     replication/node/rotation_gate_test.cc
-    replication/node/serving_record_test.cc
+    replication/node/activity_record_test.cc
   LIBRARIES cfsgate_replication cfsgate_test_support)
 
 # corosync's libraries are played by an object file, which the linker takes before them.

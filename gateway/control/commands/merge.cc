@@ -111,12 +111,6 @@ Result<store::ForkMerge> perform_merge(ControlContext& context, const requests::
     return merge;
 }
 
-bool has_running_node(const replication::ClusterStatus& cluster, const ForkNotices& forks) {
-    return std::ranges::any_of(cluster.nodes, [&](const auto& node) {
-        return node.online && node.id != cluster.self && !forks.stays_out(node.name);
-    });
-}
-
 }  // namespace
 
 Result<json> respond(ControlContext& context, const requests::Merge& request,
@@ -125,13 +119,8 @@ Result<json> respond(ControlContext& context, const requests::Merge& request,
         return fail(Errno::NotSupported, "this node is not in a cluster");
     const replication::ClusterStatus cluster = context.cluster->cluster_status();
     if (request.rejoin) {
-        if (!cluster.stays_out())
+        if (!cluster.is_foreign)
             return fail(Errno::Invalid, "this node does not stay out of the cluster");
-        // Otherwise nodes that have all given up would serve their outdated state.
-        if (!cluster.is_foreign && !has_running_node(cluster, *context.forks)) {
-            return fail(Errno::Busy,
-                        "there is no running node to rejoin; cfsgate status shows what to do");
-        }
         if (!request.dry_run) context.cluster->give_up_state();
         return json::object();
     }

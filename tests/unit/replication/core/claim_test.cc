@@ -25,8 +25,10 @@ Claim sample_claim() {
                             {.id = 12, .is_mixed = true}};
     claim.rank = Rank{13, 14, Version(15), Version(16), {{NodeId(17), 18}}};
     claim.promise = {19, 20};
-    claim.waits_for = {NodeId(25), NodeId(26)};
-    claim.serving = {Basis::Quorum, false};
+    claim.lineage.epochs[0].digest = 27;
+    claim.lineage.digest = 28;
+    claim.lineage.version_offset = 29;
+    claim.activity = {false, true, {NodeId(25), NodeId(26)}};
     claim.cluster_id = "id";
     claim.electorate = {21, 22, {{NodeId(23), 24}}};
     claim.is_durable = true;
@@ -34,7 +36,7 @@ Claim sample_claim() {
 }
 
 auto fields_of(const Claim& claim) {
-    return std::tuple(Standing(claim), claim.serving, claim.cluster_id,
+    return std::tuple(Standing(claim), claim.activity, claim.cluster_id,
                       claim.electorate.config_version, claim.electorate.home,
                       claim.electorate.voters, claim.is_durable, claim.wants_reports);
 }
@@ -48,7 +50,7 @@ TEST(Claim, IsDecodedAsEncoded) {
     claim.wants_reports = true;
     claim.is_durable = false;
     expect_round_trip();
-    claim.serving = {Basis::Forced, true};
+    claim.activity = {true, false};
     claim.wants_reports = false;
     claim.rank.reset();
     expect_round_trip();

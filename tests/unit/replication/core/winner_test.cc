@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// One case for each clause of the six rules. tests/model/ checks how they work together.
+// One case for each clause of the rules. tests/model/ checks how they work together.
 #include "replication/core/winner.h"
 
 #include <gtest/gtest.h>
@@ -28,7 +28,7 @@ struct RivalState : Claim {
     }
     /// The number is also the epoch's ID.
     RivalState& establish(std::uint64_t number, std::uint64_t founding = kOldFounding) {
-        begin(number, Basis::Quorum).lineage.epochs.back().is_established = true;
+        begin(number, Basis::Majority).lineage.epochs.back().is_established = true;
         rank = Rank{founding, number, Version(version), lineage.last_change()};
         return *this;
     }
@@ -72,22 +72,22 @@ private:
     std::map<Member, RivalState> states_;
 };
 
-// Rule 1.
+// Forks.
 
 TEST_F(WinnerTest, OnlyAMissingConfigurationChangeIsAFork) {
     node(1).establish(2).save();
     node(2).begin(50, Basis::Forced).idle_until(99);
-    EXPECT_FALSE(is_fork(node(2).lineage, node(1).lineage));
-    EXPECT_TRUE(is_fork(node(2).save().lineage, node(1).lineage));
+    EXPECT_FALSE(has_own_saves(node(2).lineage, node(1).lineage));
+    EXPECT_TRUE(has_own_saves(node(2).save().lineage, node(1).lineage));
 }
 
 TEST_F(WinnerTest, AMissingLineageOnEitherSideIsAFork) {
     node(2).forget_lineage(50);
-    EXPECT_TRUE(is_fork(node(1).lineage, node(2).lineage));
-    EXPECT_TRUE(is_fork(node(2).lineage, node(1).lineage));
+    EXPECT_TRUE(has_own_saves(node(1).lineage, node(2).lineage));
+    EXPECT_TRUE(has_own_saves(node(2).lineage, node(1).lineage));
 }
 
-// Rule 2.
+// Protection.
 
 TEST_F(WinnerTest, AuthorityOverrulesProtection) {
     node(1).establish(2).save();
@@ -131,82 +131,80 @@ TEST_F(WinnerTest, ALowerRankSufficesWithTheProtectedChange) {
     EXPECT_FALSE(may_replace(node(2), node(1).save()));
 }
 
-// Rule 3.
+// Sentence 1.
 
-TEST_F(WinnerTest, EachCriterionPrecedesTheNext) {
-    const auto edit = [this](std::uint32_t number, std::uint64_t version) -> RivalState& {
-        return node(number).begin(50 + number, Basis::Forced).save().idle_until(version);
-    };
-    edit(1, 90);
-    edit(2, 91);
-    EXPECT_EQ(winner(), 2U) << "version";
-    node(3).establish(2).save().idle_until(80);
-    EXPECT_EQ(winner(), 3U) << "safe";
-    edit(4, 70).serving.basis = Basis::Forced;
-    EXPECT_EQ(winner(), 4U) << "serving";
-    edit(5, 60).serving.basis = Basis::Quorum;
-    EXPECT_EQ(winner(), 5U) << "real quorum";
-    edit(6, 50).serving = {Basis::Forced, true};
-    EXPECT_EQ(winner(), 6U) << "HA locks";
-    edit(7, 40).lineage.authority = 1;
-    EXPECT_EQ(winner(), 7U) << "authority";
-}
-
-TEST_F(WinnerTest, AnAwaitedStateWinsAgainUntilItMayReplaceTheWaitingOne) {
-    node(1).establish(2).save().waits_for = {NodeId(3)};
-    node(2).begin(8, Basis::Forced).save();
-    EXPECT_EQ(winner(), 1U);
-    node(3).begin(9, Basis::Forced).save();
+TEST_F(WinnerTest, AStaleStateWinsByItsVersionUnlessTheMajorityIsRunning) {
+    node(1).establish(2).save();
+    node(3).begin(50, Basis::Forced).save().idle_until(99).activity.holds_locks = true;
     EXPECT_EQ(winner(), 3U);
-    EXPECT_EQ(verdict().staying_out, std::set{id(1)});
-    node(3) = RivalState().establish(2).save();
-    node(1).idle_until(99);
+    node(1).activity.witnesses = {NodeId(1), NodeId(2)};
+    EXPECT_EQ(winner(), 3U);
+    node(1).activity.witnesses.insert(NodeId(3));
+    EXPECT_EQ(winner(), 1U);
+    node(1).activity = {.is_running = true};
     EXPECT_EQ(winner(), 1U);
 }
 
-TEST_F(WinnerTest, AStateThatWasEmptiedOrGivenUpIsNotAwaited) {
-    node(1).waits_for = {NodeId(2)};
-    node(2).forget_lineage(9).lineage.is_emptied = true;
-    EXPECT_EQ(winner(), 1U);
-    node(2).lineage = {};
-    node(2).version = 0;
-    EXPECT_EQ(winner(), 1U);
+TEST_F(WinnerTest, ARunningMajorityWithoutSavesLosesToAHigherVersionWithSome) {
+    node(1).establish(2).activity = {true, true};
+    node(3).begin(50, Basis::Forced).save();
+    EXPECT_EQ(winner(), 3U);
+    EXPECT_EQ(verdict().activity, (Activity{false, true}));
 }
 
-TEST_F(WinnerTest, EmptiedStoresServeOnlyWithARank) {
+// Sentence 2.
+
+TEST_F(WinnerTest, TheHighestVersionGivesWayToMoreSavesOnASideThatIsAsActive) {
+    node(1).establish(2).idle_until(99);
+    node(2).begin(50, Basis::Forced).save();
+    EXPECT_EQ(winner(), 2U);
+    node(1).activity.is_running = true;
+    EXPECT_EQ(winner(), 1U);
+    node(2).activity.holds_locks = true;
+    EXPECT_EQ(winner(), 2U);
+}
+
+TEST_F(WinnerTest, OnlyAMinoritysSavesCountAgainstConfirmedOnes) {
+    node(1).establish(2).save();
+    for (const Basis basis : {Basis::Local, Basis::Forced, Basis::Quorum, Basis::Majority}) {
+        node(2) = RivalState().begin(50, basis).save().idle_until(99);
+        EXPECT_EQ(winner(), basis == Basis::Majority ? 1U : 2U);
+    }
+    node(2) = RivalState().save().idle_until(99);
+    EXPECT_EQ(winner(), 1U) << "a last change of an established epoch";
+    node(2).forget_lineage(50);
+    EXPECT_EQ(winner(), 2U) << "an unknown history";
+}
+
+TEST_F(WinnerTest, AuthorityPrecedesEverything) {
+    node(1).establish(2).save().idle_until(99).activity = {true, true};
+    node(2).lineage.authority = 1;
+    EXPECT_EQ(winner(), 2U);
+}
+
+TEST_F(WinnerTest, EmptiedStoresAreActiveOnlyWithARank) {
     node(1).idle_until(20);
     RivalState& emptied = node(2).forget_lineage(50).idle_until(99);
     emptied.lineage.is_emptied = true;
-    emptied.serving = {Basis::Quorum, true};
+    emptied.activity = {true, true};
     EXPECT_EQ(winner(), 1U);
+    EXPECT_EQ(verdict().activity, Activity());
     emptied.establish(5, kNewFounding);
     EXPECT_EQ(winner(), 2U);
 }
 
-TEST_F(WinnerTest, AServingGroupThatIsOnlyBehindLendsItsQuorumButNotItsLocks) {
-    node(1).begin(50, Basis::Quorum).serving.basis = Basis::Quorum;
-    node(2).begin(51, Basis::Quorum).save();
+TEST_F(WinnerTest, TheGroupKeepsTheHighestVersionAgainstALosersTwin) {
+    node(1).establish(2).save().activity.is_running = true;
+    node(2).begin(50, Basis::Forced).save().idle_until(99);
+    ASSERT_EQ(winner(), 1U);
+    node(1).lineage = verdict().lineage;
+    node(1).activity = {};
+    EXPECT_EQ(winner(), 1U);
+    node(2).idle_until(100);
     EXPECT_EQ(winner(), 2U);
-    EXPECT_EQ(verdict().serving, (Serving{Basis::Quorum, false}));
-    node(1).serving.holds_locks = true;
-    EXPECT_EQ(winner(), 1U);
 }
 
-TEST_F(WinnerTest, NothingIsLentToForcedEditsOrToAFork) {
-    node(1).begin(50, Basis::Quorum).serving.basis = Basis::Quorum;
-    node(2).begin(51, Basis::Forced).save();
-    EXPECT_EQ(winner(), 1U);
-    node(1).save();
-    node(2).begin(52, Basis::Quorum).save();
-    EXPECT_EQ(winner(), 1U);
-}
-
-TEST_F(WinnerTest, AStateWithoutHistoryLendsNothing) {
-    node(1).lineage = {};
-    node(1).serving.basis = Basis::Quorum;
-    node(2).save();
-    EXPECT_EQ(winner(), 1U);
-}
+// Inheritance.
 
 TEST_F(WinnerTest, ARepairInheritsTheHighestRank) {
     node(1).begin(50, Basis::Local).save();
@@ -230,9 +228,9 @@ TEST_F(WinnerTest, BetweenFoundingsTheLaterProtectedChangeKeepsItsRank) {
 }
 
 TEST_F(WinnerTest, AChangeThatTheWinnerLacksIsNotProtectedAfterwards) {
-    node(1).serving.holds_locks = true;
-    node(2).save();
-    EXPECT_TRUE(verdict().staying_out.empty());
+    node(1).idle_until(99).activity.holds_locks = true;
+    node(2).establish(2).save();
+    EXPECT_EQ(winner(), 1U);
     EXPECT_EQ(verdict().rank, node(1).rank);
 }
 
@@ -240,18 +238,6 @@ TEST_F(WinnerTest, AnOverruledStatePassesOnNoRank) {
     node(1).establish(2);
     node(2).lineage.authority = 1;
     EXPECT_EQ(verdict().rank, node(2).rank);
-}
-
-// Rule 4.
-
-TEST_F(WinnerTest, ProtectedMembersStayOutEvenAsAMajority) {
-    node(1).begin(50, Basis::Forced).serving = {Basis::Forced, true};
-    node(2).establish(2).save();
-    node(3).establish(2).save();
-    node(4).establish(2);
-    EXPECT_EQ(winner(), 1U);
-    EXPECT_EQ(verdict().staying_out, (std::set{id(2), id(3)}));
-    EXPECT_EQ(verdict().rank, node(4).rank);
 }
 
 // Foreign states.
@@ -274,7 +260,7 @@ TEST_F(WinnerTest, InATieTheStateOfThisClusterNameIsNotForeign) {
     EXPECT_EQ(foreign(), std::set{id(2)});
 }
 
-// Rule 5.
+// Foundings.
 
 class FoundingTest : public testing::Test {
 protected:
@@ -333,7 +319,7 @@ TEST_F(FoundingTest, AChangeOfVotersByTheMajorityContinuesIt) {
     EXPECT_EQ(next(), expected(kOldFounding, 5));
 }
 
-// Rule 6. The counts are: configured total and expected, then corosync's total and expected.
+// Forced quorum. The counts are: configured total and expected, then corosync's total and expected.
 
 TEST(BasisOfQuorum, IsRealWithTheConfiguredVotes) {
     EXPECT_EQ(basis_of_quorum({2, 3, 2, 3}), Basis::Quorum) << "a majority";

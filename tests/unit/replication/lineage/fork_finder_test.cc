@@ -14,7 +14,7 @@ protected:
     void continue_without_node_3() {
         sync({&n1, &n2});
         save("a", "majority");
-        n1.serving = n2.serving = {Basis::Quorum, true};
+        n1.activity = n2.activity = {true, true};
     }
     /// Returns what node 3 reports after it has lost.
     ChangedPaths rejoin() {
@@ -65,7 +65,7 @@ TEST_F(ForkFinderTest, TheForkOfAFailedTakeoverIsWithdrawnIfTheNextWinnerHasItsC
     save("c", "new");
     sync({&n2}, Basis::Forced);
     save("a", "other");
-    n2.serving = {Basis::Forced, true};
+    save("a", "for the higher version");
     n3.fails_takeovers = true;
     EXPECT_EQ(sync({&n2, &n3}), &n2);
     EXPECT_EQ(n3.forked_paths(), (ChangedPaths{{"c", std::nullopt}}));
@@ -113,7 +113,8 @@ TEST_F(ForkFinderTest, TheAncestorFileOutlastsHistory) {
     };
     EXPECT_FALSE(find(common));
     std::filesystem::copy(n3.directory.file(kAncestorFileName), without_history.path());
-    EXPECT_EQ(find(common), (Fingerprints{{"a", old}, {"b", old}}));
+    EXPECT_EQ(find(common),
+              (Fingerprints{{"a", old}, {"a.tmp.123", Sha256::of("forced")}, {"b", old}}));
     EXPECT_FALSE(find(n3.version()));
 }
 
@@ -134,21 +135,30 @@ TEST_F(ForkFinderTest, AnEmptiedStoreReportsOnlyWhatItHasCreated) {
     Replica edited(3);
     sync({&edited}, Basis::Forced);
     for (const char* const content : {"1", "2", "3"}) save("c", content);
-    edited.serving = {Basis::Forced, true};
+    edited.activity = {true, false};
     EXPECT_EQ(sync({&n1, &emptied, &edited}), &n1);
     EXPECT_TRUE(emptied.forked_paths().empty());
     EXPECT_EQ(edited.forked_paths(), (ChangedPaths{{"c", std::nullopt}}));
 }
 
-TEST_F(ForkFinderTest, AdoptedEditsAreAnnouncedWithTheSnapshotThatUndoesThem) {
+TEST_F(ForkFinderTest, SavesUnderForcedQuorumAreAdoptedWithoutAReport) {
     sync({&n3}, Basis::Forced);
+    save("a", "forced");
+    EXPECT_EQ(sync({&n1, &n2, &n3}), &n3);
+    EXPECT_TRUE(n1.forked_paths().empty());
+    EXPECT_TRUE(notices_of(n1).empty());
+    EXPECT_TRUE(n1.directory.files("named.").empty());
+}
+
+TEST_F(ForkFinderTest, AdoptedLocalEditsAreAnnouncedWithTheSnapshotThatUndoesThem) {
+    sync({&n3}, Basis::Local);
     save("a", "repaired");
     EXPECT_EQ(sync({&n1, &n2, &n3}), &n3);
     EXPECT_TRUE(n1.forked_paths().empty());
     EXPECT_TRUE(notices_of(n3).empty());
     const store::Notice notice = notices_of(n1).at(0);
     EXPECT_EQ(notice.kind, "edits-adopted");
-    EXPECT_NE(notice.message.find("node 3 made under forced quorum"), std::string::npos);
+    EXPECT_NE(notice.message.find("node 3 made in local mode"), std::string::npos);
     EXPECT_EQ(n1.directory.files("named." + notice.location.substr(1)).size(), 1U);
 }
 
@@ -179,7 +189,7 @@ TEST_F(ForkFinderTest, OnlyAnHaLockAndAChangedFileCountAsUse) {
     EXPECT_EQ(class_of(SetMtime{"priv/lock/ha_manager_lock", 1}), ChangeClass::HaLock);
     EXPECT_EQ(class_of(SetMtime{"priv/lock/ha_manager_lock", 0}), ChangeClass::Routine);
     EXPECT_EQ(class_of(MakeDirectory{"priv/lock/file-user_cfg"}), ChangeClass::Routine);
-    EXPECT_EQ(class_of(WriteFile{"a", "old", 0, true}), ChangeClass::SameContent);
+    EXPECT_EQ(class_of(WriteFile{"a", "old", 0, true}), ChangeClass::Routine);
     EXPECT_EQ(class_of(WriteFile{"a", "old", 3, false}), ChangeClass::Configuration);
     EXPECT_EQ(class_of(Rename{"a", "b"}), ChangeClass::Configuration);
     EXPECT_EQ(class_of(Rename{"a", "a.tmp.123"}), ChangeClass::Configuration);

@@ -31,12 +31,11 @@ std::vector<std::string> corruptions_of(const std::string& bytes) {
     return variants;
 }
 
-TEST(LineageFormat, Version2IsReadAndWritten) {
+LineageFile sample_of_format_2() {
     LineageFile expected{1, true, {}, LineageRecord{{}, Sequence(23), Version(24)}};
     Standing standing{{2, 3, true, Version(4)},
                       Rank{14, 15, Version(16), Version(17), {{NodeId(18), 1}}},
-                      {19, 20},
-                      {NodeId(25)}};
+                      {19, 20}};
     standing.lineage.epochs = {{.id = 5,
                                 .start = Version(6),
                                 .end = Version(9),
@@ -48,12 +47,26 @@ TEST(LineageFormat, Version2IsReadAndWritten) {
                                 .tail = {{Version(7), NodeId(12)}}},
                                {.id = 13, .is_mixed = true}};
     expected.record = {standing, Sequence(21), Version(22)};
-    EXPECT_EQ(test::take(read_lineage_file(format_sample("lineage-2"))), expected);
+    return expected;
+}
+
+/// The sample's node stayed out for node 25.
+TEST(LineageFormat, Version2IsReadWithoutItsAwaitedNodes) {
+    EXPECT_EQ(test::take(read_lineage_file(format_sample("lineage-2"))), sample_of_format_2());
+}
+
+TEST(LineageFormat, Version3IsReadAndWritten) {
+    LineageFile expected = sample_of_format_2();
+    Lineage& lineage = expected.record.lineage;
+    lineage.version_offset = 26;
+    lineage.digest = 27;
+    lineage.epochs[0].digest = 28;
+    EXPECT_EQ(test::take(read_lineage_file(format_sample("lineage-3"))), expected);
 
     const test::TempDirectory directory;
     test::take(write_lineage_file(directory.path(), expected));
     EXPECT_EQ(test::read_file(directory.file(kLineageFileName)),
-              test::read_file(format_sample("lineage-2/lineage")));
+              test::read_file(format_sample("lineage-3/lineage")));
 }
 
 /// e0897f6 wrote it at version 11, after epochs that began at the versions 3, 3, 6 and 9.
@@ -73,7 +86,7 @@ TEST(LineageFormat, Version1KeepsItsRankAndProtectsAllItsChanges) {
 
 TEST(LineageFormat, EveryCorruptionIsDetected) {
     const test::TempDirectory directory;
-    for (const char* const name : {"lineage-1/lineage", "lineage-2/lineage"}) {
+    for (const char* const name : {"lineage-1/lineage", "lineage-2/lineage", "lineage-3/lineage"}) {
         for (const std::string& bytes : corruptions_of(test::read_file(format_sample(name)))) {
             test::write_file(directory.file(kLineageFileName), bytes);
             const auto file = read_lineage_file(directory.path());
@@ -86,7 +99,7 @@ TEST(LineageFormat, EveryCorruptionIsDetected) {
 /// A valid checksum lets the variants reach the parser.
 TEST(LineageFormat, AMalformedBodyIsNeverReadAsTheOriginal) {
     const test::TempDirectory directory;
-    for (const std::string number : {"1", "2"}) {
+    for (const std::string number : {"1", "2", "3"}) {
         const std::string title = "cfsgate lineage " + number + "\n";
         const std::string sample = format_sample("lineage-" + number);
         const std::string body = test::take(read_checked_file(sample + "/lineage", title));
@@ -125,7 +138,7 @@ TEST(AncestorFormat, Version1IsReadAndWritten) {
     test::apply_alone(*store, MakeDirectory{"sdn"});
     test::apply_alone(*store, CreateFile{"sdn/zones.cfg"});
     test::apply_alone(*store, WriteFile{"sdn/zones.cfg", "zone", 0, true});
-    test::take(keep_ancestor(directory.path(), *test::take(store->read())));
+    test::take(keep_ancestor(directory.path(), *test::take(store->read()), Version(4), Flush::Yes));
     EXPECT_EQ(test::read_file(directory.file(kAncestorFileName)),
               test::read_file(format_sample("ancestor-1/ancestor")));
 }
@@ -166,12 +179,11 @@ TEST_F(LineageKeeperTest, TheJournalRestoresTheStandingAfterACrash) {
 }
 
 TEST_F(LineageKeeperTest, ACrashDoesNotTurnAnUnchangedSaveIntoAChange) {
-    const Version last = n1.version();
-    sync({&n1, &n2, &n3});
-    ++n1.directory.now;
+    sync({&n1, &n2});
     save("a", "old");
     n1.start();
-    EXPECT_EQ(n1.claim().lineage.last_change(), last);
+    EXPECT_FALSE(has_own_saves(n1.claim().lineage, n3.claim().lineage));
+    EXPECT_TRUE(may_replace(n3.claim(), n1.claim()));
 }
 
 TEST_F(LineageKeeperTest, ACrashAfterATakeoverKeepsTheWinnersLineage) {
@@ -266,7 +278,7 @@ TEST_F(LineageKeeperTest, ADeferredSealThatFailsIsWrittenAgain) {
     EXPECT_EQ(test::take(keeper.record_if_due()).value().report.value().confirmed, seal.version);
 }
 
-TEST_F(LineageKeeperTest, OnlyAMajorityThatFollowsAnotherMayOvertakeItsLineage) {
+TEST_F(LineageKeeperTest, OnlyAMajoritysSavesMayOvertakeTheLineageButAllLocksMay) {
     using enum LineageWrite::Wait;
     BeginEpoch majority;
     majority.start.next = Rank{.founding = 7, .number = 9};
@@ -280,9 +292,26 @@ TEST_F(LineageKeeperTest, OnlyAMajorityThatFollowsAnotherMayOvertakeItsLineage) 
     test::take(n1.keeper.value().write(due));
     EXPECT_TRUE(n1.keeper.value().report_of(n1.version()));
 
-    EXPECT_EQ(wait_for(BeginEpoch()), Fully) << "a minority";
-    EXPECT_EQ(wait_for(majority), Fully) << "after a minority";
-    EXPECT_EQ(test::take(n1.keeper.value().before_changes(Basis::Forced)).value().wait, Fully);
+    LineageKeeper& keeper = n1.keeper.value();
+    majority.basis = Basis::Majority;
+    EXPECT_EQ(wait_for(majority), Briefly);
+    EXPECT_FALSE(test::take(keeper.before_changes(Basis::Majority, true)));
+
+    for (const BeginEpoch& begin : {BeginEpoch{{}, Basis::Quorum}, majority}) {
+        EXPECT_EQ(wait_for(begin), Briefly) << "a minority, and a majority after it";
+        EXPECT_FALSE(test::take(keeper.before_changes(begin.basis, false)));
+        const LineageWrite before_save =
+            test::take(keeper.before_changes(begin.basis, true)).value();
+        EXPECT_EQ(before_save.wait, Fully);
+        test::take(keeper.write(before_save));
+        EXPECT_FALSE(test::take(keeper.before_changes(begin.basis, true)));
+    }
+
+    test::take(keeper.write(test::take(keeper.begin(BeginEpoch())).value()));
+    EXPECT_EQ(test::take(keeper.before_changes(Basis::Forced, false)).value().wait, Briefly);
+    EXPECT_EQ(test::take(keeper.before_changes(Basis::Forced, true)).value().wait, Fully);
+    test::take(keeper.before_joining());
+    EXPECT_EQ(wait_for(majority), Fully) << "it may have missed a change of its own";
     n1.start();
     EXPECT_EQ(wait_for(majority), Fully) << "the file may be marked as closed";
 }

@@ -61,7 +61,7 @@ public:
     test::StoreDirectory directory;
     std::unique_ptr<store::Store> store = directory.open();
     std::optional<LineageKeeper> keeper;
-    Serving serving;
+    Activity activity;
     bool fails_takeovers = false;  ///< after it has kept its fork
 };
 
@@ -75,7 +75,7 @@ protected:
     }
 
     /// Later changes go to these replicas. Returns the winner.
-    Replica* sync(const std::vector<Replica*>& replicas, Basis basis = Basis::Quorum) {
+    Replica* sync(const std::vector<Replica*>& replicas, Basis basis = Basis::Majority) {
         std::map<Member, std::string> states;
         Claims claims;
         for (Replica* const one : replicas) {
@@ -84,13 +84,12 @@ protected:
             if (!state.claim) continue;
             Claim& claim = claims[one->self] = *state.claim;
             claim.electorate.voters = {{NodeId(1), 1}, {NodeId(2), 1}, {NodeId(3), 1}};
-            claim.serving = one->serving;
+            claim.activity = one->activity;
         }
         const SyncDecision decision = test::take(decide_sync(states, claims));
         const BeginEpoch begin{plan_epoch({++rounds_, 0, {}}, states, claims, {}, decision), basis};
         Replica* const winner = *std::ranges::find(replicas, decision.leader, &Replica::self);
         group_ = replicas;
-        std::erase_if(group_, [&](const Replica* one) { return decision.excludes(one->self); });
         for (Replica* const one : group_) {
             if (!decision.synced.contains(one->self)) {
                 Commit commit{{},

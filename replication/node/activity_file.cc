@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "replication/node/serving_file.h"
+#include "replication/node/activity_file.h"
 
 #include <unistd.h>
 
@@ -16,7 +16,7 @@ namespace {
 
 constexpr std::string_view kServingTitle = "cfsgate serving 1\n";
 
-Status write_serving_file(const std::string& path, const std::optional<KeptServing>& kept) {
+Status write_activity_file(const std::string& path, const std::optional<KeptActivity>& kept) {
     if (!kept) {
         if (::unlink(path.c_str()) != 0 && errno != ENOENT) return fail_posix(errno, path);
         return {};
@@ -24,20 +24,20 @@ Status write_serving_file(const std::string& path, const std::optional<KeptServi
     const auto at = std::chrono::duration_cast<std::chrono::seconds>(kept->at.time_since_epoch());
     ByteWriter out;
     out.put_bytes(kServingTitle);
-    out.put(static_cast<std::uint8_t>(kept->serving.basis));
-    out.put(static_cast<std::uint8_t>(kept->serving.holds_locks));
+    out.put(static_cast<std::uint8_t>(kept->activity.is_running ? Basis::Quorum : Basis::None));
+    out.put(static_cast<std::uint8_t>(kept->activity.holds_locks));
     out.put(kept->epoch);
     out.put(static_cast<std::uint32_t>(at.count()));
     return write_file_atomically(path, out.bytes(), 0600, Flush::No);
 }
 
-std::optional<KeptServing> read_serving_file(const std::string& path) {
+std::optional<KeptActivity> read_activity_file(const std::string& path) {
     const std::string bytes = read_small_file(path).value_or("");
     ByteReader in(bytes);
     if (in.take_bytes(kServingTitle.size()) != kServingTitle) return {};
-    KeptServing kept;
-    kept.serving.basis = take_basis(in);
-    kept.serving.holds_locks = in.take<std::uint8_t>() != 0;
+    KeptActivity kept;
+    kept.activity.is_running = take_basis(in) == Basis::Quorum;
+    kept.activity.holds_locks = in.take<std::uint8_t>() != 0;
     kept.epoch = in.take<std::uint64_t>();
     kept.at = SteadyTime(std::chrono::seconds(in.take<std::uint32_t>()));
     return in.finish("serving") ? std::optional(kept) : std::nullopt;
@@ -45,18 +45,18 @@ std::optional<KeptServing> read_serving_file(const std::string& path) {
 
 }  // namespace
 
-ServingFile::ServingFile(const std::string& run_directory, ServingRecord& record, Logger log)
+ActivityFile::ActivityFile(const std::string& run_directory, ActivityRecord& record, Logger log)
     : path_(run_directory.empty() ? "" : run_directory + "/serving"),
       record_(record),
       log_(std::move(log)) {
-    if (const auto kept = read_serving_file(path_))
+    if (const auto kept = read_activity_file(path_))
         record_.restore(*kept, std::chrono::steady_clock::now());
 }
 
-void ServingFile::update() {
+void ActivityFile::update() {
     const auto kept = record_.to_keep(std::chrono::steady_clock::now());
     if (path_.empty() || (!kept && !may_exist_)) return;
-    const Status written = write_serving_file(path_, kept);
+    const Status written = write_activity_file(path_, kept);
     may_exist_ = kept || !written;
     if (!std::exchange(has_failed_, !written) && !written)
         log_->warn("cannot record that this node serves alone: {}", written.error().detail);

@@ -5,23 +5,23 @@
 
 #include <string>
 
-#include "replication/node/serving_record.h"
+#include "replication/node/activity_record.h"
 #include "store/base/log.h"
 
 namespace cfsgate::replication {
 
-/// The file is not flushed, because a reboot ends serving. Threads: the node's.
-class ServingFile {
+/// The file is not flushed, because a reboot ends all activity. Threads: the node's.
+class ActivityFile {
 public:
     /// Borrows the record, and restores it from the file. Without a directory it does nothing.
-    ServingFile(const std::string& run_directory, ServingRecord& record, Logger log);
+    ActivityFile(const std::string& run_directory, ActivityRecord& record, Logger log);
 
     /// Writes or removes the file. Call it every second, and at the end.
     void update();
 
 private:
     const std::string path_;
-    ServingRecord& record_;
+    ActivityRecord& record_;
     const Logger log_;
     bool may_exist_ = true;
     bool has_failed_ = false;
