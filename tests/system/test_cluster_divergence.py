@@ -40,6 +40,7 @@ def enter_local_mode(ring):
     await_group(*ring.nodes)
     restart_daemon(ring[3], "--local")
     await_group(ring[1], ring[2])
+    save(ring[1], "meanwhile.cfg", os.urandom(8).hex())  # or the higher version would win
 
 
 def rejoin(ring):
@@ -282,7 +283,9 @@ def test_forced_changes_are_not_merged_into_a_side_that_stayed_quorate(ring):
     ring.partition([1, 2], [3])
     ring.wait_ring([3], quorate=False)
     force_quorum(ring[3])
-    save(ring[3], "forced.cfg", "forced")
+    save(ring[1], "meanwhile.cfg", "confirmed")
+    for number in range(20):  # for the higher version
+        save(ring[3], "forced.cfg", str(number))
     ring.heal()
     await_group(*ring.nodes)
     await_forks(ring.nodes, 1)

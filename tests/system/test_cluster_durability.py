@@ -6,6 +6,7 @@ import os
 import pathlib
 import random
 import shutil
+import signal
 import tempfile
 import threading
 import time
@@ -259,6 +260,24 @@ def test_a_stalled_disk_keeps_its_locks_through_membership_changes(tmp_path):
         ring[2].stop_daemon()
         await_group(ring[1], ring[3], ack_limit="none")
         save(ring[1], "saved", "with the vote of n3")
+
+
+@pytest.mark.seconds(300)
+def test_a_stalled_disk_keeps_its_locks_when_its_only_peer_leaves(tmp_path):
+    with cluster.Cluster(2, agents=False, qdevice=True) as ring:
+        start_with_stall_files(ring, tmp_path)
+        lock = f"{ring[2].tree}/priv/lock/ha_agent_n2_lock"
+        os.makedirs(lock)
+        save(ring[2], "nodes/n2/lrm_status", "0")
+        (tmp_path / "n2").touch()
+        ring[1].corosync.end(signal.SIGTERM)
+        ring[1].kill()
+        ring.wait_ring([2])
+        await_group(ring[2])
+        os.utime(lock, (0, int(time.time())))
+        save(ring[2], "nodes/n2/lrm_status", "1")
+        (tmp_path / "n2").unlink()
+        save(ring[2], "saved", "alone")
 
 
 @contextlib.contextmanager

@@ -1,17 +1,16 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Which replica wins after an outage, who stays out, and what is reported, on real corosync."""
-import errno
+"""Which replica wins after an outage, and what is reported, on real corosync."""
 import json
 import os
 import pathlib
 import shutil
+import signal
 import time
 
 import pytest
 
 import cfs
 import cluster
-from harness import findings
 from harness.forks import (await_forks, await_group, cfsgate, cluster_status, content,
                            force_quorum, restart_daemon, save)
 
@@ -74,39 +73,42 @@ def boot_apart_from_survivor(ring):
     await_group(ring[1], ring[2], ack_limit="none")
 
 
-def await_exclusion(node, winners):
-    cfs.wait_for(lambda: cluster_status(node).get("excluded_by") == winners,
-                 f"{node.name} stays out", 60, every=0.1)
+def beat(node, count):
+    """Raises the version, as the HA services do."""
+    for number in range(count):
+        save(node, "nodes/n1/lrm_status", str(number))
+
+
+def assert_no_report(nodes):
+    for node in nodes:
+        status = json.loads(cfsgate(node, "status", "--json"))
+        assert (status["cluster"]["forks"], status["notices"]) == ([], [])
+        assert [name for name in os.listdir(node.disk())
+                if name.startswith(("named.", "lost."))] == []
 
 
 def test_a_survivor_keeps_its_locks_when_the_others_boot_together(ring):
     recover_guest_on_survivor(ring)
     boot_apart_from_survivor(ring)
     save(ring[1], GUEST("n1"), "memory: 512\n")  # as `pvecm updatecerts` rewrites its files
-    for beat in range(20):  # for the higher version
-        save(ring[1], "nodes/n1/lrm_status", str(beat))
+    beat(ring[1], 20)
     restart_daemon(ring[3])
     await_group(ring[3])
     ring.heal()
     await_group(*ring.nodes, ack_limit="none")
     renew_lock(ring[3])
     assert content(ring[1], GUEST("n3")) and content(ring[1], "nodes/n1/lrm_status") is None
-    await_forks(ring.nodes, 0)
-
-    printed = cfsgate(ring[1], "status")
-    assert "Changes that n3 made under forced quorum" in printed
-    notice, = json.loads(cfsgate(ring[1], "status", "--json"))["notices"]
-    assert notice["location"][1:] in printed
-    assert cfsgate(ring[1], "show", GUEST("n1") + notice["location"]) == "memory: 512\n"
+    assert_no_report(ring.nodes)
 
 
-def test_of_two_sides_with_locks_real_quorum_wins_and_nothing_is_merged(ring):
+def test_of_two_sides_with_locks_the_higher_version_wins_and_nothing_is_merged(ring):
     save(ring[1], "ha/resources.cfg", "vm: 100\n\tstate started\n")
     take_lock(ring[3])
     recover_guest_on_survivor(ring, renew_lock)
     guest = start_fake_guest(ring[3])
     boot_apart_from_survivor(ring)
     take_lock(ring[1])
+    beat(ring[1], 20)
     ring.heal()
     await_group(*ring.nodes)
     renew_lock(ring[1])
@@ -119,81 +121,101 @@ def test_of_two_sides_with_locks_real_quorum_wins_and_nothing_is_merged(ring):
     cfs.wait_for(lambda: can_renew_lock(ring[3]), "n3 gets its lock back", 30, every=0.2)
 
 
-def exclude_majority(ring):
+def test_a_stale_survivor_wins_by_its_version_and_the_others_outlive_it(ring):
     recover_guest_on_survivor(ring)
+    beat(ring[3], 20)
     boot_apart_from_survivor(ring)
     save(ring[1], "acknowledged.cfg", "by a majority")
     ring.heal()
-    for number in (1, 2):
-        await_exclusion(ring[number], [3])
-
-
-def test_nodes_with_acknowledged_changes_stay_out_of_a_running_survivor(ring):
-    exclude_majority(ring)
-    printed = cfsgate(ring[1], "status", code=1)
-    assert "cfsgate merge --rejoin" in printed and "--authoritative" in printed
-    cfs.wait_for(lambda: "n2 stays out" in cfsgate(ring[3], "status", code=None),
-                 "the running node reports it", 30, every=0.1)
-    assert "n2 stays out" in cfsgate(ring[3], "doctor", code=1)
-    assert cfs.read(f"{ring[1].tree}/acknowledged.cfg") == b"by a majority"
-    assert json.loads(cfs.read(f"{ring[1].tree}/.members"))["cluster"]["quorate"] == 0
-    with cfs.raises(errno.EACCES):
-        cfs.write(f"{ring[1].tree}/refused.cfg", b"")
-
-    ring[3].stop_daemon()
-    cfs.wait_for(lambda: "waits for the running nodes" in ring[1].log("daemon"), "n1 retries", 60)
-    assert not cluster_status(ring[1])["quorate"]
-    ring[3].start_daemon()
-    await_group(ring[3])
-    renew_lock(ring[3])
-
-    for number in (1, 2):
-        findings.cure(ring[number], "stays-out", "cfsgate merge", about=f"n{number}")
     await_group(*ring.nodes, ack_limit="none")
     renew_lock(ring[3])
-    cfsgate(ring[1], "merge")
-    assert content(ring[3], "acknowledged.cfg") == "by a majority" and content(ring[1], GUEST("n3"))
-    await_forks(ring.nodes, 0)
-
-
-def test_staying_out_outlasts_a_reboot_and_a_partition(ring):
-    """Either ends the survivor's quorum. Its guests keep running, so nobody may start them."""
-    exclude_majority(ring)
-    for number in (1, 2):
-        ring[number].kill()
-    ring.wait_ring([3], quorate=False)
-    ring.partition([1, 2], [3])
-    for number in (1, 2):
-        ring[number].restart()
-    ring.wait_ring([1, 2], quorate=True)
-    for number in (1, 2):
-        await_exclusion(ring[number], [3])
-    assert json.loads(cfs.read(f"{ring[1].tree}/.members"))["cluster"]["quorate"] == 0
-    cfs.wait_for(lambda: "n2 stays out" in cfsgate(ring[1], "status", code=1),
-                 "n1 knows that n2 does not run either", 30, every=0.1)
-    assert "would not help" in cfsgate(ring[1], "cluster", "force-quorum", code=1)
-    assert "no running node" in cfsgate(ring[1], "merge", "--rejoin", code=1)
-
-    ring.heal()
-    cfs.wait_for(lambda: can_renew_lock(ring[3]), "n3 keeps its lock", 60, every=0.2)
-    for number in (1, 2):
-        cfs.wait_for(lambda: all(node["online"] for node in cluster_status(ring[number])["nodes"]),
-                     "all nodes are online", 60, every=0.1)
-        cfsgate(ring[number], "merge", "--rejoin")
-    await_group(*ring.nodes, ack_limit="none")
-    renew_lock(ring[3])
-    assert content(ring[1], GUEST("n3"))
     await_forks(ring.nodes, 2)
+    assert "does not stay out" in cfsgate(ring[1], "merge", "--rejoin", code=1)
+
+    ring[3].kill()
+    await_group(ring[1], ring[2], ack_limit="none")
+    cfsgate(ring[1], "merge")
+    assert content(ring[2], "acknowledged.cfg") == "by a majority" and content(ring[2], GUEST("n3"))
+    await_forks(ring.nodes[:2], 0)
 
 
-def test_forced_quorum_ends_the_wait_for_a_dead_survivor(ring):
-    exclude_majority(ring)
-    for number in (2, 3):
-        ring[number].kill()
-    ring.wait_ring([1], quorate=False)
-    force_quorum(ring[1])
-    save(ring[1], "after.cfg", "forced")
-    assert content(ring[1], "acknowledged.cfg") == "by a majority"
+def test_a_forced_node_that_was_only_behind_is_denied_its_lock_for_a_moved_guest(ring):
+    save(ring[1], "ha/resources.cfg", "vm: 100\n\tstate started\n")
+    take_lock(ring[3])
+    os.rename(f"{ring[1].tree}/{GUEST('n1')}", f"{ring[1].tree}/{GUEST('n3')}")
+    await_group(*ring.nodes)
+    ring.partition([1, 2], [3])
+    ring.wait_ring([3], quorate=False)
+    await_group(ring[1], ring[2])
+    os.rename(f"{ring[1].tree}/{GUEST('n3')}", f"{ring[1].tree}/{GUEST('n1')}")
+    force_quorum(ring[3])
+    renew_lock(ring[3])
+    guest = start_fake_guest(ring[3])
+    beat(ring[3], 20)
+    ring.heal()
+    await_group(*ring.nodes)
+    assert content(ring[3], GUEST("n1"))
+    cfs.wait_for(lambda: not can_renew_lock(ring[3]), "n3 is denied its lock", 30, every=0.2)
+    assert_no_report(ring.nodes)
+
+    save(ring[1], "ha/resources.cfg", "vm: 100\n\tstate ignored\n")
+    cfs.wait_for(lambda: can_renew_lock(ring[3]), "another guest is only reported", 30, every=0.2)
+    assert "Guest 100 may be running twice" in cfsgate(ring[3], "status", code=1)
+    guest.end()
+
+
+def test_after_a_cold_start_quorum_is_shown_only_with_the_daemons_of_the_ring(ring):
+    ring[3].kill()
+    await_group(ring[1], ring[2])
+    save(ring[1], "missed.cfg", "by n3")
+    for node in ring.nodes[:2]:
+        node.kill()
+    ring[1].restart(daemon=False)
+    ring[3].restart()
+    cfs.wait_for(lambda: cluster_status(ring[3]).get("awaits_sync")
+                 and cluster_status(ring[3])["configuration"]["mode"] == "synced",
+                 "n3 is in sync with itself, and shows no quorum", 30, every=0.05)
+    ring[1].start_daemon()
+    cfs.wait_for(lambda: os.lstat(f"{ring[3].tree}/local").st_mode & 0o200, "n3 shows quorum", 30)
+    assert cfs.read(f"{ring[3].tree}/missed.cfg") == b"by n3"
+
+
+@pytest.mark.long
+@pytest.mark.seconds(900)
+@pytest.mark.parametrize("qdevice", [False, True])
+def test_two_nodes_that_run_in_turns_report_nothing(qdevice):
+    """In each cycle one node saves alone, and the other only runs a backup, for longer."""
+    def run_alone(node):
+        node.restart()
+        if not qdevice:
+            force_quorum(node)
+        await_group(node)
+
+    def shut_down(node):
+        node.corosync.end(signal.SIGTERM)
+        node.stop_daemon()
+        node.kill()
+
+    with cluster.Cluster(2, agents=False, qdevice=qdevice) as ring:
+        ring.start_daemons()
+        await_group(*ring.nodes, ack_limit="none")
+        cfs.wait_for(lambda: content(ring[1], "cluster-id"), "the cluster ID", 30, every=0.1)
+        save(ring[1], GUEST("n1"), "memory: 512\n")
+        for cycle in range(10):
+            saver, other = ring.nodes[cycle % 2], ring.nodes[1 - cycle % 2]
+            for node in ring.nodes:
+                shut_down(node)
+            run_alone(saver)
+            save(saver, "cycle.cfg", str(cycle))
+            shut_down(saver)
+            run_alone(other)
+            save(other, GUEST("n1"), "memory: 512\nlock: backup\n")
+            save(other, GUEST("n1"), "memory: 512\n")
+            beat(other, 20 * (cycle % 3))
+            saver.restart()
+            await_group(*ring.nodes, ack_limit="none")
+            assert content(other, "cycle.cfg") == str(cycle)
+            assert_no_report(ring.nodes)
 
 
 def test_emptied_stores_do_not_displace_the_only_intact_one(ring):
@@ -270,10 +292,10 @@ def test_a_fork_is_reported_after_many_restarts(ring):
         ring[number].start_daemon()
     await_group(ring[1], ring[2])
     save(ring[1], "together.cfg", "")
-    for beat in range(70):
+    for number in range(70):
         restart_daemon(ring[2])
         await_group(ring[1], ring[2])
-        save(ring[1], "nodes/n1/lrm_status", str(beat))
+        save(ring[1], "nodes/n1/lrm_status", str(number))
     ring[3].restart()
     await_group(*ring.nodes)
     await_forks(ring.nodes, 1)

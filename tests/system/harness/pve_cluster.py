@@ -164,11 +164,15 @@ class PveCluster(cluster.Cluster):
                 f"cat >/etc/pve/qemu-server/{vmid}.conf", input=GUEST.format(vmid))
         self.guests.add(vmid)
 
-    def start_ha(self):
+    def start_ha(self, manager=None):
         """Puts all guests under HA, and waits until they run."""
         self[1].sh("mkdir -p /etc/pve/ha; cat >/etc/pve/ha/resources.cfg",
                    input="".join(f"vm: {vmid}\n\tstate started\n\n" for vmid in self.guests))
-        in_parallel(lambda node: node.sh(f"systemctl start {HA_SERVICES}"), self.nodes)
+        if manager:
+            manager.sh(f"systemctl start {HA_SERVICES}")
+            self.wait(manager.ha_services, 120, f"{manager.name} is the HA manager")
+        in_parallel(lambda node: node.sh(f"systemctl start {HA_SERVICES}"),
+                    [node for node in self.nodes if node is not manager])
         self.wait(lambda: all(self.hosts_of(vmid) for vmid in self.guests), 240, "all guests run")
 
     def hosts_of(self, vmid):
@@ -184,3 +188,26 @@ class PveCluster(cluster.Cluster):
                                  for vmid in self.doubled_guests() - self.may_run_twice)
             return condition()
         return cluster.wait_for(check, seconds, f"{what} on {self.daemon}", every=0.5)
+
+
+def await_lrm_rounds(pve, count):
+    """Waits until each LRM has written its status `count` more times, or its node is fenced."""
+    seen = {node.name: set() for node in pve.online()}
+
+    def done():
+        for node in pve.online():
+            try:
+                status = json.loads(node.read(f"nodes/{node.name}/lrm_status"))
+            except OSError:
+                continue  # the final checks report a node that stays unreadable
+            seen[node.name].add(status["timestamp"])
+        return all(len(seen[node.name]) > count for node in pve.online())
+    pve.wait(done, 120 + 15 * count, f"each LRM has run {count} rounds")
+
+
+def boot_with_ha(nodes):
+    def boot(node):
+        node.kill()
+        node.boot()
+        node.sh(f"systemctl start {HA_SERVICES}")
+    in_parallel(boot, nodes)
