@@ -11,7 +11,8 @@ class Comparison:
     """`first` has the highest version. `members` maps the numbers to the nodes before the sync."""
 
     def __init__(self, world, members, first, winner):
-        self.confirmed = {change for change, _ in world.acked}
+        undone = {revert.undoes for node in members.values() for revert in node.reverts}
+        self.confirmed = {change for change, _ in world.acked if change.number not in undone}
         self.members, self.first, self.winner = members, first, winner
 
     def verdicts(self):
@@ -66,7 +67,8 @@ class Comparison:
         check(winner.busy != IDLE or not winner.rank
               or not all(change.by_majority for change in winner.lineage),
               "a confirmed save loses although no minority has run alone")
-        check(not any(self.level(i, self.winner)[1] for i in losers),
+        # A group that has adopted a restored store is no majority until it has a rank again.
+        check(not any(self.members[i].rank and self.level(i, self.winner)[1] for i in losers),
               "a stale state displaces a running majority")
         return "as pmxcfs: a confirmed save loses while its side does not run"
 

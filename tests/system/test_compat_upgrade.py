@@ -11,7 +11,7 @@ import pytest
 
 import cfs
 import cluster
-from harness import released_build
+from harness import forks, released_build
 
 pytestmark = [pytest.mark.long, pytest.mark.needs(cluster.why_not),
               pytest.mark.needs(released_build.why_not)]
@@ -75,6 +75,17 @@ def upgrade(node, options):
     assert cfs.mounts_at("/etc/pve", node.init.pid) == mounts, "the mount was replaced"
 
 
+def make_fork(ring):
+    """n3 is edited in local mode while the others save."""
+    forks.restart_daemon(ring[3], "--local")
+    forks.await_group(ring[1], ring[2])
+    forks.save(ring[3], "forked.cfg", "before the upgrade")
+    forks.save(ring[1], "meanwhile.cfg", "")
+    forks.restart_daemon(ring[3])
+    forks.await_group(*ring.nodes)
+    forks.await_forks(ring.nodes, 1)
+
+
 def assert_writes_are_kept(reader, writer, count):
     directory = f"{reader.tree}/load/{writer.name}"
     contents = [content_of(writer, number) for number in range(count)]
@@ -97,6 +108,9 @@ def test_a_cluster_is_upgraded_node_by_node(tmp_path, release, options):
         for node in ring.nodes:
             cluster.wait_for(lambda: node.exec(cfs.program("cfsgate"), "status").returncode == 0,
                              60, f"{node.name} is healthy", every=0.2)
+        has_forks = release != released_build.SECOND
+        if has_forks:
+            make_fork(ring)
         for node in ring.nodes:
             os.makedirs(f"{node.tree}/load/{node.name}/created")
         writers = {node: cfs.Children() for node in ring.nodes}
@@ -119,6 +133,9 @@ def test_a_cluster_is_upgraded_node_by_node(tmp_path, release, options):
             cfsgate(reader, "sync")
             for writer, count in counts.items():
                 assert_writes_are_kept(reader, writer, count)
+        if has_forks:
+            cfsgate(ring[3], "merge")
+            assert forks.content(ring[1], "forked.cfg") == "before the upgrade"
         with ring.quiet():
             checksums = set()
             for node in ring.nodes:
