@@ -486,6 +486,12 @@ Status Journal::read(Sequence after, const RecordSink& sink) const {
 Status Journal::prepare_spare() {
     spare_wanted_ = false;
     const std::string name(kSpareName);
+    // One that an earlier process left is kept. A sparse copy of it has no space reserved.
+    const std::string left = options_.directory + "/" + name;
+    const auto file = open_file(left, O_RDWR);
+    spare_is_own_ = file && file_bytes(left) == next_segment_bytes(options_) &&
+                    is_blank_spare(left) && reserve_file(file->get(), file_bytes(left), left);
+    if (spare_is_own_) return {};
     const std::uint64_t bytes = scaled_segment_bytes(options_.directory, options_.segment_bytes);
     CFSGATE_TRY(write_unlisted_file(
         options_.directory, name, [&](int fd, const std::string& path) -> Status {

@@ -97,7 +97,7 @@ public:
 
     /// Every record behind `after`, in order. Errors: Corrupt, those of the sink.
     Status read(Sequence after, const RecordSink& sink) const;
-    /// Makes the file that the next segment will use. Slow; for a background thread.
+    /// Makes the file that the next segment will use, unless it exists. Slow; for a background thread.
     Status prepare_spare();
     bool spare_wanted() const { return spare_wanted_.load(std::memory_order_relaxed); }
     /// Nobody else flushes, and at the end of the segment the writer would wait for all of it. For a background thread.
@@ -166,7 +166,7 @@ private:
     std::atomic<std::uint64_t> bytes_written_{0};
     std::atomic<std::uint64_t> unflushed_bytes_{0};
     std::atomic<bool> spare_wanted_{true};
-    std::atomic<bool> spare_is_own_{false};     ///< made by this process, so it contains only zeros
+    std::atomic<bool> spare_is_own_{false};     ///< made or read here, so it has only zeros
     std::atomic<bool> failed_{false};           ///< changed under the mutex
     Error failure_ CFSGATE_GUARDED_BY(mutex_);  ///< the first one
     Histogram flushes_;

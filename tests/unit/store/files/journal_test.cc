@@ -116,6 +116,7 @@ TEST_F(JournalTest, TheNextSegmentIsWrittenAheadWhereItsFlushesShallBeQuick) {
         take(open()->prepare_spare());
         EXPECT_EQ(std::filesystem::file_size(directory.file("spare.journal")), 4096U);
         EXPECT_EQ(has_data("spare.journal"), flushes_often);
+        std::filesystem::remove(directory.file("spare.journal"));
     }
 }
 
@@ -487,6 +488,20 @@ TEST_F(JournalTest, ContinuesAfterItsOldestSegmentsWereDeleted) {
     EXPECT_EQ(read(*journal, 4).size(), 6U);
     append(*journal, "next");
     EXPECT_EQ(open()->appended(), Sequence(11));
+}
+
+TEST_F(JournalTest, KeepsAnInheritedSpareOnlyIfItIsWholeAndBlank) {
+    const std::string spare = directory.file("spare.journal");
+    const std::string blank(4096, '\0');
+    for (const std::string& left : {blank, blank.substr(1), blank.substr(1) + "x"}) {
+        const auto journal = open();
+        test::write_file(spare, left);
+        const UniqueFd before = take(open_file(spare, O_RDONLY));
+        take(journal->prepare_spare());
+        EXPECT_EQ(take(file_identity(spare)) == take(file_identity(before.get(), spare)),
+                  left == blank);
+        EXPECT_EQ(take(read_file(spare)), blank);
+    }
 }
 
 /// An archiver can copy the spare while it becomes a segment.
