@@ -23,7 +23,7 @@ struct PlacementTimes {
 
 /// None for an empty file.
 std::optional<PlacementTimes> placement_times(const std::string& path) {
-    struct stat info{};
+    struct stat info {};
     if (::stat(path.c_str(), &info) != 0 || info.st_size == 0) return {};
     return PlacementTimes{{info.st_mtim.tv_sec, info.st_mtim.tv_nsec},
                           {info.st_ctim.tv_sec, info.st_ctim.tv_nsec}};
@@ -62,7 +62,9 @@ Status renew_next_generation(const std::string& directory, bool was_stopped_clea
     const CopyIdentity identity = CFSGATE_TRY(identify_copy(database, *stamp, record));
     if (identity.generation != record.generations->current) return {};
     record.generations->next = random_generation();
-    return write_config_db_record(directory, record);
+    // Locks wait for a restart. Each process flushes another announcement before it uses one.
+    const bool was_unpacked = times->placed != times->modified;
+    return write_config_db_record(directory, record, was_unpacked ? Flush::Yes : Flush::No);
 }
 
 }  // namespace cfsgate::store

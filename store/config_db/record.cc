@@ -66,10 +66,10 @@ std::optional<CopyGenerations> parse_generations(const std::string& line) {
 }
 
 /// False if the file is not a single sector, or is shared with a backup through a hard link.
-Result<bool> overwrite_sector(const std::string& path, const std::string& text) {
+Result<bool> overwrite_sector(const std::string& path, const std::string& text, Flush flush) {
     if (text.size() != kRecordSectorBytes) return false;
     const UniqueFd fd(::open(path.c_str(), O_WRONLY | O_CLOEXEC | O_NOFOLLOW));
-    struct stat status{};
+    struct stat status {};
     if (!fd.valid() || ::fstat(fd.get(), &status) != 0 || status.st_nlink != 1 ||
         std::cmp_not_equal(status.st_size, text.size())) {
         return false;
@@ -77,14 +77,15 @@ Result<bool> overwrite_sector(const std::string& path, const std::string& text) 
     const ssize_t written = ::pwrite(fd.get(), text.data(), text.size(), 0);
     if (std::cmp_not_equal(written, text.size()))
         return fail_posix(written < 0 ? errno : EIO, path);
-    if (::fdatasync(fd.get()) != 0) return fail_posix(errno, path + ": fdatasync");
+    if (flush == Flush::Yes && ::fdatasync(fd.get()) != 0)
+        return fail_posix(errno, path + ": fdatasync");
     return true;
 }
 
 }  // namespace
 
 Result<std::optional<DatabaseStamp>> stamp_database(const std::string& database) {
-    struct stat status{};
+    struct stat status {};
     if (::stat(database.c_str(), &status) != 0) {
         if (errno == ENOENT) return std::optional<DatabaseStamp>();
         return fail_posix(errno, database + ": stat");
@@ -168,10 +169,11 @@ Result<ConfigDbRecord> read_config_db_record(const std::string& directory) {
     return record;
 }
 
-Status write_config_db_record(const std::string& directory, const ConfigDbRecord& record) {
+Status write_config_db_record(const std::string& directory, const ConfigDbRecord& record,
+                              Flush flush) {
     const std::string path = directory + "/" + kConfigDbRecordName;
     const std::string text = record.encode();
-    if (CFSGATE_TRY(overwrite_sector(path, text))) return {};
+    if (CFSGATE_TRY(overwrite_sector(path, text, flush))) return {};
     return write_file_atomically(path, text, 0600, Flush::Yes);
 }
 

@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "store/base/files.h"
 #include "store/base/result.h"
 
 namespace cfsgate::store {
@@ -75,7 +76,9 @@ struct ConfigDbRecord {
 
 /// A missing file reads as a record that knows nothing.
 Result<ConfigDbRecord> read_config_db_record(const std::string& directory);
-/// Atomic and durable. Routine updates overwrite one sector and need no temporary file.
-Status write_config_db_record(const std::string& directory, const ConfigDbRecord& record);
+/// Atomic and durable. Routine updates overwrite one sector and need no temporary file; with
+/// Flush::No, a power failure can undo those.
+Status write_config_db_record(const std::string& directory, const ConfigDbRecord& record,
+                              Flush flush = Flush::Yes);
 
 }  // namespace cfsgate::store

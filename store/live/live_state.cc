@@ -99,6 +99,16 @@ Status LiveState::begin_use(const JournalMark& mark) {
     return save(state);
 }
 
+Status LiveState::resume_use(const JournalMark& mark) {
+    std::vector<std::string> names = CFSGATE_TRY(history_files(directory_));
+    const bool is_listed = state_.manifest && std::ranges::includes(*state_.manifest, names);
+    if (!is_listed || mark.segment != state_.journal.segment) return begin_use(mark);
+    const MutexLock writing(writing_);
+    manifest_ = std::move(names);
+    const std::string path = directory_ + "/" + kStateFileName;
+    return own_files_.watch(OwnFiles::Role::State, path, file_bytes(path));
+}
+
 Status LiveState::end_use(const FileSum& tree, const JournalMark& mark) {
     const MutexLock writing(writing_);
     StateFile state = state_;

@@ -41,6 +41,9 @@ public:
     Status announce_files(std::vector<std::string> names) CFSGATE_EXCLUDES(writing_, mutex_);
     /// From now on the tree may change.
     Status begin_use(const JournalMark& mark) CFSGATE_EXCLUDES(writing_, mutex_);
+    /// The same, if an earlier process of this boot has written records to the segment. It had made
+    /// the file durable by then, so the file stays unless it lacks something.
+    Status resume_use(const JournalMark& mark) CFSGATE_EXCLUDES(writing_, mutex_);
     /// The state of a store that nobody uses; `tree` is its tree.mdb.
     Status end_use(const FileSum& tree, const JournalMark& mark) CFSGATE_EXCLUDES(writing_, mutex_);
     /// The next start makes tree.mdb anew.

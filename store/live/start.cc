@@ -107,7 +107,7 @@ Status Start::look_for_tree() {
 /// Opens tree.mdb as the last process left it. If that is damaged or cannot be read, it is to be rebuilt.
 Status Start::trust_tree() {
     const std::string& file = tree_.file();
-    struct stat info{};
+    struct stat info {};
     if (::stat(file.c_str(), &info) != 0) return fail(Errno::Corrupt, file + " is missing");
     // LMDB would begin a new tree in it.
     if (info.st_size == 0) return fail(Errno::Corrupt, file + " is empty");
@@ -342,7 +342,9 @@ Status Start::take_into_use() {
     CFSGATE_TRY(begin_journal());
     CFSGATE_TRY(delete_temporary_files(options_.directory));
     drop_new_store(options_.directory);
-    return state_.begin_use(journal_->mark());
+    const JournalMark mark = journal_->mark();
+    const bool continues = kind_ == StartKind::Resumed && journal_->appended() > mark.last;
+    return continues ? state_.resume_use(mark) : state_.begin_use(mark);
 }
 
 std::string_view to_string(StartKind kind) {
