@@ -45,6 +45,14 @@ RemovalGuard::Published removals_of_takeover(const TreeReader& before, const Tre
     return published;
 }
 
+/// The entries overrule the caller: a replica can differ although it has had the same changes.
+bool is_only_behind(const Takeover& takeover, const TreeReader& before, const TakeoverPlan& plan,
+                    const TakeoverReport& report) {
+    if (takeover.common == Version()) return false;
+    return takeover.common < before.head().version ||
+           (!report.diverged && plan.head.version > takeover.common);
+}
+
 /// Opens tree.mdb anew, once nobody has been reading it for long. Until then others can change the tree.
 Status renew_file(Checkpoints& checkpoints, lmdb::Environment& environment, Mutex& batch_mutex) {
     const auto deadline = std::chrono::steady_clock::now() + kReadersPatience;
@@ -300,7 +308,7 @@ Result<TakeoverReport> StoreImpl::perform(const Takeover& takeover) {
                         "journal record too large: " + std::to_string(record.size()) +
                             " bytes for the state transfer from " + takeover.from);
         }
-        if (report.has_lost_configuration)
+        if (report.has_lost_configuration && !is_only_behind(takeover, *before, plan, report))
             report.snapshot = CFSGATE_TRY(past_.keep_tree(report.diverged));
         CFSGATE_TRY(observe_takeover(*before, plan, removal_observer_));
         report.sequence = journal_->add(std::move(record));

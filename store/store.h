@@ -160,10 +160,10 @@ public:
     virtual Result<std::unique_ptr<Batch>> begin() = 0;
 
     /// Makes the tree that of another member, in one transaction: the new tree whole, or nothing. It
-    /// is journaled like a batch, and as durable after sync(). Where entries are lost, a snapshot of
-    /// the tree is written first and kept (history/snapshots.h). To be called like begin(), with no
-    /// batch open. Errors: BadMessage where the result is no tree or has another index; NoSpace,
-    /// InputOutput; ReadOnly in the error state.
+    /// is journaled like a batch, and as durable after sync(). If configuration may be lost, a
+    /// snapshot of the tree is written first and kept (history/snapshots.h). To be called like begin(),
+    /// with no batch open. Errors: BadMessage where the result is no tree or has another index;
+    /// NoSpace, InputOutput; ReadOnly in the error state.
     virtual Result<TakeoverReport> take_over(const Takeover& takeover) = 0;
 
     /// Puts every journal record up to `upto` on stable storage (Durable), or returns (Relaxed).

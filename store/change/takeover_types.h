@@ -29,6 +29,9 @@ struct Takeover {
     std::string from;   ///< whose tree it is, for the log and the journal
     /// The administrator has replaced the database, so what disappears is no mass deletion.
     bool is_requested = false;
+    /// The last version that both trees passed through, if the other tree is known to have all of
+    /// this one's configuration changes. No snapshot is needed then. 0: that is not known.
+    Version common = {};
 };
 
 /// The result of a takeover.

@@ -222,6 +222,37 @@ TEST_F(TakeOverTest, WhoWasBehindHasNotDiverged) {
     EXPECT_TRUE(report.snapshot) << "it is likely, and not certain";
 }
 
+TEST_F(TakeOverTest, ATreeThatIsKnownToBeBehindNeedsNoSnapshot) {
+    make_both({file(2, 0, "f", "old"), file(3, 0, "gone", "")},
+              {changed(file(2, 0, "f", "new"), 150)});
+    Takeover takeover = takeover_of(*leader, *store);
+    takeover.common = Version(100);
+    EXPECT_FALSE(take(store->take_over(takeover)).snapshot);
+    expect_taken_over();
+}
+
+TEST_F(TakeOverTest, LaterHeartbeatsOfATreeThatIsBehindNeedNoSnapshot) {
+    make_both({file(2, 0, "f", "old")}, {changed(file(2, 0, "f", "new"), 60)});
+    Takeover takeover = takeover_of(*leader, *store);
+    takeover.common = Version(50);
+    EXPECT_FALSE(take(store->take_over(takeover)).snapshot);
+}
+
+TEST_F(TakeOverTest, AReplicaThatDiffersAfterTheSameChangesIsKept) {
+    make_both({file(2, 0, "f", "ours")}, {file(2, 0, "f", "theirs")});
+    Takeover takeover = takeover_of(*leader, *store);
+    takeover.common = Version(100);
+    EXPECT_TRUE(take(store->take_over(takeover)).snapshot);
+}
+
+TEST_F(TakeOverTest, AnExtraEntryAtTheSameVersionIsKept) {
+    store = make(directory, 100, {file(2, 0, "extra", "x")});
+    leader = make(other, 100, {});
+    Takeover takeover = takeover_of(*leader, *store);
+    takeover.common = Version(100);
+    EXPECT_TRUE(take(store->take_over(takeover)).snapshot);
+}
+
 TEST_F(TakeOverTest, RuntimeStateIsReplacedWithoutASnapshot) {
     make_both({file(2, 0, "f.tmp.7", "old")}, {changed(file(2, 0, "f.tmp.7", "new"), 150)});
     const TakeoverReport report = take_over();
