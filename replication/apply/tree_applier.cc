@@ -232,6 +232,7 @@ Result<Committed> TreeApplier::commit(Commit effect) {
     takeover.entries = std::move(effect.updates);
     takeover.index = std::move(effect.leader_index);
     takeover.from = describe(effect.leader);
+    takeover.common = effect.common;
     const store::TakeoverReport report = CFSGATE_TRY(store_.take_over(takeover));
     if (report.snapshot) {
         log_->info("saved the state before the resync from {} in {}", takeover.from,

@@ -189,6 +189,7 @@ struct Commit {
     std::string leader_index;
     std::vector<Entry> updates;
     std::optional<BeginEpoch> begin = {};  ///< with Conduct::Ranked
+    Version common = {};                   ///< as in store::Takeover; set by the lineage
 };
 /// Members' states in the values group, own one included.
 struct MergeStates {

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "replication/core/epoch_protocol.h"
+#include "replication/core/winner.h"
 #include "replication/lineage/ancestor.h"
 #include "replication/lineage/checked_file.h"
 #include "replication/lineage/fork_file.h"
@@ -251,7 +252,7 @@ Status LineageKeeper::post_adopted_edits(const Epoch& edits, const std::string& 
     return store::post_notice(options_.directory, notice);
 }
 
-Result<bool> LineageKeeper::before_takeover(const Commit& commit) {
+Result<bool> LineageKeeper::before_takeover(Commit& commit) {
     CFSGATE_TRY(load());
     epoch_.reset();
     BeginEpoch begin = commit.begin.value();
@@ -262,6 +263,9 @@ Result<bool> LineageKeeper::before_takeover(const Commit& commit) {
         return false;
     const std::string id = fork_id_of(CFSGATE_TRY(store_.encoded_index()));
     if (finding.adopted_edits) CFSGATE_TRY(post_adopted_edits(*finding.adopted_edits, id));
+    if (!begin.start.is_mixed &&
+        !is_fork(record_.lineage, begin.start.inherited.value_or(Lineage())))
+        commit.common = finding.kept;
     if (!finding.paths.empty()) {
         const Fork fork{id, options_.clock(), commit.leader.node, std::move(finding.paths)};
         pending_fork_ = fork;

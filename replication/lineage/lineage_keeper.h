@@ -67,8 +67,8 @@ public:
     /// After begin() or after_takeover().
     EpochBegun begun() const;
     /// Keeps the displaced changes, and prepares the lineage for a crash during the takeover. False:
-    /// the winning state belongs to another cluster, and the takeover must not happen.
-    Result<bool> before_takeover(const Commit& commit);
+    /// the winning state belongs to another cluster, and the takeover must not happen. Sets `common`.
+    Result<bool> before_takeover(Commit& commit);
     DueWrite after_takeover();
 
     /// True if it may be reported. It never replaces a newer file, and fails only if the store does.

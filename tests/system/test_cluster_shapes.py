@@ -242,8 +242,7 @@ def test_a_node_comes_back_with_an_old_store(ring, whole, tmp_path):
     assert read(node, "old") == b"as it is"
     assert read(node, "since-99") == b"99" * 100
     cluster.wait_for(lambda: not os.path.exists(path(node, "gone")), 2, "it is gone")
-    # Nothing says that this tree is an older one of the same history: what differs is kept.
-    assert len(lost(node) - before) == 1
+    assert lost(node) == before, "its lineage shows that it was only behind"
 
 
 def test_a_new_node_with_an_empty_store(ring, whole):
