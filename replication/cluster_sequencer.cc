@@ -87,6 +87,7 @@ public:
         : store_(store),
           values_(*options.values),
           deadline_(options.deadline),
+          is_handing_over_(options.is_handing_over),
           log_(log),
           mailbox_(std::move(mailbox)),
           node_(store, options, *this, log),
@@ -216,6 +217,7 @@ private:
     const store::Store& store_;
     Values& values_;
     const milliseconds deadline_;
+    const std::function<bool()> is_handing_over_;
     Logger log_;
     std::shared_ptr<Mailbox> mailbox_;
     /// Others change the tree at any time, so also while the observer is set or taken away.
@@ -297,7 +299,7 @@ void Cluster::stop() {
     }
     serving_file_.update();
     applier_.stop();
-    if (const Status closed = lineage_.close(); !closed) {
+    if (const Status closed = is_handing_over_() ? Status() : lineage_.close(); !closed) {
         log_->warn("cannot close the lineage: {}", closed.error().detail);
     }
     // The end of one append is the beginning of the next one.
