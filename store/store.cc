@@ -11,6 +11,7 @@
 #include "store/change/record.h"
 #include "store/change/take_over.h"
 #include "store/files/file_sum.h"
+#include "store/files/segment.h"
 #include "store/files/space_probe.h"
 #include "store/live/create.h"
 #include "store/live/small_disk.h"
@@ -426,11 +427,18 @@ Status StoreImpl::leave_clean() {
     return {};
 }
 
-Status StoreImpl::close() {
+Result<Store::Ending> StoreImpl::end(Ending wanted) {
     checkpoints_.stop();
     maintenance_.stop();
     recovery_.stop();
     if (tree_.watch().is_suspected()) examine_tree();
+    // The next start needs `state` and the segment, unless a clean stop vouches for tree.mdb.
+    if (wanted == Ending::Handover && check_files() && need_whole_tree() && !failure() &&
+        file_identity(options_.directory + "/" + kStateFileName) &&
+        file_identity(segment_path(options_.directory, journal_->mark().segment)) &&
+        checkpoints_.write()) {
+        return Ending::Handover;
+    }
     if (!need_whole_tree() || failure()) {
         if (const auto recovered = try_recover(); !recovered) {
             log_->error("{}", recovered.error().detail);
@@ -441,7 +449,7 @@ Status StoreImpl::close() {
     tree_.close();
     if (!left)
         return fail(left.error().code, "cannot mark the store clean: " + left.error().detail);
-    return {};
+    return Ending::Clean;
 }
 
 Result<std::unique_ptr<Store>> Store::open(StoreOptions options, Logger log) {

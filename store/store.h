@@ -223,8 +223,16 @@ public:
     virtual Result<PurgeReport> purge_history(const std::string& path,
                                               const UnmergedSource& unmerged = {}) = 0;
 
-    /// Everything on stable storage, state "clean", tree.mdb closed. The last call; no view is left.
-    virtual Status close() = 0;
+    enum class Ending : std::uint8_t {
+        Clean,  ///< everything on stable storage, state "clean", tree.mdb closed
+        Handover,  ///< no flush; the next process gets tree.mdb's descriptor, and starts as after a crash
+    };
+    /// The last call. Returns how the store has ended: one with a fault is never handed over.
+    virtual Result<Ending> end(Ending wanted) = 0;
+    Status close() {
+        CFSGATE_TRY(end(Ending::Clean));
+        return {};
+    }
 };
 
 }  // namespace cfsgate::store

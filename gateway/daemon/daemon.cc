@@ -87,7 +87,8 @@ int Daemon::run() {
         log_->critical("{}", started.error().detail);
         report_.failed(started.error().detail);
     }
-    if (!contain("ending", [this] { stop(); })) handover_.exit_by_force("an internal error");
+    if (!contain("ending", [&] { stop(started.has_value()); }))
+        handover_.exit_by_force("an internal error");
     handover_.finish(signals_ && signals_->finish());
     log_->info("daemon stopped with exit code {}", code);
     return code;
@@ -113,8 +114,8 @@ Status Daemon::start() {
                               .mount_point = inherits_mount ? "" : options_.mount_point,
                               .control_socket = options_.control},
                              prober_));
-    Database* const database = CFSGATE_TRY(open_database());
-    CFSGATE_TRY(start_components(*database));
+    database_ = CFSGATE_TRY(open_database());
+    CFSGATE_TRY(start_components(*database_));
     CFSGATE_TRY(start_interfaces());
     CFSGATE_TRY(write_pid_file(options_.pid_file));
     pid_file_written_ = true;
@@ -317,13 +318,17 @@ int Daemon::serve() {
     return std::clamp(result, 0, kCodeMax);
 }
 
-void Daemon::stop() {
+void Daemon::stop(bool has_started) {
     if (signals_) signals_->begin_end();
     if (const int signal = stopped_by_; signal != 0) {
         ::sd_notify(0, "STOPPING=1");
         log_->info("stopping on {}", signal_name(signal));
     }
     handover_.begin_shutdown();
+    // Locks wait from here on. Only systemd passes tree.mdb on: neither --take-over nor the fallback
+    // after a failed start does.
+    if (has_started && handover_.state().keeps_mount() && handover_.descriptors().works())
+        database_->allow_handover();
     components_.stop(phase_);
     lock_.reset();
     if (pid_file_written_ && !handover_.state().keeps_mount()) ::unlink(options_.pid_file.c_str());

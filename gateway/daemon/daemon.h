@@ -49,7 +49,7 @@ private:
     Status sleep(std::chrono::milliseconds time) const;
     Status stop_if_asked() const;
     int serve();
-    void stop();
+    void stop(bool has_started);
 
     Options options_;
     StartReport report_;
@@ -64,6 +64,7 @@ private:
 
     std::optional<LockKeeper> lock_;
     ComponentList components_;
+    Database* database_ = nullptr;
     FileSystemComponent* core_ = nullptr;
     NfsService* nfs_ = nullptr;
     IpcComponent* ipc_ = nullptr;

@@ -70,7 +70,7 @@ public:
     Past& past() override { return past_; }
     Result<PurgeReport> purge_history(const std::string& path,
                                       const UnmergedSource& unmerged) override;
-    Status close() override;
+    Result<Ending> end(Ending wanted) override;
 
 private:
     class BatchImpl;

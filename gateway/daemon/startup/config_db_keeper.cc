@@ -76,6 +76,12 @@ Status ConfigDbKeeper::update() { return run(Purpose::Routine, nullptr); }
 
 Status ConfigDbKeeper::scrub() { return run(Purpose::Scrub, nullptr); }
 
+bool ConfigDbKeeper::can_hand_over() {
+    if (condition().failure || !run(Purpose::Handover, nullptr)) return false;
+    const MutexLock lock(copy_mutex_);
+    return !copy_.has_wal() && !copy_.rows().was_modified();
+}
+
 void ConfigDbKeeper::finish(const store::ReadView& tree) {
     if (!run(Purpose::Stop, &tree)) return;
     auto state = store::read_state_file(directory_);
@@ -112,6 +118,7 @@ Status ConfigDbKeeper::catch_up(Purpose purpose, const store::ReadView* closed_t
     if (found == Found::Deleted || found == Found::Obsolete) {
         return rewrite(closed_tree != nullptr ? *closed_tree : *CFSGATE_TRY(store_.read()));
     }
+    if (purpose == Purpose::Handover) return {};
     if (copy_.has_wal()) {
         CFSGATE_TRY(check_space(directory_, 0));
         // More transactions behind a blocked one could be checkpointed in part, which would leave

@@ -36,6 +36,8 @@ public:
     Status update() CFSGATE_EXCLUDES(copy_mutex_, mutex_);
     /// Updates the copy and erases deleted content from it, after a purge.
     Status scrub() CFSGATE_EXCLUDES(copy_mutex_, mutex_);
+    /// After stop(): whether the copy is intact and unedited. It can lack the last changes.
+    bool can_hand_over() CFSGATE_EXCLUDES(copy_mutex_, mutex_);
     /// After stop() and a clean Store::close(): makes the copy exact, runtime state included, and
     /// notes that in the state file. `tree` is the store as it was closed.
     void finish(const store::ReadView& tree) CFSGATE_EXCLUDES(copy_mutex_, mutex_);
@@ -47,7 +49,7 @@ public:
     Condition condition() const CFSGATE_EXCLUDES(mutex_);
 
 private:
-    enum class Purpose : std::uint8_t { Routine, Scrub, Stop };
+    enum class Purpose : std::uint8_t { Routine, Scrub, Stop, Handover };
 
     std::chrono::milliseconds poll() CFSGATE_EXCLUDES(copy_mutex_, mutex_);
     /// Reads the store unless `closed_tree` is given.

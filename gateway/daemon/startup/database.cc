@@ -129,9 +129,12 @@ Status Database::update_copy() { return keeper_ ? keeper_->update() : Status(); 
 Status Database::close(const std::function<void(const char*)>& phase) {
     phase("stopping config.db updates");
     stop();
+    // An edited copy is made exact, so that its edits reach pmxcfs if no further start succeeds.
+    const bool hands_over = may_hand_over_ && (!keeper_ || keeper_->can_hand_over());
     const auto tree = store_->read();
     phase("closing the store");
-    CFSGATE_TRY(store_->close());
+    using enum store::Store::Ending;
+    if (CFSGATE_TRY(store_->end(hands_over ? Handover : Clean)) == Handover) return {};
     if (const Status left = tree ? leave_lineage_copy(directory_, **tree) : Status(); !left)
         log_->warn("offline backups will lack the lineage: {}", left.error().detail);
     phase("writing config.db");
@@ -159,7 +162,7 @@ void Database::report(responses::Status& status) const {
     }
     if (!keeper_) return;
     responses::ConfigDb part;
-    struct stat info{};
+    struct stat info {};
     if (::stat(store::config_db_path(directory_).c_str(), &info) == 0) part.written = info.st_mtime;
     const ConfigDbKeeper::Condition condition = keeper_->condition();
     part.failure = condition.failure;

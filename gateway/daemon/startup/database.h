@@ -41,6 +41,10 @@ public:
     void start(replication::Sequencer& sequencer);
     /// Call before the sequencer is destroyed.
     void stop();
+    /// Lets close() leave the store and config.db as they are, if both are in order. The next process
+    /// must get the descriptor of tree.mdb.
+    void allow_handover() { may_hand_over_ = true; }
+    bool may_hand_over() const { return may_hand_over_; }
     /// Closes the store, then brings config.db up to date. Passes `phase` the name of each step.
     Status close(const std::function<void(const char*)>& phase);
 
@@ -58,6 +62,7 @@ private:
 
     const std::string directory_;
     Logger log_ = null_logger();
+    bool may_hand_over_ = false;
     std::unique_ptr<store::Store> store_;
     std::unique_ptr<EditMerger> merger_;
     std::unique_ptr<ConfigDbKeeper> keeper_;  ///< with ConfigDbUse::Keep
