@@ -11,6 +11,7 @@
 #include "store/change/record.h"
 #include "store/change/take_over.h"
 #include "store/files/file_sum.h"
+#include "store/files/segment.h"
 #include "store/files/space_probe.h"
 #include "store/live/create.h"
 #include "store/live/small_disk.h"
@@ -43,6 +44,14 @@ RemovalGuard::Published removals_of_takeover(const TreeReader& before, const Tre
         if (lost.what == "removed") published.removals.push_back({kRootInode, lost.path});
     }
     return published;
+}
+
+/// The entries overrule the caller: a replica can differ although it has had the same changes.
+bool is_only_behind(const Takeover& takeover, const TreeReader& before, const TakeoverPlan& plan,
+                    const TakeoverReport& report) {
+    if (takeover.common == Version()) return false;
+    return takeover.common < before.head().version ||
+           (!report.diverged && plan.head.version > takeover.common);
 }
 
 /// Opens tree.mdb anew, once nobody has been reading it for long. Until then others can change the tree.
@@ -300,7 +309,7 @@ Result<TakeoverReport> StoreImpl::perform(const Takeover& takeover) {
                         "journal record too large: " + std::to_string(record.size()) +
                             " bytes for the state transfer from " + takeover.from);
         }
-        if (report.has_lost_configuration)
+        if (report.has_lost_configuration && !is_only_behind(takeover, *before, plan, report))
             report.snapshot = CFSGATE_TRY(past_.keep_tree(report.diverged));
         CFSGATE_TRY(observe_takeover(*before, plan, removal_observer_));
         report.sequence = journal_->add(std::move(record));
@@ -418,11 +427,18 @@ Status StoreImpl::leave_clean() {
     return {};
 }
 
-Status StoreImpl::close() {
+Result<Store::Ending> StoreImpl::end(Ending wanted) {
     checkpoints_.stop();
     maintenance_.stop();
     recovery_.stop();
     if (tree_.watch().is_suspected()) examine_tree();
+    // The next start needs `state` and the segment, unless a clean stop vouches for tree.mdb.
+    if (wanted == Ending::Handover && check_files() && need_whole_tree() && !failure() &&
+        file_identity(options_.directory + "/" + kStateFileName) &&
+        file_identity(segment_path(options_.directory, journal_->mark().segment)) &&
+        checkpoints_.write()) {
+        return Ending::Handover;
+    }
     if (!need_whole_tree() || failure()) {
         if (const auto recovered = try_recover(); !recovered) {
             log_->error("{}", recovered.error().detail);
@@ -433,7 +449,7 @@ Status StoreImpl::close() {
     tree_.close();
     if (!left)
         return fail(left.error().code, "cannot mark the store clean: " + left.error().detail);
-    return {};
+    return Ending::Clean;
 }
 
 Result<std::unique_ptr<Store>> Store::open(StoreOptions options, Logger log) {

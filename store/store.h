@@ -160,10 +160,10 @@ public:
     virtual Result<std::unique_ptr<Batch>> begin() = 0;
 
     /// Makes the tree that of another member, in one transaction: the new tree whole, or nothing. It
-    /// is journaled like a batch, and as durable after sync(). Where entries are lost, a snapshot of
-    /// the tree is written first and kept (history/snapshots.h). To be called like begin(), with no
-    /// batch open. Errors: BadMessage where the result is no tree or has another index; NoSpace,
-    /// InputOutput; ReadOnly in the error state.
+    /// is journaled like a batch, and as durable after sync(). If configuration may be lost, a
+    /// snapshot of the tree is written first and kept (history/snapshots.h). To be called like begin(),
+    /// with no batch open. Errors: BadMessage where the result is no tree or has another index;
+    /// NoSpace, InputOutput; ReadOnly in the error state.
     virtual Result<TakeoverReport> take_over(const Takeover& takeover) = 0;
 
     /// Puts every journal record up to `upto` on stable storage (Durable), or returns (Relaxed).
@@ -223,8 +223,16 @@ public:
     virtual Result<PurgeReport> purge_history(const std::string& path,
                                               const UnmergedSource& unmerged = {}) = 0;
 
-    /// Everything on stable storage, state "clean", tree.mdb closed. The last call; no view is left.
-    virtual Status close() = 0;
+    enum class Ending : std::uint8_t {
+        Clean,  ///< everything on stable storage, state "clean", tree.mdb closed
+        Handover,  ///< no flush; the next process gets tree.mdb's descriptor, and starts as after a crash
+    };
+    /// The last call. Returns how the store has ended: one with a fault is never handed over.
+    virtual Result<Ending> end(Ending wanted) = 0;
+    Status close() {
+        CFSGATE_TRY(end(Ending::Clean));
+        return {};
+    }
 };
 
 }  // namespace cfsgate::store

@@ -141,7 +141,7 @@ void Applier::restart(std::deque<Work> works) {
     tree_.stop_reading_updates();
     Status ready;
     if (broken_ || tree_.has_failed()) ready = tree_.recover();
-    if (ready && lineage_ != nullptr) ready = lineage_->before_joining();
+    if (ready && lineage_ != nullptr) ready = lineage_->end_epoch();
     if (ready) broken_ = false;
     callbacks_.restarted(ready);
 }

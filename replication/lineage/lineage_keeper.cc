@@ -213,12 +213,8 @@ DueWrite LineageKeeper::record_if_due() {
     return prepare(LineageWrite::Wait::Briefly);
 }
 
-Status LineageKeeper::before_joining() {
+Status LineageKeeper::end_epoch() {
     epoch_.reset();
-    return save_pending_fork();
-}
-
-Status LineageKeeper::save_pending_fork() {
     if (!pending_fork_) return {};
     const Status saved = store_.past().create_snapshot(pending_fork_->snapshot());
     if (!saved && saved.error().code != Errno::Exists) return saved;
@@ -242,7 +238,7 @@ Status LineageKeeper::post_adopted_edits(const Epoch& edits, const std::string& 
     return store::post_notice(options_.directory, notice);
 }
 
-Result<bool> LineageKeeper::before_takeover(const Commit& commit) {
+Result<bool> LineageKeeper::before_takeover(Commit& commit) {
     CFSGATE_TRY(load());
     epoch_.reset();
     BeginEpoch begin = commit.begin.value();
@@ -253,10 +249,13 @@ Result<bool> LineageKeeper::before_takeover(const Commit& commit) {
         return false;
     const std::string id = fork_id_of(CFSGATE_TRY(store_.encoded_index()));
     if (finding.adopted_edits) CFSGATE_TRY(post_adopted_edits(*finding.adopted_edits, id));
+    if (!begin.start.is_mixed &&
+        !has_own_saves(record_.lineage, begin.start.inherited.value_or(Lineage())))
+        commit.common = finding.kept;
     if (!finding.paths.empty()) {
         const Fork fork{id, options_.clock(), commit.leader.node, std::move(finding.paths)};
         pending_fork_ = fork;
-        CFSGATE_TRY(save_pending_fork());
+        CFSGATE_TRY(end_epoch());
         log_->error(
             "split-brain: the state of node {} lacks this node's changes to {} paths; run cfsgate "
             "merge",

@@ -63,8 +63,8 @@ public:
     /// After begin() or after_takeover().
     EpochBegun begun() const;
     /// Keeps the displaced changes, and prepares the lineage for a crash during the takeover. False:
-    /// the winning state belongs to another cluster, and the takeover must not happen.
-    Result<bool> before_takeover(const Commit& commit);
+    /// the winning state belongs to another cluster, and the takeover must not happen. Sets `common`.
+    Result<bool> before_takeover(Commit& commit);
     DueWrite after_takeover();
 
     /// True if it may be reported. It never replaces a newer file, and fails only if the store does.
@@ -74,9 +74,9 @@ public:
     /// Call it after changes. A write is due if the last one has failed, or if the journal would not
     /// say enough after a crash; at most once a second.
     DueWrite record_if_due();
-    /// This node has left the group, which ends its epoch. While this fails, another state sync
-    /// would fail too, and would pause the whole cluster.
-    Status before_joining();
+    /// Call it when this node has left the group. It also saves a fork that is still pending. While that
+    /// fails, another state sync would fail too, and would pause the whole cluster.
+    Status end_epoch();
 
     /// `has_save`: not all of the changes are locks, heartbeats or temporary files.
     DueWrite before_changes(Basis basis, bool has_save);
@@ -100,7 +100,6 @@ private:
     Status save(bool is_closed = false, const std::optional<LineageRecord>& after_takeover = {});
     Result<LineageWrite> prepare(LineageWrite::Wait wait);
     bool is_routine_epoch() const;
-    Status save_pending_fork();
     LineageRecord with_epoch(const BeginEpoch& begin, Version version) const;
     Status forget_fork_without_takeover();
     Result<ChangedPaths> paths_of_fork_without_takeover() const;

@@ -342,7 +342,9 @@ Status Start::take_into_use() {
     CFSGATE_TRY(begin_journal());
     CFSGATE_TRY(delete_temporary_files(options_.directory));
     drop_new_store(options_.directory);
-    return state_.begin_use(journal_->mark());
+    const JournalMark mark = journal_->mark();
+    const bool continues = kind_ == StartKind::Resumed && journal_->appended() > mark.last;
+    return continues ? state_.resume_use(mark) : state_.begin_use(mark);
 }
 
 std::string_view to_string(StartKind kind) {

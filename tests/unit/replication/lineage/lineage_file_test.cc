@@ -310,7 +310,7 @@ TEST_F(LineageKeeperTest, OnlyAMajoritysSavesMayOvertakeTheLineageButAllLocksMay
     test::take(keeper.write(test::take(keeper.begin(BeginEpoch())).value()));
     EXPECT_EQ(test::take(keeper.before_changes(Basis::Forced, false)).value().wait, Briefly);
     EXPECT_EQ(test::take(keeper.before_changes(Basis::Forced, true)).value().wait, Fully);
-    test::take(keeper.before_joining());
+    test::take(keeper.end_epoch());
     EXPECT_EQ(wait_for(majority), Fully) << "it may have missed a change of its own";
     n1.start();
     EXPECT_EQ(wait_for(majority), Fully) << "the file may be marked as closed";
