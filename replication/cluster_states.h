@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <string>
 #include <string_view>
 
 namespace cfsgate::replication {
@@ -72,6 +73,26 @@ struct QDeviceFlags {
     bool is_voting() const { return alive && casts_vote; }
 
     friend bool operator==(const QDeviceFlags&, const QDeviceFlags&) = default;
+};
+
+/// The part of a node's status that the status response has unchanged.
+struct ClusterFacts {
+    std::string name;  ///< empty until the node list is known
+    std::uint64_t config_version = 0;
+    bool reload_rejected = false;
+    bool quorate = false;            ///< as Sequencer::shows_quorum()
+    std::int64_t quorate_since = 0;  ///< its last change, in seconds since 1970
+    bool awaits_sync = false;        ///< corosync has quorum, but the replica is not current yet
+    bool is_other_corosync = false;  ///< corosync runs another cluster's configuration
+    bool is_foreign = false;  ///< stays out of the group, because its state has another cluster ID
+    AckLimit ack_limit = AckLimit::Unknown;
+    bool requires_majority = false;       ///< configuration changes are refused without one
+    std::uint64_t awaiting_rotation = 0;  ///< applied here, not answered yet (Ack::Rotation)
+    std::uint64_t rotations = 0;          ///< markers that came back since the start
+    std::uint64_t in_flight = 0;          ///< own changes that are sent and not delivered
+    std::uint64_t held = 0;               ///< own changes that wait to be sent
+    std::uint64_t apply_waiting = 0;      ///< ordered, and not applied here yet
+    std::uint64_t apply_lag_ms = 0;       ///< age of the oldest of those
 };
 
 }  // namespace cfsgate::replication

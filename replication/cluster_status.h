@@ -55,37 +55,21 @@ struct GroupStatus {
     std::vector<NodeId> plain_members = {};
 };
 
-struct ClusterStatus {
+struct ClusterStatus : ClusterFacts {
     std::uint64_t info_version = 0;  ///< one more for each change of what `.members` shows
-    std::string name;                ///< empty: the node list is not known yet
-    std::uint64_t config_version = 0;
-    bool reload_rejected = false;
     std::uint32_t expected_votes = 0;  ///< that corosync.conf sets; 0: those of all nodes
     std::vector<NodeStatus> nodes;
     NodeId self;
-    bool quorate = false;             ///< as Sequencer::shows_quorum()
-    bool awaits_sync = false;         ///< corosync has quorum, but the replica is not current yet
     bool cannot_sync = false;         ///< and it will not be until its store works again
-    bool is_other_corosync = false;   ///< corosync runs another cluster's configuration
-    std::uint32_t quorate_since = 0;  ///< or not quorate since then; seconds since 1970
     std::string why_not_quorate;
     std::optional<Votes> votes;
-    std::uint64_t awaiting_rotation = 0;  ///< applied here, not answered yet (Ack::Rotation)
-    std::uint64_t rotations = 0;          ///< markers that came back since the start
     GroupStatus configuration;
     GroupStatus values;
     std::optional<NodeId> last_leader;
     std::optional<Verification> last_verification;
-    std::uint64_t in_flight = 0;      ///< own changes that are sent and not delivered
-    std::uint64_t held = 0;           ///< own changes that wait to be sent
-    std::uint64_t apply_waiting = 0;  ///< ordered, and not applied here yet
-    std::uint64_t apply_lag_ms = 0;   ///< age of the oldest of those
     /// When the oldest own change without a response was submitted.
     std::optional<std::chrono::steady_clock::time_point> oldest_waiting;
-    AckLimit ack_limit = AckLimit::Unknown;
     bool has_new_stores = false;     ///< as AckLimit::NewStores, whatever the ack option
-    bool requires_majority = false;  ///< configuration changes are refused without one
-    bool is_foreign = false;  ///< stays out of the group, because its state has another cluster ID
 };
 
 /// By corosync.conf; 0: the list of nodes is not known yet.

@@ -135,46 +135,30 @@ struct CorosyncConf {
     CFSGATE_FIELDS(config_version, modified, lists_this_node, qdevice_host);
 };
 
-struct Cluster {
+struct Cluster : replication::ClusterFacts {
     // For commands that print a part of a response unchanged.
     static constexpr const char* kNodes = "nodes";
     static constexpr const char* kLastVerification = "last_verification";
 
-    std::string name;  ///< empty until the node list is known
-    std::uint64_t config_version = 0;
-    bool reload_rejected = false;
     std::optional<CorosyncConf> corosync_conf;
     std::optional<ConfMismatch> conf_mismatch;
     std::uint32_t node_id = 0;
     std::vector<Node> nodes;
-    bool quorate = false;
-    std::int64_t quorate_since = 0;              ///< the last change of `quorate`
     std::optional<std::string> why_not_quorate;  ///< for display
     std::optional<Votes> votes;
     std::optional<std::uint32_t> nodes_that_may_fail;
     std::optional<std::vector<Link>> links;
     Group configuration;
     Group values;
-    std::uint64_t awaiting_rotation = 0;
-    std::uint64_t rotations = 0;
     std::optional<std::uint32_t> last_leader;
     std::optional<Verification> last_verification;
-    std::uint64_t in_flight = 0;
-    std::uint64_t held = 0;
-    std::uint64_t apply_waiting = 0;
-    std::uint64_t apply_lag_ms = 0;
     std::uint64_t corosync_wait_ms = 0;
     std::optional<LostTree> lost_tree;
     std::optional<ForcedQuorum> forced_quorum;
     std::vector<Fork> forks;
     std::vector<StrayGuest> stray_guests;
-    replication::AckLimit ack_limit = replication::AckLimit::Unknown;
-    bool requires_majority = false;
-    bool is_foreign = false;  ///< stays out of the group, because its state has another cluster ID
     /// Only from 0.2: the nodes that run without this one, although they lack its confirmed saves.
     std::vector<std::uint32_t> excluded_by;
-    bool awaits_sync = false;        ///< corosync has quorum, but the replica is not current yet
-    bool is_other_corosync = false;  ///< corosync runs another cluster's configuration
 
     bool is_in_sync() const { return configuration.state == GroupState::InSync; }
     bool is_removed() const { return corosync_conf && !corosync_conf->lists_this_node; }

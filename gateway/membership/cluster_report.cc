@@ -83,13 +83,9 @@ Result<responses::Cluster> describe_cluster(const replication::ClusterStatus& cl
                                             const ForcedQuorum& forced_quorum,
                                             const ForkNotices& forks) {
     responses::Cluster part;
-    part.name = cluster.name;
-    part.config_version = cluster.config_version;
-    part.reload_rejected = cluster.reload_rejected;
+    static_cast<replication::ClusterFacts&>(part) = cluster;
     part.node_id = cluster.self.value();
     for (const auto& node : cluster.nodes) part.nodes.push_back(node_part(node));
-    part.quorate = cluster.quorate;
-    part.quorate_since = cluster.quorate_since;
     part.why_not_quorate = unless_empty(cluster.why_not_quorate);
     if (cluster.votes) {
         part.votes = votes_part(*cluster.votes, replication::configured_votes(cluster).all);
@@ -99,21 +95,10 @@ Result<responses::Cluster> describe_cluster(const replication::ClusterStatus& cl
     part.corosync_wait_ms = static_cast<std::uint64_t>(links.unanswered_for().count());
     part.configuration = group_part(cluster.configuration);
     part.values = group_part(cluster.values);
-    part.awaiting_rotation = cluster.awaiting_rotation;
-    part.rotations = cluster.rotations;
     if (cluster.last_leader) part.last_leader = cluster.last_leader->value();
     if (const auto& last = cluster.last_verification) {
         part.last_verification = {.number = last->number, .equal = last->equal, .at = last->at};
     }
-    part.in_flight = cluster.in_flight;
-    part.held = cluster.held;
-    part.apply_waiting = cluster.apply_waiting;
-    part.apply_lag_ms = cluster.apply_lag_ms;
-    part.ack_limit = cluster.ack_limit;
-    part.requires_majority = cluster.requires_majority;
-    part.is_foreign = cluster.is_foreign;
-    part.awaits_sync = cluster.awaits_sync;
-    part.is_other_corosync = cluster.is_other_corosync;
     for (responses::Node& node : part.nodes) {
         node.stays_out = node.id == part.node_id ? cluster.is_foreign
                                                  : node.online && forks.stays_out(node.name);
