@@ -85,9 +85,7 @@ public:
     Cluster(store::Store& store, const store::StoreOptions& store_options,
             const ClusterOptions& options, std::shared_ptr<Mailbox> mailbox, const Logger& log)
         : store_(store),
-          values_(*options.values),
-          deadline_(options.deadline),
-          is_handing_over_(options.is_handing_over),
+          options_(options),
           log_(log),
           mailbox_(std::move(mailbox)),
           node_(store, options, *this, log),
@@ -99,7 +97,7 @@ public:
     ~Cluster() override { stop(); }
 
     void start() override {
-        values_.connect([this](SubmitValue message) {
+        options_.values->connect([this](SubmitValue message) {
             post([this, message = std::move(message)] { node_.values().send(message); });
         });
         thread_ = std::thread([this] { run(); });
@@ -215,9 +213,7 @@ private:
     void publish() CFSGATE_EXCLUDES(mutex_);
 
     const store::Store& store_;
-    Values& values_;
-    const milliseconds deadline_;
-    const std::function<bool()> is_handing_over_;
+    const ClusterOptions options_;
     Logger log_;
     std::shared_ptr<Mailbox> mailbox_;
     /// Others change the tree at any time, so also while the observer is set or taken away.
@@ -257,7 +253,7 @@ private:
 };
 
 Completion Cluster::after_reload(Completion done) {
-    const SteadyTime latest = now() + deadline_ / 2;
+    const SteadyTime latest = now() + options_.deadline / 2;
     return [this, latest, done = std::move(done)](Result<Outcome> outcome) {
         if (!outcome) return done(std::move(outcome));
         post([this, latest, done, saved = *outcome] {
@@ -292,14 +288,14 @@ Applier::Callbacks Cluster::applier_callbacks() {
 
 void Cluster::stop() {
     if (stopped_.exchange(true)) return;
-    values_.connect({});
+    options_.values->connect({});
     if (thread_.joinable()) {
         post([this] { stopping_ = true; });
         thread_.join();
     }
     activity_file_.update();
     applier_.stop();
-    if (const Status closed = is_handing_over_() ? Status() : lineage_.close(); !closed) {
+    if (const Status closed = options_.is_handing_over() ? Status() : lineage_.close(); !closed) {
         log_->warn("cannot close the lineage: {}", closed.error().detail);
     }
     // The end of one append is the beginning of the next one.
@@ -482,7 +478,7 @@ void Cluster::read_nodes() {
         }
         return;
     }
-    tell_config_version(values_, config->config_version, log_);
+    tell_config_version(*options_.values, config->config_version, log_);
     node_.on_config(std::move(*config));
 }
 

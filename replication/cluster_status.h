@@ -56,11 +56,11 @@ struct GroupStatus {
 };
 
 struct ClusterStatus : ClusterFacts {
-    std::uint64_t info_version = 0;  ///< one more for each change of what `.members` shows
+    std::uint64_t info_version = 0;    ///< one more for each change of what `.members` shows
     std::uint32_t expected_votes = 0;  ///< that corosync.conf sets; 0: those of all nodes
     std::vector<NodeStatus> nodes;
     NodeId self;
-    bool cannot_sync = false;         ///< and it will not be until its store works again
+    bool cannot_sync = false;  ///< and it will not be until its store works again
     std::string why_not_quorate;
     std::optional<Votes> votes;
     GroupStatus configuration;
@@ -69,7 +69,7 @@ struct ClusterStatus : ClusterFacts {
     std::optional<Verification> last_verification;
     /// When the oldest own change without a response was submitted.
     std::optional<std::chrono::steady_clock::time_point> oldest_waiting;
-    bool has_new_stores = false;     ///< as AckLimit::NewStores, whatever the ack option
+    bool has_new_stores = false;  ///< as AckLimit::NewStores, whatever the ack option
 };
 
 /// By corosync.conf; 0: the list of nodes is not known yet.

@@ -29,20 +29,9 @@ void put_lineage_record(ByteWriter& out, const LineageRecord& record) {
     out.put(record.version.value());
 }
 
-LineageRecord take_lineage_record(ByteReader& in, int format) {
-    LineageRecord record{format == 2 ? take_standing_2(in) : take_standing(in)};
-    record.sequence = Sequence(in.take<std::uint64_t>());
-    record.version = Version(in.take<std::uint64_t>());
-    return record;
-}
-
 /// Format 1 does not say which epochs changed the configuration, so all are assumed to. Members that
 /// are upgraded together keep their common epochs.
-LineageRecord take_lineage_record_1(ByteReader& in) {
-    const LegacyClaim legacy = take_legacy_standing(in);
-    LineageRecord record{legacy};
-    record.sequence = Sequence(in.take<std::uint64_t>());
-    record.version = Version(in.take<std::uint64_t>());
+LineageRecord convert_lineage_1(LineageRecord record, const LegacyClaim& legacy) {
     auto& epochs = record.lineage.epochs;
     if (epochs.empty()) return record;
     // Its ID follows from that of the first epoch, which began with this state.
@@ -58,6 +47,15 @@ LineageRecord take_lineage_record_1(ByteReader& in) {
     record.lineage.unrecorded = solitary != nullptr ? solitary->start : record.version;
     if (solitary == nullptr) epochs.back().is_mixed = true;
     return record;
+}
+
+LineageRecord take_lineage_record(ByteReader& in, int format) {
+    const LegacyClaim legacy = format == 1 ? take_legacy_standing(in) : LegacyClaim();
+    LineageRecord record{legacy};
+    if (format > 1) record = {format == 2 ? take_standing_2(in) : take_standing(in)};
+    record.sequence = Sequence(in.take<std::uint64_t>());
+    record.version = Version(in.take<std::uint64_t>());
+    return format == 1 ? convert_lineage_1(std::move(record), legacy) : record;
 }
 
 tl::unexpected<Error> outdated_lineage() {
@@ -131,14 +129,11 @@ Result<LineageFile> read_lineage_file(const std::string& directory) {
         body = read_checked_file(path, lineage_title(--format));
     if (!body) return tl::unexpected(body.error());
     ByteReader in(*body);
-    const auto take_record = [&] {
-        return format == 1 ? take_lineage_record_1(in) : take_lineage_record(in, format);
-    };
     LineageFile file;
     file.store_id = in.take<std::uint64_t>();
     file.is_closed = in.take<std::uint8_t>() != 0;
-    file.record = take_record();
-    if (in.remaining() > 0) file.after_takeover = take_record();
+    file.record = take_lineage_record(in, format);
+    if (in.remaining() > 0) file.after_takeover = take_lineage_record(in, format);
     if (!in.finish("lineage")) return fail(Errno::Corrupt, path + ": invalid length");
     return file;
 }
