@@ -89,7 +89,6 @@ add_library(cfsgate_nfs STATIC
   nfs/server.cc
   nfs/server_loop.cc
   nfs/server_requests.cc
-  nfs/silly_callers.cc
   nfs/silly_renames.cc
   nfs/translate.cc)
 target_link_libraries(cfsgate_nfs PUBLIC cfsgate_net)

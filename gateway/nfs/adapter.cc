@@ -39,11 +39,11 @@ void VirtualTexts::drop_old(Time now) {
     std::erase_if(texts_, [&](const auto& text) { return now - text.second.made > kTextKept; });
 }
 
-ExportAdapter::ExportAdapter(FileSystem& served, ExportRules export_rules)
+ExportAdapter::ExportAdapter(FileSystem& served, ExportRules export_rules, Logger log)
     : files(served),
       rules(std::move(export_rules)),
       file_system(served.id()),
-      silly_renames(served) {
+      silly_renames(served, creates, std::move(log)) {
     std::random_device random;
     std::generate(write_verifier.begin(), write_verifier.end(),
                   [&] { return static_cast<char>(random()); });
@@ -87,7 +87,7 @@ Result<Attributes> ExportAdapter::attributes(const Request& request, FileId id) 
 Attributes ExportAdapter::as_removed(const Request& request, Attributes attributes) const {
     // A link count of 0 makes Linux look a cached name up again, but also fails fstat with ESTALE.
     const bool may_have_old_name =
-        clients_cache_names && !silly_renames.holds_for(request.address, attributes.id);
+        clients_cache_names && silly_renames.holder_of(attributes.id) != request.address;
     attributes.nlink = may_have_old_name ? 0 : 1;
     return attributes;
 }

@@ -16,7 +16,7 @@
 #include "gateway/file_system/file_system.h"
 #include "gateway/file_system/removed_files.h"
 #include "gateway/net/served_as.h"
-#include "gateway/nfs/exclusive_creates.h"
+#include "gateway/nfs/recent_creates.h"
 #include "gateway/nfs/reply_cache.h"
 #include "gateway/nfs/rpc.h"
 #include "gateway/nfs/silly_renames.h"
@@ -69,9 +69,7 @@ struct DeferredCall {
 
 struct BadArguments {};
 struct UnknownProcedure {};
-/// The call depends on a deferred deletion (SillyRenames), and is served again later.
-struct Undecided {};
-using Answer = std::variant<Reply, DeferredCall, BadArguments, UnknownProcedure, Undecided>;
+using Answer = std::variant<Reply, DeferredCall, BadArguments, UnknownProcedure>;
 
 /// The texts of virtual files as each client last saw them: size and content of one moment. Who opens a
 /// file asks for its attributes, and gets those of a new text. On the loop's thread only.
@@ -97,12 +95,12 @@ private:
 
 /// The state of the export. Outlives every change in work.
 struct ExportAdapter {
-    ExportAdapter(FileSystem& served, ExportRules export_rules);
+    ExportAdapter(FileSystem& served, ExportRules export_rules, Logger log = null_logger());
 
     FileSystem& files;
     const ExportRules rules;  ///< identities point into them
     const std::uint64_t file_system;
-    ExclusiveCreates exclusive_creates;
+    RecentCreates creates;
     std::shared_ptr<LockManager> locks;
     /// A handle holds the sum of the file system ID and its file's generation. May be null.
     std::shared_ptr<HandleGenerations> generations;
@@ -129,7 +127,8 @@ struct ExportAdapter {
     /// A removed file's attributes, with the link count that this client needs.
     Attributes as_removed(const Request& request, Attributes attributes) const;
     RemovedFiles::Which usable_if_removed(FileId id) const {
-        return silly_renames.holds(id) ? RemovedFiles::Which::Any : RemovedFiles::Which::Replaced;
+        return silly_renames.holder_of(id) ? RemovedFiles::Which::Any
+                                           : RemovedFiles::Which::Replaced;
     }
     post_op_attr post_op(const Request& request, FileId id);
 };

@@ -95,7 +95,7 @@ Order or_in_memory(const ExportAdapterPtr& adapter, Order order, FileId id,
     order.done = [adapter, id, caller = order.caller, change = std::move(change),
                   done = std::move(order.done)](Result<ChangeEffect> effect) {
         const bool is_removed = !effect && effect.error().code == Errno::StaleHandle;
-        if (is_removed && adapter->silly_renames.holds(id)) {
+        if (is_removed && adapter->silly_renames.holder_of(id)) {
             effect = change(caller);
             // To the client, the silly name is a link.
             if (effect && effect->directory.after) effect->directory.after->nlink = 1;
@@ -132,7 +132,6 @@ Answer nfs3_setattr(const ExportAdapterPtr& adapter, const Request& request) {
     if (!arguments) return BadArguments{};
     const auto id = adapter->id_of((*arguments)->object);
     if (!id) return refuse<SETATTR3res>(request, id.error());
-    if (adapter->silly_renames.is_undecided(*id)) return Undecided{};
     NewAttributes wanted = to_new_attributes((*arguments)->new_attributes);
     if ((*arguments)->guard.check != FALSE) {
         const nfstime3& ctime = (*arguments)->guard.sattrguard3_u.obj_ctime;
@@ -146,8 +145,7 @@ Answer nfs3_setattr(const ExportAdapterPtr& adapter, const Request& request) {
         // Callers without write access get the normal check.
         const auto granted = adapter->files.granted(order.caller, id);
         const bool may_write = granted && (*granted & W_OK) != 0;
-        if (may_write && (now.mode || now.uid || now.gid) &&
-            adapter->exclusive_creates.take_fresh(id)) {
+        if (may_write && (now.mode || now.uid || now.gid) && adapter->creates.take_fresh(id)) {
             now.mode.reset();
             now.uid.reset();
             now.gid.reset();
@@ -180,14 +178,13 @@ Answer nfs3_write(const ExportAdapterPtr& adapter, const Request& request) {
     if (wanted.stable > FILE_SYNC || wanted.data.data_len < wanted.count) return BadArguments{};
     const auto id = adapter->id_of(wanted.file);
     if (!id) return refuse<WRITE3res>(request, id.error());
-    if (adapter->silly_renames.is_undecided(*id)) return Undecided{};
     auto data = std::make_shared<std::string>(wanted.data.data_val, wanted.count);
     Parts parts;
     parts.harmless_to_repeat = true;
     parts.start = [adapter, id = *id, offset = wanted.offset, data](Order order) {
         if (is_padded_append(adapter->files, order.caller, id, offset, *data))
             return order.done(fail(Errno::StaleHandle));
-        if (adapter->silly_renames.holds(id)) {
+        if (adapter->silly_renames.holder_of(id)) {
             order = or_in_memory(
                 adapter, std::move(order), id,
                 [adapter, id, offset, copy = *data](const Caller& caller) {
@@ -222,9 +219,7 @@ Result<ChangeEffect> made_before(ExportAdapter& adapter, const Caller& caller, F
     const auto there = adapter.files.lookup(caller, directory, name);
     // Not there either: a guest that is configured elsewhere, or a name that no file can have.
     if (!there && there.error().code != Errno::NotFound) return tl::unexpected(there.error());
-    if (!there || !adapter.exclusive_creates.made_by(there->id, verifier)) {
-        return fail(Errno::Exists);
-    }
+    if (!there || adapter.creates.find(there->id).verifier != verifier) return fail(Errno::Exists);
     const Attributes above = CFSGATE_TRY(adapter.files.attributes(caller, directory));
     return ChangeEffect{.entry = *there, .directory = {above, above}, .target = {}};
 }
@@ -248,7 +243,7 @@ Answer nfs3_create(const ExportAdapterPtr& adapter, const Request& request) {
     const auto id = adapter->id_of((*arguments)->where.dir);
     if (!id) return refuse<CREATE3res>(request, id.error());
     const std::string name = (*arguments)->where.name;
-    if (adapter->silly_renames.is_undecided(*id, name)) return Undecided{};
+    CreateVerifier verifier;
     Parts parts;
     switch (how.mode) {
         case UNCHECKED: {
@@ -266,19 +261,19 @@ Answer nfs3_create(const ExportAdapterPtr& adapter, const Request& request) {
             break;
         case EXCLUSIVE: {
             parts.harmless_to_repeat = true;
-            const CreateVerifier verifier(how.createhow3_u.verf, NFS3_CREATEVERFSIZE);
+            verifier.assign(how.createhow3_u.verf, NFS3_CREATEVERFSIZE);
             parts.start = [adapter, id = *id, name, verifier](Order order) {
                 create_exclusive(adapter, std::move(order), id, name, verifier);
-            };
-            parts.annotate = [adapter, verifier](const ChangeEffect& effect, ReplyNote& note) {
-                if (!effect.entry) return;
-                note.verifier = verifier;
-                note.file = effect.entry->id;
-                adapter->exclusive_creates.add(note.file, verifier);
             };
             break;
         }
     }
+    parts.annotate = [adapter, verifier](const ChangeEffect& effect, ReplyNote& note) {
+        if (!effect.entry) return;
+        note.verifier = verifier;
+        note.file = effect.entry->id;
+        adapter->creates.add(note, adapter->files.now());
+    };
     parts.success = made<CREATE3res>(adapter, request, [](CREATE3res& result) -> CREATE3resok& {
         return result.CREATE3res_u.resok;
     });
@@ -305,7 +300,6 @@ Answer nfs3_mkdir(const ExportAdapterPtr& adapter, const Request& request) {
     if (!arguments) return BadArguments{};
     const auto id = adapter->id_of((*arguments)->where.dir);
     if (!id) return refuse<MKDIR3res>(request, id.error());
-    if (adapter->silly_renames.is_undecided(*id, (*arguments)->where.name)) return Undecided{};
     Parts parts;
     parts.start = [adapter, id = *id, name = std::string((*arguments)->where.name)](Order order) {
         adapter->files.make_directory(std::move(order), id, name);
@@ -328,7 +322,8 @@ DeferredCall remove(const ExportAdapterPtr& adapter, const Request& request, Fil
     Parts parts;
     parts.start = [adapter, directory, name = std::move(name), kind](Order order) {
         const auto held = kind == FileKind::File ? file_of_silly_name(name) : std::nullopt;
-        if (held && adapter->silly_renames.release(order, *held)) return;
+        if (held && adapter->silly_renames.release(order.caller, *held))
+            return order.done(ChangeEffect{});
         adapter->files.remove(std::move(order), directory, name, kind);
     };
     parts.success = [adapter, xid = request.xid, ok_of](const ChangeEffect& effect) {
@@ -347,7 +342,6 @@ Answer nfs3_remove(const ExportAdapterPtr& adapter, const Request& request) {
     if (!arguments) return BadArguments{};
     const auto id = adapter->id_of((*arguments)->object.dir);
     if (!id) return refuse<REMOVE3res>(request, id.error());
-    if (adapter->silly_renames.is_undecided(*id, (*arguments)->object.name)) return Undecided{};
     return remove<REMOVE3res>(
         adapter, request, *id, (*arguments)->object.name, FileKind::File,
         [](REMOVE3res& result) -> wcc_data& { return result.REMOVE3res_u.resok.dir_wcc; },
@@ -359,8 +353,6 @@ Answer nfs3_rmdir(const ExportAdapterPtr& adapter, const Request& request) {
     if (!arguments) return BadArguments{};
     const auto id = adapter->id_of((*arguments)->object.dir);
     if (!id) return refuse<RMDIR3res>(request, id.error());
-    const auto directory = adapter->files.lookup(request.caller(), *id, (*arguments)->object.name);
-    if (directory && adapter->silly_renames.is_undecided(directory->id, {})) return Undecided{};
     return remove<RMDIR3res>(
         adapter, request, *id, (*arguments)->object.name, FileKind::Directory,
         [](RMDIR3res& result) -> wcc_data& { return result.RMDIR3res_u.resok.dir_wcc; },
@@ -373,23 +365,16 @@ Answer nfs3_rename(const ExportAdapterPtr& adapter, const Request& request) {
     const auto from = adapter->id_of((*arguments)->from.dir);
     const auto to = adapter->id_of((*arguments)->to.dir);
     if (!from || !to) return refuse<RENAME3res>(request, from ? to.error() : from.error());
-    // A retransmitted silly rename must not wait for its own deletion.
-    if (adapter->silly_renames.is_undecided(*from, (*arguments)->from.name) &&
-        !file_of_silly_name((*arguments)->to.name)) {
-        return Undecided{};
-    }
     Parts parts;
-    parts.start = [adapter, as = request.as, client = std::string(request.address), from = *from,
-                   to = *to, name = std::string((*arguments)->from.name),
+    parts.start = [adapter, client = std::string(request.address), from = *from, to = *to,
+                   name = std::string((*arguments)->from.name),
                    new_name = std::string((*arguments)->to.name)](Order order) {
         if (const auto id = from == to ? file_of_silly_name(new_name) : std::nullopt) {
             const auto source = adapter->files.lookup(order.caller, from, name);
             if (source && source->id == *id && source->kind == FileKind::File) {
-                return adapter->silly_renames.hold(std::move(order), as, client, from, name, *id);
+                return adapter->silly_renames.hold(std::move(order), client, from, name, *id);
             }
         }
-        if (adapter->files.may_change(order.caller))
-            adapter->silly_renames.cancel_deletion(to, new_name);
         adapter->files.rename(std::move(order), from, name, to, new_name);
     };
     parts.success = [adapter, xid = request.xid](const ChangeEffect& effect) {

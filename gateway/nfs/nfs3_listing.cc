@@ -95,7 +95,6 @@ Reply refuse(const Request& request, nfsstat3 status, const post_op_attr& direct
 Answer list(ExportAdapter& adapter, const Request& request, const Wanted& wanted) {
     const auto id = adapter.id_of(wanted.directory);
     if (!id) return refuse(request, to_nfsstat3(id.error().code), {});
-    if (adapter.silly_renames.is_undecided(*id, {})) return Undecided{};
     // Before the listing: what the client keeps as the directory's state must not be newer.
     const auto attributes = adapter.attributes(request, *id);
     if (!attributes) return refuse(request, to_nfsstat3(attributes.error().code), {});

@@ -65,8 +65,6 @@ Answer nfs3_lookup(const ExportAdapterPtr& adapter, const Request& request) {
         return adapter->attributes(request, id);
     }();
     if (!directory) return failed<LOOKUP3res>(request, directory.error().code);
-    if (adapter->silly_renames.is_undecided(directory->id, (*arguments)->what.name))
-        return Undecided{};
     const auto found = find(*adapter, request, *directory, (*arguments)->what.name);
     LOOKUP3res result{};
     const post_op_attr about_directory = to_post_op(*directory, adapter->file_system);

@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "gateway/nfs/reply_cache.h"
 
+#include <algorithm>
+
+#include "gateway/net/socket_address.h"
 #include "store/base/bytes.h"
 
 namespace cfsgate::gateway::nfs {
@@ -13,6 +16,20 @@ std::string take_sized(ByteReader& in) {
 }
 
 }  // namespace
+
+std::string address_in(const RequestKey& key) {
+    ByteReader in(key);
+    const std::string bytes = take_sized(in).substr(0, 16);
+    std::array<std::uint8_t, 16> address{0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0xff, 0xff};  // IPv4-mapped
+    std::ranges::copy_backward(bytes, address.end());
+    return IpAddress::v6(address).to_string();
+}
+
+std::uint32_t procedure_in(const RequestKey& key) {
+    // Only the size and the checksum of the arguments follow it.
+    const std::size_t at = key.size() - std::min(key.size(), 3 * sizeof(std::uint32_t));
+    return ByteReader(std::string_view(key).substr(at)).take<std::uint32_t>();
+}
 
 ReplyCache::Begun ReplyCache::begin(const RequestKey& key, Time now) {
     drop_old(now);

@@ -20,6 +20,9 @@ namespace cfsgate::gateway::nfs {
 /// name: who sent it (address, proven owner, whether the port is reserved, credential), XID, program, version,
 /// procedure and a checksum of the arguments.
 using RequestKey = std::string;
+/// Two parts of a key, for one that comes from the journal. The address is text, as in Request.
+std::string address_in(const RequestKey& key);
+std::uint32_t procedure_in(const RequestKey& key);
 
 struct ReplyCacheLimits {
     std::size_t replies = 4096;

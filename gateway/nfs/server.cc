@@ -16,7 +16,6 @@ Result<std::unique_ptr<Server>> Server::start(FileSystem& files, ServerOptions o
 }
 
 void Server::resume() { loop_->resume(); }
-void Server::finish_deletions() { loop_->finish_deletions(); }
 void Server::stop() { loop_->stop(); }
 Listening Server::listening() const { return loop_->listening(); }
 const ServerCounters& Server::counters() const { return loop_->counters; }

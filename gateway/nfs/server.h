@@ -81,9 +81,6 @@ public:
 
     /// Does nothing unless the server is paused. On the owner's thread, and not after stop().
     void resume();
-    /// Waits a few seconds at most for deletions that were acknowledged early (SillyRenames). stop()
-    /// does so too, but they can only succeed while the sequencer runs.
-    void finish_deletions();
     /// Closes every connection; changes in work go on, and their replies are kept for the repeat.
     void stop();
 

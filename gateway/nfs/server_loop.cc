@@ -41,7 +41,7 @@ Server::Loop::Loop(FileSystem& files, ServerOptions options, Logger log)
     : StreamLoop("nfs-loop", options.limits, std::move(log)),
       files_(files),
       options_(std::move(options)),
-      adapter_(std::make_shared<ExportAdapter>(files, std::move(options_.rules))) {
+      adapter_(std::make_shared<ExportAdapter>(files, std::move(options_.rules), log_)) {
     adapter_->generations = options_.generations;
     adapter_->networks = options_.networks;
     adapter_->clients_cache_names = options_.clients_cache_names;
@@ -69,7 +69,6 @@ void Server::Loop::resume() {
 }
 
 void Server::Loop::stop() {
-    finish_deletions();
     if (!end_threads()) return;
     adapter_->locks->stop();
     groups_->stop();
@@ -156,10 +155,10 @@ void Server::Loop::restore_replies() {
             ++damaged;
             continue;
         }
-        if (!decoded->verifier.empty()) {
-            adapter_->exclusive_creates.add(decoded->file, decoded->verifier);
+        if (procedure_in(decoded->key) == NFSPROC3_CREATE) {
+            adapter_->creates.add(*decoded, note.time);
         } else if (decoded->file != FileId()) {
-            adapter_->exclusive_creates.take_fresh(decoded->file);
+            adapter_->creates.take_fresh(decoded->file);
         }
         replies_.finish(decoded->key, std::move(decoded->reply),
                         steady - seconds(now - std::min(now, note.time)));
@@ -209,16 +208,6 @@ void Server::Loop::on_groups(std::uint64_t id, const GroupsPtr& groups) {
 
 void Server::Loop::on_tick() {
     adapter_->virtual_texts.drop_old(now_);
-    if (adapter_->silly_renames.has_deferred_deletions()) {
-        // The adapter must outlive the deletion.
-        const auto decided = [this, adapter = adapter_, mailbox = mailbox_] {
-            mailbox->post([this] { serve_postponed(); });
-        };
-        run_change([adapter = adapter_, now = now_, log = log_, decided] {
-            adapter->silly_renames.delete_overdue(now, log, decided);
-        });
-    }
-    serve_postponed();
     answer_late();
     for_each([&](Stream& stream) {
         Connection& one = connection(stream);

@@ -21,7 +21,6 @@ public:
 
     Status start();
     void resume();
-    void finish_deletions() { adapter_->silly_renames.await_decisions(); }
     void stop();
 
     using StreamLoop::listening;
@@ -44,13 +43,6 @@ private:
         CallName name;
         std::function<std::string()> later;  ///< empty: there is no answer but the outcome
         bool answered = false;               ///< "try again later"
-    };
-
-    /// A call that was answered with Undecided. It counts as in work for its connection.
-    struct Postponed {
-        std::uint64_t connection = 0;
-        RpcCall call;
-        std::string arguments;
     };
 
     Status listen_everywhere();
@@ -76,16 +68,13 @@ private:
     KnownCredential judge_credential(Connection& connection, const std::string& credential);
     void defer(Connection& connection, const RpcCall& call, const KnownCredential& credential,
                DeferredCall deferred);
-    void serve_postponed();
     void on_answered(std::uint64_t ticket, Reply reply);
 
     // --- What goes out ---
     static void reply(Connection& connection, Reply reply, CallName name);
 
     void on_tick() override;
-    bool needs_ticks() const override {
-        return !pending_.empty() || adapter_->silly_renames.has_deferred_deletions();
-    }
+    bool needs_ticks() const override { return !pending_.empty(); }
     void answer_late();
 
     FileSystem& files_;
@@ -95,7 +84,6 @@ private:
     std::vector<SocketAddress> bound_;  ///< with rpcbind; without stand-ins
     std::vector<UniqueFd> datagrams_;
     std::unordered_map<std::uint64_t, Pending> pending_;
-    std::vector<Postponed> postponed_;
     ReplyCache replies_;
     /// For callers other than root. Their refusals must not push out what root has changed.
     ReplyCache replies_to_others_;

@@ -198,11 +198,6 @@ void Server::Loop::serve(Connection& connection, const RpcCall& call,
     if (auto* deferred = std::get_if<DeferredCall>(&*answer)) {
         return defer(connection, call, *credential, std::move(*deferred));
     }
-    if (std::holds_alternative<Undecided>(*answer)) {
-        ++connection.calls_in_work;
-        connection.work_bytes += call.arguments.size();
-        return postponed_.push_back({connection.id, call, std::string(call.arguments)});
-    }
     const bool bad = std::holds_alternative<BadArguments>(*answer);
     if (bad) counters.bad_arguments.fetch_add(1, std::memory_order_relaxed);
     ++connection.errors;
@@ -267,20 +262,7 @@ void Server::Loop::defer(Connection& connection, const RpcCall& call,
     });
 }
 
-void Server::Loop::serve_postponed() {
-    for (Postponed& one : std::exchange(postponed_, {})) {
-        Stream* stream = find(one.connection);
-        if (stream == nullptr) continue;
-        --stream->calls_in_work;
-        stream->work_bytes -= one.arguments.size();
-        one.call.arguments = one.arguments;
-        serve(connection(*stream), one.call, call_nfs3);
-        settle_later(*stream);
-    }
-}
-
 void Server::Loop::on_answered(std::uint64_t ticket, Reply done) {
-    serve_postponed();
     const auto found = pending_.find(ticket);
     if (found == pending_.end()) return;
     const Pending pending = std::move(found->second);

@@ -27,16 +27,6 @@ def knows_noalignwrite():
     return tuple(map(int, os.uname().release.split(".")[:2])) >= (6, 12)
 
 
-@contextlib.contextmanager
-def unknown_callers():
-    """The daemon cannot rely on kernel stacks, as in a container or with a remote client."""
-    cfs.run("mount", "--bind", "/dev/null", "/proc/2/stack", check=True)
-    try:
-        yield
-    finally:
-        unmount("/proc/2/stack")
-
-
 def unmount(path):
     cfs.run("umount", path, check=True, timeout=60)
 

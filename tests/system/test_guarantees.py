@@ -66,12 +66,6 @@ def place(shared, request):
         here=paths.pop(request.param), others=list(paths.values()))
 
 
-@pytest.fixture
-def unknown_callers():
-    with kernel_client.unknown_callers():
-        yield
-
-
 def read_uncached(descriptor):
     """The start of a file that is open with O_DIRECT."""
     memory = mmap.mmap(-1, 4096)
@@ -234,18 +228,18 @@ def test_a_save_is_stored_while_a_reader_still_has_the_replaced_file(place):
         assert place.daemon.get(f"{place.name}/f") == b"saved"
 
 
+@pytest.mark.parametrize("source", ["100.conf.tmp.1", "100.conf.new"])
 @pytest.mark.parametrize("is_old", [False, True])
-def test_replacing_an_open_file_is_one_change(place, is_old):
+def test_replacing_an_open_file_is_one_change(place, is_old, source):
     cfs.write(f"{place.here}/100.conf", b"old")
     with open(f"{place.here}/100.conf", "rb") as reader:
-        cfs.write(f"{place.here}/100.conf.tmp.1", b"new")
+        cfs.write(f"{place.here}/{source}", b"new")
         if is_old:
-            os.utime(f"{place.here}/100.conf.tmp.1", (1, 1))
+            os.utime(f"{place.here}/{source}", (1, 1))
         before = changes_of(place)
-        os.rename(f"{place.here}/100.conf.tmp.1", f"{place.here}/100.conf")
+        os.rename(f"{place.here}/{source}", f"{place.here}/100.conf")
         assert reader.read() == b"old"
-    assert [change[:2] for change in changes_of(place)[len(before):]] == [
-        ("rename", "100.conf.tmp.1")]
+    assert [change[:2] for change in changes_of(place)[len(before):]] == [("rename", source)]
     assert cfs.names(place.here) == ["100.conf"]
 
 
@@ -255,25 +249,25 @@ def test_replacing_an_open_file_is_one_change(place, is_old):
     "mkdir d; printf new >d/other; mv d/other f",
     "printf new >$0/source; touch -d @1 $0/source; rsync -t $0/source f"],
     ids=["sed", "mv", "mv-across", "rsync"])
-def test_a_tool_replaces_an_open_file_without_deleting_it(place, command, tmp_path):
+def test_a_tool_replaces_an_open_file_without_deleting_it_except_over_nfs(place, command, tmp_path):
     cfs.write(f"{place.here}/f", b"old")
     with open(f"{place.here}/f", "rb") as reader:
         cfs.run("bash", "-ec", command, tmp_path, cwd=place.here, check=True)
         assert reader.read() == b"old"
     assert cfs.read(f"{place.here}/f") == b"new"
-    assert "delete" not in [what for what, *_ in changes_of(place)]
+    assert ("delete" in [what for what, *_ in changes_of(place)]) == (place.interface == "nfs")
 
 
-def test_a_refused_rename_keeps_its_open_target(place):
+def test_a_refused_rename_keeps_its_open_target_except_from_another_name_over_nfs(place):
     cfs.write(f"{place.here}/f", b"kept")
     with open(f"{place.here}/f", "rb"), raises(errno.EACCES):
         os.rename(f"{place.root}/.version", f"{place.here}/f")
-    assert cfs.read(f"{place.here}/f") == b"kept"
+    assert cfs.names(place.here) == ([] if place.interface == "nfs" else ["f"])
 
 
 def test_deleting_an_open_file_is_one_change(place):
-    for name in ("f", "f.tmp.1"):
-        cfs.write(f"{place.here}/{name}", b"content")
+    cfs.write(f"{place.here}/f", b"content")
+    cfs.write(f"{place.others[0]}/f.tmp.1", b"a save through another mount")
     before = changes_of(place)
     with open(f"{place.here}/f", "r+b", buffering=0) as file:
         os.unlink(f"{place.here}/f")
@@ -285,14 +279,19 @@ def test_deleting_an_open_file_is_one_change(place):
     assert [change[:2] for change in changes_of(place)[len(before):]] == [("delete", "f")]
 
 
-@pytest.mark.usefixtures("unknown_callers")
-def test_an_open_file_is_deleted_although_a_save_of_it_has_begun(place):
-    for name in ("f", "f.tmp.1"):
-        cfs.write(f"{place.here}/{name}", b"content")
-    with open(f"{place.here}/f", "rb") as file:
-        os.unlink(f"{place.here}/f")
-        cfs.wait_for(lambda: cfs.names(place.daemon.path(place.name)) == ["f.tmp.1"], "deleted")
+def test_deleting_an_open_file_beside_an_unfinished_save_has_no_effect_over_nfs(place):
+    name = f"{place.name}.cfg"
+    for path in (name, f"{name}.tmp.1"):
+        cfs.write(f"{place.here}/{path}", b"content")
+    with open(f"{place.here}/{name}", "rb") as file:
+        os.unlink(f"{place.here}/{name}")
         assert file.read() == b"content"
+    if place.interface == "nfs":
+        cfs.wait_for(lambda: f"unfinished save: {name} (NFS client 127.0.0.1)" in place.daemon.log(),
+                     "the last close is logged")
+        assert cfs.read(f"{place.here}/{name}") == b"content"
+        os.unlink(f"{place.here}/{name}")
+    assert cfs.names(place.daemon.path(place.name)) == [f"{name}.tmp.1"]
 
 
 # What a program does after it has deleted the open file `f`, and what `f` then contains.
@@ -301,7 +300,7 @@ AFTER_DELETING = {
     "exclusive create": ("echo new | dd of=f conv=excl status=none", b"new\n"),
     "mkdir": ("perl -e 'mkdir q(f) or die $!'; rmdir f", None),
     "stat": ("test ! -e f", None),
-    "list": ('test "$(echo *)" = f.tmp.1', None),
+    "list": ('test -z "$(ls -A)"', None),
     "write": ("echo new >&7", None),
     "truncate": ("perl -e 'truncate STDOUT, 1 or die $!' >&7", None),
 }
@@ -309,23 +308,20 @@ AFTER_DELETING = {
 
 @pytest.mark.long
 @pytest.mark.parametrize("action", AFTER_DELETING)
-@pytest.mark.usefixtures("unknown_callers")
-def test_a_deleted_open_file_does_not_return_although_a_save_of_it_has_begun(place, action):
+def test_a_deleted_open_file_does_not_return(place, action):
     script, content = AFTER_DELETING[action]
-    cfs.run("bash", "-ec", "echo old >f; exec 7>>f; echo x >f.tmp.1; rm f; " + script,
-            cwd=place.here, check=True)
+    cfs.run("bash", "-ec", "echo old >f; exec 7>>f; rm f; " + script, cwd=place.here, check=True)
     stored = place.daemon.path(place.name)
     if content:
         assert cfs.read(f"{stored}/f") == content
     else:
-        cfs.wait_for(lambda: "f" not in cfs.names(stored), "deleted")
+        assert cfs.names(stored) == []
 
 
 @pytest.mark.long
-@pytest.mark.usefixtures("unknown_callers")
 def test_the_directory_of_a_deleted_open_file_can_be_removed(place):
-    cfs.run("bash", "-ec", "mkdir d; touch d/f d/f.tmp.1; exec 7<d/f; rm d/f d/f.tmp.1; rmdir d",
-            cwd=place.here, check=True)
+    cfs.run("bash", "-ec", "mkdir d; touch d/f; exec 7<d/f; rm d/f; rmdir d", cwd=place.here,
+            check=True)
 
 
 def test_an_overwrite_is_atomic_except_over_nfs(place):

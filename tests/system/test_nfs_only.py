@@ -1,10 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
 """`mount-type = nfs`: the daemon mounts the tree through the kernel's NFS client, in a guest."""
 import contextlib
+import json
 import os
+import random
 import signal
 import socket
 import subprocess
+import time
 
 import pytest
 
@@ -60,20 +63,8 @@ def test_a_reader_can_stat_a_file_that_was_replaced_from_elsewhere(make_daemon):
         assert cfs.read(daemon.path("f")) == b"longer"
 
 
-@pytest.mark.parametrize("is_export", [False, True])
-def test_a_stop_completes_the_deletion_of_an_open_file(is_export):
-    with kernel_client.Daemon(arguments=OVER_NFS) as daemon, kernel_client.unknown_callers():
-        path = f"{daemon.nfs_mount if is_export else daemon.mount}/f"
-        for name in (path, f"{path}.tmp.1"):
-            cfs.write(name, b"content")
-        with open(path, "rb"):
-            os.unlink(path)
-            daemon.restart()
-            assert "f" not in os.listdir(daemon.mount)
-
-
-@pytest.mark.parametrize("source", ["f.tmp.1", "other"])
-def test_a_killed_rename_keeps_its_open_target(source):
+@pytest.mark.parametrize("source", ["f.tmp.1", "f.new"])
+def test_a_killed_save_keeps_its_open_target(source):
     with kernel_client.Daemon() as daemon, kernel_client.Proxy(daemon.port) as proxy:
         mount = daemon.mount_nfs(port=proxy.port)
         cfs.write(f"{mount}/f", b"kept")
@@ -85,11 +76,54 @@ def test_a_killed_rename_keeps_its_open_target(source):
                 mover.kill()
             proxy.lose = set()
             proxy.disconnect()
-            daemon.restart()  # completes deferred deletions; the request is then sent again
+            daemon.restart()  # the request is then executed again
             proxy.connect()
             cfs.write(f"{mount}/later", b"")
         daemon.stop()
         assert daemon.start().get("f") == b"kept"
+
+
+def save_repeatedly(path, started):
+    temporary = f"{path}.tmp.{os.getpid()}"
+    while True:
+        with open(path, "rb"):
+            cfs.write(temporary, b"new")
+            os.write(started, b"x")
+            os.rename(temporary, path)
+
+
+@pytest.mark.long
+@pytest.mark.seconds(300)
+def test_killed_savers_delete_nothing(make_daemon):
+    daemon = make_daemon(arguments=OVER_NFS).start()
+    path, delays = daemon.path("f"), random.Random(1)
+    cfs.write(path, b"old")
+    reader, writer = os.pipe()
+    for _ in range(500):
+        with open(path, "rb") as held:
+            saver = cfs.Children()
+            saver.start(save_repeatedly, path, writer)
+            os.read(reader, 4096)
+            time.sleep(delays.uniform(0, 0.002))  # chooses the moment of the kill
+            saver.kill()
+            assert held.read() in (b"old", b"new")
+        assert daemon.get("f") in (b"old", b"new")
+    assert "kept an open file" in daemon.log(1000), "no kill came between the two requests"
+    changes = json.loads(daemon.client("log", "--json", "-n", 100000, "f").stdout)["records"]
+    assert {change["what"] for change in changes} == {"create", "write", "rename"}
+
+
+def test_a_save_by_another_client_does_not_prevent_a_deletion():
+    with kernel_client.Daemon() as daemon:
+        other = f"{daemon.base}/other"
+        os.mkdir(other)
+        cfs.cfsgate("mount-nfs", "--address", "::1", "--port", daemon.port, other, check=True)
+        daemon.nfs_mounts.append(other)
+        for name in ("f", "f.tmp.1"):
+            cfs.write(f"{other}/{name}", b"")
+        with open(f"{daemon.nfs_mount}/f", "rb"):
+            os.unlink(f"{daemon.nfs_mount}/f")
+            assert "f" not in os.listdir(daemon.mount)
 
 
 @pytest.mark.parametrize("is_export", [False, True])

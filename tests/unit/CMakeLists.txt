@@ -92,6 +92,7 @@ cfsgate_test(nfs_test PROGRAM gateway
     gateway/nfs/server_mount_test.cc
     gateway/nfs/server_reading_test.cc
     gateway/nfs/server_repeats_test.cc
+    gateway/nfs/silly_renames_test.cc
     gateway/nfs/translate_test.cc
     gateway/nfs/xdr_test.cc
   LIBRARIES cfsgate_nfs cfsgate_test_support PkgConfig::LIBNFS)

@@ -268,7 +268,6 @@ int LoopbackMount::serve() {
     while (events[0].revents == 0 && is_mounted()) {
         if (::poll(events.data(), events.size(), -1) < 0 && errno != EINTR) return errno;
     }
-    server_->finish_deletions();
     return 0;
 }
 
