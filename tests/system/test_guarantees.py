@@ -258,6 +258,14 @@ def test_a_tool_replaces_an_open_file_without_deleting_it_except_over_nfs(place,
     assert ("delete" in [what for what, *_ in changes_of(place)]) == (place.interface == "nfs")
 
 
+def test_replacing_an_open_file_from_another_name_is_one_edit(place):
+    cfs.replace(f"{place.others[0]}/f", b"old\n")
+    with open(f"{place.here}/f", "rb"):
+        cfs.run("sed", "-i", "s/old/new/", "f", cwd=place.here, check=True)
+    place.daemon.client("undo", "--yes", f"{place.name}/f")
+    assert cfs.read(f"{place.here}/f") == b"old\n"
+
+
 def test_a_refused_rename_keeps_its_open_target_except_from_another_name_over_nfs(place):
     cfs.write(f"{place.here}/f", b"kept")
     with open(f"{place.here}/f", "rb"), raises(errno.EACCES):

@@ -157,9 +157,14 @@ private:
     }
 
     bool continues_write(const Save& previous, const Save& save) {
-        if (!may_be_one_writer(previous, save) || !save.after || !save.other_path.empty())
-            return false;
+        if (!may_be_one_writer(previous, save) || !save.after) return false;
         const std::int64_t seconds = seconds_between(previous, save);
+        // Over NFS, a rename deletes its open target first. Its source is older than that deletion.
+        if (previous.origin.door == Door::Nfs && is_deletion(previous) &&
+            save.after->inode.value() < previous.version.value()) {
+            return seconds <= kNextCallSeconds;
+        }
+        if (!save.other_path.empty()) return false;
         if (previous.hints.makes_backup) return seconds <= kNextStepSeconds;
         if (!is_in_place(previous) || !is_in_place(save)) return false;
         if (is_marked(save))
