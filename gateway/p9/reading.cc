@@ -17,6 +17,9 @@ namespace {
 /// In front of the data of Rread and Rreaddir.
 constexpr std::uint32_t kDataAt = kHeaderBytes + 4;
 constexpr std::uint32_t kMagic = 0x01021997;  ///< of 9P, for statfs(2)
+/// Linux splits a read into requests that are this much smaller than a message (P9_IOHDRSZ).
+constexpr std::uint32_t kReadOverheadBytes = 24;
+constexpr unsigned kReadRepeatsMax = 8;
 
 mode_t type_bits(FileKind kind) {
     switch (kind) {
@@ -56,6 +59,25 @@ Reply read_now(FileSystem& files, const OpenFile& file, std::uint64_t offset, st
     return {out.take(), std::move(*data), 0};
 }
 
+/// If a read ends before the size that Linux 6.12 has cached, it repeats the request for the rest
+/// indefinitely and recursively. Only `stat` renews that size, so nothing but an error ends the loop.
+/// A program that polls the end of a file asks for its whole buffer instead, which is another count.
+Reply read_without_loop(Session& session, Opened& opened, std::uint64_t offset,
+                        std::uint32_t count) {
+    Reply reply = read_now(session.files(), *opened.file, offset, count);
+    ShortRead& last = opened.short_read;
+    if (!reply.data.empty()) {
+        const bool is_split = count >= session.message_bytes_max() - kReadOverheadBytes;
+        if (reply.data.size() < count || is_split) last = {.end = offset + reply.data.size()};
+        return reply;
+    }
+    if (offset == 0 || offset != last.end) return reply;
+    if (last.repeats == 0) last.next_count = count;
+    if (count != last.next_count || ++last.repeats <= kReadRepeatsMax) return reply;
+    last = {};
+    return refusal(ESTALE);
+}
+
 Result<OpenedPtr> open_directory(Session& session, const Fid& fid, OpenMode mode) {
     if (mode.write) return fail(Errno::IsDirectory);
     if ((CFSGATE_TRY(session.files().granted(fid.caller(), fid.id)) & R_OK) == 0) {
@@ -89,7 +111,7 @@ Answer do_walk(Session& session, const Message&, ByteReader& in) {
         (in_place ? from->opened != nullptr : session.find(to_number) != nullptr)) {
         return refusal(EBADF);
     }
-    Fid to{from->user, from->id, {}};
+    Fid to{.user = from->user, .id = from->id, .opened = {}, .source = from_number};
     ByteWriter qids;
     std::uint16_t found = 0;
     for (const std::string& name : names) {
@@ -114,7 +136,8 @@ Answer do_getattr(Session& session, const Message&, ByteReader& in) {
     in.take<std::uint64_t>();  // which are wanted; all cost the same
     if (!in.finish("Tgetattr")) return malformed(session);
     if (fid == nullptr) return refusal(EBADF);
-    const auto attributes = attributes_of(session, *fid);
+    auto attributes = attributes_of(session, {fid->user, fid->successor.value_or(fid->id), {}});
+    if (!attributes && fid->successor) attributes = attributes_of(session, *fid);
     if (!attributes) return refusal(attributes.error());
     constexpr std::uint64_t kBlockBytes = 4096;
     constexpr std::uint64_t kNone = 0;
@@ -179,9 +202,10 @@ Answer do_lopen(Session& session, const Message&, ByteReader& in) {
     const OpenMode mode{.read = access != kOpenWriteOnly, .write = access != 0};
     if (access == kOpenAccess) return refusal(EINVAL);
     // While a file is open, Linux never looks its name up again, but clones the old file's fid.
-    if (const auto live = session.files().attributes(fid->caller(), fid->id);
+    const FileId named = fid->id;
+    if (const auto live = session.files().attributes(fid->caller(), named);
         !live && live.error().code == Errno::StaleHandle) {
-        fid->id = RemovedFiles(session.files()).successor_of(fid->id).value_or(fid->id);
+        fid->id = RemovedFiles(session.files()).successor_of(named).value_or(named);
     }
     const auto attributes = attributes_of(session, *fid);
     if (!attributes) return refusal(attributes.error());
@@ -195,6 +219,9 @@ Answer do_lopen(Session& session, const Message&, ByteReader& in) {
         session.hold_cut(*opened);
     }
     session.open(*fid, std::move(*opened));
+    // Linux also asks the old fid for the size, which must be that of the content that it now reads.
+    Fid* const source = fid->id != named ? session.find(fid->source) : nullptr;
+    if (source != nullptr && source->id == named) source->successor = fid->id;
     ByteWriter out;
     put_qid(out, *attributes);
     out.put(std::uint32_t{0});  // as much at once as fits into a message
@@ -212,7 +239,7 @@ Answer do_read(Session& session, const Message& request, ByteReader& in) {
     if (!opened->file->mode().read) return refusal(EBADF);
     opened->used = true;
     if (!session.truncations().take(*opened))
-        return read_now(session.files(), *opened->file, offset, count);
+        return read_without_loop(session, *opened, offset, count);
     const auto start = [&files = session.files(), opened, offset,
                         count](const OutcomePtr& outcome) {
         const auto read = [&files, opened, offset, count, outcome](const Status& truncated) {

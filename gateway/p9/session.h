@@ -105,6 +105,13 @@ struct ContentMark {
     std::size_t hash = 0;
 };
 
+/// The last read that Linux continues within the same call, and the empty reads that have followed it.
+struct ShortRead {
+    std::uint64_t end = 0;
+    std::uint32_t next_count = 0;  ///< of the first empty read
+    unsigned repeats = 0;          ///< empty reads with that count
+};
+
 /// The state of an open fid, beside its place.
 struct Opened {
     std::shared_ptr<OpenFile> file;  ///< none: a directory
@@ -117,6 +124,7 @@ struct Opened {
     bool closed = false;               ///< no fid has it any more
     std::vector<HeldRequest> waiting;  ///< for the end of that
     std::set<LockOwner> lock_owners;   ///< who has locked through this fid
+    ShortRead short_read;
 };
 using OpenedPtr = std::shared_ptr<Opened>;
 
@@ -124,6 +132,9 @@ struct Fid {
     std::shared_ptr<User> user;
     FileId id;
     OpenedPtr opened;  ///< none: it only names a place
+    /// If `id` was replaced: the file that the last open of its name has reached.
+    std::optional<FileId> successor = {};
+    std::uint32_t source = UINT32_MAX;  ///< the number of the fid from which it was walked
 
     Caller caller() const { return user->as->caller(); }
 };

@@ -23,8 +23,12 @@ def mount(port, path, *options):
     return path
 
 
+def release():
+    return tuple(map(int, os.uname().release.split(".")[:2]))
+
+
 def knows_noalignwrite():
-    return tuple(map(int, os.uname().release.split(".")[:2])) >= (6, 12)
+    return release() >= (6, 12)
 
 
 def unmount(path):

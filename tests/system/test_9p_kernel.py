@@ -178,6 +178,46 @@ def test_a_removed_file_stays_open(folder):
         assert os.fstat(file.fileno()).st_size == 7
 
 
+def read_without_stat(descriptor):
+    """The whole content, or the name of the error."""
+    content = b""
+    try:
+        while piece := os.pread(descriptor, 4096, len(content)):
+            content += piece
+    except OSError as error:
+        return errno.errorcode[error.errno]
+    return content
+
+
+@pytest.mark.parametrize("new", [b"new", b"much longer new content"], ids=["shorter", "longer"])
+@pytest.mark.parametrize("save", [cfs.write, cfs.replace])
+def test_a_read_ends_after_a_new_size(folder, save, new):
+    old, path = b"old content", f"{folder.nfs}/f"
+    failure = ["ESTALE", "ENODATA"] * (kernel_client.release() >= (6, 12))
+    cfs.write(f"{folder.fuse}/f", old)
+    with open(path, "rb") as holder:
+        save(f"{folder.fuse}/f", new)
+        later = os.open(path, os.O_RDONLY)
+        try:
+            assert read_without_stat(later) in [new, *failure * (len(new) < len(old))]
+            assert os.fstat(later).st_size == len(new)
+            assert read_without_stat(later) == new
+        finally:
+            os.close(later)
+        expected = [new] if save is cfs.write else [old, *failure * (len(new) > len(old))]
+        assert read_without_stat(holder.fileno()) in expected
+        for number in range(20):  # more than the daemon keeps of files that are not open
+            cfs.replace(f"{folder.fuse}/f", b"x" * number)
+        assert cfs.run("cat", path, check=True).stdout == "x" * 19
+
+
+@pytest.mark.parametrize("buffer_bytes", [1, 3, 4096])
+def test_polling_the_end_of_a_file_is_no_error(folder, buffer_bytes):
+    cfs.write(f"{folder.fuse}/f", b"old")
+    with open(f"{folder.nfs}/f", "rb", buffering=0) as file:
+        assert b"".join(file.read(buffer_bytes) for _ in range(50)) == b"old"
+
+
 def test_overwriting_is_one_change(daemon, folder):
     """A reader by FUSE sees the old content or the new, as with programs on that mount."""
     contents = [bytes([65 + number]) * 3000 for number in range(20)]
