@@ -332,6 +332,16 @@ def test_the_directory_of_a_deleted_open_file_can_be_removed(place):
             check=True)
 
 
+@pytest.mark.parametrize("command", ["cp", "mv"])
+def test_undo_restores_a_file_that_was_copied_onto_itself_through_two_mounts(place, command):
+    place.daemon.put(f"{place.name}/f", b"content")
+    cfs.run(command, f"{place.others[0]}/f", f"{place.here}/f")
+    stored = place.daemon.path(place.name)
+    if "f" not in os.listdir(stored) or cfs.read(f"{stored}/f") != b"content":
+        place.daemon.client("undo", "--yes", f"{place.name}/f")
+    assert cfs.read(f"{place.here}/f") == b"content"
+
+
 def test_an_overwrite_is_atomic_except_over_nfs(place):
     cfs.write(f"{place.here}/f", b"old")
     descriptor = os.open(f"{place.here}/f", os.O_WRONLY | os.O_TRUNC)
