@@ -21,6 +21,10 @@ Result<Attributes> find_directory(const ExportAdapter& adapter, const Caller& ca
     Attributes at = CFSGATE_TRY(adapter.files.attributes(caller, kRootId));
     for (const std::string_view component : path_components(path)) {
         at = CFSGATE_TRY(adapter.files.lookup(caller, at.id, component));
+        if (at.kind == FileKind::Symlink) {  // only the root has links, and they are relative
+            const std::string target = CFSGATE_TRY(adapter.files.readlink(at.id));
+            at = CFSGATE_TRY(find_directory(adapter, caller, join_path(kExportPath, target)));
+        }
         if (at.kind != FileKind::Directory) return fail(Errno::NotDirectory);
     }
     return at;

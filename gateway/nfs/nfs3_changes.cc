@@ -234,6 +234,24 @@ void create_exclusive(const ExportAdapterPtr& adapter, Order order, FileId direc
     adapter->files.create(std::move(attempt), directory, name, {.exclusive = true});
 }
 
+/// An initial size or time is a second change, whose reply answers the create.
+Order then_set(const ExportAdapterPtr& adapter, Order order, const NewAttributes& wanted) {
+    if (wanted.size.value_or(0) == 0 && !wanted.mtime) return order;
+    const auto set = [adapter, order, wanted](Result<ChangeEffect> effect) {
+        if (!effect) return order.done(std::move(effect));
+        NewAttributes initial;
+        initial.size = wanted.size;
+        initial.mtime = wanted.mtime;
+        adapter->files.set_attributes(order, effect->entry->id, initial);
+    };
+    return {.caller = order.caller, .done = set};
+}
+
+/// RFC 1813, 3.2. The codec refuses a NUL.
+bool is_invalid_name(std::string_view name) {
+    return name.empty() || name.find('/') != std::string_view::npos;
+}
+
 }  // namespace
 
 Answer nfs3_create(const ExportAdapterPtr& adapter, const Request& request) {
@@ -243,30 +261,21 @@ Answer nfs3_create(const ExportAdapterPtr& adapter, const Request& request) {
     const auto id = adapter->id_of((*arguments)->where.dir);
     if (!id) return refuse<CREATE3res>(request, id.error());
     const std::string name = (*arguments)->where.name;
+    if (is_invalid_name(name)) return refuse<CREATE3res>(request, NFS3ERR_ACCES);
     CreateVerifier verifier;
     Parts parts;
-    switch (how.mode) {
-        case UNCHECKED: {
-            parts.harmless_to_repeat = true;
-            const auto size = to_new_attributes(how.createhow3_u.obj_attributes).size;
-            parts.start = [adapter, id = *id, name, size](Order order) {
-                adapter->files.create(std::move(order), id, name, {.size = size});
-            };
-            break;
-        }
-        case GUARDED:
-            parts.start = [adapter, id = *id, name](Order order) {
-                adapter->files.create(std::move(order), id, name, {.exclusive = true});
-            };
-            break;
-        case EXCLUSIVE: {
-            parts.harmless_to_repeat = true;
-            verifier.assign(how.createhow3_u.verf, NFS3_CREATEVERFSIZE);
-            parts.start = [adapter, id = *id, name, verifier](Order order) {
-                create_exclusive(adapter, std::move(order), id, name, verifier);
-            };
-            break;
-        }
+    parts.harmless_to_repeat = how.mode != GUARDED;
+    if (how.mode == EXCLUSIVE) {
+        verifier.assign(how.createhow3_u.verf, NFS3_CREATEVERFSIZE);
+        parts.start = [adapter, id = *id, name, verifier](Order order) {
+            create_exclusive(adapter, std::move(order), id, name, verifier);
+        };
+    } else {
+        const NewAttributes wanted = to_new_attributes(how.createhow3_u.obj_attributes);
+        const CreateMode mode{.exclusive = how.mode == GUARDED, .size = wanted.size};
+        parts.start = [adapter, id = *id, name, mode, wanted](Order order) {
+            adapter->files.create(then_set(adapter, std::move(order), wanted), id, name, mode);
+        };
     }
     parts.annotate = [adapter, verifier](const ChangeEffect& effect, ReplyNote& note) {
         if (!effect.entry) return;
@@ -274,21 +283,15 @@ Answer nfs3_create(const ExportAdapterPtr& adapter, const Request& request) {
         note.file = effect.entry->id;
         adapter->creates.add(note, adapter->files.now());
     };
-    parts.success = made<CREATE3res>(adapter, request, [](CREATE3res& result) -> CREATE3resok& {
+    const auto usual = made<CREATE3res>(adapter, request, [](CREATE3res& result) -> CREATE3resok& {
         return result.CREATE3res_u.resok;
     });
-    if (how.mode == UNCHECKED) {
-        // If the file was there before, the change was one of the file.
-        parts.success = [adapter, directory = *id, as = request.as,
-                         usual = std::move(parts.success)](const ChangeEffect& effect) {
-            if (effect.directory.after && effect.directory.after->id == directory) {
-                return usual(effect);
-            }
-            ChangeEffect entry_alone;
-            entry_alone.entry = effect.entry;
-            return usual(entry_alone);
-        };
-    }
+    // If the file was there before or has got its attributes, the change was one of the file.
+    parts.success = [directory = *id, usual](ChangeEffect effect) {
+        if (!effect.directory.after || effect.directory.after->id != directory)
+            effect.directory = {};
+        return usual(effect);
+    };
     parts.failure = failure_about<CREATE3res>(
         adapter, request, *id,
         [](CREATE3res& result) -> wcc_data& { return result.CREATE3res_u.resfail.dir_wcc; });
@@ -300,6 +303,7 @@ Answer nfs3_mkdir(const ExportAdapterPtr& adapter, const Request& request) {
     if (!arguments) return BadArguments{};
     const auto id = adapter->id_of((*arguments)->where.dir);
     if (!id) return refuse<MKDIR3res>(request, id.error());
+    if (is_invalid_name((*arguments)->where.name)) return refuse<MKDIR3res>(request, NFS3ERR_ACCES);
     Parts parts;
     parts.start = [adapter, id = *id, name = std::string((*arguments)->where.name)](Order order) {
         adapter->files.make_directory(std::move(order), id, name);
@@ -365,6 +369,7 @@ Answer nfs3_rename(const ExportAdapterPtr& adapter, const Request& request) {
     const auto from = adapter->id_of((*arguments)->from.dir);
     const auto to = adapter->id_of((*arguments)->to.dir);
     if (!from || !to) return refuse<RENAME3res>(request, from ? to.error() : from.error());
+    if (is_invalid_name((*arguments)->to.name)) return refuse<RENAME3res>(request, NFS3ERR_ACCES);
     Parts parts;
     parts.start = [adapter, client = std::string(request.address), from = *from, to = *to,
                    name = std::string((*arguments)->from.name),

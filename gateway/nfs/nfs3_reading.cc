@@ -36,9 +36,11 @@ Result<Attributes> find(ExportAdapter& adapter, const Request& request, const At
         CFSGATE_TRY(adapter.files.lookup(caller, directory.id, "."));  // whether he may search it
         return CFSGATE_TRY(adapter.files.place_of(caller, directory.id)).directory;
     }
-    const Attributes found = CFSGATE_TRY(adapter.files.lookup(caller, directory.id, name));
-    adapter.virtual_texts.renew(request.client, found.id);
-    return adapter.as_seen(request, found);
+    const auto found = adapter.files.lookup(caller, directory.id, name);
+    // Peers can create longer names, so those are looked up first.
+    if (!found) return name.size() > limits::kNameBytesMax ? fail(Errno::NameTooLong) : found;
+    adapter.virtual_texts.renew(request.client, found->id);
+    return adapter.as_seen(request, *found);
 }
 
 }  // namespace
@@ -216,7 +218,7 @@ Answer nfs3_fsinfo(const ExportAdapterPtr& adapter, const Request& request) {
     ok.dtpref = kListingBytesPreferred;
     ok.maxfilesize = limits::kFileBytesMax;
     ok.time_delta = {1, 0};
-    ok.properties = FSF3_SYMLINK | FSF3_HOMOGENEOUS | FSF3_CANSETTIME;
+    ok.properties = FSF3_HOMOGENEOUS | FSF3_CANSETTIME;
     return reply_with(request.xid, NFS3_OK, result);
 }
 

@@ -299,6 +299,24 @@ TEST_F(ServerChangesTest, AnUncheckedCreateMakesOrTakesTheFile) {
     EXPECT_EQ(status_of(kCreate, create_arguments(handle(""), "local", kUnchecked)), NFS3ERR_EXIST);
 }
 
+TEST_F(ServerChangesTest, ACreateSetsTheInitialSizeAndTime) {
+    for (const std::uint32_t mode : {kUnchecked, kGuarded}) {
+        const std::string name = std::to_string(mode);
+        const auto made = call<CREATE3res>(
+            kCreate, create_arguments(handle("d"), name, mode, {.size = 3, .mtime = 1234}));
+        ASSERT_EQ(made->status, NFS3_OK);
+        const CREATE3resok& ok = made->CREATE3res_u.resok;
+        EXPECT_EQ(bytes_of(ok.obj.post_op_fh3_u.handle), handle("d/" + name));
+        EXPECT_EQ(encoded(ok.obj_attributes), encoded(attributes("d/" + name)));
+        EXPECT_EQ(encoded(ok.dir_wcc.after), "none");
+        EXPECT_EQ(content("d/" + name), std::string(3, '\0'));
+        EXPECT_EQ(attributes("d/" + name).mtime.seconds, 1234U);
+    }
+    EXPECT_EQ(
+        status_of(kCreate, create_arguments(handle("d"), "big", kGuarded, {.size = 1U << 21})),
+        NFS3ERR_FBIG);
+}
+
 TEST_F(ServerChangesTest, AGuardedCreateMakesTheFileOrFails) {
     EXPECT_EQ(status_of(kCreate, create_arguments(handle("d"), "new", kGuarded)), NFS3_OK);
     const std::uint64_t version = tree_version();
@@ -392,10 +410,10 @@ TEST_F(ServerChangesTest, NamesOfNewEntries) {
     const std::uint64_t version = tree_version();
     const std::string d = handle("d");
     const std::vector<std::pair<std::string, nfsstat3>> names{
-        {"", NFS3ERR_NOENT},
+        {"", NFS3ERR_ACCES},
         {".", NFS3ERR_EXIST},
         {"..", NFS3ERR_EXIST},
-        {"a/b", NFS3ERR_INVAL},
+        {"a/b", NFS3ERR_ACCES},
         {std::string(256, 'n'), NFS3ERR_NAMETOOLONG},
         {std::string(60000, 'n'), NFS3ERR_NAMETOOLONG}};
     for (const auto& [name, status] : names) {

@@ -46,7 +46,8 @@ TEST_F(ServerMountTest, TheExportAndDirectoriesInIt) {
 TEST_F(ServerMountTest, WhatCannotBeMounted) {
     EXPECT_EQ(mnt("/etc/pve/d/f"), words({MNT3ERR_NOTDIR}));
     EXPECT_EQ(mnt("/etc/pve/d/f/x"), words({MNT3ERR_NOTDIR}));
-    EXPECT_EQ(mnt("/etc/pve/local"), words({MNT3ERR_NOTDIR}));
+    EXPECT_EQ(mnt("/etc/pve/local"), mnt("/etc/pve/nodes/node1"));
+    EXPECT_EQ(mnt("/etc/pve/lxc"), words({MNT3ERR_NOENT}));
     EXPECT_EQ(mnt("/etc/pve/absent"), words({MNT3ERR_NOENT}));
     for (const char* path : {"", "/", "/etc", "/etc/pvex", "/etc/pved", "/etc/pved/e", "/etc/pv",
                              "etc/pve", "/etc/pve/..", "/etc/pve/d/..", "/etc/passwd"}) {

@@ -102,6 +102,7 @@ TEST_F(ServerReadingTest, Lookup) {
     EXPECT_EQ(status_of(kLookup, where(handle("d/f"), "x")), NFS3ERR_NOTDIR);
     EXPECT_EQ(status_of(kLookup, where(handle("d/f"), "..")), NFS3ERR_NOTDIR);
     EXPECT_EQ(status_of(kLookup, where(handle(".version"), "..")), NFS3ERR_NOTDIR);
+    EXPECT_EQ(status_of(kLookup, where(handle("d"), std::string(256, 'n'))), NFS3ERR_NAMETOOLONG);
     EXPECT_EQ(status_of(kLookup, where(handle("d"), std::string(5000, 'n'))), NFS3ERR_NAMETOOLONG);
     expect_handle_errors(kLookup, opaque("f"));
 }
@@ -242,7 +243,7 @@ TEST_F(ServerReadingTest, Fsinfo) {
     EXPECT_EQ(ok.maxfilesize, 1U << 20);
     EXPECT_EQ(ok.time_delta.seconds, 1U);
     EXPECT_EQ(ok.time_delta.nseconds, 0U);
-    EXPECT_EQ(ok.properties, 0x1aU);  // symbolic links, homogeneous, times can be set
+    EXPECT_EQ(ok.properties, 0x18U);  // homogeneous, times can be set
     expect_handle_errors(kFsinfo);
 }
 
