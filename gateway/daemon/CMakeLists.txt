@@ -77,6 +77,7 @@ add_library(cfsgate_daemon STATIC
   daemon/instance.cc
   daemon/lock_keeper.cc
   daemon/logging.cc
+  daemon/nfs_port_lock.cc
   daemon/node.cc
   daemon/options.cc
   daemon/patient_log.cc

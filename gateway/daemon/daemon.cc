@@ -106,6 +106,7 @@ Status Daemon::start() {
     CFSGATE_TRY(lock_state());
     handover_.state_locked();
     phase_ = "checking for another daemon";
+    nfs_ports_.emplace(options_.control, NfsPortLock::Side::Daemon, log_).await_other_side();
     const bool inherits_ipc = handover_.descriptors().look_at(kIpcDescriptor) >= 0;
     const bool inherits_mount = handover_.state().inherits_mount();
     CFSGATE_TRY(check_unused({.ipc_service = inherits_ipc ? "" : options_.ipc,

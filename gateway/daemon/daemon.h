@@ -10,6 +10,7 @@
 #include "gateway/daemon/handover/handover.h"
 #include "gateway/daemon/lock_keeper.h"
 #include "gateway/daemon/logging.h"
+#include "gateway/daemon/nfs_port_lock.h"
 #include "gateway/daemon/node.h"
 #include "gateway/daemon/options.h"
 #include "gateway/daemon/probe.h"
@@ -63,6 +64,7 @@ private:
     bool pid_file_written_ = false;
 
     std::optional<LockKeeper> lock_;
+    std::optional<NfsPortLock> nfs_ports_;
     ComponentList components_;
     FileSystemComponent* core_ = nullptr;
     NfsService* nfs_ = nullptr;

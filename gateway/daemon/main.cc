@@ -17,6 +17,7 @@
 #include "gateway/daemon/host_check.h"
 #include "gateway/daemon/instance.h"
 #include "gateway/daemon/logging.h"
+#include "gateway/daemon/nfs_port_lock.h"
 #include "gateway/daemon/options.h"
 #include "gateway/daemon/probe.h"
 #include "gateway/daemon/shadow_daemon.h"
@@ -68,8 +69,10 @@ int unmount_dead(const daemon_ns::Options& options) {
 int refuse_nfs(const daemon_ns::Options& options) {
     daemon_ns::Logging logging(options.identity, true, options.debug);
     const cfsgate::Logger log = logging.part("nfs");
-    const auto done =
-        daemon_ns::refuse_local_nfs_calls(daemon_ns::recorded_export_ports(options), log);
+    const daemon_ns::NfsPortLock lock(options.control, daemon_ns::NfsPortLock::Side::Refuser, log);
+    if (lock.sees_other_side()) return 0;
+    const auto done = daemon_ns::refuse_local_nfs_calls(
+        daemon_ns::recorded_export_ports(options), [&] { return lock.sees_other_side(); }, log);
     if (done) return 0;
     log->error("{}", done.error().detail);
     return daemon_ns::kExitStartFailed;

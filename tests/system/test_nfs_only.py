@@ -259,3 +259,21 @@ def test_calls_fail_once_the_host_shuts_down(make_daemon):
             finally:
                 refusal.terminate()
         assert writer.returncode == 1
+
+
+@pytest.mark.parametrize("arguments", [OVER_NFS, []], ids=["nfs", "fuse"])
+def test_a_daemon_takes_the_ports_over_from_the_refusal(make_daemon, arguments):
+    """As `pmxcfs -l` does after a failed start."""
+    daemon = make_daemon(arguments=OVER_NFS).start()
+    cfs.write(daemon.path("f"), b"kept")
+    daemon.kill(clean=False)
+    with subprocess.Popen([*daemon.command(), "--refuse-nfs"]) as refusal:
+        try:
+            assert cfs.errno_of(cfs.read, daemon.path("f")) == "EIO"
+            daemon.arguments = arguments
+            daemon.spawn()
+            assert refusal.wait(timeout=30) == 0
+        finally:
+            refusal.terminate()
+    cfs.wait_for(lambda: "startup complete" in daemon.log(1), "the second start", 30)
+    assert cfs.read(daemon.path("f")) == b"kept"

@@ -167,11 +167,13 @@ bool has_server(const MountEntry& mount) {
     return !listen_at(loopback_address(server_port_of(mount))).has_value();
 }
 
-Status refuse_local_nfs_calls(const Ports& export_ports, const Logger& log) {
+Status refuse_local_nfs_calls(const Ports& export_ports, const std::function<bool()>& has_daemon,
+                              const Logger& log) {
     const ServerFilter is_ours = own_servers(export_ports);
     const auto listeners = listen_as_servers(is_ours, log);
-    return nfs::refuse_calls(
-        listeners, [&] { return !listeners.empty() && !find_awaited_servers(is_ours).empty(); });
+    return nfs::refuse_calls(listeners, [&] {
+        return !listeners.empty() && !has_daemon() && !find_awaited_servers(is_ours).empty();
+    });
 }
 
 std::jthread start_refusing_nfs_calls(const Ports& export_ports, const Logger& log) {

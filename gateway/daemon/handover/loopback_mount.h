@@ -4,6 +4,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <set>
 #include <string>
@@ -27,8 +28,9 @@ bool has_server(const MountEntry& mount);
 using Ports = std::set<std::uint16_t>;
 
 /// Fails the calls of this host's NFS mounts until the last of them is gone: those of loopback
-/// mounts, and those of the export on `export_ports`.
-Status refuse_local_nfs_calls(const Ports& export_ports, const Logger& log);
+/// mounts, and those of the export on `export_ports`. Returns earlier if `has_daemon` becomes true.
+Status refuse_local_nfs_calls(const Ports& export_ports, const std::function<bool()>& has_daemon,
+                              const Logger& log);
 /// The same until the returned thread is destroyed; it is empty if there is no such mount.
 std::jthread start_refusing_nfs_calls(const Ports& export_ports, const Logger& log);
 
