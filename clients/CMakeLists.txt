@@ -164,7 +164,8 @@ add_library(cfsgate_client_parts STATIC
   nfs/path.cc
   nfs/port_conflict.cc
   nfs/rpc_session.cc)
-target_link_libraries(cfsgate_client_parts PUBLIC cfsgate_cluster_manager PRIVATE PkgConfig::LIBNFS)
+target_link_libraries(cfsgate_client_parts PUBLIC cfsgate_cluster_manager cfsgate_mount_options
+  PRIVATE PkgConfig::LIBNFS)
 
 # Options and output of each command.
 add_library(cfsgate_clients STATIC

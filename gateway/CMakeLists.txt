@@ -68,6 +68,19 @@ target_link_libraries(cfsgate_p9 PUBLIC cfsgate_net)
 add_library(cfsgate_responses STATIC api/responses.cc api/responses_legacy.cc)
 target_link_libraries(cfsgate_responses PUBLIC cfsgate_base nlohmann_json::nlohmann_json)
 
+# The options of the mount units, for the daemon and the commands.
+foreach(unit srv-pve srv-pve9p)
+  set(file ${PROJECT_SOURCE_DIR}/etc/${unit}.mount.in)
+  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${file})
+  file(STRINGS ${file} line REGEX "^Options=")
+  string(REPLACE "Options=" "" line "${line}")
+  string(REPLACE "\${CFSGATE_NFS_PORT}" "\" + port + \"" ${unit}_options "${line}")
+endforeach()
+configure_file(api/mount_options.cc.in api/mount_options.cc @ONLY)
+add_library(cfsgate_mount_options STATIC ${CMAKE_CURRENT_BINARY_DIR}/api/mount_options.cc)
+set_target_properties(cfsgate_mount_options PROPERTIES UNITY_BUILD OFF)
+target_link_libraries(cfsgate_mount_options PRIVATE cfsgate_options)
+
 # The judgment of a status response.
 add_library(cfsgate_health STATIC
   health/cluster_text.cc

@@ -99,7 +99,8 @@ OURS = {
     "gateway/daemon/handover/machine.": [],
     "gateway/daemon/handover/loopback_mount.": [
         "store/base/", "gateway/daemon/probe.h", "gateway/daemon/handover/mount_point.h",
-        "gateway/net/listening_socket.h", "gateway/nfs/refusal.h", "gateway/nfs/server.h"],
+        "gateway/api/mount_options.h", "gateway/net/listening_socket.h", "gateway/nfs/refusal.h",
+        "gateway/nfs/server.h"],
     "gateway/daemon/handover/": ["store/base/", "gateway/fuse/mount.h", "gateway/daemon/probe.h",
                                  "gateway/daemon/exit_codes.h", "gateway/daemon/stop_signals.h",
                                  "gateway/daemon/handover/machine.h",

@@ -15,6 +15,7 @@
 #include "clients/host/command_process.h"
 #include "clients/host/mount_place.h"
 #include "clients/instance/control_client.h"
+#include "gateway/api/mount_options.h"
 #include "store/base/files.h"
 #include "store/base/unique_fd.h"
 
@@ -53,9 +54,7 @@ bool kernel_has_9p() {
 }
 
 std::string p9_mount_options(const Arguments& arguments) {
-    std::string options =
-        "trans=unix,version=9p2000.L,access=user,cache=none,msize=131072,locktimeout=1,nosuid,"
-        "nodev";
+    std::string options = gateway::default_9p_options();
     if (arguments.has(kP9ReadOnly)) options += ",ro";
     for (const std::string& extra : arguments.texts(kP9Options)) options += "," + extra;
     return options;

@@ -2,6 +2,9 @@
 #include "clients/nfs/mount_options.h"
 
 #include <cstring>
+#include <sstream>
+
+#include "gateway/api/mount_options.h"
 
 namespace cfsgate::clients {
 namespace {
@@ -16,15 +19,15 @@ std::string mount_source(const LocalExport& from) {
 }
 
 std::string mount_options(const LocalExport& from) {
-    const std::string port = std::to_string(from.port);
-    const std::string protocol = is_v6(from.address) ? "tcp6" : "tcp";
-    std::string options =
-        "vers=3,proto=" + protocol + ",port=" + port + ",mountvers=3,mountproto=" + protocol +
-        ",mountport=" + port +
-        ",nolock,hard,timeo=600,retrans=2,retry=0,resvport,sec=sys,actimeo=0,sync";
-    // srv-pve.mount uses `sloppy` instead, which would hide mistakes in the user's options here.
-    if (::strverscmp(from.kernel_release.c_str(), "6.12") >= 0) options += ",noalignwrite";
-    options += ",nosuid,nodev";
+    const bool knows_noalignwrite = ::strverscmp(from.kernel_release.c_str(), "6.12") >= 0;
+    std::string options;
+    std::istringstream defaults(gateway::default_nfs_options(from.port));
+    for (std::string option; std::getline(defaults, option, ',');) {
+        // `sloppy` would hide mistakes in the user's options.
+        if (option == "sloppy" || (option == "noalignwrite" && !knows_noalignwrite)) continue;
+        if (option.ends_with("proto=tcp") && is_v6(from.address)) option += "6";
+        options += (options.empty() ? "" : ",") + option;
+    }
     if (from.read_only) options += ",ro";
     for (const std::string& extra : from.options) options += "," + extra;
     return options;

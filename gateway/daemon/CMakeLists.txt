@@ -114,7 +114,7 @@ add_library(cfsgate_daemon STATIC
   nfs/service.cc
   p9/service.cc)
 target_link_libraries(cfsgate_daemon
-  PUBLIC cfsgate_shadow cfsgate_fuse cfsgate_http cfsgate_ipc cfsgate_rrd cfsgate_nfs cfsgate_p9 cfsgate_health cfsgate_config_db nlohmann_json::nlohmann_json
+  PUBLIC cfsgate_mount_options cfsgate_shadow cfsgate_fuse cfsgate_http cfsgate_ipc cfsgate_rrd cfsgate_nfs cfsgate_p9 cfsgate_health cfsgate_config_db nlohmann_json::nlohmann_json
   PRIVATE cfsgate_pve Boost::program_options PkgConfig::CRYPTO PkgConfig::SYSTEMD)
 
 add_executable(cfsgated daemon/main.cc)

@@ -18,6 +18,7 @@
 #include <utility>
 #include <vector>
 
+#include "gateway/api/mount_options.h"
 #include "gateway/daemon/handover/mount_point.h"
 #include "gateway/net/listening_socket.h"
 #include "gateway/nfs/refusal.h"
@@ -80,10 +81,7 @@ Status mount_loopback(const std::string& place, std::uint64_t file_system, std::
     std::ostringstream source;
     source << kLoopbackHostPrefix << std::hex << file_system << ":/etc/pve";
     // `sloppy` must precede an option that the kernel may not know, and that one must not be the last.
-    const std::string options =
-        "sloppy,noalignwrite,addr=127.0.0.1,vers=3,proto=tcp,port=" + std::to_string(port) +
-        ",mountvers=3,mountproto=tcp,mountport=" + std::to_string(port) +
-        ",nolock,hard,timeo=600,retrans=2,resvport,sec=sys,actimeo=0";
+    const std::string options = "sloppy," + default_nfs_options(port) + ",addr=127.0.0.1";
     if (::mount(source.str().c_str(), place.c_str(), "nfs", MS_NOSUID | MS_NODEV | MS_SYNCHRONOUS,
                 options.c_str()) == 0) {
         return {};
