@@ -14,8 +14,8 @@ packages_to_test="ansible-core btrfs-progs clang-format-22 corosync corosync-qde
     groff-base iproute2 libgmock-dev libgtest-dev libqb-dev nano openssl procps
     python3 python3-pytest rrdcached rrdtool rsync sqlite3 strace sudo tzdata util-linux vim"
 # Every other tier: the browser, SSH, guest kernels and real hosts.
-packages_for_further_tiers="chromium chromium-driver dropbear-bin mmdebstrap nfs-common openssh-client prometheus
-    systemd-container user-mode-linux"
+packages_for_further_tiers="chromium chromium-driver dropbear-bin mmdebstrap nfs-common openssh-client patchelf
+    prometheus systemd-container user-mode-linux"
 # The presets asan, tsan and fuzz. LLVM's symbolizer names the functions in their reports.
 packages_to_sanitize="clang-22 libclang-rt-22-dev llvm-22 mold"
 # scripts/lint; ESLint comes from npm.
@@ -58,6 +58,33 @@ install_npm_packages() {
     npm ci --prefix build/npm --cache build/npm/cache --ignore-scripts --no-audit --no-fund --loglevel=error &&
         cp build/npm/package-lock.json build/npm/installed
 }
+
+# The archive from which this machine's own release comes has the others too.
+find_archive() {
+    own=$(. /etc/os-release && echo "$VERSION_CODENAME")
+    apt-get indextargets --format '$(CODENAME) $(COMPONENT) $(REPO_URI)' 'Created-By: Packages' |
+        sed -n "s/^$own main //p" | head -n 1
+}
+
+# Unpacks Debian 13's user-mode-linux (Linux 6.12) into the directory $1, an absolute path. Debian 12
+# has no backport of it, so it gets its own C library there. The host's packages do not change.
+install_guest_kernel() (
+    "$1/usr/bin/linux.uml" --version >/dev/null 2>&1 && exit
+    echo "installing: Debian 13's user-mode-linux into $1"
+    rm -rf "$1" && mkdir -p "$1/apt/lists/partial" && cd "$1/apt" || exit
+    echo "deb $(find_archive) trixie main" >sources.list
+    trixie() {
+        apt-get -qq -o Dir::Etc::SourceList="$PWD/sources.list" -o Dir::Etc::SourceParts=- \
+            -o Dir::State::Lists="$PWD/lists" -o Dir::Cache="$PWD" -o Acquire::Languages=none \
+            -o Acquire::Retries=3 -o APT::Sandbox::User=root "$@"
+    }
+    trixie update && trixie download libc6/trixie user-mode-linux/trixie || exit
+    for package in ./*.deb; do dpkg-deb -x "$package" "$1" || exit; done
+    rm -r "$1/apt"
+    libraries=$1/usr/lib/x86_64-linux-gnu
+    patchelf --set-interpreter "$libraries/ld-linux-x86-64.so.2" --set-rpath "$libraries" \
+        "$1/usr/bin/linux.uml"
+)
 
 # Quiet unless it fails. Needs root only if something is missing.
 install_packages() {

@@ -19,6 +19,7 @@ import tempfile
 
 import guest
 
+KERNEL = "/usr/bin/linux.uml"  # of the same release as the disk
 MODULES = "/usr/lib/uml/modules"
 CODENAME = platform.freedesktop_os_release().get("VERSION_CODENAME", "")  # bookworm, trixie
 CACHE = "/var/tmp"
@@ -65,7 +66,7 @@ WantedBy=default.target
 def missing():
     """Why no such guest can be booted here, or None."""
     for program, package in (("mmdebstrap", "mmdebstrap"), ("mke2fs", "e2fsprogs"),
-                             ("dpkg-deb", "dpkg"), (guest.KERNEL, "user-mode-linux")):
+                             ("dpkg-deb", "dpkg"), (KERNEL, "user-mode-linux")):
         if not shutil.which(program, path=f"{os.environ.get('PATH', '')}:/usr/sbin:/sbin"):
             return f"no {program} (package {package})"
     return None
@@ -171,7 +172,7 @@ class DebianGuest(guest.Guest):
             self._copy = None
 
     def _command(self, base, line):
-        return [guest.KERNEL, f"mem={self.memory}M", f"ubd0={self._copy}/disk,{self.disk}",
+        return [KERNEL, f"mem={self.memory}M", f"ubd0={self._copy}/disk,{self.disk}",
                 "root=/dev/ubda", "rw", "con=null", "con0=null,fd:1", "ssl=null", f"ssl0=fd:{line}",
                 "quiet", "loglevel=4", "panic=1", f"uml_dir={base}", "umid=kernel",
                 *(word for name, value in guest.environment_of_programs().items()

@@ -36,7 +36,9 @@ import threading
 import time
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-KERNEL = "/usr/bin/linux.uml"
+# Where the package is unpacked, if it is not the installed one; see scripts/test.
+KERNEL_ROOT = os.environ.get("CFSGATE_GUEST_KERNEL", "")
+KERNEL = f"{KERNEL_ROOT}/usr/bin/linux.uml"
 INIT = os.path.join(HERE, "guest", "init")
 MODULES = ["ipv6", "fuse", "nfsv3", "tcp_diag"]
 BOOT_SECONDS_MAX = 60
@@ -140,7 +142,8 @@ class Guest:
         self.network = network
         self.device, self.server, self.address = network.add_device() if network else (None,) * 3
         build = os.environ.get("CFSGATE_BUILD")
-        self.see = [os.path.abspath(path) for path in (HERE, os.path.dirname(HERE), build, *see) if path]
+        self.see = [os.path.abspath(path) for path in
+                    (HERE, os.path.dirname(HERE), build, KERNEL_ROOT, *see) if path]
         self.share = [os.path.abspath(path) for path in share]
         self.modules = MODULES + list(modules)
         self.process = None
@@ -157,7 +160,7 @@ class Guest:
     def start(self):
         base = tempfile.mkdtemp(prefix="guest.", dir="/tmp")
         settings = {"name": self.name, "see": self.see, "share": self.share,
-                    "modules": self.modules, "address": self.address}
+                    "kernel_root": KERNEL_ROOT, "modules": self.modules, "address": self.address}
         with open(f"{base}/settings", "w") as file:
             json.dump(settings, file)
         self._console = tempfile.TemporaryFile()
