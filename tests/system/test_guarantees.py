@@ -23,6 +23,7 @@ pytestmark = pytest.mark.guest(memory=1024, modules=p9_client.MODULES)
 
 INTERFACES = ("fuse", "nfs", "9p")
 NFS_OPTIONS = ("nosharecache", "actimeo=0", "sync", "sloppy", "noalignwrite")
+FAILING_FLUSH = f"flush {errno.EIO} /s/journal."
 
 
 class Mounted:
@@ -102,7 +103,7 @@ def test_an_acknowledged_change_survives_a_crash_and_a_failed_flush_is_reported(
         os.rmdir(f"{root}/gone")
 
         descriptor = os.open(f"{root}/failing", os.O_WRONLY)
-        mounted.faults.begin(f"flush {errno.EIO} /s/journal.")
+        mounted.faults.begin(FAILING_FLUSH)
         with raises(errno.EIO, errno.EROFS):
             write_all_and_close(descriptor)
 
@@ -160,7 +161,7 @@ def prepare_calls(daemon):
 def test_a_call_does_not_succeed_without_its_flush(interface, call, tmp_path):
     with Mounted(tmp_path) as mounted:
         prepare_calls(mounted.daemon)
-        mounted.faults.begin(f"flush {errno.EIO} /s/journal.")
+        mounted.faults.begin(FAILING_FLUSH)
         with raises(errno.EIO, errno.EROFS):
             (ACKNOWLEDGING | FLUSHED_LATER)[call](mounted.mounts[interface])
 
