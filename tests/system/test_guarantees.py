@@ -296,8 +296,8 @@ def test_deleting_an_open_file_beside_an_unfinished_save_has_no_effect_over_nfs(
         os.unlink(f"{place.here}/{name}")
         assert file.read() == b"content"
     if place.interface == "nfs":
-        cfs.wait_for(lambda: f"unfinished save: {name} (NFS client 127.0.0.1)" in place.daemon.log(),
-                     "the last close is logged")
+        warning = f"unfinished save: {name} (NFS client 127.0.0.1)"
+        cfs.wait_for(lambda: warning in place.daemon.log(), "the last close is logged")
         assert cfs.read(f"{place.here}/{name}") == b"content"
         os.unlink(f"{place.here}/{name}")
     assert cfs.names(place.daemon.path(place.name)) == [f"{name}.tmp.1"]
