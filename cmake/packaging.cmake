@@ -23,6 +23,7 @@ set(container_runtimes "containerd.service docker.service lxc.service podman.ser
 
 function(cfsgate_unit name program description)
   cmake_parse_arguments(ARG "" "CONFLICTS;CONDITION;AFTER;WANTS" "" ${ARGN})
+  set(unit_name ${name})
   set(unit_other "${ARG_CONFLICTS}")
   set(unit_condition "${ARG_CONDITION}")
   set(unit_program ${program})
@@ -32,11 +33,11 @@ function(cfsgate_unit name program description)
   configure_file(${PROJECT_SOURCE_DIR}/etc/cfsgated.service.in ${generated}/${name} @ONLY)
 endfunction()
 
-# Ordered in one direction, which lets either wait until the other has stopped.
+# With cfsgate-pmxcfs, the first is replaced by an alias of the second: etc/unit/alias-generator.
 cfsgate_unit(cfsgated.service cfsgated "Replicated configuration file system (cfsgate)"
   CONDITION ${CMAKE_INSTALL_PREFIX}/lib/cfsgate/may-serve AFTER " pve-cluster.service")
 cfsgate_unit(pve-cluster.service pmxcfs "Replicated configuration file system (cfsgate as pmxcfs)"
-  CONFLICTS "cfsgated.service cfsgate-shadow.service" WANTS " corosync.service rrdcached.service")
+  CONFLICTS cfsgate-shadow.service WANTS " corosync.service rrdcached.service")
 
 # The mounts go and come with the daemon's unit.
 foreach(unit cfsgated pve-cluster)
@@ -127,6 +128,8 @@ install(FILES ${generated}/pmxcfs/pmxcfs.8.gz DESTINATION ${CMAKE_INSTALL_MANDIR
 install(FILES ${generated}/pve-cluster.service ${generated}/pve-cluster/srv-pve.mount
     ${generated}/pve-cluster/srv-pve9p.mount
   DESTINATION ${unit_folder} COMPONENT pmxcfs)
+install(PROGRAMS etc/unit/alias-generator
+  DESTINATION lib/systemd/system-generators RENAME cfsgate-alias-generator COMPONENT pmxcfs)
 # By this name the program has the defaults of pmxcfs: for the question whether it could take its place.
 file(CREATE_LINK ../../bin/cfsgated ${generated}/pmxcfs/check/pmxcfs SYMBOLIC)
 install(FILES ${generated}/pmxcfs/check/pmxcfs DESTINATION lib/cfsgate COMPONENT cfsgate)

@@ -91,7 +91,7 @@ Answer ask_encoded(const std::string& control, const json& request) {
     if (!socket) {
         return failed(kNotReachable, "cannot connect to the daemon: " + socket.error().detail +
                                          "; run this as root, and check that the service is "
-                                         "running: cfsgated, pve-cluster or cfsgate-shadow");
+                                         "running: cfsgated or cfsgate-shadow");
     }
     auto answer = converse(*socket, request);
     if (!answer) return failed(kNotReachable, control + ": " + answer.error().detail);

@@ -12,7 +12,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} is not responding"
-          action: "Check that the host is up, then run on it: systemctl status cfsgated pve-cluster"
+          action: "Check that the host is up, then run on it: systemctl status cfsgated"
 
       - alert: CfsgateNoQuorum
         expr: cfsgate_finding{id="no-quorum"}

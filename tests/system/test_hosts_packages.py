@@ -47,7 +47,7 @@ def test_restart_the_daemon(lab):
     n1 = start(lab)
     previous = n1.unit(lab.profile.unit, "MainPID")
     with outcomes.mount_is_kept(n1):
-        follow(lab, "upgrade.md#restart-the-daemon", {"cfsgated": lab.profile.unit})
+        follow(lab, "upgrade.md#restart-the-daemon")
     assert n1.unit(lab.profile.unit, "MainPID") != previous
 
 
@@ -59,7 +59,6 @@ def test_downgrade_a_node(lab):
     assert n1("dpkg-query -W -f '${Version}' cfsgate").endswith(UPGRADE_SUFFIX)
     scenarios.add_guest(n1, 101)
     follow(lab, "upgrade.md#downgrade-a-node", None if lab.profile is profiles.DEBIAN else {
-        "cfsgated": "pve-cluster",
         "./previous/cfsgate_*.deb": "./previous/cfsgate_*.deb ./previous/cfsgate-pmxcfs_*.deb"})
     assert not n1("dpkg-query -W -f '${Version}' cfsgate").endswith(UPGRADE_SUFFIX)
     assert program(lab, n1) == "/usr/bin/cfsgated"

@@ -13,12 +13,6 @@ pytestmark = [pytest.mark.package, pytest.mark.lane("cluster"), pytest.mark.need
               pytest.mark.seconds(900)]
 
 
-def service_name(host):
-    """The replacement that the warning in backup.md asks for."""
-    replaces_pmxcfs = host.succeeds("dpkg-query -s cfsgate-pmxcfs")
-    return {"cfsgated": "pve-cluster"} if replaces_pmxcfs else None
-
-
 def test_undo_a_bad_edit(lab):
     n1, n2 = scenarios.start(lab, scenarios.two_nodes, "n1", "n2")
     for layout in ("de", "fr"):
@@ -41,7 +35,7 @@ def test_restore_a_file_and_a_host_from_a_backup(lab):
     assert follow(lab, "backup.md#restore-a-single-file")[-1] == storages
 
     n1("rm /etc/pve/storage.cfg /etc/pve/nodes/n1/qemu-server/100.conf")
-    follow(lab, "backup.md#restore-a-host", service_name(n1))
+    follow(lab, "backup.md#restore-a-host")
     assert n1("cat /etc/pve/storage.cfg") == storages
     assert outcomes.guests(n1) == {100: "n1"}
     assert outcomes.is_writable(n1)
@@ -64,8 +58,7 @@ def test_restore_a_whole_cluster_from_one_encrypted_backup(lab):
     lab.clear()
     scenarios.standalone_hosts(lab)
     on_each(hosts, lambda host: host("base64 -d | tar -x", kept))
-    on_each(hosts, lambda host: follow(lab, "backup.md#recover-the-nodes",
-                                       {"n1": host.name, **(service_name(host) or {})}))
+    on_each(hosts, lambda host: follow(lab, "backup.md#recover-the-nodes", {"n1": host.name}))
     refused = hosts[1].run(
         "cfsgate recover --key backup.key --install /etc/ssh --overwrite pve.cfsgate 2>&1")
     assert refused.returncode == 1 and "if it replaces n1, use --foreign" in refused.stdout

@@ -720,7 +720,7 @@ def test_in_the_place_of_the_original(host, folder):
     assert host("readlink /usr/bin/pmxcfs") == "cfsgated"
     assert "cfsgate" in host("sed -n 2p /usr/lib/systemd/system/pve-cluster.service")
     host(f"{APT} /host/cfsgate-next.deb /host/cfsgate-pmxcfs-next.deb")
-    assert host.state("pve-cluster") == "active" and host.state("cfsgated") == "inactive"
+    assert (host.state("pve-cluster"), host.property("cfsgated", "Id")) == ("active", "pve-cluster.service")
     assert host("cat /etc/pve/datacenter.cfg") == "keyboard: fr"
 
     said = host("apt-get remove --yes cfsgate-pmxcfs")
@@ -763,7 +763,7 @@ def test_without_the_original(host):
     host("rm /etc/corosync/corosync.conf")
 
     assert "disabled cfsgated.service" in host(f"{APT} /host/cfsgate-pmxcfs.deb")
-    assert (host.state("pve-cluster"), host.state("cfsgated")) == ("active", "inactive")
+    assert (host.state("pve-cluster"), host.property("cfsgated", "Id")) == ("active", "pve-cluster.service")
     host.await_state("srv-pve9p.mount", "active")
     assert host("cat /srv/pve9p/file") == "there" and host.state("pve-cluster") == "active"
     assert host("cat /etc/pve/file; pmxcfs --help | head -n 1") == "there\nUsage: pmxcfs [OPTION...]"

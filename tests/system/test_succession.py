@@ -349,7 +349,7 @@ def run_stop_post(daemon, **environment):
     with open(f"{cfs.HERE}/../../etc/cfsgated.service.in", encoding="utf-8") as unit:
         command = next(line for line in unit if line.startswith("ExecStopPost=")).partition("=-")[2]
     program = f"{cfs.program('cfsgated')} --mount {daemon.mount} --state {daemon.state}"
-    for word, meaning in (("$$", "$"), ("%n", "cfsgated.service"), ("@CMAKE_INSTALL_FULL_BINDIR@/cfsgated", program)):
+    for word, meaning in (("$$", "$"), ("@unit_name@", "cfsgated.service"), ("@CMAKE_INSTALL_FULL_BINDIR@/cfsgated", program)):
         command = command.replace(word, meaning)
     path = f"{daemon.base}:{os.environ['PATH']}"
     return cfs.run(*shlex.split(command), env={**daemon.full_environment(), **environment, "PATH": path}, timeout=60)

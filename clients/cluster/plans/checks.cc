@@ -10,10 +10,7 @@ namespace cfsgate::clients {
 
 std::string way_to_start(const ClusterState& state) {
     const std::string& unit = state.local.unit;
-    if (unit.empty()) {
-        return "systemctl enable --now cfsgated; with the package cfsgate-pmxcfs: systemctl enable "
-               "--now pve-cluster";
-    }
+    if (unit.empty()) return "systemctl enable --now cfsgated";
     const std::string start = "systemctl start " + unit;
     if (unit == "cfsgated") return start;
     // Starting cfsgated would stop pmxcfs, and leave it an outdated config.db.

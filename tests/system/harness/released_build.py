@@ -74,6 +74,16 @@ def package(commit):
     return packages.find("cfsgate", build / "packages")
 
 
+def latest_packages():
+    """The directory with all packages of the latest release. why_not() says what is missing."""
+    if not os.environ.get(VARIABLE):
+        return os.path.dirname(package(LATEST))
+    directory = pathlib.Path(cfs.build_directory(), "released", LATEST, "packages").absolute()
+    cfs.run(pathlib.Path(REPOSITORY, "scripts/package"), "--build", os.environ[VARIABLE],
+            "--output", directory, check=True, timeout=BUILD_SECONDS)
+    return directory
+
+
 def missing_packages():
     """What is missing for second_packages(), or None."""
     directory = os.environ.get(PACKAGES_VARIABLE)
