@@ -211,6 +211,7 @@ in a crash-safe store with a history of changes, and serves it over FUSE,
 NFSv3 and 9P. It is compatible with the pmxcfs wire protocol and database.")
 set(CPACK_DEBIAN_CFSGATE_PACKAGE_CONTROL_EXTRA
   ${PROJECT_SOURCE_DIR}/etc/deb/cfsgate/conffiles
+  ${PROJECT_SOURCE_DIR}/etc/deb/cfsgate/preinst
   ${PROJECT_SOURCE_DIR}/etc/deb/cfsgate/postinst
   ${PROJECT_SOURCE_DIR}/etc/deb/cfsgate/prerm
   ${PROJECT_SOURCE_DIR}/etc/deb/cfsgate/postrm)
