@@ -63,13 +63,6 @@ void tell_config_version(Values& values, std::uint64_t version, const Logger& lo
     if (!told) log->error("{}: {}", kRunningConfigKey, told.error().detail);
 }
 
-/// The path of the lock that the operation would take or renew, if it is a lock. Null if it cannot.
-const std::string* lock_path_of(const Operation& operation) {
-    if (const auto* const make = std::get_if<MakeDirectory>(&operation)) return &make->path;
-    const auto* const touch = std::get_if<SetMtime>(&operation);
-    return touch != nullptr ? &touch->path : nullptr;
-}
-
 /// Whether `.members` would read otherwise.
 bool shows_other_members(const ClusterStatus& a, const ClusterStatus& b) {
     const auto same = [](const NodeStatus& x, const NodeStatus& y) {
@@ -116,13 +109,8 @@ public:
             done(std::move(outcome));
         };
         if (stopped_) return done(fail(Errno::NoAccess, "the daemon is stopping"));
-        if (const std::string* const path = lock_path_of(submission.operation)) {
-            const bool is_withheld = [&] {
-                const MutexLock lock(mutex_);
-                return !withheld_lock_.empty() && *path == withheld_lock_;
-            }();
-            if (is_withheld) return done(fail(Errno::NoAccess, "an HA guest may be running twice"));
-        }
+        if (withholds_ha_locks_ && writes_ha_lock(submission.operation))
+            return done(fail(Errno::NoAccess, "an HA guest may be running twice"));
         if (conf_observer_ && writes_corosync_conf(submission.operation)) {
             // The reload can cost this node its quorum, so a later close() could not confirm it.
             submission.need = Need::Durable;
@@ -160,10 +148,7 @@ public:
         replication::order_purge(node_, path, std::move(done));
     }
     void observe_purges(PurgeObserver observer) override { purge_observer_ = std::move(observer); }
-    void withhold_lock(std::string path) override CFSGATE_EXCLUDES(mutex_) {
-        const MutexLock lock(mutex_);
-        withheld_lock_ = std::move(path);
-    }
+    void withhold_ha_locks(bool withholds) override { withholds_ha_locks_ = withholds; }
     void give_up_state() override {
         lineage_.give_up_state();
         post([this] { node_.configuration().reset_backoff(); });
@@ -222,6 +207,7 @@ private:
     CorosyncConfObserver conf_observer_;
     PurgeObserver purge_observer_;
     std::atomic<bool> stopped_{false};
+    std::atomic<bool> withholds_ha_locks_{false};
     std::atomic<std::uint64_t> submitted_{0};
     std::atomic<std::uint64_t> completed_{0};
 
@@ -248,7 +234,6 @@ private:
 
     mutable Mutex mutex_;
     ClusterStatus published_ CFSGATE_GUARDED_BY(mutex_);
-    std::string withheld_lock_ CFSGATE_GUARDED_BY(mutex_);
     std::thread thread_;
 };
 

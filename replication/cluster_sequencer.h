@@ -39,8 +39,8 @@ public:
     virtual void observe_purges(PurgeObserver observer) = 0;
     /// Lets the group's state replace this node's, whatever its rank and cluster ID.
     virtual void give_up_state() = 0;
-    /// Refuses to create or renew this lock, until it is called with an empty path.
-    virtual void withhold_lock(std::string path) = 0;
+    /// While true, this node can neither take nor renew an HA lock.
+    virtual void withhold_ha_locks(bool withholds) = 0;
     /// Begins to look for corosync, and goes on until stop().
     virtual void start() = 0;
     /// Leaves the cluster and answers all callers; nothing is called back any more when it returns.

@@ -156,7 +156,6 @@ StrayGuests::StrayGuests(const store::Store& store, std::string directory, const
     : store_(store),
       directory_(std::move(directory)),
       node_(node),
-      agent_lock_("priv/lock/ha_agent_" + node + "_lock"),
       cluster_(cluster),
       values_(values),
       log_(std::move(log)),
@@ -199,10 +198,10 @@ Status StrayGuests::scan() {
     }
     const bool withholds = CFSGATE_TRY(must_be_fenced(running, found));
     if (std::exchange(withholds_lock_, withholds) != withholds) {
-        cluster_.withhold_lock(withholds ? agent_lock_ : "");
+        cluster_.withhold_ha_locks(withholds);
         if (withholds) {
             log_->error(
-                "withholding the HA agent lock: an HA guest may be running twice; stop it, "
+                "withholding the HA locks: an HA guest may be running twice; stop it, "
                 "or the watchdog resets this node");
         }
     }

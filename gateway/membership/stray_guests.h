@@ -61,7 +61,8 @@ private:
 ///
 /// HA relies on a node being fenced before its guests start elsewhere. After a split-brain, the winning
 /// state can still hold the loser's old agent lock, so both instances would run indefinitely. A node
-/// that runs a stray HA guest is therefore denied that lock, also if it was only behind.
+/// that runs a stray HA guest is therefore denied its HA locks, also if it was only behind. As the
+/// manager, it would write its outdated placement back, which puts the services into the error state.
 class StrayGuests {
 public:
     /// Borrows the store, the cluster and the values. `directory` is the store's.
@@ -82,7 +83,6 @@ private:
     const store::Store& store_;
     const std::string directory_;
     const std::string node_;
-    const std::string agent_lock_;
     replication::ClusterSequencer& cluster_;
     replication::Values& values_;
     const Logger log_;

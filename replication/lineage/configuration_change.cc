@@ -33,14 +33,8 @@ struct ChangeClassifier {
     ChangeClass operator()(const CreateFile& create) const { return by_path(create.path); }
     ChangeClass operator()(const Delete& remove) const { return by_path(remove.path); }
     ChangeClass operator()(const Unlock& /*unlock*/) const { return ChangeClass::Routine; }
-    ChangeClass operator()(const MakeDirectory& make) const {
-        return make.path.starts_with(kHaLockPrefix) ? ChangeClass::HaLock : by_path(make.path);
-    }
-    /// The time 0 asks to break a lock.
-    ChangeClass operator()(const SetMtime& touch) const {
-        return touch.mtime != 0 && touch.path.starts_with(kHaLockPrefix) ? ChangeClass::HaLock
-                                                                         : ChangeClass::Routine;
-    }
+    ChangeClass operator()(const MakeDirectory& make) const { return by_path(make.path); }
+    ChangeClass operator()(const SetMtime& /*touch*/) const { return ChangeClass::Routine; }
     ChangeClass operator()(const WriteFile& write) const {
         if (is_routine_path(write.path)) return ChangeClass::Routine;
         const bool is_same = write.offset == 0 && stored_content(tree, write.path) == write.data;
@@ -57,7 +51,16 @@ struct ChangeClassifier {
 
 }  // namespace
 
+bool writes_ha_lock(const Operation& operation) {
+    if (const auto* const make = std::get_if<MakeDirectory>(&operation))
+        return make->path.starts_with(kHaLockPrefix);
+    const auto* const touch = std::get_if<SetMtime>(&operation);
+    // The time 0 asks to break a lock.
+    return touch != nullptr && touch->mtime != 0 && touch->path.starts_with(kHaLockPrefix);
+}
+
 ChangeClass classify_change(const store::ReadView& tree, const Operation& operation) {
+    if (writes_ha_lock(operation)) return ChangeClass::HaLock;
     return std::visit(ChangeClassifier{tree}, operation);
 }
 

@@ -15,6 +15,8 @@ enum class ChangeClass : std::uint8_t {
     HaLock,   ///< an HA service takes or renews its lock
     Configuration,
 };
+/// Whether it takes or renews a lock of the HA services.
+bool writes_ha_lock(const Operation& operation);
 /// What the operation is if it succeeds on this tree.
 ChangeClass classify_change(const store::ReadView& tree, const Operation& operation);
 

@@ -156,6 +156,8 @@ def test_a_forced_node_that_was_only_behind_is_denied_its_lock_for_a_moved_guest
     await_group(*ring.nodes)
     assert content(ring[3], GUEST("n1"))
     cfs.wait_for(lambda: not can_renew_lock(ring[3]), "n3 is denied its lock", 30, every=0.2)
+    with pytest.raises(PermissionError):
+        os.mkdir(f"{ring[3].tree}/priv/lock/ha_manager_lock")
     assert_no_report(ring.nodes)
 
     save(ring[1], "ha/resources.cfg", "vm: 100\n\tstate ignored\n")

@@ -185,7 +185,11 @@ def test_stale_survivor_with_the_lower_version_is_fenced():
     def scenario(pve):
         recover_on_survivor(pve, hosts=pve.nodes, manager=pve[3],
                             missed=[lambda: save_by_majority(pve), lambda: raise_version(pve[1])])
-        boot_with_ha([pve[1], pve[2]])
+        return_without_link(pve, 0)
+        # A round of the manager just after the state sync would precede the withheld locks.
+        last_round = pve[3].read("ha/manager_status")
+        pve.wait(lambda: pve[3].read("ha/manager_status") != last_round, 60, "the manager has run")
+        pve.heal()
         await_lrm_rounds(pve, ROUNDS_UNTIL_FENCED)
         if boot_fenced_nodes(pve) != [3]:
             pve.problems.add("the survivor was not the only fenced node")
