@@ -137,7 +137,7 @@ Status FileSystemComponent::create_sequencer() {
     options.deadline = options_.deadline;
     options.ack = options_.ack;
     options.run_directory = options_.run_directory;
-    options.is_handed_over = node_.is_handed_over;
+    options.is_cold_start = !node_.is_handed_over;
     options.is_handing_over = [this] { return database_.may_hand_over(); };
     auto cluster = replication::make_cluster_sequencer(
         store(), startup_options(options_).store, std::move(options), logging_.part("cluster"));

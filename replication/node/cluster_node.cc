@@ -67,7 +67,7 @@ ClusterNode::ClusterNode(store::Store& store, ClusterOptions options, NodePorts&
       rotation_(ports, [this](SyncCompletion back) { catch_up(std::move(back)); }),
       majority_(options_, ports, configuration_, quorum_),
       next_verify_(ports.now() + options_.verify_every),
-      shown_(ports, configuration_, quorum_, options_.clock, !options_.is_handed_over) {}
+      shown_(ports, configuration_, quorum_, options_.clock, options_.is_cold_start) {}
 
 // --- Callers ---
 
@@ -391,7 +391,8 @@ void ClusterNode::send_held() {
     if (can_send_.exchange(can_send, std::memory_order_acq_rel) && !can_send) {
         era_.fetch_add(1, std::memory_order_acq_rel);
     }
-    if (queue_.held() == 0 || !may_wait(ports_.now()) || !can_send) return;
+    if (queue_.held() == 0 || !may_wait(ports_.now()) || !can_send || shown_.awaits_daemons())
+        return;
     while (auto change = queue_.take_next()) {
         if (!change->raw && change->prepared_in != era_.load(std::memory_order_relaxed)) {
             prepare_again(std::move(*change));

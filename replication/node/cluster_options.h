@@ -34,8 +34,8 @@ struct ClusterOptions {
     /// Ordered changes that wait to be applied. Above that this node leaves the group, and catches up by a
     /// state sync.
     std::size_t apply_bytes_max = 256UL << 20;
-    std::string run_directory;    ///< for what outlasts only a restart; empty: nothing does
-    bool is_handed_over = false;  ///< this process took over from a running daemon
+    std::string run_directory;   ///< for what outlasts only a restart; empty: nothing does
+    bool is_cold_start = false;  ///< this process has not taken over from a running daemon
     /// Asked by stop(). True: the lineage stays open, and the next start finds it as after a crash.
     std::function<bool()> is_handing_over = [] { return false; };
     WallClock clock = system_wall_clock();

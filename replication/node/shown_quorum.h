@@ -52,6 +52,14 @@ public:
         return Barrier{
             [this, number = barriers_] { ports_.post([this, number] { on_barrier(number); }); }};
     }
+    /// Changes wait too. Call it only with quorum.
+    bool awaits_daemons() {
+        const std::vector<NodeId> members = link_.members();
+        const auto is_member = [&](NodeId node) { return std::ranges::count(members, node) > 0; };
+        if (!is_cold_ || std::ranges::all_of(quorum_.ring(), is_member)) return false;
+        if (!waits_until_) waits_until_ = ports_.now() + kWaitForDaemons;
+        return ports_.now() < *waits_until_;
+    }
     /// A barrier from before a view proves nothing, and may have been dropped.
     void on_view() { awaited_.reset(); }
     void on_quorum_lost() {
@@ -62,13 +70,6 @@ public:
 private:
     static constexpr std::chrono::seconds kWaitForDaemons{10};
 
-    bool awaits_daemons() {
-        const std::vector<NodeId> members = link_.members();
-        const auto is_member = [&](NodeId node) { return std::ranges::count(members, node) > 0; };
-        if (!is_cold_ || std::ranges::all_of(quorum_.ring(), is_member)) return false;
-        if (!waits_until_) waits_until_ = ports_.now() + kWaitForDaemons;
-        return ports_.now() < *waits_until_;
-    }
     void on_barrier(std::uint64_t number) {
         if (awaited_ != number) return;
         awaited_.reset();

@@ -31,6 +31,7 @@ def ring():
             os.makedirs(f"{ring[1].tree}/{directory}")
         save(ring[1], GUEST("n1"), "memory: 512\n")
         await_group(*ring.nodes)
+        ring.first_snapshots = snapshots(ring)
         yield ring
 
 
@@ -79,12 +80,17 @@ def beat(node, count):
         save(node, "nodes/n1/lrm_status", str(number))
 
 
-def assert_no_report(nodes):
-    for node in nodes:
+def snapshots(ring):
+    """New stores have no common lineage, so their first state sync can leave one."""
+    return {(node.name, name) for node in ring.nodes for name in os.listdir(node.disk())
+            if name.startswith(("named.", "lost."))}
+
+
+def assert_no_report(ring):
+    for node in ring.nodes:
         status = json.loads(cfsgate(node, "status", "--json"))
         assert (status["cluster"]["forks"], status["notices"]) == ([], [])
-        assert [name for name in os.listdir(node.disk())
-                if name.startswith(("named.", "lost."))] == []
+    assert snapshots(ring) <= ring.first_snapshots
 
 
 def test_a_survivor_keeps_its_locks_when_the_others_boot_together(ring):
@@ -98,7 +104,7 @@ def test_a_survivor_keeps_its_locks_when_the_others_boot_together(ring):
     await_group(*ring.nodes, ack_limit="none")
     renew_lock(ring[3])
     assert content(ring[1], GUEST("n3")) and content(ring[1], "nodes/n1/lrm_status") is None
-    assert_no_report(ring.nodes)
+    assert_no_report(ring)
 
 
 def test_of_two_sides_with_locks_the_higher_version_wins_and_nothing_is_merged(ring):
@@ -158,7 +164,7 @@ def test_a_forced_node_that_was_only_behind_is_denied_its_lock_for_a_moved_guest
     cfs.wait_for(lambda: not can_renew_lock(ring[3]), "n3 is denied its lock", 30, every=0.2)
     with pytest.raises(PermissionError):
         os.mkdir(f"{ring[3].tree}/priv/lock/ha_manager_lock")
-    assert_no_report(ring.nodes)
+    assert_no_report(ring)
 
     save(ring[1], "ha/resources.cfg", "vm: 100\n\tstate ignored\n")
     cfs.wait_for(lambda: can_renew_lock(ring[3]), "another guest is only reported", 30, every=0.2)
@@ -177,9 +183,12 @@ def test_after_a_cold_start_quorum_is_shown_only_with_the_daemons_of_the_ring(ri
     cfs.wait_for(lambda: cluster_status(ring[3]).get("awaits_sync")
                  and cluster_status(ring[3])["configuration"]["mode"] == "synced",
                  "n3 is in sync with itself, and shows no quorum", 30, every=0.05)
+    early_save = ring[3].spawn("cp", "/etc/pve/corosync.conf", "/etc/pve/early.cfg")
+    cfs.wait_for(lambda: cluster_status(ring[3])["held"], "the save waits", 30, every=0.05)
     ring[1].start_daemon()
+    assert early_save.wait(30) == 0
     cfs.wait_for(lambda: os.lstat(f"{ring[3].tree}/local").st_mode & 0o200, "n3 shows quorum", 30)
-    assert cfs.read(f"{ring[3].tree}/missed.cfg") == b"by n3"
+    assert cfs.read(f"{ring[3].tree}/missed.cfg") == b"by n3" and content(ring[1], "early.cfg")
 
 
 @pytest.mark.long
@@ -203,6 +212,7 @@ def test_two_nodes_that_run_in_turns_report_nothing(qdevice):
         await_group(*ring.nodes, ack_limit="none")
         cfs.wait_for(lambda: content(ring[1], "cluster-id"), "the cluster ID", 30, every=0.1)
         save(ring[1], GUEST("n1"), "memory: 512\n")
+        ring.first_snapshots = snapshots(ring)
         for cycle in range(10):
             saver, other = ring.nodes[cycle % 2], ring.nodes[1 - cycle % 2]
             for node in ring.nodes:
@@ -217,7 +227,7 @@ def test_two_nodes_that_run_in_turns_report_nothing(qdevice):
             saver.restart()
             await_group(*ring.nodes, ack_limit="none")
             assert content(other, "cycle.cfg") == str(cycle)
-            assert_no_report(ring.nodes)
+            assert_no_report(ring)
 
 
 def test_emptied_stores_do_not_displace_the_only_intact_one(ring):
