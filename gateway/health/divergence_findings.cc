@@ -47,7 +47,8 @@ Finding judge_stray_guest(const responses::StrayGuest& guest, const std::string&
         "Guest " + vmid + " may be running twice: it runs on " + node + ", but its configuration " +
             (guest.owner ? "is on " + *guest.owner : "is gone"),
         "Two instances corrupt shared disks. To stop this one, run on " + node + ": " + stop +
-            ". If it is the only one, you can instead put its configuration back on " + node);
+            ". If it is the only one, you can instead put its configuration back on " + node +
+            ". If it is a started HA resource, the watchdog resets " + node + " within a minute");
 }
 
 /// Once this node's state wins, HA starts the guests where that state has them.

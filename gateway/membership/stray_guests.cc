@@ -42,6 +42,15 @@ bool has_qemu_argument(const std::string& command_line, const std::string& argum
     return command_line.find('\0' + argument + '\0') != std::string::npos;
 }
 
+/// The kernel counts the time that a process has spent in a KVM guest: field 43 in proc_pid_stat(5).
+bool has_run_its_guest(std::uint32_t pid) {
+    const std::string stat = read_small_file("/proc/" + std::to_string(pid) + "/stat").value_or("");
+    std::istringstream fields(stat.substr(stat.rfind(')') + 1));
+    std::string field;
+    for (int number = 3; number <= 43; ++number) fields >> field;
+    return fields && field != "0";
+}
+
 /// A PID file can outlive its process, and the PID can be reused.
 Status add_running_vms(std::vector<RunningGuest>& running) {
     if (!exists(kQemuRunDirectory)) return {};
@@ -54,8 +63,9 @@ Status add_running_vms(std::vector<RunningGuest>& running) {
         const std::string command_line =
             read_small_file("/proc/" + std::to_string(*pid) + "/cmdline").value_or("");
         if (!has_qemu_argument(command_line, file)) continue;
-        running.push_back(
-            {*vmid, GuestType::Qemu, *pid, has_qemu_argument(command_line, "-incoming")});
+        const bool is_incoming =
+            has_qemu_argument(command_line, "-incoming") && !has_run_its_guest(*pid);
+        running.push_back({*vmid, GuestType::Qemu, *pid, is_incoming});
     }
     return {};
 }

@@ -24,7 +24,7 @@ struct RunningGuest {
     std::uint32_t vmid = 0;
     GuestType type = GuestType::Qemu;
     std::uint32_t pid = 0;     ///< 0 for a container
-    bool is_incoming = false;  ///< was started as the target of a migration
+    bool is_incoming = false;  ///< the target of a migration, and not known to have resumed
 };
 
 /// Uses the same evidence as Proxmox VE. pvestatd's reports would not do: they omit the guests that
