@@ -115,7 +115,8 @@ std::string encode_claim(const Claim& claim) {
     put_electorate(out, claim.electorate);
     out.put(static_cast<std::uint8_t>(
         (claim.activity.holds_locks ? 1U : 0U) | (claim.is_durable ? 2U : 0U) |
-        (claim.wants_reports ? 4U : 0U) | (claim.activity.is_running ? 8U : 0U)));
+        (claim.wants_reports ? 4U : 0U) | (claim.activity.is_running ? 8U : 0U) |
+        (claim.activity.has_served ? 16U : 0U)));
     return out.take();
 }
 
@@ -130,6 +131,7 @@ Result<Claim> decode_claim(std::string_view bytes) {
     claim.is_durable = (flags & 2U) != 0;
     claim.wants_reports = (flags & 4U) != 0;
     claim.activity.is_running = (flags & 8U) != 0;
+    claim.activity.has_served = (flags & 16U) != 0;
     if (in.failed()) return fail(Errno::BadMessage, "claim: truncated");
     return claim;
 }

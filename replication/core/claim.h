@@ -75,6 +75,7 @@ struct Activity {
     bool is_running = false;   ///< it has had real quorum for ten minutes, or with an HA lock
     /// Its members since it gained real quorum. Against one that has left, it counts as running.
     std::set<NodeId> witnesses = {};
+    bool has_served = false;  ///< with any quorum, so Proxmox VE may have started its guests
 
     friend bool operator==(const Activity&, const Activity&) = default;
 };

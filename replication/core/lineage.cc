@@ -24,8 +24,9 @@ void put_epoch(ByteWriter& out, const Epoch& epoch) {
     out.put(epoch.author.value());
     out.put(epoch.time);
     out.put(static_cast<std::uint8_t>(epoch.basis));
-    out.put(
-        static_cast<std::uint8_t>((epoch.is_established ? 1U : 0U) | (epoch.is_mixed ? 2U : 0U)));
+    out.put(static_cast<std::uint8_t>((epoch.is_established ? 1U : 0U) |
+                                      (epoch.is_mixed ? 2U : 0U) |
+                                      (epoch.has_moved_guest ? 4U : 0U)));
     out.put(static_cast<std::uint16_t>(epoch.tail.size()));
     for (const WriterRun& run : epoch.tail) {
         out.put(run.first.value());
@@ -45,6 +46,7 @@ Epoch take_epoch(ByteReader& in) {
     const auto flags = in.take<std::uint8_t>();
     epoch.is_established = (flags & 1U) != 0;
     epoch.is_mixed = (flags & 2U) != 0;
+    epoch.has_moved_guest = (flags & 4U) != 0;
     for (auto count = in.take<std::uint16_t>(); count > 0 && !in.failed(); --count) {
         const Version first(in.take<std::uint64_t>());
         epoch.tail.push_back({first, NodeId(in.take<std::uint32_t>())});

@@ -46,6 +46,7 @@ struct Epoch {
     bool is_mixed = false;        ///< pmxcfs or an older cfsgate took part
     std::vector<WriterRun> tail = {};
     std::uint64_t digest = 0;  ///< of the configuration at its start; 0 if unknown
+    bool has_moved_guest = false;
 
     friend bool operator==(const Epoch&, const Epoch&) = default;
 };

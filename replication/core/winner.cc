@@ -2,6 +2,7 @@
 #include "replication/core/winner.h"
 
 #include <algorithm>
+#include <functional>
 #include <tuple>
 #include <utility>
 
@@ -25,14 +26,17 @@ std::pair<bool, bool> activity_against(const Claim& claim, NodeId rival) {
     return {activity.holds_locks, activity.is_running || activity.witnesses.contains(rival)};
 }
 
-/// For a stale state: no minority has made any of its own saves, so they are the last changes of a
-/// majority that went on without them.
-bool is_unconfirmed(const Claim& one, const Claim& other) {
+/// Whether an epoch with changes of `one` that `other` lacks satisfies the predicate.
+template <class Predicate>
+bool has_own_epoch(const Claim& one, const Claim& other, Predicate predicate) {
     const Version common = common_version(one.lineage, other.lineage);
-    return one.rank && std::ranges::all_of(one.lineage.epochs, [&](const Epoch& epoch) {
-               return epoch.last_change <= common || epoch.is_established ||
-                      epoch.basis == Basis::Majority;
-           });
+    return std::ranges::any_of(one.lineage.epochs, [&](const Epoch& epoch) {
+        return epoch.last_change > common && std::invoke(predicate, epoch);
+    });
+}
+
+bool is_of_minority(const Epoch& epoch) {
+    return !epoch.is_established && epoch.basis != Basis::Majority;
 }
 
 /// A later epoch went on without the last save of `one`. That save may have been undone since, by a
@@ -52,8 +56,10 @@ bool gives_way(const Contender& highest, const Contender& challenger, const Cont
     const bool is_stale = !may_replace(first, other);
     if (is_stale && theirs.second) return true;
     if (theirs < own) return false;
+    // A majority's own saves in a stale state are its last ones, which it never confirmed.
+    const bool is_unconfirmed = first.rank && !has_own_epoch(first, other, is_of_minority);
     if (has_own_saves(first.lineage, other.lineage))
-        return is_stale && (is_emptied(first) || is_unconfirmed(first, other));
+        return is_stale && (is_emptied(first) || is_unconfirmed);
     // A member with the same configuration may have undone the challenger's saves.
     const auto has_undone = [&](const Contender& one) {
         const Lineage& lineage = one.claim->lineage;
@@ -63,6 +69,10 @@ bool gives_way(const Contender& highest, const Contender& challenger, const Cont
     };
     if (std::ranges::any_of(all, has_undone)) return false;
     if (theirs > own) return true;
+    // A node that has just booted would start a moved guest that the other side already runs.
+    const bool is_alone_in_use = first.activity.has_served && !other.activity.has_served;
+    if (is_alone_in_use && !is_stale && has_own_epoch(other, first, &Epoch::has_moved_guest))
+        return false;
     return has_own_saves(other.lineage, first.lineage) ? !is_superseded(other, first)
                                                        : other.rank && !first.rank;
 }

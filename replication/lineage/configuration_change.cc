@@ -6,6 +6,7 @@
 
 #include "replication/core/epoch_protocol.h"
 #include "store/changeset/listing.h"
+#include "store/model/path.h"
 #include "store/model/path_rules.h"
 
 namespace cfsgate::replication {
@@ -41,6 +42,7 @@ struct ChangeClassifier {
         return is_same ? ChangeClass::Routine : ChangeClass::Configuration;
     }
     ChangeClass operator()(const Rename& rename) const {
+        if (parse_guest_path(rename.path)) return ChangeClass::GuestMove;
         if (!is_routine_path(rename.path)) return ChangeClass::Configuration;
         if (is_routine_path(rename.target)) return ChangeClass::Routine;
         const auto saved = stored_content(tree, rename.path);

@@ -14,6 +14,7 @@ enum class ChangeClass : std::uint8_t {
     Routine,  ///< also a save that leaves the content unchanged; each boot makes some
     HaLock,   ///< an HA service takes or renews its lock
     Configuration,
+    GuestMove,  ///< a configuration change that takes a guest from its node
 };
 /// Whether it takes or renews a lock of the HA services.
 bool writes_ha_lock(const Operation& operation);

@@ -13,6 +13,7 @@
 #include "store/files/state_file.h"
 #include "store/history/history.h"
 #include "store/model/corosync_conf.h"
+#include "store/model/path.h"
 #include "store/model/path_rules.h"
 
 namespace cfsgate::replication {
@@ -84,6 +85,8 @@ Status add_later_changes(const std::string& directory, Sequence sequence, Versio
     for (const store::HistoryRecord& change : changes | std::views::reverse) {
         if (change.kind == store::HistoryRecord::Kind::Takeover) return outdated_lineage();
         record.note_change(change.version, change.stamp.node, may_change_configuration(change));
+        if (change.kind == store::HistoryRecord::Kind::Rename && parse_guest_path(change.path))
+            record.lineage.epochs.back().has_moved_guest = true;
     }
     if (!is_complete)
         record.note_change(version, changes.empty() ? NodeId() : changes[0].stamp.node, true);

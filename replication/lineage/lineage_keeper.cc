@@ -319,7 +319,8 @@ DueWrite LineageKeeper::before_changes(Basis basis, bool has_save) {
 void LineageKeeper::note_change(Version version, NodeId writer, ChangeClass change) {
     if (!epoch_ || version <= record_.version) return;
     record_.version = version;
-    record_.note_change(version, writer, change == ChangeClass::Configuration);
+    record_.note_change(version, writer, change >= ChangeClass::Configuration);
+    if (change == ChangeClass::GuestMove) record_.lineage.epochs.back().has_moved_guest = true;
 }
 
 std::optional<Flushed> LineageKeeper::report_of(Version version) const {

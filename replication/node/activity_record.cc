@@ -24,18 +24,22 @@ void ActivityRecord::on_quorum(Basis basis, const std::vector<NodeId>& ring, Ste
     concluded_.reset();
 }
 
-/// A loser does not, until it has the winner's state. The sync may start again before then.
-bool ActivityRecord::serves_with_real_quorum() const {
-    return concluded_ == epoch_ && basis_of_use() >= Basis::Quorum;
+/// None for a loser, until it has the winner's state. The sync may start again before then.
+Basis ActivityRecord::basis_of_service() const {
+    return concluded_ == epoch_ ? basis_of_use() : Basis::None;
 }
 
 void ActivityRecord::apply_quorum() {
+    const Basis basis = basis_of_service();
+    const bool has_served =
+        quorum_ != Basis::None && (activity_.has_served || basis != Basis::None);
     if (quorum_ < Basis::Quorum) activity_ = {activity_.holds_locks && quorum_ != Basis::None};
-    if (serves_with_real_quorum()) activity_.witnesses.insert(members_.begin(), members_.end());
+    activity_.has_served = has_served;
+    if (basis >= Basis::Quorum) activity_.witnesses.insert(members_.begin(), members_.end());
 }
 
 void ActivityRecord::tick(SteadyTime now) {
-    if (serves_with_real_quorum() && now - real_quorum_since_ >= kIdleUntilRunning)
+    if (basis_of_service() >= Basis::Quorum && now - real_quorum_since_ >= kIdleUntilRunning)
         activity_.is_running = true;
 }
 

@@ -54,7 +54,7 @@ public:
 private:
     void set(const Activity& activity, SteadyTime now);
     Activity current(SteadyTime now) const;
-    bool serves_with_real_quorum() const;
+    Basis basis_of_service() const;
     void apply_quorum();
 
     Basis quorum_ = Basis::None;

@@ -50,7 +50,8 @@ TEST(Claim, IsDecodedAsEncoded) {
     claim.wants_reports = true;
     claim.is_durable = false;
     expect_round_trip();
-    claim.activity = {true, false};
+    claim.activity = {true, false, {}, true};
+    claim.lineage.epochs[1].has_moved_guest = true;
     claim.wants_reports = false;
     claim.rank.reset();
     expect_round_trip();

@@ -86,6 +86,22 @@ TEST_F(NetEffectTest, AConfirmedRevertOfASharedSaveIsProtected) {
     expect_no_report();
 }
 
+TEST_F(NetEffectTest, ABootingNodeDoesNotMoveAGuestOfASideThatIsInUse) {
+    for (const char* const directory :
+         {"nodes", "nodes/n1", "nodes/n1/lxc", "nodes/n3", "nodes/n3/lxc"})
+        apply(MakeDirectory{directory});
+    save("nodes/n1/lxc/100.conf", "onboot: 1");
+    sync({&n3}, Basis::Forced);
+    apply(Rename{"nodes/n1/lxc/100.conf", "nodes/n3/lxc/100.conf"});
+    EXPECT_TRUE(n3.claim().lineage.epochs.back().has_moved_guest);
+    n3.start();
+    sync({&n1, &n2});
+    beat(9);
+    n1.activity.has_served = true;
+    EXPECT_EQ(sync({&n1, &n3}), &n1);
+    EXPECT_EQ(n3.forked_paths().size(), 2U);
+}
+
 TEST_F(NetEffectTest, AnUndoneSaveDoesNotReturnWithALateNode) {
     undo_a_save_without_node_2();
     ASSERT_EQ(sync({&n1, &n3}), &n3);
