@@ -14,6 +14,7 @@ import pytest
 
 import cfs
 import cluster
+import kernel_client
 import p9_client
 import test_guarantees as guarantees
 from test_guarantees import INTERFACES, Mounted, changes_of, read_uncached
@@ -186,7 +187,11 @@ def create_duplicate_guest(place):
     for node in ("a", "b"):
         os.makedirs(f"{place.root}/nodes/{node}/qemu-server", exist_ok=True)
     cfs.write(f"{place.root}/nodes/a/qemu-server/{name}", b"")
-    return outcome(cfs.write, f"{place.root}/nodes/b/qemu-server/{name}", b"")
+    result = outcome(cfs.write, f"{place.root}/nodes/b/qemu-server/{name}", b"")
+    if place.interface != "nfs":
+        return result
+    assert result.endswith("ENOENT" if kernel_client.release() >= (6, 12) else "EEXIST")
+    return "Linux 6.12 reports ENOENT instead"
 
 
 @row("A time before 1970 is set")
