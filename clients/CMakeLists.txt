@@ -38,6 +38,7 @@ add_library(cfsgate_client_base STATIC
   terminal/table.cc
   terminal/top.cc)
 target_link_libraries(cfsgate_client_base PUBLIC cfsgate_store cfsgate_config_db cfsgate_pve cfsgate_health
+  cfsgate_queries
   PRIVATE Boost::program_options PkgConfig::CRYPTO)
 # https.cc loads libcurl at run time, so only its headers are needed.
 target_include_directories(cfsgate_client_base SYSTEM PRIVATE ${CURL_INCLUDE_DIRS})

@@ -24,7 +24,7 @@ FACADE = ["gateway/file_system/file_system.h", "gateway/file_system/continuation
 CLIENT_LAYERS = ["terminal", "host", "cli", "instance", "cluster/formats", "cluster/model",
                  "cluster/plans", "cluster/node", "cluster/executor", "cluster/join_server",
                  "history", "git", "mirror", "nfs", "diagnosis", "commands"]
-BELOW_CLIENTS = ["store/", "gateway/api/", "gateway/health/"]
+BELOW_CLIENTS = ["store/", "gateway/api/", "gateway/health/", "gateway/queries/"]
 
 
 def clients_before(layer):
@@ -48,7 +48,7 @@ OURS = {
                        "store/change/", "store/files/", "store/recovery/",
                        "store/pve/guest_progress.h"],
     "store/changeset/": ["store/base/", "store/model/", "store/pve/", "store/tree/read_view.h",
-                         "store/history/saves/edits.h"],
+                         "store/history/past_state.h", "store/history/saves/edits.h"],
     # The roof and what carries it: the interface, and the store in service.
     "store/": ["store/"],
     "store/live/": ["store/"],
@@ -84,6 +84,7 @@ OURS = {
     "gateway/rrd/": ["store/base/", "replication/values/metric_file.h"],
     "gateway/api/": ["store/base/", "store/model/conf_mismatch.h", "replication/cluster_states.h"],
     "gateway/health/": ["store/base/", "gateway/api/"],
+    "gateway/queries/": ["store/", "gateway/api/"],
     "gateway/lifecycle/": ["store/base/", "gateway/api/"],
     "gateway/membership/": ["store/", "replication/", "gateway/file_system/", "gateway/net/",
                             "gateway/lifecycle/", "gateway/api/"],
@@ -91,7 +92,7 @@ OURS = {
                         "gateway/api/"],
     "gateway/changes/": ["store/", "replication/sequencer.h", "gateway/file_system/await.h",
                          "gateway/api/"],
-    "gateway/control/": ["gateway/api/", "gateway/health/findings.h",
+    "gateway/control/": ["gateway/api/", "gateway/health/findings.h", "gateway/queries/",
                          "store/", "replication/", "gateway/file_system/", "gateway/changes/",
                          "gateway/membership/forced_quorum.h",
                          "gateway/membership/fork_notices.h",
@@ -116,7 +117,7 @@ OURS = {
 }
 # The commands read the old database through its own interface, and LMDB not at all.
 NEVER = {"gateway/daemon/startup/": ["store/lmdb/"], "gateway/shadow/": ["store/lmdb/"],
-         "gateway/control/": ["store/lmdb/"],
+         "gateway/control/": ["store/lmdb/"], "gateway/queries/": ["store/lmdb/"],
          "gateway/daemon/": ["store/lmdb/"], "gateway/membership/": ["store/lmdb/"]}
 NEVER.update({layer: ["store/lmdb/"] for layer in OURS if layer.startswith("clients/")})
 # These perform no I/O.
@@ -128,7 +129,7 @@ for directory in ("formats", "model", "plans"):
 COSTLY = {"store/base/json.h": ["store/base/json.cc", "store/base/json_bytes.", "store/pve/",
                                 "gateway/changes/guest_activity.cc", "gateway/health/host_record.cc",
                                 "gateway/api/", "gateway/control/", "gateway/daemon/",
-                                "gateway/membership/",
+                                "gateway/membership/", "gateway/queries/",
                                 "gateway/nfs/service.h", "clients/", "tests/"]}
 
 # Library (start of the name in <...>): who may include it. Every other header in <...> belongs to

@@ -34,7 +34,7 @@ add_dependencies(cfsgate_version build_version)
 set_target_properties(cfsgate_version PROPERTIES UNITY_BUILD OFF)
 target_link_libraries(cfsgate_version PRIVATE cfsgate_options)
 
-# Plain values: paths, entries, operations, digests. No I/O.
+# Plain values: paths, entries, operations, digests; the interface of a tree. No I/O.
 add_library(cfsgate_model STATIC
   model/cluster_id.cc
   model/conf_mismatch.cc
@@ -48,7 +48,8 @@ add_library(cfsgate_model STATIC
   model/origin.cc
   model/path.cc
   model/path_rules.cc
-  model/tree_shape.cc)
+  model/tree_shape.cc
+  tree/read_view.cc)
 target_link_libraries(cfsgate_model PUBLIC cfsgate_base PRIVATE PkgConfig::CRYPTO)
 
 # The old database; the only user of SQLite.
@@ -161,11 +162,10 @@ add_library(cfsgate_store STATIC
   recovery/unpack_survey.cc
   rescue/backup.cc
   rescue/checker.cc
+  rescue/mending.cc
   rescue/recover.cc
   rescue/repair.cc
   rescue/salvage.cc
-  rescue/saved_tree.cc
-  rescue/scratch_tree.cc
   rescue/tree_file_probe.cc
   store.cc
   tree/change_counters.cc
@@ -173,6 +173,7 @@ add_library(cfsgate_store STATIC
   tree/file_text.cc
   tree/guests.cc
   tree/lock_leases.cc
+  tree/memory_tree.cc
   tree/scan.cc
   tree/tables.cc)
 target_link_libraries(cfsgate_store

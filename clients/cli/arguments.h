@@ -42,6 +42,8 @@ public:
     std::string pid_file = default_paths::kPidFile;
     std::string config;  ///< the value of --config; empty for the host's configuration file
     bool json = false;
+    /// Set by select_instance(): if no daemon responds, queries may read `state` itself.
+    bool may_read_files = false;
     std::vector<std::string> operands;
 
     /// Whether a switch is set, or an option has a value that is not empty.

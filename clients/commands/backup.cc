@@ -9,6 +9,7 @@
 #include "clients/terminal/listing.h"
 #include "clients/terminal/output.h"
 #include "clients/terminal/progress.h"
+#include "store/model/digest.h"
 
 namespace cfsgate::clients {
 namespace {
@@ -63,7 +64,7 @@ int look_at(const Arguments& arguments, const std::string& file) {
     if (!backup) return report({kFailed, backup.error().detail});
     json answer = to_json(backup->header);
     answer["file"] = file;
-    answer["checksum"] = to_hex(store::checksum_of(backup->tree));
+    answer["checksum"] = to_hex(backup->tree.checksum());
     if (const Status consistent = require_consistent(*backup, file); !consistent)
         return report({kFailed, consistent.error().detail});
     const auto host = decode_host_files(backup->host_files);

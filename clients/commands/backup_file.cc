@@ -14,7 +14,6 @@
 #include "clients/terminal/read_input.h"
 #include "store/files/file_io.h"
 #include "store/model/path.h"
-#include "store/rescue/scratch_tree.h"
 
 namespace cfsgate::clients {
 
@@ -38,10 +37,7 @@ Answer take_tree(const Arguments& arguments) {
     header.former = offline.store->state.former;
     header.node = arguments.has(kNodeOfBackup) ? arguments.text(kNodeOfBackup) : host_name();
     header.lineage = stopped_lineage(arguments, *offline.store);
-    auto bytes = [&]() -> Result<std::string> {
-        const auto scratch = CFSGATE_TRY(store::ScratchTree::make(offline.store->tree));
-        return store::encode_backup(header, *CFSGATE_TRY(scratch->read()));
-    }();
+    auto bytes = store::encode_backup(header, offline.store->tree);
     if (!bytes) return {{}, {kFailed, bytes.error().detail}};
     json answer = to_json(header);
     answer["damaged"] = !offline.store->is_well();
@@ -143,7 +139,7 @@ Answer take_backup(const Arguments& arguments, HostFiles& host) {
 }
 
 Status require_consistent(const store::Backup& backup, const std::string& file) {
-    store::SavedTree tree = backup.tree;
+    store::MemoryTree tree = backup.tree;
     const store::Mending mending = store::mend_tree(tree);
     if (mending.nothing()) return {};
     return fail(Errno::Corrupt,

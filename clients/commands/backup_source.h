@@ -27,7 +27,6 @@ struct ComparedBackup {
 /// The same, but refuses a backup of another installation unless --foreign is given.
 std::variant<ComparedBackup, AskError> open_own_source(const Arguments& arguments);
 
-/// These respond as the daemon does to `show` and `diff`.
 Answer show_in_backup(const Arguments& arguments, const requests::Show& request);
 Answer diff_with_backup(const Arguments& arguments, const requests::Diff& request);
 

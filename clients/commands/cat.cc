@@ -12,24 +12,6 @@
 namespace cfsgate::clients {
 namespace {
 
-/// As the daemon answers.
-Answer read_offline(const Arguments& arguments, const std::string& path) {
-    const OfflineTree offline = read_state(arguments, store::Loss::Accept);
-    if (!offline.store) return {{}, offline.error};
-    const store::SavedTree& tree = offline.store->tree;
-    const auto stored = follow_links_offline(arguments, path);
-    if (!stored) return {{}, {kFailed, stored.error().detail}};
-    const auto found = store::resolve(tree, *stored);
-    if (!found) return {{}, {kFailed, found.error().detail}};
-    const Entry* entry = store::find_entry(tree, *found);
-    if (entry == nullptr || entry->inode.is_directory()) {
-        return {{}, {kFailed, path + ": is a directory"}};
-    }
-    const std::string content =
-        entry->inode.unbacked ? std::string(entry->inode.size, '\0') : entry->content;
-    return {nlohmann::json{{"ok", true}, {"data", encode_base64(content)}}, {}};
-}
-
 int print_cat(const Arguments& arguments, const std::string& path, const nlohmann::json& response) {
     if (arguments.json) {
         print_json(response);
@@ -58,13 +40,12 @@ bool is_truncated(const Arguments& arguments, const std::string& path,
 
 int run_cat(const Arguments& arguments) {
     const std::string path = tree_path(arguments, arguments.operands[0]);
-    Answer answer;
-    if (is_for_files(arguments, encode(requests::Get{path}), answer)) {
-        answer = read_offline(arguments, path);
-    } else if (!answer.response && answer.error.name == "NotFound" &&
-               !split_position(arguments.operands[0]).position.empty()) {
+    const Answer answer = ask_store(arguments, requests::Get{path});
+    if (!answer.response && answer.error.name == "NotFound" &&
+        !split_position(arguments.operands[0]).position.empty()) {
         return kShowCommand.run(arguments);  // no file has that name
-    } else if (answer.response && is_truncated(arguments, path, *answer.response)) {
+    }
+    if (answer.response && is_truncated(arguments, path, *answer.response)) {
         return report({kFailed, "cannot read " + path +
                                     ": the running daemon truncates it at 1 MiB; read it from " +
                                     arguments.mount + " or upgrade the daemon"});

@@ -6,6 +6,7 @@
 #include "clients/instance/offline_store.h"
 #include "clients/terminal/output.h"
 #include "store/files/state_file.h"
+#include "store/model/digest.h"
 #include "store/rescue/checker.h"
 #include "store/rescue/tree_file_probe.h"
 
@@ -65,10 +66,10 @@ std::optional<json> look_past_damaged_pages(const std::string& directory) {
         return to_json(report);
     }
     report.findings = found->damage;
-    report.entries = found->tree.entries.size() + 1;
-    report.content_bytes = content_bytes_of(found->tree);
-    report.version = found->tree.head.version.value();
-    report.tree_checksum = to_hex(checksum_of(found->tree));
+    report.entries = found->tree.usage().entries;
+    report.content_bytes = found->tree.usage().content_bytes;
+    report.version = found->tree.head().version.value();
+    report.tree_checksum = to_hex(found->tree.checksum());
     return to_json(report);
 }
 

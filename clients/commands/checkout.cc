@@ -15,7 +15,7 @@ namespace cfsgate::clients {
 namespace {
 
 /// `response` has the "position" of the tree, and the inodes whose content was "purged".
-int check_out(const Arguments& arguments, const store::SavedTree& tree,
+int check_out(const Arguments& arguments, const store::MemoryTree& tree,
               const nlohmann::json& response) {
     const std::string& directory = arguments.operands.back();
     std::set<InodeNumber> purged;

@@ -10,7 +10,7 @@
 #include "clients/commands/commands.h"
 #include "clients/history/edit_text.h"
 #include "clients/history/position.h"
-#include "clients/instance/control_client.h"
+#include "clients/instance/offline_store.h"
 #include "clients/instance/tree_path.h"
 #include "clients/terminal/output.h"
 #include "store/model/path_rules.h"
@@ -49,8 +49,8 @@ int show_last_edit(const Arguments& arguments, const std::string& path) {
     int code = kOk;
     const requests::History request{.path = path, .patch = true, .last = true};
     const auto response = report(
-        arguments,
-        with_path_hint(arguments, arguments.operands[0], ask(arguments.control, request)), code);
+        arguments, with_path_hint(arguments, arguments.operands[0], ask_store(arguments, request)),
+        code);
     if (!response || arguments.json) return code;
     for (const responses::EditedFile& edit : responses::decode<responses::Edits>(*response).edits) {
         if (side_kind(edit.after) == "directory") {
@@ -88,9 +88,9 @@ int run_diff(const Arguments& arguments) {
         .other_at = {},
         .names = arguments.has(kNames) || (arguments.has(kDiffExitCode) && arguments.json)};
     if (!other.position.empty()) request.other_at = other.position;
-    Answer answer = with_path_hint(arguments, arguments.operands[0],
-                                   has_from(arguments) ? diff_with_backup(arguments, request)
-                                                       : ask(arguments.control, request));
+    Answer answer = with_path_hint(
+        arguments, arguments.operands[0],
+        has_from(arguments) ? diff_with_backup(arguments, request) : ask_store(arguments, request));
     if (!answer.response) return report(answer.error);
     if (arguments.has(kDiffExitCode)) drop_routine_changes(request.path, *answer.response);
     responses::Differences found = responses::decode<responses::Differences>(*answer.response);
@@ -121,10 +121,12 @@ const Command kDiffCommand{
     .operands = "PATH[@POSITION] [PATH@POSITION]",
     .forms = {"PATH", "PATH@POSITION [PATH@POSITION]", "--from FILE PATH"},
     .summary = "Compare two versions of a file or directory",
-    .description = std::string("Prints a unified diff between two positions, or between one "
-                               "position and the current state. Without a position, shows the last "
-                               "edit of PATH. @POSITION or the PATH / compares everything. ") +
-                   kPositionHelp,
+    .description =
+        std::string("Prints a unified diff between two positions, or between one "
+                    "position and the current state. Without a position, shows the last "
+                    "edit of PATH. @POSITION or the PATH / compares everything. "
+                    "Without --from, it reads the store directly if the daemon is not running. ") +
+        kPositionHelp,
     .examples = {"cfsgate diff storage.cfg", "cfsgate diff storage.cfg@17",
                  "cfsgate diff storage.cfg@17 @21", "cfsgate diff --names @before-upgrade",
                  "cfsgate diff --exit-code @approved"},

@@ -15,12 +15,10 @@ namespace {
 
 using nlohmann::json;
 
-store::ConfigDb as_config_db(store::SavedTree tree, std::string lineage) {
-    return {.head = tree.head, .entries = std::move(tree.entries), .lineage = std::move(lineage)};
-}
-
 Result<json> export_tree(const std::string& directory, const std::string& file,
-                         const store::ConfigDb& tree) {
+                         const store::Backup& state) {
+    store::ConfigDb tree{.head = state.tree.head(), .entries = {}, .lineage = state.header.lineage};
+    tree.entries = CFSGATE_TRY(store::copy_entries(state.tree));
     CFSGATE_TRY(store::write_config_db(file, tree));
     CFSGATE_TRY(store::mark_as_known(directory, file));
     return json{
@@ -44,10 +42,10 @@ int run_export(const Arguments& arguments) {
                         std::filesystem::path(file).filename() == "config.db";
     OfflineTree offline = read_state(arguments, store::Loss::Accept);
     const bool loses = offline.store && offline.store->loses_something();
-    store::ConfigDb tree;
+    store::Backup state;
     if (offline.store) {
-        std::string lineage = stopped_lineage(arguments, *offline.store);
-        tree = as_config_db(std::move(offline.store->tree), std::move(lineage));
+        state.header.lineage = stopped_lineage(arguments, *offline.store);
+        state.tree = std::move(offline.store->tree);
     } else if (offline.error.code != kInUse) {
         return report(offline.error);
     } else if (is_own) {
@@ -59,11 +57,11 @@ int run_export(const Arguments& arguments) {
         if (!answer.response) return report(answer.error);
         auto backup = store::decode_backup(answer.body, "the daemon's response");
         if (!backup) return report({kFailed, backup.error().detail});
-        tree = as_config_db(std::move(backup->tree), std::move(backup->header.lineage));
+        state = std::move(*backup);
     }
     // A disk that hangs must not keep the store's lock.
     if (!is_own) offline.lock.reset();
-    const auto written = export_tree(arguments.state, file, tree);
+    const auto written = export_tree(arguments.state, file, state);
     if (!written) return report({kFailed, written.error().detail});
     print_exported(arguments, file, *written);
     return loses ? kLost : kOk;

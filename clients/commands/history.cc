@@ -9,8 +9,8 @@
 #include "clients/history/edit_text.h"
 #include "clients/history/pager.h"
 #include "clients/history/position.h"
-#include "clients/instance/control_client.h"
 #include "clients/instance/known_path.h"
+#include "clients/instance/offline_store.h"
 #include "clients/terminal/output.h"
 #include "store/model/path_rules.h"
 
@@ -74,7 +74,7 @@ ListedEdits list_edits(const Arguments& arguments, requests::History request, Pa
     std::uint64_t wanted = arguments.number(kEditCount);
     for (bool more = true; more && wanted > 0;) {
         request.count = std::min(wanted, requests::History::kCountMax);
-        const Answer answer = ask(arguments.control, request);
+        const Answer answer = ask_store(arguments, request);
         if (!answer.response) {
             listed.error = answer.error;
             break;
@@ -146,7 +146,7 @@ const Command kHistoryCommand{
         "Prints the version, time, node and author of each edit at or below PATH, with a line for "
         "each file. An edit is everything that one command, task or editor session did. HA status, "
         "locks and temporary files are omitted. Without PATH, -p hides the contents of "
-        "credentials. "
+        "credentials. Reads the store directly if the daemon is not running. "
         "To erase a secret, see cfsgate help history purge.",
     .examples = {"cfsgate history", "cfsgate history -p storage.cfg",
                  "cfsgate history --guest 100 --since yesterday"},

@@ -160,7 +160,7 @@ int recover_store(const Arguments& arguments) {
     const store::BackupHeader header = backup->header;
     const RecoveryFacts facts{
         .has_host_files = !backup->host_files.empty(),
-        .has_this_node = store::resolve(backup->tree, "nodes/" + host_name()).has_value()};
+        .has_this_node = backup->tree.resolve("nodes/" + host_name()).has_value()};
     if (arguments.has(kAuthoritative) && store::cluster_of(backup->tree).empty()) {
         return report(
             {kFailed, file + " is not from a cluster, so --authoritative does not apply"});

@@ -43,7 +43,7 @@ json to_json(const store::RepairReport& report, const std::vector<std::string>& 
             {"notes", report.found.loses_something() ? json(notes) : json::array()},
             {"source", report.found.source},
             {"version", report.version.value()},
-            {"entries", report.found.tree.entries.size()},
+            {"entries", report.found.tree.nodes().size()},
             {"aside", report.aside},
             {"finished", report.finished ? to_json(*report.finished) : json()}};
 }
@@ -67,7 +67,7 @@ void print_repair(const Arguments& arguments, const store::RepairReport& report,
     if (report.finished) print_finished(arguments.state, *report.finished);
     for (const std::string& line : store::describe(report.found, notes)) print_line(line);
     const auto version = static_cast<unsigned long long>(report.version.value());
-    const std::size_t entries = report.found.tree.entries.size();
+    const std::size_t entries = report.found.tree.nodes().size();
     const char* state = arguments.state.c_str();
     if (report.found.is_well()) {
         std::printf("%s: no %sproblems found; version %llu, %zu entries\n", state,
@@ -91,7 +91,7 @@ Result<store::RepairReport> look(const Arguments& arguments) {
     }
     store::RepairReport report;
     report.found = CFSGATE_TRY(store::salvage(arguments.state));
-    report.version = report.found.tree.head.version;
+    report.version = report.found.tree.head().version;
     return report;
 }
 

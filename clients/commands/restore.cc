@@ -122,8 +122,7 @@ int restore_from_directory(const Arguments& arguments, requests::Restore request
     const std::string path = normalized_path(wanted.value_or(""));
     auto tree = read_plain_files(directory, path);
     if (!tree) return report({kFailed, "cannot restore: " + tree.error().detail});
-    const bool is_copy =
-        store::resolve(tree->tree, "nodes") || store::resolve(tree->tree, kClusterIdFile);
+    const bool is_copy = tree->tree.resolve("nodes") || tree->tree.resolve(kClusterIdFile);
     if (path.empty() && !is_copy && !arguments.has(kForceChange) &&
         ask(arguments.control, requests::Ls{.path = "nodes", .count = 1}).response) {
         return report(
@@ -132,10 +131,7 @@ int restore_from_directory(const Arguments& arguments, requests::Restore request
                           "a backup file or a copy of /etc/pve, or use --force"});
     }
     request.purged = std::move(tree->purged);
-    store::Backup backup{{}, std::move(tree->tree)};
-    backup.header.head = backup.tree.head;
-    backup.header.entries = backup.tree.entries.size();
-    backup.header.content_bytes = store::content_bytes_of(backup.tree);
+    const store::Backup backup{{}, std::move(tree->tree)};
     return restore_from_tree(arguments, request, operand, backup, "the directory");
 }
 

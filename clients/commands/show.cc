@@ -4,7 +4,7 @@
 #include "clients/commands/backup_source.h"
 #include "clients/commands/commands.h"
 #include "clients/history/position.h"
-#include "clients/instance/control_client.h"
+#include "clients/instance/offline_store.h"
 #include "clients/instance/tree_path.h"
 #include "clients/terminal/json_fields.h"
 #include "clients/terminal/listing.h"
@@ -53,7 +53,7 @@ int run_show(const Arguments& arguments) {
     const requests::Show request{
         .path = wanted.path, .at = wanted.position, .change = arguments.json};
     const Answer answer =
-        has_from(arguments) ? show_in_backup(arguments, request) : ask(arguments.control, request);
+        has_from(arguments) ? show_in_backup(arguments, request) : ask_store(arguments, request);
     const auto response =
         report(arguments, with_path_hint(arguments, arguments.operands[0], answer), code);
     if (!response || arguments.json) return code;
@@ -69,7 +69,8 @@ const Command kShowCommand{
     .operands = "PATH@POSITION",
     .forms = {"PATH@POSITION", "--from FILE PATH"},
     .summary = "Print an earlier version of a file or directory",
-    .description = kPositionHelp,
+    .description =
+        std::string("Reads the store directly if the daemon is not running. ") + kPositionHelp,
     .examples = {"cfsgate show storage.cfg@17", "cfsgate show nodes@before-upgrade",
                  "cfsgate show --from /root/pve.backup storage.cfg"},
     .options = {kFromBackup, kBackupKey},

@@ -8,14 +8,15 @@
 #include <algorithm>
 #include <array>
 #include <cerrno>
-#include <map>
 #include <sstream>
 #include <utility>
 
 #include "store/base/files.h"
+#include "store/changeset/listing.h"
 #include "store/files/file_io.h"
 #include "store/model/embedded_secrets.h"
 #include "store/model/limits.h"
+#include "store/model/name.h"
 #include "store/model/path.h"
 #include "store/model/path_rules.h"
 
@@ -44,7 +45,8 @@ Status set_plain_mtime(const std::string& file, std::uint32_t mtime) {
     return fail_posix(errno, file);
 }
 
-Status write_plain_entry(const Entry& entry, const std::string& path, const std::string& file) {
+Status write_plain_entry(const store::ListedEntry& entry, const std::string& path,
+                         const std::string& file) {
     const bool is_secret =
         is_private_path(path) ||
         (classify_path(path) == PathClass::Credentials && path.ends_with(".key"));
@@ -54,9 +56,7 @@ Status write_plain_entry(const Entry& entry, const std::string& path, const std:
     }
     const UniqueFd fd = CFSGATE_TRY(
         store::open_file(file, O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW, is_secret ? 0600 : 0640));
-    std::string content = entry.content;
-    content.resize(entry.inode.size);
-    CFSGATE_TRY(store::write_all(fd.get(), content, 0, file));
+    CFSGATE_TRY(store::write_all(fd.get(), entry.content, 0, file));
     return set_plain_mtime(file, entry.inode.mtime);
 }
 
@@ -87,16 +87,18 @@ Result<Entry> read_plain_entry(const std::string& file, const struct stat& info)
     return entry;
 }
 
-void add_plain_entry(store::SavedTree& tree, Entry entry, InodeNumber parent,
-                     std::string_view name) {
-    entry.inode.number = InodeNumber(kFirstPlainInode + tree.entries.size());
-    entry.inode.version = tree.head.version = Version(entry.inode.number.value());
+InodeNumber add_plain_entry(store::MemoryTree& tree, Entry entry, InodeNumber parent,
+                            std::string_view name) {
+    entry.inode.number = InodeNumber(kFirstPlainInode + tree.nodes().size());
+    entry.inode.version = Version(entry.inode.number.value());
     entry.inode.parent = parent;
     entry.inode.name = name;
-    tree.entries.push_back(std::move(entry));
+    tree.set_head({entry.inode.version, NodeId(), 0});
+    tree.put(entry.inode, std::move(entry.content));
+    return entry.inode.number;
 }
 
-Result<PlainFiles> with_purged_files(store::SavedTree tree, const std::string& directory) {
+Result<PlainFiles> with_purged_files(store::MemoryTree tree, const std::string& directory) {
     PlainFiles files{std::move(tree), {}};
     const auto list = store::read_file(directory + "/" + kPurgedList, limits::kTreeBytesMax + 1);
     if (!list && list.error().code == Errno::NotFound) return files;
@@ -107,9 +109,8 @@ Result<PlainFiles> with_purged_files(store::SavedTree tree, const std::string& d
     std::istringstream paths(*list);
     for (std::string path; std::getline(paths, path, '\0');) {
         const SplitPath split = cfsgate::split_path(path);
-        const auto parent =
-            split.directory == "." ? kRootInode : store::resolve(files.tree, split.directory);
-        if (path.empty() || !parent || store::resolve(files.tree, path)) continue;
+        const auto parent = files.tree.resolve(split.directory);
+        if (path.empty() || !parent || files.tree.resolve(path)) continue;
         add_plain_entry(files.tree, {}, *parent, split.name);
         files.purged.push_back(path);
     }
@@ -118,34 +119,22 @@ Result<PlainFiles> with_purged_files(store::SavedTree tree, const std::string& d
 
 }  // namespace
 
-Result<WrittenFiles> write_plain_files(const store::SavedTree& tree,
+Result<WrittenFiles> write_plain_files(const store::MemoryTree& tree,
                                        const std::set<InodeNumber>& purged,
                                        const std::string& directory) {
     CFSGATE_TRY(make_empty_directory(directory));
     const std::string mark = directory + "/" + kIncompleteMark;
     CFSGATE_TRY(store::open_file(mark, O_WRONLY | O_CREAT | O_EXCL));
-    std::multimap<InodeNumber, const Entry*> children;
-    for (const Entry& entry : tree.entries) children.emplace(entry.inode.parent, &entry);
-
     WrittenFiles written;
-    std::vector<std::pair<std::string, InodeNumber>> waiting{{"", kRootInode}};
-    while (!waiting.empty()) {
-        const auto [parent, number] = std::move(waiting.back());
-        waiting.pop_back();
-        for (auto [child, end] = children.equal_range(number); child != end; ++child) {
-            const Inode& inode = child->second->inode;
-            const std::string path = join_path(parent, inode.name);
-            if (inode.name == ".." || inode.name.find('/') != std::string::npos) {
-                return fail(Errno::Invalid, "'" + path + "': not a valid file name");
-            }
-            if (purged.contains(inode.number)) {
-                written.purged.push_back(path);
-                continue;
-            }
-            CFSGATE_TRY(write_plain_entry(*child->second, path, directory + "/" + path));
-            if (inode.is_directory()) waiting.emplace_back(path, inode.number);
-            if (!inode.is_directory()) written.files += 1;
+    for (const auto& [path, entry] : CFSGATE_TRY(store::list_tree(tree))) {
+        if (find_name_fault(entry.inode.name))
+            return fail(Errno::Invalid, "'" + path + "': not a valid file name");
+        if (purged.contains(entry.inode.number)) {
+            written.purged.push_back(path);
+            continue;
         }
+        CFSGATE_TRY(write_plain_entry(entry, path, directory + "/" + path));
+        if (!entry.is_directory()) written.files += 1;
     }
     std::string omitted;
     for (const std::string& path : written.purged) omitted += path + '\0';
@@ -159,8 +148,7 @@ Result<PlainFiles> read_plain_files(const std::string& directory, const std::str
     if (exists(directory + "/" + kIncompleteMark)) {
         return fail(Errno::Invalid, directory + ": its checkout did not finish; check out again");
     }
-    store::SavedTree tree;
-    std::uint64_t bytes = 0;
+    store::MemoryTree tree;
     std::vector<std::pair<std::string, InodeNumber>> waiting{{directory, kRootInode}};
     while (!waiting.empty()) {
         const auto [parent, number] = std::move(waiting.back());
@@ -180,17 +168,16 @@ Result<PlainFiles> read_plain_files(const std::string& directory, const std::str
                                                 std::string(kHiddenSecret) +
                                                 "'; enter the secret there first");
             }
-            bytes += entry.inode.size;
-            add_plain_entry(tree, std::move(entry), number, name);
-            const Inode& added = tree.entries.back().inode;
-            if (added.is_directory()) waiting.emplace_back(file, added.number);
-            if (bytes > limits::kTreeBytesMax || tree.entries.size() > limits::kEntriesMax) {
+            const InodeNumber added = add_plain_entry(tree, std::move(entry), number, name);
+            if (S_ISDIR(info.st_mode)) waiting.emplace_back(file, added);
+            if (tree.usage().content_bytes > limits::kTreeBytesMax ||
+                tree.nodes().size() > limits::kEntriesMax) {
                 return fail(Errno::FileTooBig,
                             directory + ": too large for the cluster file system");
             }
         }
     }
-    if (tree.entries.empty()) {
+    if (tree.nodes().empty()) {
         return fail(Errno::Invalid, directory + ": empty; restoring it would delete everything");
     }
     return with_purged_files(std::move(tree), directory);

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "store/base/result.h"
-#include "store/rescue/saved_tree.h"
+#include "store/tree/memory_tree.h"
 
 namespace cfsgate::clients {
 
@@ -19,12 +19,12 @@ struct WrittenFiles {
 /// Creates `directory`, or uses it if it is empty. Credentials are readable by the owner only, and
 /// other files also by the group. Errors: NotEmpty; system errors, after which the directory stays
 /// marked as incomplete.
-Result<WrittenFiles> write_plain_files(const store::SavedTree& tree,
+Result<WrittenFiles> write_plain_files(const store::MemoryTree& tree,
                                        const std::set<InodeNumber>& purged,
                                        const std::string& directory);
 
 struct PlainFiles {
-    store::SavedTree tree;
+    store::MemoryTree tree;
     std::vector<std::string> purged;  ///< that the checkout omitted; they are empty in `tree`
 };
 

@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <ctime>
 
-#include "clients/instance/control_client.h"
+#include "clients/instance/offline_store.h"
 #include "clients/terminal/json_fields.h"
 #include "clients/terminal/listing.h"
 #include "clients/terminal/moment.h"
@@ -15,7 +15,7 @@ namespace cfsgate::clients {
 namespace {
 
 bool has_snapshot_named(const Arguments& arguments, const std::string& name) {
-    const Answer list = ask(arguments.control, requests::SnapshotList{});
+    const Answer list = ask_store(arguments, requests::SnapshotList{});
     if (!list.response) return false;  // the request that follows reports it
     const auto& snapshots = list_field(*list.response, {"snapshots"});
     return std::any_of(snapshots.begin(), snapshots.end(), [&](const auto& snapshot) {

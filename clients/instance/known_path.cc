@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "clients/instance/known_path.h"
 
-#include "clients/instance/control_client.h"
+#include "clients/instance/offline_store.h"
 #include "clients/instance/tree_path.h"
 #include "clients/terminal/json_fields.h"
 
@@ -11,8 +11,8 @@ namespace {
 /// Searches for one path. An older daemon has no condensed history.
 class PathSearch {
 public:
-    PathSearch(const std::string& control, const std::string& path)
-        : control_(control), path_(path) {}
+    PathSearch(const Arguments& arguments, const std::string& path)
+        : arguments_(arguments), path_(path) {}
 
     bool exists_now() {
         return query(requests::Ls{.path = path_, .count = 0}).response.has_value();
@@ -56,7 +56,7 @@ public:
 private:
     template <class Request>
     Answer query(const Request& request) {
-        Answer answer = ask(control_, request);
+        Answer answer = ask_store(arguments_, request);
         const bool is_absent = answer.error.name == "NotFound" ||
                                answer.error.name == "NotDirectory" ||
                                answer.error.name == "NotImplemented";
@@ -64,7 +64,7 @@ private:
         return answer;
     }
 
-    const std::string& control_;
+    const Arguments& arguments_;
     const std::string& path_;
     std::optional<AskError> failure_;
 };
@@ -73,7 +73,7 @@ private:
 
 int require_known_path(const Arguments& arguments, const std::string& path,
                        const std::string& operand) {
-    PathSearch search(arguments.control, path);
+    PathSearch search(arguments, path);
     if (search.exists_now() || search.is_in_journal() || search.is_in_saves() ||
         search.is_in_snapshot())
         return kOk;

@@ -1,15 +1,22 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "clients/instance/offline_store.h"
 
+#include <grp.h>
+
+#include <concepts>
 #include <cstdio>
 #include <filesystem>
+#include <memory>
 #include <system_error>
+#include <utility>
 
 #include "clients/cli/settings.h"
 #include "clients/host/host_names.h"
+#include "gateway/queries/queries.h"
 #include "store/base/files.h"
 #include "store/files/exchange.h"
 #include "store/files/lineage_copy.h"
+#include "store/model/mode.h"
 #include "store/model/path.h"
 #include "store/rescue/repair.h"
 #include "store/store.h"
@@ -39,9 +46,43 @@ Result<store::Salvage> read_store_files(const Arguments& arguments, store::Loss 
                      "cfsgate repair "
                      "--dry-run\n",
                      arguments.state.c_str(), found.source.c_str(),
-                     static_cast<unsigned long long>(found.tree.head.version.value()));
+                     static_cast<unsigned long long>(found.tree.head().version.value()));
     }
     return found;
+}
+
+template <class Request>
+Result<nlohmann::json> answer_from_files(const Arguments& arguments, const store::Salvage& found,
+                                         Request request) {
+    const store::MemoryTree& tree = found.tree;
+    if constexpr (std::same_as<Request, requests::Get>) {
+        request.path = CFSGATE_TRY(follow_links_offline(arguments, request.path));
+        return queries::get(tree, request);
+    } else if constexpr (std::same_as<Request, requests::Ls>) {
+        const std::string name = request.path;
+        request.path = CFSGATE_TRY(follow_links_offline(arguments, name));
+        // NOLINTNEXTLINE(concurrency-mt-unsafe): these commands start no thread
+        const group* const owner = ::getgrnam(kOwningGroup);
+        return queries::list(tree, request, name, owner == nullptr ? 0 : owner->gr_gid);
+    } else {
+        if (found.has_leftovers) {
+            return fail(Errno::Busy, "cannot read the history in " + arguments.state +
+                                         ": it has files that are newer than the unpacked "
+                                         "archive; start the daemon, which sets them aside");
+        }
+        Settings recorded = CFSGATE_TRY(recorded_settings(arguments.state));
+        const queries::Source source{
+            .directory = arguments.state,
+            .ignored = {recorded["history-ignore"].values},
+            .read = [&]() -> Result<std::unique_ptr<store::ReadView>> {
+                return std::unique_ptr<store::ReadView>(std::make_unique<store::MemoryTree>(tree));
+            },
+            .last = [&] { return tree.journal(); },
+            .stored_path =
+                [&](const std::string& path) { return follow_links_offline(arguments, path); },
+            .node_name = [&](NodeId id) { return queries::configured_node_name(tree, id); }};
+        return queries::answer(source, request);
+    }
 }
 
 }  // namespace
@@ -93,18 +134,18 @@ OfflineTree read_state(const Arguments& arguments, store::Loss loss) {
 Result<std::string> follow_links_offline(const Arguments& arguments, const std::string& path) {
     auto components = path_components(path);
     std::erase(components, ".");
-    if (components.empty()) return path;
-    const auto is_named = [&](GuestType type) { return components[0] == guest_directory(type); };
-    const bool is_local = components[0] == "local";
-    if (!is_local && !is_named(GuestType::Qemu) && !is_named(GuestType::Lxc) &&
-        !is_named(GuestType::OpenVz)) {
-        return path;
+    const std::string_view first = components.empty() ? "" : components[0];
+    const auto is_named = [&](GuestType type) { return first == guest_directory(type); };
+    const bool is_local = first == "local";
+    std::string stored;
+    if (is_local || is_named(GuestType::Qemu) || is_named(GuestType::Lxc) ||
+        is_named(GuestType::OpenVz)) {
+        constexpr Option kNodeName{.name = "node-name", .initial = "", .file_key = "node-name"};
+        std::string node = setting_text(CFSGATE_TRY(recorded_settings(arguments.state)), kNodeName);
+        if (node.empty())
+            node = setting_text(CFSGATE_TRY(configured_settings(arguments.config)), kNodeName);
+        stored = "nodes/" + (node.empty() ? host_name() : node);
     }
-    constexpr Option kNodeName{.name = "node-name", .initial = "", .file_key = "node-name"};
-    std::string node = setting_text(CFSGATE_TRY(recorded_settings(arguments.state)), kNodeName);
-    if (node.empty())
-        node = setting_text(CFSGATE_TRY(configured_settings(arguments.config)), kNodeName);
-    std::string stored = "nodes/" + (node.empty() ? host_name() : node);
     for (std::size_t i = is_local ? 1 : 0; i < components.size(); ++i) {
         stored = join_path(stored, components[i]);
     }
@@ -114,15 +155,35 @@ Result<std::string> follow_links_offline(const Arguments& arguments, const std::
 std::string stopped_lineage(const Arguments& arguments, const store::Salvage& found) {
     if (!found.is_well()) return {};
     return store::read_lineage_copy(
-        arguments.state, {found.state.ids.store, found.tree.journal, found.tree.head.version});
+        arguments.state, {found.state.ids.store, found.tree.journal(), found.tree.head().version});
 }
 
-bool is_for_files(const Arguments& arguments, const nlohmann::json& request, Answer& answer) {
-    if (arguments.control.empty()) return true;
-    answer = ask_encoded(arguments.control, request);
-    return !answer.response && answer.error.code == kNotReachable &&
-           store::Store::exists(arguments.state);
+Answer as_answer(Result<nlohmann::json> result) {
+    if (!result) {
+        return {{}, {kFailed, result.error().detail, std::string(to_string(result.error().code))}};
+    }
+    (*result)["ok"] = true;
+    return {std::move(*result), {}};
 }
+
+template <class Request>
+Answer ask_store(const Arguments& arguments, const Request& request) {
+    Answer answer = ask(arguments.control, request);
+    if (answer.response || answer.error.code != kNotReachable || !arguments.may_read_files ||
+        !(arguments.control.empty() || store::Store::exists(arguments.state))) {
+        return answer;
+    }
+    OfflineTree offline = read_state(arguments, store::Loss::Accept);
+    if (!offline.store) return {{}, offline.error};
+    return as_answer(answer_from_files(arguments, *offline.store, request));
+}
+template Answer ask_store(const Arguments&, const requests::Diff&);
+template Answer ask_store(const Arguments&, const requests::Get&);
+template Answer ask_store(const Arguments&, const requests::History&);
+template Answer ask_store(const Arguments&, const requests::Log&);
+template Answer ask_store(const Arguments&, const requests::Ls&);
+template Answer ask_store(const Arguments&, const requests::Show&);
+template Answer ask_store(const Arguments&, const requests::SnapshotList&);
 
 Answer ask_holder(const Arguments& arguments, const nlohmann::json& request,
                   const AskError& in_use) {

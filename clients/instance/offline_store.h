@@ -45,8 +45,12 @@ Result<std::string> follow_links_offline(const Arguments& arguments, const std::
 /// For a copy of that tree. Empty unless the daemon has stopped cleanly and the store is intact.
 std::string stopped_lineage(const Arguments& arguments, const store::Salvage& found);
 
-/// Whether a request about the tree is for the state directory itself: select_instance() found no
-/// daemon for it, or none responds. Otherwise `answer` has the daemon's response.
-bool is_for_files(const Arguments& arguments, const nlohmann::json& request, Answer& answer);
+/// The result of a function in gateway/queries, in the form of the daemon's response.
+Answer as_answer(Result<nlohmann::json> result);
+
+/// Asks the daemon. If none responds and the command may read the store's files, it answers from
+/// them, and holds their lock only meanwhile. offline_store.cc lists the requests.
+template <class Request>
+Answer ask_store(const Arguments& arguments, const Request& request);
 
 }  // namespace cfsgate::clients

@@ -177,8 +177,8 @@ private:
     AskError no_daemon(const std::string& detail = "") const {
         return {kNotReachable, "cannot run " + name_ + ": found no daemon that serves " +
                                    arguments_.state + detail +
-                                   "; ls, cat, check, backup and export can read a store without "
-                                   "a daemon"};
+                                   "; ls, cat, show, diff, history, check, backup and export can "
+                                   "read a store without a daemon"};
     }
 
     InstanceRefusal select_host() {
@@ -249,6 +249,7 @@ Selection select_instance(const Command& command, Arguments& arguments) {
     const InstanceUse use = instance_use(command, arguments);
     InstanceSelector selector(command, use.reach, arguments);
     if (auto refusal = selector.select()) return {.refusal = std::move(refusal)};
+    arguments.may_read_files = use.reach == Reach::Store;
     if (use.in_shadow == InShadow::Refused && arguments.state == default_paths::kShadow) {
         return {.refusal = AskError{kFailed, unavailable_in_shadow(command)}};
     }

@@ -71,9 +71,9 @@ Result<std::map<std::uint32_t, std::string>> find_last_nodes(const ChangeContext
 }
 
 Result<store::Plan> plan_restore(const ChangeContext& context, const RestoreScope& scope,
-                                 const TreeThen& tree, const store::PathListing& now,
+                                 const store::PastState& tree, const store::PathListing& now,
                                  const store::ClusterFacts& facts) {
-    const store::PathListing then = CFSGATE_TRY(tree.list());
+    const store::PathListing then = CFSGATE_TRY(store::list_tree(tree));
     store::Proposal proposal = scope.options;
     proposal.may_extend = true;
     proposal.omits = [&](const std::string& path) {
@@ -123,7 +123,7 @@ std::optional<store::Edit> edit_undone_by(const store::Edit& edit, const store::
 ChangeSource restore_source(const ChangeContext& context, RestoreScope scope,
                             store::HistoryPoint& position) {
     return [&context, scope = std::move(scope), &position]() -> Result<Planner> {
-        const auto tree = std::make_shared<const TreeThen>(CFSGATE_TRY(scope.tree()));
+        const auto tree = std::make_shared<const store::PastState>(CFSGATE_TRY(scope.tree()));
         position = tree->point();
         return Planner([&context, scope, tree](const store::PathListing& now,
                                                const store::ClusterFacts& facts) {

@@ -17,7 +17,7 @@ namespace cfsgate::gateway::daemon {
 using ChangeSource = std::function<Result<Planner>()>;
 
 struct RestoreScope {
-    std::function<Result<TreeThen>()> tree;
+    std::function<Result<store::PastState>()> tree;
     /// Each with all below it; "" is everything. A file among them counts as named.
     std::vector<std::string> paths;
     store::Proposal options = {};  ///< without paths

@@ -94,9 +94,9 @@ Status require_no_overlap(const store::Store& store, const TrialRecord& record,
 /// A snapshot contains the notice of its trial, unless a release without notices has taken it.
 Result<bool> was_announced(const ChangeContext& context, const TrialRecord& record) {
     const MutexLock lock(context.past_mutex);
-    const TreeThen start = CFSGATE_TRY(tree_at(context, record.snapshot));
+    const store::PastState start = CFSGATE_TRY(tree_at(context, record.snapshot));
     const auto notice = decode_trial_notice(store::content_at(
-        CFSGATE_TRY(start.list()), std::string(kTrialNoticePrefix) + context.node));
+        CFSGATE_TRY(store::list_tree(start)), std::string(kTrialNoticePrefix) + context.node));
     return notice && notice->record.snapshot == record.snapshot;
 }
 

@@ -9,10 +9,6 @@
 
 namespace cfsgate::gateway::daemon {
 
-responses::Position describe_position(const store::HistoryPoint& point) {
-    return {point.sequence.value(), point.version.value(), point.time};
-}
-
 void describe_changes(const ChangeOutcome& outcome, bool dry_run, responses::Changes& response) {
     const store::Plan& plan = outcome.plan;
     response.dry_run = dry_run;

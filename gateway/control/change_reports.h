@@ -4,11 +4,9 @@
 
 #include "gateway/api/responses.h"
 #include "gateway/changes/executor.h"
-#include "store/history/saves/save.h"
 
 namespace cfsgate::gateway::daemon {
 
-responses::Position describe_position(const store::HistoryPoint& point);
 void describe_changes(const ChangeOutcome& outcome, bool dry_run, responses::Changes& response);
 
 /// A dry run's choices, as a request for the real run repeats them.

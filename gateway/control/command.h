@@ -31,6 +31,9 @@ namespace cfsgate::replication {
 class ClusterSequencer;
 class Values;
 }  // namespace cfsgate::replication
+namespace cfsgate::queries {
+struct Source;
+}
 namespace cfsgate::gateway {
 class FileSystem;
 }
@@ -90,5 +93,7 @@ struct ControlContext : ChangeContext {
 
 /// With the history, the trials and the findings.
 Result<responses::Status> full_status(const ControlContext& context, bool with_checksum);
+/// Borrows the context.
+queries::Source query_source(const ControlContext& context);
 
 }  // namespace cfsgate::gateway::daemon

@@ -16,14 +16,11 @@ add_library(cfsgate_daemon STATIC
   control/commands/check.cc
   control/commands/checkout.cc
   control/commands/clusterlog.cc
-  control/commands/diff.cc
   control/commands/export.cc
   control/commands/fetch.cc
   control/commands/force_quorum.cc
   control/commands/get.cc
-  control/commands/history.cc
   control/commands/history_purge.cc
-  control/commands/log.cc
   control/commands/ls.cc
   control/commands/merge.cc
   control/commands/metrics.cc
@@ -31,15 +28,14 @@ add_library(cfsgate_daemon STATIC
   control/commands/mv.cc
   control/commands/nfs_clients.cc
   control/commands/put.cc
+  control/commands/queries.cc
   control/commands/restore.cc
   control/commands/rm.cc
   control/commands/saves.cc
   control/commands/search.cc
-  control/commands/show.cc
   control/commands/snapshot.cc
   control/commands/snapshot_create.cc
   control/commands/snapshot_delete.cc
-  control/commands/snapshot_list.cc
   control/commands/status.cc
   control/commands/sync.cc
   control/commands/tree.cc
@@ -49,7 +45,6 @@ add_library(cfsgate_daemon STATIC
   control/commands/watch.cc
   control/metrics_text.cc
   control/purge_worker.cc
-  control/records.cc
   control/server.cc
   control/target_file.cc
   daemon/audit/audit_log.cc
@@ -113,7 +108,7 @@ add_library(cfsgate_daemon STATIC
   nfs/service.cc
   p9/service.cc)
 target_link_libraries(cfsgate_daemon
-  PUBLIC cfsgate_shadow cfsgate_fuse cfsgate_http cfsgate_ipc cfsgate_rrd cfsgate_nfs cfsgate_p9 cfsgate_health cfsgate_config_db nlohmann_json::nlohmann_json
+  PUBLIC cfsgate_shadow cfsgate_fuse cfsgate_http cfsgate_ipc cfsgate_rrd cfsgate_nfs cfsgate_p9 cfsgate_health cfsgate_queries cfsgate_config_db nlohmann_json::nlohmann_json
   PRIVATE cfsgate_pve Boost::program_options PkgConfig::CRYPTO PkgConfig::SYSTEMD)
 
 add_executable(cfsgated daemon/main.cc)

@@ -50,6 +50,7 @@ Status write_instance_file(const Options& options, const std::string& node,
     add("mount", options.mount_point);
     add("pid-file", options.pid_file);
     add("corosync-conf", options.corosync_conf);
+    for (const std::string& pattern : options.history_ignore) add("history-ignore", pattern);
     std::string environment;
     if (port) {
         add("nfs-port", std::to_string(*port));

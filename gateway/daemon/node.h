@@ -8,11 +8,12 @@
 #include <string>
 
 #include "store/base/result.h"
+#include "store/model/mode.h"
 
 namespace cfsgate::gateway::daemon {
 
 /// The entries of the tree belong to it.
-inline constexpr const char* kTreeGroup = "www-data";
+inline constexpr const char* kTreeGroup = kOwningGroup;
 
 /// `configured`, or where that is empty the machine's name up to the first dot. Errors: Invalid for
 /// what is no node name.

@@ -42,8 +42,7 @@ Result<Fingerprints> read_past_ancestor(const std::string& directory, Version ve
     const store::PastState state =
         CFSGATE_TRY(history.state_at(CFSGATE_TRY(history.locate(version))));
     if (state.omitted && !state.omitted->patterns.empty()) return fail(Errno::NotFound);
-    const auto view = CFSGATE_TRY(state.tree->read());
-    PathListing past = CFSGATE_TRY(store::list_tree(*view));
+    PathListing past = CFSGATE_TRY(store::list_tree(*state.tree));
     // History lacks purged content, but an entry that has not changed since is known.
     for (auto& [path, entry] : past) {
         const auto now = present.find(path);

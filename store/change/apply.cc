@@ -10,7 +10,7 @@
 #include "store/tree/change_counters.h"
 #include "store/tree/guests.h"
 #include "store/tree/lock_leases.h"
-#include "store/tree/tables.h"
+#include "store/tree/read_view.h"
 
 namespace cfsgate::store {
 namespace {
@@ -56,7 +56,7 @@ private:
         std::optional<Inode> existing;
     };
 
-    TreeWriter& tree() { return context_.tree; }
+    WritableTree& tree() { return context_.tree; }
 
     /// Finds the place where `path` is or would be. Errors: NotFound, NotDirectory for its parent, NoAccess for a
     /// name that cannot be.

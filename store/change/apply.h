@@ -45,11 +45,11 @@ struct Applied {
 class ChangeCounters;
 class GuestRegistry;
 class LockLeases;
-class TreeWriter;
+class WritableTree;
 
 /// The data that apply keeps in line with the tree. Borrowed.
 struct ApplyContext {
-    TreeWriter& tree;
+    WritableTree& tree;
     GuestRegistry& guests;
     LockLeases& leases;
     ChangeCounters& counters;

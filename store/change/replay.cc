@@ -2,7 +2,6 @@
 #include "store/change/replay.h"
 
 #include "store/change/apply.h"
-#include "store/change/record.h"
 #include "store/change/take_over.h"
 #include "store/tree/change_counters.h"
 #include "store/tree/guests.h"
@@ -15,12 +14,7 @@ constexpr std::uint64_t kRecordsMax = 1000;  // in one transaction
 
 }  // namespace
 
-Result<std::optional<InodeNumber>> replay_record(TreeWriter& tree, std::string_view payload) {
-    if (is_takeover_record(payload)) {
-        CFSGATE_TRY(replay_takeover(tree, CFSGATE_TRY(decode_takeover_record(payload))));
-        return std::optional<InodeNumber>();
-    }
-    const JournalRecord record = CFSGATE_TRY(decode_journal_record(payload));
+Result<InodeNumber> replay_operation(WritableTree& tree, const JournalRecord& record) {
     // The daemon's own start after this. And what was applied once is not judged again: the guest
     // list of that time may have known less than the tree says.
     GuestRegistry guests;
@@ -28,11 +22,32 @@ Result<std::optional<InodeNumber>> replay_record(TreeWriter& tree, std::string_v
     LockLeases leases(system_boot_clock());
     const RemovalObserver nobody;
     ApplyContext context{tree, guests, leases, counters, nobody};
-    const Applied applied = apply(context, record.operation, record.stamp);
-    if (!applied.ok || applied.version != record.version) {
-        return fail(Errno::Corrupt, "does not apply to the current state");
+    if (record.version.value() == tree.head().version.value() + 1) {
+        const Applied applied = apply(context, record.operation, record.stamp);
+        if (applied.ok && applied.version == record.version) return applied.inode;
     }
-    return std::optional<InodeNumber>(applied.inode);
+    return fail(Errno::Corrupt, "does not apply to the current state");
+}
+
+Result<std::optional<InodeNumber>> replay_record(WritableTree& tree, std::string_view payload) {
+    if (is_takeover_record(payload)) {
+        CFSGATE_TRY(replay_takeover(tree, CFSGATE_TRY(decode_takeover_record(payload))));
+        return std::optional<InodeNumber>();
+    }
+    const JournalRecord record = CFSGATE_TRY(decode_journal_record(payload));
+    return std::optional<InodeNumber>(CFSGATE_TRY(replay_operation(tree, record)));
+}
+
+Result<std::optional<InodeNumber>> replay_next(WritableTree& tree, std::string_view payload) {
+    const Sequence sequence(tree.journal().value() + 1);
+    auto entry = replay_record(tree, payload);
+    if (!entry) {
+        return fail(
+            entry.error().code == Errno::NoSpace ? Errno::NoSpace : Errno::Corrupt,
+            "journal record " + std::to_string(sequence.value()) + ": " + entry.error().detail);
+    }
+    tree.set_journal(sequence);
+    return entry;
 }
 
 Result<Replay> Replay::begin(OpenTree open, Commits commits, std::uint64_t bytes_max) {
@@ -41,27 +56,17 @@ Result<Replay> Replay::begin(OpenTree open, Commits commits, std::uint64_t bytes
     return replay;
 }
 
-Result<std::optional<InodeNumber>> Replay::add(Sequence sequence, std::string_view payload) {
+Status Replay::add(std::string_view payload) {
     const bool much = uncommitted_ >= kRecordsMax || uncommitted_bytes_ >= bytes_max_;
     if (much && commits_ == Commits::Often) {
         CFSGATE_TRY(commit());
         tree_ = CFSGATE_TRY(open_());
     }
-    const std::string record = "journal record " + std::to_string(sequence.value());
-    if (sequence.value() != tree_->journal().value() + 1) {
-        return fail(Errno::NotFound, record + ": preceding records are missing");
-    }
-    auto entry = replay_record(*tree_, payload);
-    if (!entry) {
-        refused_ = {sequence, entry.error().detail};
-        const bool full = entry.error().code == Errno::NoSpace;
-        return fail(full ? Errno::NoSpace : Errno::Corrupt, record + ": " + refused_->why);
-    }
-    tree_->set_journal(sequence);
+    CFSGATE_TRY(replay_next(*tree_, payload));
     ++count_;
     ++uncommitted_;
     uncommitted_bytes_ += payload.size();
-    return entry;
+    return {};
 }
 
 Status Replay::commit() {

@@ -9,15 +9,20 @@
 #include <string>
 #include <string_view>
 
+#include "store/change/record.h"
 #include "store/tree/tables.h"
 
 namespace cfsgate::store {
 
 /// Applies a journal record to the tree that it was made on. Returns the entry that it was about;
 /// none for a takeover. Errors: Corrupt, BadMessage: it does not belong there.
-Result<std::optional<InodeNumber>> replay_record(TreeWriter& tree, std::string_view payload);
+Result<std::optional<InodeNumber>> replay_record(WritableTree& tree, std::string_view payload);
+/// The same for a decoded operation. A record that does not apply leaves the tree unchanged.
+Result<InodeNumber> replay_operation(WritableTree& tree, const JournalRecord& record);
+/// replay_record() of the record after tree.journal(), which it advances. Errors: Corrupt, NoSpace.
+Result<std::optional<InodeNumber>> replay_next(WritableTree& tree, std::string_view payload);
 
-/// Applies records one after the other. Threads: one.
+/// Applies records to a tree in LMDB, and commits them. Threads: one.
 class Replay {
 public:
     using OpenTree = std::function<Result<std::unique_ptr<TreeWriter>>()>;
@@ -30,19 +35,11 @@ public:
     static Result<Replay> begin(OpenTree open, Commits commits,
                                 std::uint64_t bytes_max = 64ULL << 20);
 
-    /// The record must be the next one. Returns the entry as replay_record() does. Errors: NotFound
-    /// where records are missing before it; Corrupt where it does not apply; NoSpace; those of a
-    /// commit. After an error only refused() may be asked.
-    Result<std::optional<InodeNumber>> add(Sequence sequence, std::string_view payload);
+    /// The record after tree().journal(). Errors: those of replay_next() and of a commit. No call may
+    /// follow an error, except count().
+    Status add(std::string_view payload);
     /// Commits the rest. The last call.
     Status finish();
-
-    /// The record that does not apply, and why.
-    struct Refused {
-        Sequence record;
-        std::string why;
-    };
-    const std::optional<Refused>& refused() const { return refused_; }
 
     const TreeReader& tree() const { return *tree_; }
     std::uint64_t count() const { return count_; }
@@ -59,7 +56,6 @@ private:
     std::uint64_t count_ = 0;
     std::uint64_t uncommitted_ = 0;
     std::uint64_t uncommitted_bytes_ = 0;
-    std::optional<Refused> refused_;
 };
 
 }  // namespace cfsgate::store

@@ -50,14 +50,14 @@ bool is_unbacked(const Inode& inode, std::string_view content, const Index& inde
            found->digest == index_digest(inode, {});
 }
 
-Result<std::optional<Inode>> find(const TreeReader& tree, InodeNumber number) {
+Result<std::optional<Inode>> find(const ReadView& tree, InodeNumber number) {
     auto inode = tree.inode(number);
     if (inode) return std::optional<Inode>(std::move(*inode));
     if (inode.error().code == Errno::NotFound) return std::optional<Inode>();
     return tl::unexpected(inode.error());
 }
 
-Status check_shape(const TreeReader& tree) {
+Status check_shape(const ReadView& tree) {
     TreeShape shape;
     CFSGATE_TRY(tree.for_each_header([&shape](const Inode& inode) -> Status {
         shape.add(inode);
@@ -95,7 +95,7 @@ std::vector<DigestCache::NewDigest> TakeoverPlan::digests() const {
     return digests;
 }
 
-Result<TakeoverPlan> plan_takeover(const TreeReader& tree, const std::vector<InodeNumber>& removed,
+Result<TakeoverPlan> plan_takeover(const ReadView& tree, const std::vector<InodeNumber>& removed,
                                    const std::vector<Entry>& entries, const Index* index) {
     TakeoverPlan plan;
     plan.head = tree.head();
@@ -133,7 +133,7 @@ Result<TakeoverPlan> plan_takeover(const TreeReader& tree, const std::vector<Ino
 
 /// Everything that goes or changes is taken out first: names may be swapped, entries may change
 /// places, and parents may come after their children.
-Status apply_takeover(TreeWriter& tree, const TakeoverPlan& plan) {
+Status apply_takeover(WritableTree& tree, const TakeoverPlan& plan) {
     tree.set_head(plan.head);
     for (const auto& [number, step] : plan.steps) {
         if (step.before) CFSGATE_TRY(tree.take_out(*step.before));
@@ -149,7 +149,7 @@ Status apply_takeover(TreeWriter& tree, const TakeoverPlan& plan) {
     return tree.set_all_names_versions(plan.head.version);
 }
 
-Result<TakeoverReport> report_takeover(const TreeReader& before, const TakeoverPlan& plan) {
+Result<TakeoverReport> report_takeover(const ReadView& before, const TakeoverPlan& plan) {
     TakeoverReport report;
     const Version version = plan.head.version;
     const auto note = [&](Change::Kind kind, const Inode& inode) {
@@ -180,7 +180,7 @@ Result<TakeoverReport> report_takeover(const TreeReader& before, const TakeoverP
     return report;
 }
 
-Status observe_takeover(const TreeReader& before, const TakeoverPlan& plan,
+Status observe_takeover(const ReadView& before, const TakeoverPlan& plan,
                         const RemovalObserver& observer) {
     if (!observer) return {};
     for (const auto& [number, step] : plan.steps) {
@@ -203,7 +203,7 @@ std::string record_takeover(const TakeoverPlan& plan, TakeoverRecord record) {
     return encode_takeover_record(record, entries);
 }
 
-Status replay_takeover(TreeWriter& tree, const TakeoverRecord& record) {
+Status replay_takeover(WritableTree& tree, const TakeoverRecord& record) {
     TakeoverPlan plan = CFSGATE_TRY(plan_takeover(tree, record.removed, record.entries, nullptr));
     plan.head = record.head;
     CFSGATE_TRY(apply_takeover(tree, plan));

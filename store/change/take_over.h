@@ -11,7 +11,6 @@
 #include "store/change/takeover_types.h"
 #include "store/model/index.h"
 #include "store/tree/digest_cache.h"
-#include "store/tree/tables.h"
 
 namespace cfsgate::store {
 
@@ -37,23 +36,23 @@ struct TakeoverPlan {
 /// `index`: what the result should have, for files without bytes (see entry_as_stored()): an update
 /// cannot say that a file has none, but its digest tells. Null: the entries say it themselves.
 /// Errors: BadMessage for entries that cannot be; Corrupt, InputOutput.
-Result<TakeoverPlan> plan_takeover(const TreeReader& tree, const std::vector<InodeNumber>& removed,
+Result<TakeoverPlan> plan_takeover(const ReadView& tree, const std::vector<InodeNumber>& removed,
                                    const std::vector<Entry>& entries, const Index* index);
 
 /// Errors: BadMessage where the result is no tree. After an error the transaction must be dropped.
-Status apply_takeover(TreeWriter& tree, const TakeoverPlan& plan);
+Status apply_takeover(WritableTree& tree, const TakeoverPlan& plan);
 
 /// The lost entries and the changes. `before`: the tree as it was.
-Result<TakeoverReport> report_takeover(const TreeReader& before, const TakeoverPlan& plan);
+Result<TakeoverReport> report_takeover(const ReadView& before, const TakeoverPlan& plan);
 
 /// Tells the observer what vanishes, or loses its content.
-Status observe_takeover(const TreeReader& before, const TakeoverPlan& plan,
+Status observe_takeover(const ReadView& before, const TakeoverPlan& plan,
                         const RemovalObserver& observer);
 
 /// The journal record, encoded; `record` has its time, `from` and `index`.
 std::string record_takeover(const TakeoverPlan& plan, TakeoverRecord record);
 
 /// Repeats what a journal record says. Errors: Corrupt where it does not give the tree of that time.
-Status replay_takeover(TreeWriter& tree, const TakeoverRecord& record);
+Status replay_takeover(WritableTree& tree, const TakeoverRecord& record);
 
 }  // namespace cfsgate::store

@@ -7,18 +7,6 @@
 #include "store/model/index.h"
 
 namespace cfsgate::store {
-namespace {
-
-Inode root_with(const TreeHead& head) {
-    Inode root;
-    root.type = EntryType::Directory;
-    root.version = head.version;
-    root.writer = head.writer;
-    root.mtime = head.mtime;
-    return root;
-}
-
-}  // namespace
 
 std::string encoded_index_of(const TreeHead& head, std::span<const Entry> entries) {
     Index index;

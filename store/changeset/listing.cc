@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "store/history/past_state.h"
 #include "store/model/digest.h"
 #include "store/model/path.h"
 
@@ -52,6 +53,12 @@ PathListing list_by_path(const EntriesByInode& entries) {
 
 Result<PathListing> list_tree(const ReadView& view) {
     return list_by_path(CFSGATE_TRY(list_entries(view)));
+}
+
+Result<PathListing> list_tree(const PastState& state) {
+    PathListing listing = CFSGATE_TRY(list_tree(*state.tree));
+    for (auto& [path, entry] : listing) entry.is_purged = state.is_purged(entry.inode);
+    return listing;
 }
 
 const ListedEntry* entry_at(const PathListing& listing, std::string_view path) {

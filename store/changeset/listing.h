@@ -16,6 +16,8 @@
 
 namespace cfsgate::store {
 
+struct PastState;
+
 struct ListedEntry {
     Inode inode;
     /// Borrowed from the listed view, which must outlive it, unless `storage` holds it.
@@ -37,6 +39,8 @@ Result<EntriesByInode> list_entries(const ReadView& view);
 /// Omits entries that cannot be reached from the root.
 PathListing list_by_path(const EntriesByInode& entries);
 Result<PathListing> list_tree(const ReadView& view);
+/// Also marks the purged contents.
+Result<PathListing> list_tree(const PastState& state);
 
 /// Null if there is none.
 const ListedEntry* entry_at(const PathListing& listing, std::string_view path);

@@ -202,12 +202,8 @@ Result<ConfigDb> read_tree_table(sqlite3* database, const std::string& file, Row
     CFSGATE_TRY(check_table(database, file));
     Problems problems;
     auto tree = CFSGATE_TRY(read_rows(database, file, problems));
-    const Version version = tree.head.version;
-    if (numbers == RowNumbers::Any) {
-        tree.head.version = Version(std::numeric_limits<std::int64_t>::max());
-    }
-    check_tree(tree, problems);
-    tree.head.version = version;
+    const Version unlimited(std::numeric_limits<std::int64_t>::max());
+    check_tree(tree, numbers == RowNumbers::Any ? unlimited : tree.head.version, problems);
     CFSGATE_TRY(problems.finish(file));
     CFSGATE_TRY(check_pages(database, file));
     return tree;

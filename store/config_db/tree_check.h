@@ -32,8 +32,7 @@ std::string printable(std::string_view text);
 /// "inode 12 'name'"
 std::string row_name(InodeNumber inode, std::string_view name);
 
-/// Checks the entries of `tree` (ascending by inode; each sound by itself) against each other and
-/// against the root's version.
-void check_tree(const ConfigDb& tree, Problems& problems);
+/// Adds the faults of `tree` (tree_shape.h), as if its version were `head`.
+void check_tree(const ConfigDb& tree, Version head, Problems& problems);
 
 }  // namespace cfsgate::store

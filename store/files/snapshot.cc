@@ -79,7 +79,7 @@ Status write_snapshot_entries(const std::string& directory, const std::string& n
 }
 
 Result<std::string> write_snapshot_file(const std::string& directory, std::uint64_t store_id,
-                                        const TreeReader& tree, std::string name,
+                                        const ReadView& tree, std::string name,
                                         const std::function<Status()>& confirm) {
     if (name.empty()) name = snapshot_name(tree.journal());
     const SnapshotHeader header{store_id, tree.journal(), tree.head(), tree.usage().entries - 1};

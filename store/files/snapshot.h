@@ -38,7 +38,7 @@ Status write_snapshot_entries(const std::string& directory, const std::string& n
 /// `confirm` is asked when all of the tree was read: after an error there is no snapshot, and one of the
 /// same name stays as it was. Returns the file's name.
 Result<std::string> write_snapshot_file(const std::string& directory, std::uint64_t store_id,
-                                        const TreeReader& tree, std::string name = {},
+                                        const ReadView& tree, std::string name = {},
                                         const std::function<Status()>& confirm = {});
 
 /// Checks the whole file before the first entry is handed out. Errors: Corrupt; the sink's.

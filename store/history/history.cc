@@ -5,6 +5,7 @@
 #include <map>
 #include <utility>
 
+#include "store/base/clock.h"
 #include "store/base/numbers.h"
 #include "store/change/record.h"
 #include "store/files/file_io.h"
@@ -320,17 +321,25 @@ Result<PastState> History::state_at(Sequence at) const {
     auto tree = tree_at(at);
     if (tree) {
         auto purges = CFSGATE_TRY(purged());
-        return PastState{std::move(*tree), std::move(purges)};
+        return PastState{std::make_unique<MemoryTree>(std::move(*tree)), std::move(purges)};
     }
     if (tree.error().code != Errno::NotFound && !is_damage(tree.error()))
         return tl::unexpected(tree.error());
     const SaveLog log = CFSGATE_TRY(SaveLog::open(source_));
     if (!log.covers(at)) return tl::unexpected(tree.error());
-    return build_past_state(source_, CFSGATE_TRY(log.state_at(at)));
+    return build_past_state(CFSGATE_TRY(log.state_at(at)));
 }
 
-Result<std::unique_ptr<PastTree>> History::tree_at(Sequence at) const {
-    return make_past_tree(source_, at);
+Result<PastState> load_state_at(const std::string& directory, Position position,
+                                const std::function<Sequence()>& last) {
+    const auto history = CFSGATE_TRY(History::open(directory));
+    if (auto* at = std::get_if<At>(&position)) at->now = system_wall_clock()();
+    const Sequence sequence = CFSGATE_TRY(history.locate(position));
+    if (sequence > last()) {
+        return fail(Errno::NotFound,
+                    "journal record " + std::to_string(sequence.value()) + " does not exist");
+    }
+    return history.state_at(sequence);
 }
 
 }  // namespace cfsgate::store

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -101,7 +102,7 @@ public:
     /// whose place another one has taken, unless the present tree had that version too.
     Result<Sequence> locate(const Position& position) const;
     /// Errors: NotFound where the past does not reach back so far.
-    Result<std::unique_ptr<PastTree>> tree_at(Sequence at) const;
+    Result<MemoryTree> tree_at(Sequence at) const { return load_past_tree(source_, at); }
     /// The same, and from the condensed history if the journal no longer has it.
     Result<PastState> state_at(Sequence at) const;
     const PastSource& source() const { return source_; }
@@ -126,5 +127,10 @@ private:
     PastSource source_;
     std::shared_ptr<const HistoryPin> pin_;
 };
+
+/// The state at `position` in the history of this directory. `last` returns its newest record, and is
+/// called once the position is known. Errors: those of History::locate() and History::state_at().
+Result<PastState> load_state_at(const std::string& directory, Position position,
+                                const std::function<Sequence()>& last);
 
 }  // namespace cfsgate::store

@@ -1,66 +1,34 @@
 // SPDX-License-Identifier: Apache-2.0
-// A tree as it once was, put together again in a temporary file in the state directory.
+// Loads an earlier tree from a snapshot and the journal.
 #pragma once
 
-#include <memory>
+#include <functional>
+#include <optional>
 #include <string>
-#include <utility>
-#include <vector>
+#include <string_view>
 
 #include "store/base/ids.h"
 #include "store/base/result.h"
-#include "store/base/unique_fd.h"
 #include "store/files/snapshot_list.h"
-#include "store/recovery/rebuild.h"
-#include "store/tree/tables.h"
+#include "store/recovery/survey.h"
+#include "store/tree/memory_tree.h"
 
 namespace cfsgate::store {
 
-/// Its file is deleted with it. Views are for one thread each, and must end before advance().
-class PastTree {
-public:
-    ~PastTree();
-    PastTree(const PastTree&) = delete;
-    PastTree& operator=(const PastTree&) = delete;
+/// The tree in a snapshot, or the empty tree if `base` is null. Errors: why it is unusable.
+Result<MemoryTree> load_snapshot_tree(const PastSource& source, const SnapshotFile* base);
 
-    /// A tree in a snapshot's place. `base`: none is the empty tree.
-    static Result<std::unique_ptr<PastTree>> load(const PastSource& source,
-                                                  const SnapshotFile* base);
+/// Called after each record, with the entry that replay_record() returns.
+using ReplayWatch = std::function<Status(const ReadView&, Sequence, std::string_view payload,
+                                         std::optional<InodeNumber> entry)>;
 
-    /// The tree after the record `at`, as the recovery planner finds it. `file`: a path to build it
-    /// at, for move_to(); by default it has no name. Errors: NotFound if the history does not reach it.
-    static Result<std::unique_ptr<PastTree>> rebuild(const PastSource& source, Sequence at,
-                                                     const std::string& file = {});
+/// Applies the records up to `upto` that `tree` lacks. After an error, only tree.journal() is valid.
+/// Errors: NotFound if records are missing; Corrupt.
+Status advance_tree(const PastSource& source, const JournalSurvey& journal, MemoryTree& tree,
+                    Sequence upto, const ReplayWatch& watch = {});
 
-    /// A tree of these entries, parents first. It cannot advance.
-    static Result<std::unique_ptr<PastTree>> from_entries(const PastSource& source,
-                                                          const TreeHead& head, Sequence at,
-                                                          const std::vector<Entry>& entries);
-
-    /// Goes on to the tree after the journal record `upto`. Errors: NotFound where records are
-    /// missing; Corrupt.
-    Status advance(Sequence upto, const ReplayWatch& watch = {});
-
-    /// Its tree.mdb gets this path, in the place of what is there. The last call.
-    Status move_to(const std::string& path);
-
-    Result<std::unique_ptr<TreeReader>> read() const;
-    Sequence at() const { return at_; }
-
-private:
-    explicit PastTree(PastSource source) : source_(std::move(source)) {}
-    static Result<std::unique_ptr<PastTree>> create(const PastSource& source,
-                                                    const std::string& file);
-    Status replay(const JournalSurvey& journal, Sequence upto, const ReplayWatch& watch);
-
-    PastSource source_;
-    std::string file_;  ///< empty if the file is unnamed
-    UniqueFd unnamed_;
-    std::unique_ptr<lmdb::Environment> environment_;
-    Sequence at_;
-};
-
-/// PastTree::rebuild(), repeated if a purge or a deletion changes the files meanwhile.
-Result<std::unique_ptr<PastTree>> make_past_tree(const PastSource& source, Sequence at);
+/// The tree after the record `at`, as the recovery planner finds it. It tries again if a purge or a
+/// deletion changes the files meanwhile. Errors: NotFound if the history does not reach it.
+Result<MemoryTree> load_past_tree(const PastSource& source, Sequence at);
 
 }  // namespace cfsgate::store

@@ -42,7 +42,7 @@ struct SparedContent {
 };
 
 /// A path that is missing, or is no directory, has no children.
-Status list_directory(const TreeReader& tree, const std::string& path,
+Status list_directory(const ReadView& tree, const std::string& path,
                       const std::function<void(const ReadView::Child&)>& visit) {
     const auto found = tree.resolve(path);
     if (!found &&
@@ -59,7 +59,7 @@ Status list_directory(const TreeReader& tree, const std::string& path,
 
 class Purge {
 public:
-    Purge(const PastSource& source, const std::string& path, Sequence upto, const TreeReader& now,
+    Purge(const PastSource& source, const std::string& path, Sequence upto, const ReadView& now,
           const NamedInodes& also)
         : source_(source),
           whole_path_(normalized_path(path)),
@@ -112,7 +112,7 @@ private:
                is_copy_of(path, whole_path_);
     }
 
-    Status take_copies(const TreeReader& tree) {
+    Status take_copies(const ReadView& tree) {
         std::vector<std::string> directories{normalized_path(split_path(whole_path_).directory)};
         if (parse_guest_path(whole_path_)) {
             CFSGATE_TRY(list_directory(tree, "nodes", [&](const ReadView::Child& node) {
@@ -130,7 +130,7 @@ private:
     }
 
     /// All that is at the path now in `tree`.
-    Status take_subtree(const TreeReader& tree) {
+    Status take_subtree(const ReadView& tree) {
         if (!path_.empty()) CFSGATE_TRY(take_copies(tree));
         InodeNumber top = kRootInode;
         for (const std::string_view component : path_) {
@@ -155,7 +155,7 @@ private:
     /// From the record `first` on there is `tree`, whatever was there before. An entry that both trees have in the
     /// same way shows that they have the same past up to its last change. If all others in the new tree are of later
     /// changes, it is what the old one has become on another node.
-    Status begin_stretch(Sequence first, const TreeReader& tree) {
+    Status begin_stretch(Sequence first, const ReadView& tree) {
         Stretch stretch{.first = first};
         bool goes_on = tree.head().version >= newest_;
         std::unordered_map<InodeNumber, Inode> seen;
@@ -182,7 +182,7 @@ private:
         return take_subtree(tree);
     }
 
-    Status watch(const TreeReader& tree, Sequence sequence, std::string_view payload,
+    Status watch(const ReadView& tree, Sequence sequence, std::string_view payload,
                  std::optional<InodeNumber> entry) {
         if (!entry) return begin_stretch(sequence, tree);
         if (auto inode = tree.inode(*entry)) seen_.insert_or_assign(*entry, std::move(*inode));
@@ -209,21 +209,23 @@ private:
             bases.push_back(nullptr);
         }
         for (const SnapshotFile& snapshot : snapshots_) bases.push_back(&snapshot);
+        const Survey survey = CFSGATE_TRY(survey_store(source_));
         Sequence next;  // the first record whose tree was not seen yet
         for (const SnapshotFile* base : bases) {
             if (base != nullptr && base->journal < next) continue;
-            const auto past = PastTree::load(source_, base);
+            auto past = load_snapshot_tree(source_, base);
             if (!past) {
                 if (is_damage(past.error())) continue;
                 return tl::unexpected(past.error());
             }
-            CFSGATE_TRY(begin_stretch(next, *CFSGATE_TRY((*past)->read())));
-            const Status advanced = (*past)->advance(
-                upto_, [this](const TreeReader& tree, Sequence sequence, std::string_view payload,
-                              std::optional<InodeNumber> entry) {
-                    return watch(tree, sequence, payload, entry);
-                });
-            next = Sequence((*past)->at().value() + 1);
+            CFSGATE_TRY(begin_stretch(next, *past));
+            const Status advanced =
+                advance_tree(source_, survey.journal, *past, upto_,
+                             [this](const ReadView& tree, Sequence sequence,
+                                    std::string_view payload, std::optional<InodeNumber> entry) {
+                                 return watch(tree, sequence, payload, entry);
+                             });
+            next = Sequence(past->journal().value() + 1);
             const bool goes_on =
                 advanced || advanced.error().code == Errno::NotFound || is_damage(advanced.error());
             if (!goes_on) return advanced;
@@ -264,9 +266,8 @@ private:
     Status spare(const UnmergedFiles& files) {
         const auto snapshot = std::ranges::find(snapshots_, files.snapshot, &SnapshotFile::name);
         if (snapshot == snapshots_.end()) return {};
-        const auto past = PastTree::load(source_, &*snapshot);
-        if (!past) return is_damage(past.error()) ? Status() : tl::unexpected(past.error());
-        const auto tree = CFSGATE_TRY((*past)->read());
+        const auto tree = load_snapshot_tree(source_, &*snapshot);
+        if (!tree) return is_damage(tree.error()) ? Status() : tl::unexpected(tree.error());
         const Stretch& stretch = stretch_at(snapshot->journal);
         UnmergedFiles spared{files.snapshot, {}};
         CFSGATE_TRY(tree->for_each([&](const Inode& inode, std::string_view content) -> Status {
@@ -438,7 +439,7 @@ private:
     std::string whole_path_;
     std::vector<std::string_view> path_;
     Sequence upto_;
-    const TreeReader& now_;
+    const ReadView& now_;
     const NamedInodes& also_;
     std::vector<SnapshotFile> snapshots_;
     std::vector<Stretch> stretches_;               ///< oldest first
@@ -452,7 +453,7 @@ private:
 }  // namespace
 
 Result<PurgeReport> purge_past(const PastSource& source, const std::string& path, Sequence upto,
-                               const TreeReader& now, const NamedInodes& also,
+                               const ReadView& now, const NamedInodes& also,
                                const std::vector<UnmergedFiles>& unmerged) {
     return Purge(source, path, upto, now, also).run(unmerged);
 }

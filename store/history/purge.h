@@ -21,7 +21,7 @@ namespace cfsgate::store {
 /// `unmerged`: up to their snapshot, these files keep the bytes that they have there.
 /// Nobody may write snapshots, or to segments that have records up to `upto`, meanwhile.
 Result<PurgeReport> purge_past(const PastSource& source, const std::string& path, Sequence upto,
-                               const TreeReader& now, const NamedInodes& also = {},
+                               const ReadView& now, const NamedInodes& also = {},
                                const std::vector<UnmergedFiles>& unmerged = {});
 
 }  // namespace cfsgate::store

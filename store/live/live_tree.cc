@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "store/live/live_tree.h"
 
+#include <cerrno>
+#include <cstdio>
 #include <utility>
 
 #include "store/files/layout.h"
-#include "store/history/past_tree.h"
 #include "store/model/tree_shape.h"
 #include "store/tree/scan.h"
 
@@ -69,8 +70,8 @@ Status LiveTree::learn() {
     return {};
 }
 
-Status LiveTree::replace(PastTree& with) {
-    CFSGATE_TRY(with.move_to(file_));
+Status LiveTree::replace(const std::string& file) {
+    if (std::rename(file.c_str(), file_.c_str()) != 0) return fail_posix(errno, file_);
     CFSGATE_TRY(environment_->change_file(file_));
     digests_.forget();
     CFSGATE_TRY(learn());

@@ -15,8 +15,6 @@
 
 namespace cfsgate::store {
 
-class PastTree;
-
 /// Guests, locks and digests follow the published tree; what a batch prepares of them is its own. Threads: any
 /// may read, one writes.
 class LiveTree {
@@ -42,8 +40,8 @@ public:
     /// Another tree is published: reads anew what memory holds of it.
     Status learn();
     Status learn_guests();
-    /// The past tree takes the place of tree.mdb. Who reads the old one ends as he began.
-    Status replace(PastTree& with);
+    /// The tree in this file takes the place of tree.mdb. Who reads the old one ends as he began.
+    Status replace(const std::string& file);
     /// Reads every record, every name in both directions, and whether all hang together. The error is the
     /// first that is found.
     Status read_whole() const;

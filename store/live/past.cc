@@ -86,6 +86,21 @@ std::uint64_t finished_bytes_behind(const std::vector<SegmentSpan>& segments, Se
     return bytes;
 }
 
+Status write_past_tree_file(const PastSource& source, Sequence at, const std::string& file,
+                            std::uint64_t map_bytes) {
+    const MemoryTree past = CFSGATE_TRY(load_past_tree(source, at));
+    CFSGATE_TRY(remove_file(file));
+    const auto environment =
+        CFSGATE_TRY(lmdb::Environment::open({.file = file, .map_bytes = map_bytes, .alone = true}));
+    const auto tree = CFSGATE_TRY(TreeWriter::make_new(
+        CFSGATE_TRY(lmdb::Transaction::write(*environment)), source.ids, past.head()));
+    for (const auto& [number, node] : past.nodes())
+        CFSGATE_TRY(tree->put_in(node.inode, *node.content));
+    CFSGATE_TRY(tree->set_all_names_versions(past.head().version));
+    tree->set_journal(at);
+    return tree->commit();
+}
+
 }  // namespace
 
 PastImpl::PastImpl(const StoreOptions& options, LiveState& state, LiveTree& tree, Logger log,
@@ -317,9 +332,11 @@ Result<PurgeReport> PastImpl::purge(const std::string& path, Sequence upto, cons
 /// by its version.
 Status PastImpl::remake_tree(Sequence last) {
     const MutexLock lock(mutex_);  // no snapshot of the old tree may end after this
-    const auto made =
-        PastTree::rebuild(state_.source(), last, options_.directory + "/new." + kTreeFileName);
-    if (made) return tree_.replace(**made);
+    const std::string file = options_.directory + "/new." + kTreeFileName;
+    const Status made = write_past_tree_file(state_.source(), last, file, options_.map_bytes);
+    const Status replaced = made ? tree_.replace(file) : made;
+    ::unlink(file.c_str());  // on failure, the next start tries again
+    if (made) return replaced;
     const bool is_gone =
         made.error().code == Errno::NotFound || made.error().code == Errno::Corrupt;
     return fail(is_gone ? Errno::Corrupt : made.error().code,
@@ -339,12 +356,11 @@ bool PastImpl::note_removals(RemovalGuard::Published published) {
 Result<std::string> PastImpl::write_guard_snapshot(const RemovalBurst& burst) {
     const MutexLock lock(mutex_);
     std::string name = guard_name(burst.time);
-    const auto past = CFSGATE_TRY(make_past_tree(state_.source(), burst.before));
+    const auto past = CFSGATE_TRY(load_past_tree(state_.source(), burst.before));
     CFSGATE_TRY(journal_->sync());  // as for create_snapshot()
     const std::string file = named_snapshot_file(name, burst.before);
     CFSGATE_TRY(state_.announce_files({file}));
-    CFSGATE_TRY(write_snapshot_file(options_.directory, state_.store_id(),
-                                    *CFSGATE_TRY(past->read()), file));
+    CFSGATE_TRY(write_snapshot_file(options_.directory, state_.store_id(), past, file));
     rotate(std::string(kNamedSnapshotPrefix) + kGuardNamePrefix, kGuardSnapshotsKept);
     return name;
 }

@@ -212,8 +212,9 @@ Status Start::look_at_trusted_tree() {
 Status Start::make_tree(const std::string& file) {
     CFSGATE_TRY(tree_.open(file, true));
     Survey survey = CFSGATE_TRY(survey_names());
-    const RecoveryPlan plan =
-        CFSGATE_TRY(load_planned_base(state_.source(), survey, kStartGoal, tree_.environment()));
+    const PastSource source = state_.source();
+    const RecoveryPlan plan = CFSGATE_TRY(
+        load_planned_base(source, survey, kStartGoal, loader_into(source, tree_.environment())));
     bad_snapshots_.clear();
     for (const SurveyedSnapshot& snapshot : survey.snapshots) {
         if (!snapshot.fault) continue;

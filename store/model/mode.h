@@ -10,6 +10,7 @@
 
 namespace cfsgate {
 
+inline constexpr const char* kOwningGroup = "www-data";
 inline constexpr std::uint32_t kReadOnlyFile = 0440;
 
 /// For callers that know already whether the path is private.

@@ -8,15 +8,11 @@
 
 namespace cfsgate::store {
 
-Status load_base(const PastSource& source, SurveyedSnapshot* snapshot,
-                 lmdb::Environment& environment) {
-    auto tree = CFSGATE_TRY(TreeWriter::make_new(CFSGATE_TRY(lmdb::Transaction::write(environment)),
-                                                 source.ids, TreeHead{}));
-    if (snapshot == nullptr) return tree->commit();
+Status load_snapshot(const PastSource& source, SurveyedSnapshot& snapshot, WritableTree& tree) {
     Status added;
-    auto header = read_snapshot_file(source.directory + "/" + snapshot->file,
+    auto header = read_snapshot_file(source.directory + "/" + snapshot.file,
                                      [&](const Inode& inode, std::string_view content) {
-                                         added = tree->add(inode, content);
+                                         added = tree.add(inode, content);
                                          return added;
                                      });
     // A failure to write the new tree says nothing about the snapshot.
@@ -24,21 +20,29 @@ Status load_base(const PastSource& source, SurveyedSnapshot* snapshot,
         (added.error().code == Errno::NoSpace || added.error().code == Errno::InputOutput)) {
         return added;
     }
-    note_snapshot_read(*snapshot, source.ids.store, header);
-    if (snapshot->fault) return {};
-    tree->set_head(header->head);
-    CFSGATE_TRY(tree->set_all_names_versions(header->head.version));
-    tree->set_journal(header->journal);
-    return tree->commit();
+    note_snapshot_read(snapshot, source.ids.store, header);
+    if (snapshot.fault) return {};
+    tree.set_head(header->head);
+    tree.set_journal(header->journal);
+    return tree.set_all_names_versions(header->head.version);
+}
+
+BaseLoader loader_into(const PastSource& source, lmdb::Environment& environment) {
+    return [&source, &environment](SurveyedSnapshot* snapshot) -> Status {
+        auto tree = CFSGATE_TRY(TreeWriter::make_new(
+            CFSGATE_TRY(lmdb::Transaction::write(environment)), source.ids, TreeHead{}));
+        if (snapshot != nullptr) CFSGATE_TRY(load_snapshot(source, *snapshot, *tree));
+        return snapshot != nullptr && snapshot->fault ? Status() : tree->commit();
+    };
 }
 
 Result<RecoveryPlan> load_planned_base(const PastSource& source, Survey& survey,
-                                       const RecoveryGoal& goal, lmdb::Environment& environment) {
+                                       const RecoveryGoal& goal, const BaseLoader& load) {
     while (true) {
         RecoveryPlan plan = plan_recovery(survey, goal);
         if (plan.refusal) return plan;
         if (plan.route.base != BaseKind::Snapshot) {
-            CFSGATE_TRY(load_base(source, nullptr, environment));
+            CFSGATE_TRY(load(nullptr));
             return plan;
         }
         SurveyedSnapshot& snapshot = survey.snapshots[plan.route.snapshot];
@@ -52,17 +56,14 @@ Result<RecoveryPlan> load_planned_base(const PastSource& source, Survey& survey,
                 continue;
             }
         }
-        CFSGATE_TRY(load_base(source, &snapshot, environment));
+        CFSGATE_TRY(load(&snapshot));
         if (!snapshot.fault) return plan;
     }
 }
 
 Status replay_records(const PastSource& source, const JournalSurvey& journal, Sequence upto,
-                      Replay& replay, const ReplayWatch& watch) {
-    const auto apply_one = [&](Sequence sequence, std::string_view payload) -> Status {
-        const auto entry = CFSGATE_TRY(replay.add(sequence, payload));
-        return watch ? watch(replay.tree(), sequence, payload, entry) : Status();
-    };
+                      Replay& replay) {
+    const auto apply_one = [&](Sequence, std::string_view payload) { return replay.add(payload); };
     CFSGATE_TRY(read_records(source.directory, source.ids.store, journal, replay.tree().journal(),
                              upto, apply_one));
     return replay.finish();

@@ -3,8 +3,6 @@
 #pragma once
 
 #include <functional>
-#include <optional>
-#include <string_view>
 
 #include "store/base/result.h"
 #include "store/change/replay.h"
@@ -13,24 +11,24 @@
 
 namespace cfsgate::store {
 
-/// Loads a snapshot, or the empty tree if `snapshot` is null, into an environment without a tree.
-/// If the snapshot is unusable, its `fault` is set and nothing is loaded. Errors: those of writing.
-Status load_base(const PastSource& source, SurveyedSnapshot* snapshot,
-                 lmdb::Environment& environment);
+/// Fills an empty tree from a snapshot. If the snapshot is unusable, its `fault` is set, and the tree
+/// must be dropped. Errors: those of writing.
+Status load_snapshot(const PastSource& source, SurveyedSnapshot& snapshot, WritableTree& tree);
+
+/// Begins a tree with this snapshot, or an empty one if it is null, as load_snapshot() does.
+using BaseLoader = std::function<Status(SurveyedSnapshot*)>;
+/// For an environment without a tree. Borrows both.
+BaseLoader loader_into(const PastSource& source, lmdb::Environment& environment);
 
 /// Plans, and loads the base. An unusable snapshot is recorded in `survey`, and the plan is made
 /// again. Returns the last plan; nothing is loaded if it has a refusal. `survey` has no tree.mdb.
 Result<RecoveryPlan> load_planned_base(const PastSource& source, Survey& survey,
-                                       const RecoveryGoal& goal, lmdb::Environment& environment);
-
-/// Called after each record, with the entry that replay_record() returns.
-using ReplayWatch = std::function<Status(const TreeReader&, Sequence, std::string_view payload,
-                                         std::optional<InodeNumber> entry)>;
+                                       const RecoveryGoal& goal, const BaseLoader& load);
 
 /// Applies the records up to `upto` that the tree of `replay` lacks, and commits. Errors: those of
 /// read_records() and Replay::add().
 Status replay_records(const PastSource& source, const JournalSurvey& journal, Sequence upto,
-                      Replay& replay, const ReplayWatch& watch = {});
+                      Replay& replay);
 
 /// Verifies the checksums of the base and of every record that a rebuild up to `upto` would use.
 /// Errors: Corrupt if there is no such rebuild; those of reading.

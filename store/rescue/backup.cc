@@ -15,8 +15,10 @@
 #include "store/base/bytes.h"
 #include "store/files/file_io.h"
 #include "store/model/corosync_conf.h"
+#include "store/model/digest.h"
 #include "store/model/entry_codec.h"
 #include "store/model/limits.h"
+#include "store/tree/file_text.h"
 
 namespace cfsgate::store {
 namespace {
@@ -111,14 +113,22 @@ Inode host_files_inode(std::size_t size) {
     return inode;
 }
 
-void split_off_host_files(Backup& backup) {
-    std::vector<Entry>& entries = backup.tree.entries;
-    if (entries.empty() || entries.back().inode != host_files_inode(entries.back().content.size()))
-        return;
-    backup.host_files = std::move(entries.back().content);
-    entries.pop_back();
-    backup.header.entries -= 1;
-    backup.header.content_bytes -= backup.host_files.size();
+/// Sets the version and the totals in `header`.
+Result<std::string> encode_tree(BackupHeader& header, const ReadView& view,
+                                std::string_view host_files) {
+    header.head = view.head();
+    header.entries = view.usage().entries - (host_files.empty() ? 1 : 0);
+    header.content_bytes = view.usage().content_bytes + host_files.size();
+    ByteWriter out;
+    put_header(out, header);
+    CFSGATE_TRY(view.for_each([&](const Inode& inode, std::string_view content) -> Status {
+        if (inode.number != kRootInode) put_entry(out, inode, content);
+        return {};
+    }));
+    if (!host_files.empty()) put_entry(out, host_files_inode(host_files.size()), host_files);
+    const Digest digest = Sha256::of(out.bytes());
+    put_digest(out, digest);
+    return out.take();
 }
 
 std::string parent_directory(const std::string& path) {
@@ -198,18 +208,7 @@ std::string temporary_beside(const std::string& file) {
 Result<std::string> encode_backup(BackupHeader& header, const ReadView& view) {
     header.cluster = cluster_of(view);
     header.program = "cfsgate " + build_version();
-    header.head = view.head();
-    header.entries = view.usage().entries - 1;
-    header.content_bytes = view.usage().content_bytes;
-    ByteWriter out;
-    put_header(out, header);
-    CFSGATE_TRY(view.for_each([&](const Inode& inode, std::string_view content) -> Status {
-        if (inode.number != kRootInode) put_entry(out, inode, content);
-        return {};
-    }));
-    const Digest digest = Sha256::of(out.bytes());
-    put_digest(out, digest);
-    return out.take();
+    return encode_tree(header, view, {});
 }
 
 Status save_backup(const BackupTarget& target, std::string_view bytes) {
@@ -250,22 +249,28 @@ Result<Backup> decode_backup(std::string_view bytes, const std::string& path) {
     ByteReader in(body.substr(kBackupMagic.size() + sizeof(format)));
     Backup backup;
     backup.header = take_header(in);
-    for (std::uint64_t i = 0; i < backup.header.entries && !in.failed(); ++i) {
+    BackupHeader& header = backup.header;
+    InodeNumber previous = kRootInode;
+    for (std::uint64_t i = 0; i < header.entries && !in.failed(); ++i) {
         std::string_view content;
-        Inode inode = take_entry(in, &content);
+        const Inode inode = take_entry(in, &content);
         if (in.failed() || !content_fits(inode, content)) return damaged("corrupt entry");
-        const auto& entries = backup.tree.entries;
-        if (!entries.empty() && inode.number <= entries.back().inode.number) {
+        if (inode.number <= std::exchange(previous, inode.number))
             return damaged("entries are out of order");
+        if (inode == host_files_inode(content.size())) {
+            backup.host_files = content;
+        } else {
+            backup.tree.put(inode, std::string(content));
         }
-        backup.tree.entries.push_back({std::move(inode), std::string(content)});
     }
     if (!in.finish("backup")) return damaged("inconsistent entries");
-    backup.tree.head = backup.header.head;
-    if (content_bytes_of(backup.tree) != backup.header.content_bytes) {
+    backup.tree.set_head(header.head);
+    const Usage usage = backup.tree.usage();
+    if (usage.content_bytes + backup.host_files.size() != header.content_bytes) {
         return damaged("totals do not match the entries");
     }
-    split_off_host_files(backup);
+    header.entries = usage.entries - 1;
+    header.content_bytes = usage.content_bytes;
     return backup;
 }
 
@@ -293,32 +298,13 @@ Result<Backup> read_backup(const std::string& path) {
 }
 
 std::string encode_backup(const Backup& backup) {
-    const std::string& host_files = backup.host_files;
     BackupHeader header = backup.header;
-    header.entries += host_files.empty() ? 0U : 1U;
-    header.content_bytes += host_files.size();
-    ByteWriter out;
-    put_header(out, header);
-    for (const Entry& entry : backup.tree.entries) put_entry(out, entry.inode, entry.content);
-    if (!host_files.empty()) put_entry(out, host_files_inode(host_files.size()), host_files);
-    const Digest digest = Sha256::of(out.bytes());
-    put_digest(out, digest);
-    return out.take();
+    return encode_tree(header, backup.tree, backup.host_files).value();
 }
 
 std::string cluster_of(const ReadView& view) {
-    const auto number = view.resolve(kCorosyncConfFile);
-    if (!number) return "";
-    const auto inode = view.inode(*number);
-    if (!inode) return "";
-    const auto content = view.content(*inode);
-    return content ? cluster_name_of(*content).value_or("") : "";
-}
-
-std::string cluster_of(const SavedTree& tree) {
-    const auto number = resolve(tree, kCorosyncConfFile);
-    const Entry* entry = number ? find_entry(tree, *number) : nullptr;
-    return entry == nullptr ? "" : cluster_name_of(entry->content).value_or("");
+    const auto text = file_text(view, std::string(kCorosyncConfFile));
+    return text && *text ? cluster_name_of(**text).value_or("") : "";
 }
 
 }  // namespace cfsgate::store

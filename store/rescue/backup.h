@@ -21,7 +21,7 @@
 #include <string_view>
 #include <vector>
 
-#include "store/rescue/saved_tree.h"
+#include "store/tree/memory_tree.h"
 
 namespace cfsgate::store {
 
@@ -41,7 +41,7 @@ struct BackupHeader {
 
 struct Backup {
     BackupHeader header;
-    SavedTree tree;
+    MemoryTree tree;              ///< as it was backed up, even if it needs repairs
     std::string host_files = {};  ///< in the format of clients/host/host_files.h; empty without any
 };
 
@@ -76,11 +76,10 @@ Result<BackupHeader> write_backup(const BackupTarget& target, BackupHeader heade
 Result<Backup> decode_backup(std::string_view bytes, const std::string& path);
 /// Checks the header and the size first, so that a large unrelated file is not read into memory.
 Result<Backup> read_backup(const std::string& path);
-/// The counterpart of decode_backup().
+/// The counterpart of decode_backup(). The version and the totals are the tree's.
 std::string encode_backup(const Backup& backup);
 
 /// The cluster that the tree's corosync.conf names, or "".
 std::string cluster_of(const ReadView& view);
-std::string cluster_of(const SavedTree& tree);
 
 }  // namespace cfsgate::store

@@ -3,7 +3,6 @@
 
 #include <algorithm>
 #include <map>
-#include <set>
 
 #include "store/change/record.h"
 #include "store/files/directory_lock.h"
@@ -13,9 +12,7 @@
 #include "store/files/state_file.h"
 #include "store/history/saves/save_log.h"
 #include "store/model/digest.h"
-#include "store/model/limits.h"
-#include "store/model/name.h"
-#include "store/model/path.h"
+#include "store/model/tree_shape.h"
 #include "store/recovery/leftovers.h"
 #include "store/recovery/plan.h"
 #include "store/tree/tables.h"
@@ -30,15 +27,21 @@ public:
 
     Status run() {
         Sha256 sum;
+        TreeShape shape;
         CFSGATE_TRY(view_.for_each([&](const Inode& inode, std::string_view content) -> Status {
             add_to_tree_checksum(sum, inode, content);
             report_.entries += 1;
             report_.content_bytes += inode.size;
             if (inode.size > kInlineBytesMax) ++large_;
-            if (inode.number != kRootInode) check_inode(inode, content);
+            shape.add(inode);
+            const auto named = view_.lookup(inode.parent, inode.name);
+            if (inode.number != kRootInode && (!named || *named != inode.number))
+                say(name_of(inode), "is not listed in its parent directory");
             types_[inode.number] = inode.type;
             return {};
         }));
+        for (const TreeFault& fault : shape.faults(view_.head().version))
+            say(name_of(shape.inode(fault.entry)), fault.what);
         report_.tree_checksum = to_hex(sum.finish());
         report_.version = view_.head().version.value();
         if (report_.entries != view_.usage().entries) {
@@ -78,39 +81,6 @@ private:
                (path ? *path : inode.name) + ")";
     }
 
-    void check_inode(const Inode& inode, std::string_view content) {
-        const std::string where = name_of(inode);
-        if (inode.version > view_.head().version) say(where, "is newer than the store");
-        if (inode.number.value() > view_.head().version.value()) {
-            say(where, "has an inode number above the store's version");
-        }
-        if (inode.is_directory() && (inode.size != 0 || !content.empty())) {
-            say(where, "is a directory with content");
-        }
-        if (inode.size > limits::kFileBytesMax) say(where, "exceeds the maximum file size");
-        if (find_name_fault(inode.name)) say(where, "has an invalid name");
-        const auto parent = view_.inode(inode.parent);
-        if (!parent) {
-            say(where, "its parent " + std::to_string(inode.parent.value()) + " does not exist");
-        } else if (!parent->is_directory()) {
-            say(where, "its parent is a file");
-        } else if (!view_.path_of(inode.number)) {
-            say(where, "is unreachable from the root");
-        }
-        const auto named = view_.lookup(inode.parent, inode.name);
-        if (!named || *named != inode.number) say(where, "is not listed in its parent directory");
-        check_guest(inode, where);
-    }
-
-    void check_guest(const Inode& inode, const std::string& where) {
-        const auto path = view_.path_of(inode.number);
-        if (!path || inode.is_directory()) return;
-        const auto guest = parse_guest_path(*path);
-        if (guest && !guests_.insert(guest->vmid).second) {
-            say(where, "guest " + std::to_string(guest->vmid) + " is configured twice");
-        }
-    }
-
     /// Each listed child exists, with that parent, name and type; and nothing is listed twice.
     Status check_names() {
         std::uint64_t listed = 0;
@@ -146,7 +116,6 @@ private:
     std::uint64_t large_ = 0;
     std::map<InodeNumber, EntryType> types_;
     std::uint64_t directories_ = 0;
-    std::set<std::uint32_t> guests_;
 };
 
 /// The tree's version after a record.

@@ -29,16 +29,6 @@ bool has_word(std::string_view text, std::string_view word) {
     return false;
 }
 
-std::string path_of(const SavedTree& tree, const Entry& entry) {
-    std::string path = entry.inode.name;
-    InodeNumber at = entry.inode.parent;
-    while (const Entry* parent = find_entry(tree, at)) {
-        path = join_path(parent->inode.name, path);
-        at = parent->inode.parent;
-    }
-    return path;
-}
-
 /// Former ids stay known, so that clients' handles do.
 std::vector<std::uint64_t> file_systems_of(const BackupHeader& header) {
     if (header.file_system == 0) return {};
@@ -59,50 +49,47 @@ Status move_node(const RecoverOptions& options, Backup& backup, RecoverReport& r
         report.why_not_moved = "the backup does not record its node name";
         return {};
     }
-    if (!resolve(backup.tree, join_path(kNodes, from))) {
+    if (backup.tree.find(join_path(kNodes, from)) == nullptr) {
         report.why_not_moved = "the backup has no nodes/" + from;
         return {};
     }
     CFSGATE_TRY(rename_node(backup.tree, from, to, options.time));
     report.moved_from = from;
     report.moved_to = to;
-    report.still_old = files_that_name(backup.tree, from);
+    report.still_old = CFSGATE_TRY(files_that_name(backup.tree, from));
     return {};
 }
 
 }  // namespace
 
-Status rename_node(SavedTree& tree, const std::string& from, const std::string& to,
+Status rename_node(MemoryTree& tree, const std::string& from, const std::string& to,
                    std::uint32_t time) {
-    const InodeNumber source = CFSGATE_TRY(resolve(tree, join_path(kNodes, from)));
-    if (const auto taken = resolve(tree, join_path(kNodes, to))) {
-        const Entry* entry = find_entry(tree, *taken);
-        if (!entry->inode.is_directory() || !children_of(tree, *taken).empty()) {
+    const Inode source =
+        CFSGATE_TRY(tree.inode(CFSGATE_TRY(tree.resolve(join_path(kNodes, from)))));
+    const auto* const taken = tree.find(join_path(kNodes, to));
+    if (taken != nullptr && taken->inode.number != source.number) {
+        if (!taken->inode.is_directory() || CFSGATE_TRY(tree.has_children(taken->inode.number))) {
             return fail(
                 Errno::Exists,
                 "nodes/" + to + " is not empty, so nodes/" + from +
                     " cannot replace it; recover without --node-name and move the files you need");
         }
-        const InodeNumber number = *taken;
-        std::erase_if(tree.entries, [&](const Entry& one) { return one.inode.number == number; });
+        tree.erase(taken->inode.number);
     }
-    tree.head.version = Version(tree.head.version.value() + 1);
-    tree.head.mtime = time;
-    for (Entry& entry : tree.entries) {
-        if (entry.inode.number != source) continue;
-        entry.inode.name = to;
-        entry.inode.version = tree.head.version;
-        entry.inode.mtime = time;
-    }
-    return {};
+    tree.set_head({Version(tree.head().version.value() + 1), tree.head().writer, time});
+    Inode renamed = source;
+    renamed.name = to;
+    renamed.version = tree.head().version;
+    renamed.mtime = time;
+    return tree.move(source, renamed);
 }
 
-std::vector<std::string> files_that_name(const SavedTree& tree, const std::string& node) {
+Result<std::vector<std::string>> files_that_name(const MemoryTree& tree, const std::string& node) {
     std::vector<std::string> paths;
     if (node.empty()) return paths;
-    for (const Entry& entry : tree.entries) {
-        if (entry.inode.is_directory() || !has_word(entry.content, node)) continue;
-        std::string path = path_of(tree, entry);
+    for (const auto& [number, entry] : tree.nodes()) {
+        if (entry.inode.is_directory() || !has_word(*entry.content, node)) continue;
+        std::string path = CFSGATE_TRY(tree.path_of(number));
         if (is_private_path(path) || path.starts_with("nodes/")) continue;
         paths.push_back(std::move(path));
     }
@@ -119,23 +106,23 @@ Status can_recover(const RecoverOptions& options, const Backup& backup) {
 
 Result<RecoverReport> recover(const RecoverOptions& options, Backup backup) {
     RecoverReport report;
-    SavedTree& tree = backup.tree;
+    MemoryTree& tree = backup.tree;
     report.mending = mend_tree(tree);
     CFSGATE_TRY(move_node(options, backup, report));
-    if (!resolve(tree, kCorosyncConfFile)) {
-        tree.head.version = Version(tree.head.version.value() + kVersionsAhead);
-    }
-    report.head = tree.head;
-    report.entries = tree.entries.size();
-    report.content_bytes = content_bytes_of(tree);
+    report.head = tree.head();
+    if (tree.find(kCorosyncConfFile) == nullptr)
+        report.head.version = Version(report.head.version.value() + kVersionsAhead);
+    const std::vector<Entry> entries = CFSGATE_TRY(copy_entries(tree));
+    report.entries = entries.size();
+    report.content_bytes = tree.usage().content_bytes;
     report.cluster = cluster_of(tree);
     StoreOptions store;
     store.directory = options.directory;
     StoreContent content;
-    content.head = tree.head;
-    content.entries = tree.entries;
+    content.head = report.head;
+    content.entries = entries;
     content.former_file_systems = file_systems_of(backup.header);
-    if (report.mending.nothing() && tree.head == backup.header.head)
+    if (report.mending.nothing() && report.head == backup.header.head)
         content.lineage = backup.header.lineage;
     content.files = options.files;
     content.also_aside = options.also_aside;

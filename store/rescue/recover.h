@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "store/rescue/backup.h"
+#include "store/rescue/mending.h"
 
 namespace cfsgate::store {
 
@@ -36,11 +37,11 @@ struct RecoverReport {
 
 /// Renames nodes/FROM to nodes/TO. Errors: NotFound without the first; Exists where the second has
 /// something in it.
-Status rename_node(SavedTree& tree, const std::string& from, const std::string& to,
+Status rename_node(MemoryTree& tree, const std::string& from, const std::string& to,
                    std::uint32_t time);
 
-/// Files outside of nodes/ in which `node` is a word; private ones left out.
-std::vector<std::string> files_that_name(const SavedTree& tree, const std::string& node);
+/// Files outside of nodes/ in which `node` is a word; private ones left out. Errors: Corrupt.
+Result<std::vector<std::string>> files_that_name(const MemoryTree& tree, const std::string& node);
 
 /// Whether recover() would refuse it. Errors: Invalid, and those of rename_node().
 Status can_recover(const RecoverOptions& options, const Backup& backup);

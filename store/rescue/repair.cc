@@ -13,6 +13,7 @@
 #include "store/files/new_store.h"
 #include "store/model/corosync_conf.h"
 #include "store/recovery/leftovers.h"
+#include "store/rescue/checker.h"
 
 namespace cfsgate::store {
 namespace {
@@ -31,15 +32,15 @@ constexpr const char* kLost = "lost: ";
 NewStore make_plan(const Salvage& found) {
     NewStore plan;
     plan.state = found.state;
-    plan.head = found.tree.head;
-    plan.journal = found.tree.journal;
+    plan.head = found.tree.head();
+    plan.journal = found.tree.journal();
     plan.segment = found.last_segment + 1;
     plan.segment_bytes = StoreOptions().segment_bytes;
     plan.map_bytes = StoreOptions().map_bytes;
     if (!found.loses_something() && found.mending.nothing()) return plan;
     plan.state.has_copy = false;
     plan.journal = Sequence(found.last_known.value() + 1);
-    if (!resolve(found.tree, kCorosyncConfFile)) {
+    if (found.tree.find(kCorosyncConfFile) == nullptr) {
         plan.head.version = Version(found.newest_known.value() + 1);
     }
     return plan;
@@ -105,7 +106,7 @@ Status make_files(const std::string& folder, const Salvage& found, const RepairO
             CFSGATE_TRY(replace_file(folder, name, bytes));
         }
     }
-    CFSGATE_TRY(make_store(folder, make_plan(found), found.tree.entries));
+    CFSGATE_TRY(make_store(folder, make_plan(found), CFSGATE_TRY(copy_entries(found.tree))));
     CFSGATE_TRY(check_made(folder));
     return write_found(folder_for_old_files(folder), found, options.notes);
 }
@@ -177,7 +178,7 @@ Result<RepairReport> repair(const std::string& directory, const std::string& fol
         CFSGATE_TRY(resolve_leftovers(directory, Keep::Archive, options.before_step));
         report.found = CFSGATE_TRY(salvage(directory, options.salvage));
     }
-    report.version = report.found.tree.head.version;
+    report.version = report.found.tree.head().version;
     if (report.found.is_well()) return report;
     report.version = make_plan(report.found).head.version;
     report.aside =

@@ -17,7 +17,6 @@
 #include "store/recovery/leftovers.h"
 #include "store/recovery/rebuild.h"
 #include "store/recovery/unpack_survey.h"
-#include "store/rescue/scratch_tree.h"
 #include "store/rescue/tree_file_probe.h"
 
 namespace cfsgate::store {
@@ -25,83 +24,60 @@ namespace {
 
 constexpr std::size_t kListedMax = 20;
 
-Result<SavedTree> load_snapshot(const std::string& path) {
-    SavedTree tree;
-    const SnapshotHeader header = CFSGATE_TRY(
-        read_snapshot_file(path, [&](const Inode& inode, std::string_view content) -> Status {
-            tree.entries.push_back({inode, std::string(content)});
-            return {};
-        }));
-    tree.head = header.head;
-    tree.journal = header.journal;
-    return tree;
-}
-
 // --- Replay ---
 
 struct Replayed {
-    SavedTree tree;
+    MemoryTree tree;
     std::optional<Finding> stopped;  ///< at a record that does not apply
 };
 
-/// If a record does not apply, `*refused` names it and says why.
-Result<SavedTree> replay_once(const PastSource& source, const SavedTree& base,
-                              const JournalSurvey& journal, Sequence upto,
-                              std::optional<Replay::Refused>* refused) {
-    const auto scratch = CFSGATE_TRY(ScratchTree::make(base));
-    auto replay =
-        CFSGATE_TRY(Replay::begin([&] { return scratch->write(); }, Replay::Commits::Often));
-    const Status done = replay_records(source, journal, upto, replay);
-    *refused = replay.refused();
-    if (!done && done.error().code == Errno::NotFound) {
+Result<Replayed> replay_in_memory(const PastSource& source, MemoryTree base,
+                                  const JournalSurvey& journal, Sequence upto) {
+    Replayed done{std::move(base), {}};
+    MemoryTree& tree = done.tree;
+    const auto apply_one = [&](Sequence sequence, std::string_view payload) -> Status {
+        // A state transfer that fails may have changed the tree.
+        std::optional<MemoryTree> before;
+        if (is_takeover_record(payload)) before = tree;
+        if (const auto applied = replay_record(tree, payload); !applied) {
+            if (before) tree = std::move(*before);
+            done.stopped = {"journal record " + std::to_string(sequence.value()),
+                            applied.error().detail};
+            return fail(Errno::Corrupt);
+        }
+        tree.set_journal(sequence);
+        return {};
+    };
+    const Status read =
+        read_records(source.directory, source.ids.store, journal, tree.journal(), upto, apply_one);
+    if (!read && read.error().code == Errno::NotFound) {
         return fail(Errno::InputOutput,
                     source.directory + ": the journal changed while it was being read");
     }
-    CFSGATE_TRY(done);
-    return copy_tree(*CFSGATE_TRY(scratch->read()));
-}
-
-Result<Replayed> replay_in_memory(const PastSource& source, SavedTree base,
-                                  const JournalSurvey& journal, Sequence upto) {
-    Replayed done;
-    while (upto > base.journal) {
-        std::optional<Replay::Refused> refused;
-        auto tree = replay_once(source, base, journal, upto, &refused);
-        if (tree) {
-            done.tree = std::move(*tree);
-            return done;
-        }
-        if (!refused) return tl::unexpected(tree.error());
-        // A record that has failed may have changed the tree, so the tree is made again up to there.
-        done.stopped = {"journal record " + std::to_string(refused->record.value()), refused->why};
-        upto = Sequence(refused->record.value() - 1);
-    }
-    done.tree = std::move(base);
+    if (!done.stopped) CFSGATE_TRY(read);
     return done;
 }
 
 /// Entries that are not the same in both.
-std::vector<Finding> differences(const SavedTree& file, const SavedTree& rebuilt) {
+std::vector<Finding> differences(const MemoryTree& file, const MemoryTree& rebuilt) {
     std::vector<Finding> found;
-    std::map<InodeNumber, const Entry*> others;
-    for (const Entry& entry : rebuilt.entries) others[entry.inode.number] = &entry;
-    const auto say = [&](const Entry& entry, const char* what) {
-        found.push_back({"tree.mdb", "inode " + std::to_string(entry.inode.number.value()) + " (" +
-                                         entry.inode.name + ") " + what});
+    const auto say = [&](const Inode& inode, const char* what) {
+        found.push_back({"tree.mdb", "inode " + std::to_string(inode.number.value()) + " (" +
+                                         inode.name + ") " + what});
     };
-    for (const Entry& entry : file.entries) {
-        const auto other = others.find(entry.inode.number);
-        if (other == others.end()) {
-            say(entry, "does not match the journal: it should not exist");
-            continue;
+    for (const auto& [number, node] : file.nodes()) {
+        const auto other = rebuilt.nodes().find(number);
+        if (other == rebuilt.nodes().end()) {
+            say(node.inode, "does not match the journal: it should not exist");
+        } else if (other->second.inode != node.inode || *other->second.content != *node.content) {
+            say(node.inode, "does not match the journal");
         }
-        if (!(*other->second == entry)) say(entry, "does not match the journal");
-        others.erase(other);
     }
-    for (const auto& [inode, entry] : others) {
-        say(*entry, "does not match the journal: it is missing");
+    for (const auto& [number, node] : rebuilt.nodes()) {
+        if (!file.nodes().contains(number))
+            say(node.inode, "does not match the journal: it is missing");
     }
-    if (found.empty() && file.head != rebuilt.head) {
+    if (found.empty() && file.head() != rebuilt.head()) {
         found.push_back({"tree.mdb", "its head record does not match the journal"});
     }
     if (found.size() > kListedMax) {
@@ -249,7 +225,7 @@ private:
         SurveyedTree tree;
         tree.trust = tree_trust();
         if (!probe_) return tree;
-        tree.at = probe_->tree.journal;
+        tree.at = probe_->tree.journal();
         if (!probe_is_ours()) return tree;
         tree.condition = probe_->is_sound() ? TreeCondition::Sound : TreeCondition::Inconsistent;
         if (!probe_->unreadable.empty()) tree.condition = TreeCondition::Partial;
@@ -257,21 +233,21 @@ private:
     }
 
     Result<Replayed> follow(const RecoveryRoute& route) const {
-        SavedTree base;
-        if (route.base == BaseKind::TreeFile) base = probe_->tree;
+        const PastSource source{directory_, result_.state.ids, result_.state.from_empty};
+        MemoryTree base = route.base == BaseKind::TreeFile ? probe_->tree : MemoryTree();
         if (route.base == BaseKind::Snapshot) {
-            base = CFSGATE_TRY(
-                load_snapshot(directory_ + "/" + survey_.snapshots[route.snapshot].file));
+            SurveyedSnapshot snapshot = survey_.snapshots[route.snapshot];
+            CFSGATE_TRY(load_snapshot(source, snapshot, base));
+            if (snapshot.fault) return tl::unexpected(*snapshot.fault);
         }
-        return replay_in_memory({directory_, result_.state.ids, result_.state.from_empty},
-                                std::move(base), survey_.journal, route.upto);
+        return replay_in_memory(source, std::move(base), survey_.journal, route.upto);
     }
 
     /// Builds the trees that the planner considers, and plans again with each result.
     Result<RecoveryPlan> rehearse() {
         if (const auto route = tree_file_route(survey_)) {
             file_tree_ = CFSGATE_TRY(follow(*route));
-            if (file_tree_.stopped) survey_.tree.limit = file_tree_.tree.journal;
+            if (file_tree_.stopped) survey_.tree.limit = file_tree_.tree.journal();
         }
         RecoveryPlan plan = plan_recovery(survey_, goal_);
         std::map<std::pair<BaseKind, std::size_t>, Finding> stops;
@@ -286,7 +262,7 @@ private:
             stops[key] = *rebuilt_.stopped;
             const bool is_snapshot = route.base == BaseKind::Snapshot;
             (is_snapshot ? survey_.snapshots[route.snapshot].limit : survey_.empty_limit) =
-                rebuilt_.tree.journal;
+                rebuilt_.tree.journal();
             plan = plan_recovery(survey_, goal_);
         }
         if (!plan.wants_comparison) return plan;
@@ -296,7 +272,7 @@ private:
     }
 
     void report_damage(const RecoveryPlan& plan) {
-        if (rebuilt_.stopped && rebuilt_.tree.journal < plan.end) {
+        if (rebuilt_.stopped && rebuilt_.tree.journal() < plan.end) {
             damaged(rebuilt_.stopped->where, rebuilt_.stopped->what);
         }
         if (plan.needs_tree_file) complain_about_tree_file();
@@ -356,7 +332,7 @@ private:
     void report_loss(const RecoveryPlan& plan) {
         const std::uint64_t got = plan.route.upto.value();
         const std::uint64_t last = plan.loss.last_known.value();
-        const std::string version = std::to_string(result_.tree.head.version.value());
+        const std::string version = std::to_string(result_.tree.head().version.value());
         if (plan.loss.records) {
             result_.lost.push_back(
                 {"the journal", record_range_text(got + 1, last) +
@@ -372,9 +348,9 @@ private:
                                     ": changes after version " + version + " may be lost"});
         }
         // Each record makes one version.
-        Version newest(result_.tree.head.version.value() + last - got);
+        Version newest(result_.tree.head().version.value() + last - got);
         if (survey_.tree.trust != TreeTrust::None && probe_ && probe_is_ours()) {
-            newest = std::max(newest, probe_->tree.head.version);
+            newest = std::max(newest, probe_->tree.head().version);
         }
         for (const SurveyedSnapshot& snapshot : survey_.snapshots) {
             newest = std::max(newest, snapshot.version);
@@ -385,7 +361,7 @@ private:
     }
 
     void list_unused() {
-        const Sequence got = result_.tree.journal;
+        const Sequence got = result_.tree.journal();
         for (const SurveyedSnapshot& snapshot : survey_.snapshots) {
             if (snapshot.fault || (snapshot.automatic && snapshot.at > got)) {
                 result_.unused.push_back(snapshot.file);

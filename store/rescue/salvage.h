@@ -10,7 +10,7 @@
 
 #include "store/files/state_file.h"
 #include "store/recovery/plan.h"
-#include "store/rescue/saved_tree.h"
+#include "store/rescue/mending.h"
 
 namespace cfsgate::store {
 
@@ -22,7 +22,7 @@ struct SalvageOptions {
 };
 
 struct Salvage {
-    SavedTree tree;      ///< the newest good one, mended
+    MemoryTree tree;     ///< the newest good one, mended
     std::string source;  ///< of what it was made, in words
 
     StateFile state;  ///< as read, or put together from what the other files say

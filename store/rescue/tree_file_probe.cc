@@ -2,6 +2,7 @@
 #include "store/rescue/tree_file_probe.h"
 
 #include <fcntl.h>
+#include <sys/mman.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
@@ -14,7 +15,7 @@
 #include "store/base/bytes.h"
 #include "store/files/file_io.h"
 #include "store/model/entry_codec.h"
-#include "store/rescue/scratch_tree.h"
+#include "store/rescue/checker.h"
 
 namespace cfsgate::store {
 namespace {
@@ -23,6 +24,31 @@ using lmdb::Table;
 
 /// Damaged pages can also lead in circles.
 constexpr unsigned kSecondsMax = 120;
+constexpr std::uint64_t kScratchMapBytes = 8ULL << 30;
+constexpr std::size_t kCopiedPieceBytes = 1 << 20;
+/// Zeros behind the copy: a page number beyond its end then leads to an empty page, not to a signal.
+constexpr std::uint64_t kMarginBytes = 64ULL << 20;
+
+Status copy_for_probe(const std::string& path, int to) {
+    const UniqueFd from = CFSGATE_TRY(open_file(path, O_RDONLY));
+    std::string piece(kCopiedPieceBytes, '\0');
+    std::uint64_t offset = 0;
+    for (;;) {
+        const ssize_t count =
+            ::pread(from.get(), piece.data(), piece.size(), static_cast<off_t>(offset));
+        if (count < 0 && errno == EINTR) continue;
+        if (count < 0) return fail_posix(errno, path);
+        if (count == 0) break;
+        const auto bytes = static_cast<std::size_t>(count);
+        CFSGATE_TRY(write_all(to, std::string_view(piece).substr(0, bytes), offset, "memory"));
+        offset += bytes;
+    }
+    if (offset == 0) return fail(Errno::Corrupt, path + ": is empty");
+    if (::ftruncate(to, static_cast<off_t>(offset + kMarginBytes)) != 0) {
+        return fail_posix(errno, "cannot allocate memory for a copy of tree.mdb");
+    }
+    return {};
+}
 
 void put_findings(ByteWriter& out, const std::vector<Finding>& findings) {
     out.put(static_cast<std::uint32_t>(findings.size()));
@@ -60,8 +86,12 @@ Status read_entries(const TreeReader& reader, TreeFileProbe& probe) {
                 inode = tl::unexpected(stored.error());
             }
         }
+        if (inode && probe.tree.inode(number)) {
+            inode = fail(Errno::Corrupt,
+                         "inode " + std::to_string(number.value()) + ": its number is used twice");
+        }
         if (inode) {
-            probe.tree.entries.push_back({std::move(*inode), std::string(content)});
+            probe.tree.put(*inode, std::string(content));
         } else {
             probe.unreadable.push_back({"tree.mdb", inode.error().detail});
         }
@@ -70,16 +100,20 @@ Status read_entries(const TreeReader& reader, TreeFileProbe& probe) {
 }
 
 Result<TreeFileProbe> probe_here(const std::string& path) {
-    const auto scratch = CFSGATE_TRY(ScratchTree::copy_of(path));
-    const auto reader = CFSGATE_TRY(scratch->read());
+    const UniqueFd memory(::memfd_create("cfsgate", MFD_CLOEXEC));
+    if (!memory.valid()) return fail_posix(errno, "cannot allocate memory for a copy of tree.mdb");
+    CFSGATE_TRY(copy_for_probe(path, memory.get()));
+    const auto environment = CFSGATE_TRY(lmdb::Environment::open(
+        {.file = descriptor_path(memory.get()), .map_bytes = kScratchMapBytes, .alone = true}));
+    const auto reader =
+        CFSGATE_TRY(TreeReader::make(CFSGATE_TRY(lmdb::Transaction::read(*environment))));
     TreeFileProbe probe;
     if (const auto ids = read_ids(reader->transaction())) {
         probe.ids = *ids;
     } else {
         probe.findings.push_back({"tree.mdb", ids.error().detail});
     }
-    probe.tree.head = reader->head();
-    probe.tree.journal = reader->journal();
+    probe.tree = MemoryTree(reader->head(), reader->journal());
     const auto checked = check_tree_and_tables(*reader);
     if (checked) {
         probe.findings.insert(probe.findings.end(), checked->findings.begin(),
@@ -100,12 +134,13 @@ std::string encode(const Result<TreeFileProbe>& probe) {
     }
     out.put(probe->ids.store);
     out.put(probe->ids.file_system);
-    out.put(probe->tree.head.version.value());
-    out.put(probe->tree.head.writer.value());
-    out.put(probe->tree.head.mtime);
-    out.put(probe->tree.journal.value());
-    out.put(static_cast<std::uint64_t>(probe->tree.entries.size()));
-    for (const Entry& entry : probe->tree.entries) put_entry(out, entry.inode, entry.content);
+    out.put(probe->tree.head().version.value());
+    out.put(probe->tree.head().writer.value());
+    out.put(probe->tree.head().mtime);
+    out.put(probe->tree.journal().value());
+    out.put(static_cast<std::uint64_t>(probe->tree.nodes().size()));
+    for (const auto& [number, node] : probe->tree.nodes())
+        put_entry(out, node.inode, *node.content);
     put_findings(out, probe->unreadable);
     put_findings(out, probe->findings);
     return out.take();
@@ -121,15 +156,14 @@ Result<TreeFileProbe> decode(std::string_view bytes, const std::string& path) {
     TreeFileProbe probe;
     probe.ids.store = in.take<std::uint64_t>();
     probe.ids.file_system = in.take<std::uint64_t>();
-    probe.tree.head.version = Version(in.take<std::uint64_t>());
-    probe.tree.head.writer = NodeId(in.take<std::uint32_t>());
-    probe.tree.head.mtime = in.take<std::uint32_t>();
-    probe.tree.journal = Sequence(in.take<std::uint64_t>());
+    const TreeHead head{Version(in.take<std::uint64_t>()), NodeId(in.take<std::uint32_t>()),
+                        in.take<std::uint32_t>()};
+    probe.tree = MemoryTree(head, Sequence(in.take<std::uint64_t>()));
     const auto count = in.take<std::uint64_t>();
     for (std::uint64_t i = 0; i < count && !in.failed(); ++i) {
         std::string_view content;
-        Inode inode = take_entry(in, &content);
-        probe.tree.entries.push_back({std::move(inode), std::string(content)});
+        const Inode inode = take_entry(in, &content);
+        probe.tree.put(inode, std::string(content));
     }
     probe.unreadable = take_findings(in);
     probe.findings = take_findings(in);

@@ -6,14 +6,15 @@
 #include <string>
 #include <vector>
 
-#include "store/rescue/saved_tree.h"
+#include "store/recovery/finding.h"
+#include "store/tree/memory_tree.h"
 #include "store/tree/tables.h"
 
 namespace cfsgate::store {
 
 struct TreeFileProbe {
-    StoreIds ids;    ///< zero where they cannot be read
-    SavedTree tree;  ///< every entry that can be read, as it is
+    StoreIds ids;     ///< zero where they cannot be read
+    MemoryTree tree;  ///< every entry that can be read, as it is
     std::vector<Finding> unreadable;
     std::vector<Finding> findings;  ///< the checker's; also of what is unreadable
 

@@ -58,7 +58,7 @@ Result<std::vector<DigestCache::NewDigest>> hash(const TreeReader& tree,
 
 }  // namespace
 
-Result<Index> compute_index(const TreeReader& tree) {
+Result<Index> compute_index(const ReadView& tree) {
     Index index;
     index.head = tree.head();
     CFSGATE_TRY(tree.for_each([&](const Inode& inode, std::string_view content) -> Status {
@@ -117,12 +117,7 @@ Result<Digest> DigestCache::tree_checksum() {
     MutexLock lock(mutex_);
     const auto tree = CFSGATE_TRY(open_());
     if (checksum_at_ == tree->journal()) return checksum_;
-    Sha256 sum;
-    CFSGATE_TRY(tree->for_each([&](const Inode& inode, std::string_view content) -> Status {
-        add_to_tree_checksum(sum, inode, content);
-        return {};
-    }));
-    checksum_ = sum.finish();
+    checksum_ = CFSGATE_TRY(compute_checksum(*tree));
     checksum_at_ = tree->journal();
     return checksum_;
 }

@@ -17,7 +17,7 @@
 namespace cfsgate::store {
 
 /// Computed from nothing: hashes every entry.
-Result<Index> compute_index(const TreeReader& tree);
+Result<Index> compute_index(const ReadView& tree);
 
 /// States of the tree are told apart by their journal record: another history may have given another
 /// content to the same version. Threads: any.

@@ -8,7 +8,6 @@
 #include "store/base/check.h"
 #include "store/model/digest.h"
 #include "store/model/limits.h"
-#include "store/model/path.h"
 
 namespace cfsgate::store {
 namespace {
@@ -23,8 +22,6 @@ constexpr std::size_t kInodeHeadBytes = 32;
 constexpr std::size_t kStateBytes = 40;
 constexpr std::uint8_t kInlineFlag = 1;
 constexpr std::uint8_t kUnbackedFlag = 2;
-/// A path deeper than this can only be a cycle: paths end at 4096 bytes.
-constexpr int kDepthMax = 4096;
 
 void append_big_endian(std::string& out, std::uint64_t value) {
     const std::uint64_t stored = big_endian(value);
@@ -190,18 +187,8 @@ Result<Inode> TreeReader::decode(InodeNumber number, std::string_view record,
     return inode;
 }
 
-Inode TreeReader::root() const {
-    Inode root;
-    root.number = kRootInode;
-    root.version = state_.head.version;
-    root.writer = state_.head.writer;
-    root.mtime = state_.head.mtime;
-    root.type = EntryType::Directory;
-    return root;
-}
-
 Result<Inode> TreeReader::inode(InodeNumber number) const {
-    if (number == kRootInode) return root();
+    if (number == kRootInode) return root_with(state_.head);
     const auto record = CFSGATE_TRY(txn_->get(Table::Inode, inode_key(number)));
     if (!record) return fail(Errno::NotFound);
     return decode(number, *record, nullptr, nullptr);
@@ -226,43 +213,12 @@ Result<std::string_view> TreeReader::stored_content(const Inode& inode) const {
     return *content;
 }
 
-Result<std::string_view> TreeReader::content(const Inode& inode) const {
-    if (inode.unbacked) {
-        static const std::string zeros(limits::kFileBytesMax, '\0');
-        return std::string_view(zeros).substr(0, inode.size);
-    }
-    return stored_content(inode);
-}
-
 Result<InodeNumber> TreeReader::lookup(InodeNumber parent, std::string_view name) const {
     if (name.empty() || name.size() > limits::kNameBytesStoredMax) return fail(Errno::NotFound);
     const auto value = CFSGATE_TRY(txn_->get(Table::Dirent, dirent_key(parent, name)));
     if (!value) return fail(Errno::NotFound);
     if (value->size() < 8) return damaged(parent, "corrupt directory entry");
     return InodeNumber(read_big_endian(*value));
-}
-
-Result<InodeNumber> TreeReader::resolve(std::string_view path) const {
-    InodeNumber at = kRootInode;
-    if (path == ".") return at;
-    for (auto name = take_component(path); !name.empty(); name = take_component(path)) {
-        at = CFSGATE_TRY(lookup(at, name));
-    }
-    return at;
-}
-
-Result<std::string> TreeReader::path_of(InodeNumber number) const {
-    constexpr std::size_t kUsualBytes = 64;
-    std::string path;
-    path.reserve(kUsualBytes);
-    for (int depth = 0; number != kRootInode; ++depth) {
-        if (depth > kDepthMax) return damaged(number, "its parent directories form a cycle");
-        const Inode entry = CFSGATE_TRY(inode(number));
-        if (!path.empty()) path.insert(0, 1, '/');
-        path.insert(0, entry.name);
-        number = entry.parent;
-    }
-    return path;
 }
 
 Status TreeReader::children(InodeNumber directory, InodeNumber after,
@@ -315,15 +271,6 @@ Result<Version> TreeReader::names_version(InodeNumber directory) const {
     return Version(read_big_endian(*value));
 }
 
-Result<bool> TreeReader::has_children(InodeNumber directory) const {
-    bool found = false;
-    CFSGATE_TRY(children(directory, kRootInode, [&](const Child&) {
-        found = true;
-        return false;
-    }));
-    return found;
-}
-
 Status TreeReader::scan_inodes(const std::function<Status(const InodeRecord&)>& sink) const {
     Status status;
     CFSGATE_TRY(txn_->scan(Table::Inode, {}, [&](std::string_view key, std::string_view record) {
@@ -341,7 +288,7 @@ Status TreeReader::scan_inodes(const std::function<Status(const InodeRecord&)>& 
 
 Status TreeReader::for_each(
     const std::function<Status(const Inode&, std::string_view content)>& sink) const {
-    CFSGATE_TRY(sink(root(), {}));
+    CFSGATE_TRY(sink(root_with(state_.head), {}));
     return scan_inodes([&](const InodeRecord& record) -> Status {
         if (record.is_inline) return sink(record.inode, record.inline_content);
         return sink(record.inode, CFSGATE_TRY(stored_content(record.inode)));
@@ -349,7 +296,7 @@ Status TreeReader::for_each(
 }
 
 Status TreeReader::for_each_header(const std::function<Status(const Inode&)>& sink) const {
-    CFSGATE_TRY(sink(root()));
+    CFSGATE_TRY(sink(root_with(state_.head)));
     return scan_inodes([&](const InodeRecord& record) { return sink(record.inode); });
 }
 
@@ -482,13 +429,6 @@ Status TreeWriter::move(const Inode& before, const Inode& after) {
 Status TreeWriter::commit() {
     CFSGATE_TRY(txn_->put(Table::Meta, kHeadKey, encode_state(state_)));
     return txn_->commit();
-}
-
-Result<Entry> entry_as_stored(const ReadView& view, InodeNumber inode) {
-    Entry entry;
-    entry.inode = CFSGATE_TRY(view.inode(inode));
-    if (!entry.inode.unbacked) entry.content = CFSGATE_TRY(view.content(entry.inode));
-    return entry;
 }
 
 }  // namespace cfsgate::store

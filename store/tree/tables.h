@@ -43,7 +43,7 @@ Result<Inode> decode_inode_record(InodeNumber number, std::string_view record,
                                   std::string_view* inline_content, bool* is_inline);
 
 /// A ReadView over a transaction that somebody owns.
-class TreeReader : public ReadView {
+class TreeReader : public virtual ReadView {
 public:
     /// Reads the state; Corrupt where it is missing.
     static Result<std::unique_ptr<TreeReader>> make(std::unique_ptr<lmdb::Transaction> txn);
@@ -52,10 +52,8 @@ public:
     Usage usage() const override { return state_.usage; }
     Sequence journal() const override { return state_.journal; }
     Result<Inode> inode(InodeNumber number) const override;
-    Result<std::string_view> content(const Inode& inode) const override;
+    Result<std::string_view> stored_content(const Inode& inode) const override;
     Result<InodeNumber> lookup(InodeNumber parent, std::string_view name) const override;
-    Result<InodeNumber> resolve(std::string_view path) const override;
-    Result<std::string> path_of(InodeNumber number) const override;
     Status children(InodeNumber directory, InodeNumber after,
                     const std::function<bool(const Child&)>& sink) const override;
     Status headers(InodeNumber directory, InodeNumber after,
@@ -65,14 +63,10 @@ public:
         const std::function<Status(const Inode&, std::string_view content)>& sink) const override;
     Status for_each_header(const std::function<Status(const Inode&)>& sink) const override;
 
-    /// As stored: empty where the entry is unbacked.
-    Result<std::string_view> stored_content(const Inode& inode) const;
-    Result<bool> has_children(InodeNumber directory) const;
     const lmdb::Transaction& transaction() const { return *txn_; }
 
 protected:
     explicit TreeReader(std::unique_ptr<lmdb::Transaction> txn) : txn_(std::move(txn)) {}
-    Inode root() const;
     Status read_state();
 
     std::unique_ptr<lmdb::Transaction> txn_;
@@ -87,38 +81,31 @@ private:
     };
     Status scan_inodes(const std::function<Status(const InodeRecord&)>& sink) const;
     // Both tell the environment of damage.
-    tl::unexpected<Error> damaged(InodeNumber number, const char* what) const;
+    tl::unexpected<Error> damaged(InodeNumber number, const char* what) const override;
     Result<Inode> decode(InodeNumber number, std::string_view record,
                          std::string_view* inline_content, bool* is_inline) const;
 };
 
 /// Changes the tree. An error leaves the transaction unusable: drop it.
-class TreeWriter : public TreeReader {
+class TreeWriter final : public TreeReader, public WritableTree {
 public:
     static Result<std::unique_ptr<TreeWriter>> make(std::unique_ptr<lmdb::Transaction> txn);
     /// For an environment without a tree: writes an empty one.
     static Result<std::unique_ptr<TreeWriter>> make_new(std::unique_ptr<lmdb::Transaction> txn,
                                                         const StoreIds& ids, const TreeHead& head);
 
-    /// A new entry below its parent, which must be a directory without that name.
-    Status add(const Inode& inode, std::string_view content);
-    /// Header only: version, writer, mtime.
-    Status update(const Inode& inode);
-    /// Header and content; `before` is the header as stored. inode.size says the length.
-    Status replace_content(const Inode& before, const Inode& after, std::string_view content);
-    Status remove(const Inode& inode);
-    /// Takes an entry out, or puts one in, and leaves no trace of that, whatever else is there of its
-    /// directory. For a tree that is put together anew; set_all_names_versions() must follow.
-    Status take_out(const Inode& inode);
-    Status put_in(const Inode& inode, std::string_view content);
-    /// The entry as stored under `before`, now with the parent and name of `after`.
-    Status move(const Inode& before, const Inode& after);
-    /// For a tree that comes from elsewhere: nobody knows when the names of its directories last
-    /// changed, so all of them count as changed at `version`.
-    Status set_all_names_versions(Version version);
+    Status add(const Inode& inode, std::string_view content) override;
+    Status update(const Inode& inode) override;
+    Status replace_content(const Inode& before, const Inode& after,
+                           std::string_view content) override;
+    Status remove(const Inode& inode) override;
+    Status take_out(const Inode& inode) override;
+    Status put_in(const Inode& inode, std::string_view content) override;
+    Status move(const Inode& before, const Inode& after) override;
+    Status set_all_names_versions(Version version) override;
+    void set_head(const TreeHead& head) override { state_.head = head; }
+    void set_journal(Sequence sequence) override { state_.journal = sequence; }
 
-    void set_head(const TreeHead& head) { state_.head = head; }
-    void set_journal(Sequence sequence) { state_.journal = sequence; }
     /// Whether a checkpoint has to bring to the file what is committed here.
     bool is_in_memory() const { return txn_->writes_memory(); }
     /// Writes the state and commits.

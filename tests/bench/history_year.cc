@@ -188,7 +188,7 @@ private:
         auto made = saves_.begin();
         for (std::uint32_t i = 0; i < kWholeStatesChecked; ++i) {
             const auto state = need(history.state_at(need(history.locate(made->first))));
-            const auto view = need(state.tree->read());
+            const auto& view = state.tree;
             const Inode inode =
                 need(view->inode(need(view->resolve(files_[made->second.file].first))));
             require(std::hash<std::string_view>()(need(view->content(inode))) == made->second.hash,

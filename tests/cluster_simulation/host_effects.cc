@@ -189,11 +189,11 @@ struct HostEffects {
 
     Status apply(const EmptyStore& empty) const { return replace_store(empty.backup, {}); }
     Status apply(const SeparateStore& separate) const {
-        store::SavedTree tree = to_saved_tree(*host.tree.entries);
+        store::MemoryTree tree = to_store_tree(*host.tree.entries);
         separate_tree(tree, separate.node);
         return replace_store(
             separate.backup,
-            {host.tree.version + 1, std::make_shared<TreeEntries>(from_saved_tree(tree))});
+            {host.tree.version + 1, std::make_shared<TreeEntries>(from_store_tree(tree))});
     }
     Status apply(const RestoreStore& restore) const {
         if (!host.store_backups.contains(restore.backup)) return {};

@@ -134,8 +134,8 @@ void put_file(TreeEntries& entries, const std::string& path, const std::string& 
         entries.emplace(parent, std::nullopt);
 }
 
-store::SavedTree to_saved_tree(const TreeEntries& entries) {
-    store::SavedTree tree;
+store::MemoryTree to_store_tree(const TreeEntries& entries) {
+    store::MemoryTree tree;
     std::map<std::string, InodeNumber> numbers{{"", kRootInode}};
     for (const auto& [path, content] : entries) {
         Entry entry;
@@ -146,18 +146,16 @@ store::SavedTree to_saved_tree(const TreeEntries& entries) {
         entry.content = content.value_or("");
         entry.inode.size = static_cast<std::uint32_t>(entry.content.size());
         numbers.emplace(path, entry.inode.number);
-        tree.entries.push_back(std::move(entry));
+        tree.put(entry.inode, std::move(entry.content));
     }
     return tree;
 }
 
-TreeEntries from_saved_tree(const store::SavedTree& tree) {
+TreeEntries from_store_tree(const store::MemoryTree& tree) {
     TreeEntries entries;
-    std::map<InodeNumber, std::string> prefixes{{kRootInode, ""}};
-    for (const Entry& entry : tree.entries) {
-        const std::string path = prefixes.at(entry.inode.parent) + entry.inode.name;
-        prefixes[entry.inode.number] = path + "/";
-        entries[path] = entry.inode.is_directory() ? std::nullopt : std::optional(entry.content);
+    for (const auto& [number, node] : tree.nodes()) {
+        entries[tree.path_of(number).value()] =
+            node.inode.is_directory() ? std::nullopt : std::optional(*node.content);
     }
     return entries;
 }

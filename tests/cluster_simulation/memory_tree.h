@@ -5,7 +5,7 @@
 #include <string>
 
 #include "clients/cluster/node/tree_files.h"
-#include "store/rescue/saved_tree.h"
+#include "store/tree/memory_tree.h"
 #include "tests/cluster_simulation/session.h"
 
 namespace cfsgate::clients::simulation {
@@ -16,7 +16,7 @@ TreeFiles memory_tree(Process& process);
 /// Also creates the file's directories.
 void put_file(TreeEntries& entries, const std::string& path, const std::string& content);
 
-store::SavedTree to_saved_tree(const TreeEntries& entries);
-TreeEntries from_saved_tree(const store::SavedTree& tree);
+store::MemoryTree to_store_tree(const TreeEntries& entries);
+TreeEntries from_store_tree(const store::MemoryTree& tree);
 
 }  // namespace cfsgate::clients::simulation

@@ -117,9 +117,9 @@ public:
 
     TreeFiles tree() override { return memory_tree(process_); }
 
-    Result<store::SavedTree> offline_tree() override {
+    Result<store::MemoryTree> offline_tree() override {
         if (self_.daemon) return fail(Errno::Busy, "the store is in use");
-        return to_saved_tree(*self_.tree.entries);
+        return to_store_tree(*self_.tree.entries);
     }
 
     std::vector<PastConfiguration> past_configurations(std::size_t) override { return {}; }

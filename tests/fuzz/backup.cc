@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <string>
 
+#include "store/model/digest.h"
 #include "store/rescue/recover.h"
 #include "tests/fuzz/expect.h"
 
@@ -22,13 +23,14 @@ void try_bytes(std::string_view bytes) {
         return;
     }
     const auto again = decode_backup(encode_backup(*backup), "backup");
-    expect(again && again->tree.entries == backup->tree.entries, "a backup comes back");
+    expect(again && again->tree.checksum() == backup->tree.checksum(), "a backup comes back");
     cluster_of(backup->tree);
-    SavedTree tree = backup->tree;
+    MemoryTree tree = backup->tree;
     mend_tree(tree);
     const auto renamed = rename_node(tree, backup->header.node, "host", 1700000000);
     if (!renamed) expect(renamed.error().code != Errno::Corrupt, "a refusal is one");
-    files_that_name(tree, backup->header.node);
+    const auto naming = files_that_name(tree, backup->header.node);
+    expect(naming || naming.error().code == Errno::Corrupt, "only a path can be too deep");
     mend_tree(tree);
     expect(mend_tree(tree).nothing(), "what is mended is well");
 }

@@ -6,7 +6,7 @@
 #include <string>
 #include <string_view>
 
-#include "store/rescue/saved_tree.h"
+#include "store/rescue/mending.h"
 #include "tests/fuzz/expect.h"
 #include "tests/support/store_directory.h"
 
@@ -22,8 +22,9 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
         expect(!database.error().detail.empty(), "a refusal says why");
         return 0;
     }
-    store::SavedTree tree{database->head, {}, database->entries};
+    store::MemoryTree tree(database->head);
+    for (const Entry& entry : database->entries) tree.put(entry.inode, entry.content);
     expect(store::mend_tree(tree).nothing(), "what is imported needs no mending");
-    expect(tree.entries == database->entries, "and is in order");
+    expect(store::copy_entries(tree).value() == database->entries, "and is in order");
     return 0;
 }

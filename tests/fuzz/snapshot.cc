@@ -4,10 +4,12 @@
 
 #include <cstdint>
 #include <string>
+#include <vector>
 
 #include "store/base/bytes.h"
+#include "store/model/digest.h"
 #include "store/model/entry_codec.h"
-#include "store/rescue/saved_tree.h"
+#include "store/rescue/mending.h"
 #include "tests/fuzz/expect.h"
 
 namespace {
@@ -17,23 +19,24 @@ using namespace cfsgate::store;
 using fuzz::expect;
 
 void try_bytes(std::string_view bytes) {
-    SavedTree tree;
+    std::vector<Entry> read;
     const auto header =
         decode_snapshot(bytes, "snapshot", [&](const Inode& inode, std::string_view content) {
-            tree.entries.push_back({inode, std::string(content)});
+            read.push_back({inode, std::string(content)});
             return Status();
         });
     if (!header) {
         expect(header.error().code == Errno::Corrupt, "a bad snapshot is Corrupt");
         return;
     }
-    expect(header->entries == tree.entries.size(), "what is counted is handed out");
+    expect(header->entries == read.size(), "what is counted is handed out");
     ByteWriter out;
-    for (const Entry& entry : tree.entries) put_entry(out, entry.inode, entry.content);
+    for (const Entry& entry : read) put_entry(out, entry.inode, entry.content);
     const std::size_t end = bytes.size() - 32;
     const std::string_view entries = bytes.substr(end - out.bytes().size(), out.bytes().size());
     expect(entries.size() == out.bytes().size(), "entries come from the bytes");
-    tree.head = header->head;
+    MemoryTree tree(header->head);
+    for (const Entry& entry : read) tree.put(entry.inode, entry.content);
     mend_tree(tree);
     expect(mend_tree(tree).nothing(), "what is mended is well");
 }

@@ -224,7 +224,7 @@ private:
         const Sequence at = CFSGATE_TRY(history.locate(position));
         const auto past = CFSGATE_TRY(history.tree_at(at));
         const store::Purged purged = CFSGATE_TRY(history.purged());
-        return to_json(*CFSGATE_TRY(past->read()), &purged, at);
+        return to_json(past, &purged, at);
     }
 
     Places places_;

@@ -115,7 +115,7 @@ cfsgate_test(store_rescue_test PROGRAM store
   SOURCES
     store/rescue/backup_test.cc
     store/rescue/repair_test.cc
-    store/rescue/saved_tree_test.cc
+    store/rescue/mending_test.cc
   LIBRARIES cfsgate_store cfsgate_test_support)
 
 # failing_disk.cc replaces I/O functions of the C library, and with them their checks in ASan.

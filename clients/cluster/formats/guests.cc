@@ -4,28 +4,34 @@
 #include <string_view>
 
 #include "store/pve/firewall.h"
-#include "store/rescue/saved_tree.h"
+#include "store/tree/memory_tree.h"
 
 namespace cfsgate::clients {
 
-std::string text_in(const store::SavedTree& tree, const std::string& path) {
-    const auto number = store::resolve(tree, path);
-    const Entry* const entry = number ? store::find_entry(tree, *number) : nullptr;
-    return entry == nullptr ? "" : entry->content;
+std::string text_in(const store::MemoryTree& tree, const std::string& path) {
+    const auto* const file = tree.find(path);
+    return file == nullptr ? "" : *file->content;
 }
 
-std::vector<Guest> guests_in(const store::SavedTree& tree, const std::string& node) {
+std::vector<std::string> names_below(const store::MemoryTree& tree, const std::string& path) {
+    std::vector<std::string> names;
+    const auto directory = tree.resolve(path);
+    if (!directory) return names;
+    const std::vector<Inode> children = tree.children_by_name(*directory).value();
+    for (const Inode& child : children) names.push_back(child.name);
+    return names;
+}
+
+std::vector<Guest> guests_in(const store::MemoryTree& tree, const std::string& node) {
     constexpr std::string_view kEnd = ".conf";
     std::vector<Guest> guests;
     for (const char* const folder : {pve::kVmDirectory, pve::kContainerDirectory}) {
-        const auto directory = store::resolve(tree, "nodes/" + node + "/" + folder);
-        if (!directory) continue;
-        for (const Entry* const entry : store::children_of(tree, *directory)) {
-            const std::string& name = entry->inode.name;
-            if (entry->inode.is_directory() || !name.ends_with(kEnd)) continue;
+        const std::string directory = "nodes/" + node + "/" + folder + "/";
+        for (const std::string& name : names_below(tree, directory)) {
+            const auto& [inode, content] = *tree.find(directory + name);
+            if (inode.is_directory() || !name.ends_with(kEnd)) continue;
             const std::string id = name.substr(0, name.size() - kEnd.size());
-            guests.push_back(
-                {id, folder, entry->content, text_in(tree, pve::firewall_file_of(id))});
+            guests.push_back({id, folder, *content, text_in(tree, pve::firewall_file_of(id))});
         }
     }
     return guests;

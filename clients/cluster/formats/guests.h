@@ -8,7 +8,7 @@
 #include "store/pve/guest_config.h"
 
 namespace cfsgate::store {
-struct SavedTree;
+class MemoryTree;
 }
 
 namespace cfsgate::clients {
@@ -16,9 +16,11 @@ namespace cfsgate::clients {
 using pve::Guest;
 
 /// The guests in nodes/NODE, with their firewall rules.
-std::vector<Guest> guests_in(const store::SavedTree& tree, const std::string& node);
+std::vector<Guest> guests_in(const store::MemoryTree& tree, const std::string& node);
+/// Sorted; none if the directory is missing.
+std::vector<std::string> names_below(const store::MemoryTree& tree, const std::string& path);
 /// Empty if the file is missing.
-std::string text_in(const store::SavedTree& tree, const std::string& path);
+std::string text_in(const store::MemoryTree& tree, const std::string& path);
 
 /// "100, 101".
 std::string ids_of(const std::vector<Guest>& guests);

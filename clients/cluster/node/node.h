@@ -16,7 +16,7 @@
 #include "clients/cluster/model/operations.h"
 #include "clients/cluster/node/tree_files.h"
 #include "store/base/result.h"
-#include "store/rescue/saved_tree.h"
+#include "store/tree/memory_tree.h"
 
 namespace cfsgate::clients {
 
@@ -94,7 +94,7 @@ public:
 
     virtual TreeFiles tree() = 0;
     /// The cluster file system of a stopped daemon. Errors: those of read_own_tree().
-    virtual Result<store::SavedTree> offline_tree() = 0;
+    virtual Result<store::MemoryTree> offline_tree() = 0;
     /// Versions of corosync.conf in the cluster file system, newest first.
     virtual std::vector<PastConfiguration> past_configurations(std::size_t count) = 0;
 

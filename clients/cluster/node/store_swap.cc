@@ -52,7 +52,7 @@ Status delete_set_aside(const std::string& directory, const std::string& name) {
 /// A store without any change need not be kept.
 bool is_empty(const Arguments& arguments) {
     const OfflineTree offline = read_state(arguments);
-    return offline.store && offline.store->is_well() && offline.store->tree.head == TreeHead{};
+    return offline.store && offline.store->is_well() && offline.store->tree.head() == TreeHead{};
 }
 
 Result<store::DirectoryLock> lock(const Arguments& arguments) {
@@ -86,7 +86,7 @@ Result<std::string> empty_store(const Arguments& arguments, const std::string& b
     return store::create_store(options, content, backup);
 }
 
-Result<store::SavedTree> read_own_tree(const Arguments& arguments) {
+Result<store::MemoryTree> read_own_tree(const Arguments& arguments) {
     // An earlier join may have been killed while it put an empty store in place.
     if (store::exchange_is_under_way(arguments.state)) CFSGATE_TRY(lock(arguments));
     OfflineTree offline = read_state(arguments);
@@ -97,7 +97,7 @@ Result<store::SavedTree> read_own_tree(const Arguments& arguments) {
                                         " has data that the daemon has not imported yet");
     }
     if (offline.store) return std::move(offline.store->tree);
-    if (!store::Store::exists(arguments.state)) return store::SavedTree();
+    if (!store::Store::exists(arguments.state)) return store::MemoryTree();
     return fail(Errno::InputOutput, offline.error.text);
 }
 

@@ -8,7 +8,7 @@
 #include "clients/cli/arguments.h"
 #include "clients/cluster/model/cluster_state.h"
 #include "store/base/result.h"
-#include "store/rescue/saved_tree.h"
+#include "store/tree/memory_tree.h"
 
 namespace cfsgate::clients {
 
@@ -18,7 +18,7 @@ Result<std::string> empty_store(const Arguments& arguments, const std::string& b
 
 /// The tree of a daemon that does not run; an empty one if it has no store yet. Errors: Busy, if a process has the
 /// store; Invalid for a config.db that the daemon has not read yet; what the system says.
-Result<store::SavedTree> read_own_tree(const Arguments& arguments);
+Result<store::MemoryTree> read_own_tree(const Arguments& arguments);
 
 /// The daemon must not run. Makes a store of this node's part of the tree (separate_tree.h), and keeps the old
 /// one; its folder's name is returned. Errors: Busy, and what the system says.

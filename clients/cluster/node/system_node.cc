@@ -185,7 +185,7 @@ public:
     }
 
     TreeFiles tree() override { return TreeFiles(arguments_.control); }
-    Result<store::SavedTree> offline_tree() override { return read_own_tree(arguments_); }
+    Result<store::MemoryTree> offline_tree() override { return read_own_tree(arguments_); }
 
     std::vector<PastConfiguration> past_configurations(std::size_t count) override {
         std::vector<PastConfiguration> versions;

@@ -218,15 +218,12 @@ void plan_admission(Plan& plan, const ClusterState& state, const JoinContact& pe
 
 }  // namespace
 
-void add_own_tree(ClusterState& state, const store::SavedTree& tree) {
+void add_own_tree(ClusterState& state, const store::MemoryTree& tree) {
     const std::string configuration = text_in(tree, "corosync.conf");
     if (!configuration.empty()) state.configuration = configuration;
     state.guests.clear();
-    const auto nodes = store::resolve(tree, "nodes");
-    if (!nodes) return;
-    for (const Entry* const node : store::children_of(tree, *nodes)) {
-        for (const Guest& guest : guests_in(tree, node->inode.name))
-            state.guests.push_back(guest.id);
+    for (const std::string& node : names_below(tree, "nodes")) {
+        for (const Guest& guest : guests_in(tree, node)) state.guests.push_back(guest.id);
     }
 }
 

@@ -11,7 +11,7 @@
 #include "clients/cluster/model/plan.h"
 #include "clients/cluster/plans/keep_guests.h"
 #include "store/base/default_paths.h"
-#include "store/rescue/saved_tree.h"
+#include "store/tree/memory_tree.h"
 
 namespace cfsgate::clients {
 
@@ -19,7 +19,7 @@ namespace cfsgate::clients {
 inline const std::string kSavedGuests = std::string(default_paths::kState) + "/guests-that-join";
 
 /// Adds what the daemon would report if it were running.
-void add_own_tree(ClusterState& state, const store::SavedTree& tree);
+void add_own_tree(ClusterState& state, const store::MemoryTree& tree);
 
 /// `wanted.votes`: those that the node gets once it is in sync.
 /// `guests`: this host's guests, to be imported; without them it must have none.

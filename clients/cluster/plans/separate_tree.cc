@@ -1,10 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "clients/cluster/plans/separate_tree.h"
 
-#include <algorithm>
-#include <set>
-#include <vector>
-
 #include "clients/cluster/formats/guests.h"
 #include "store/model/path.h"
 #include "store/model/path_rules.h"
@@ -14,48 +10,19 @@ namespace cfsgate::clients {
 namespace {
 
 /// Also what is below it.
-void remove_entry(store::SavedTree& tree, InodeNumber top) {
-    std::set<InodeNumber> gone{top};
-    for (bool found = true; found;) {
-        found = false;
-        for (const Entry& entry : tree.entries) {
-            if (gone.contains(entry.inode.parent))
-                found = gone.insert(entry.inode.number).second || found;
-        }
-    }
-    std::erase_if(tree.entries,
-                  [&](const Entry& entry) { return gone.contains(entry.inode.number); });
+void remove_path(store::MemoryTree& tree, const std::string& path) {
+    for (const std::string& name : names_below(tree, path))
+        remove_path(tree, join_path(path, name));
+    if (const auto* entry = tree.find(path)) tree.erase(entry->inode.number);
 }
 
-Entry* entry_at(store::SavedTree& tree, const std::string& path) {
-    const auto number = store::resolve(tree, path);
-    if (!number) return nullptr;
-    const auto found =
-        std::find_if(tree.entries.begin(), tree.entries.end(),
-                     [&](const Entry& entry) { return entry.inode.number == *number; });
-    return found == tree.entries.end() ? nullptr : &*found;
-}
-
-std::vector<std::string> names_below(const store::SavedTree& tree, const std::string& path) {
-    std::vector<std::string> names;
-    const auto directory = store::resolve(tree, path);
-    if (!directory) return names;
-    for (const Entry* entry : store::children_of(tree, *directory))
-        names.push_back(entry->inode.name);
-    return names;
-}
-
-void remove_path(store::SavedTree& tree, const std::string& path) {
-    if (const Entry* entry = entry_at(tree, path)) remove_entry(tree, entry->inode.number);
-}
-
-void remove_others(store::SavedTree& tree, const std::string& node) {
+void remove_others(store::MemoryTree& tree, const std::string& node) {
     for (const std::string& name : names_below(tree, "nodes")) {
         if (name != node) remove_path(tree, "nodes/" + name);
     }
 }
 
-void remove_references(store::SavedTree& tree, const std::string& node) {
+void remove_references(store::MemoryTree& tree, const std::string& node) {
     pve::NameSet others;
     pve::GuestsByNode guests;
     for (const std::string& name : names_below(tree, "nodes")) {
@@ -66,18 +33,21 @@ void remove_references(store::SavedTree& tree, const std::string& node) {
     for (const std::string& path : pve::referring_files(node)) files[path] = text_in(tree, path);
     const pve::NodeRemoval removal = pve::plan_node_removal(others, files, guests);
     for (const pve::FileEdit& edit : removal.edits) {
-        Entry* const entry = entry_at(tree, edit.path);
-        entry->content = removal.result.at(edit.path);
-        entry->inode.size = static_cast<std::uint32_t>(entry->content.size());
-        entry->inode.version = tree.head.version;
+        const std::string& content = removal.result.at(edit.path);
+        Inode inode = tree.find(edit.path)->inode;
+        inode.size = static_cast<std::uint32_t>(content.size());
+        inode.version = tree.head().version;
+        tree.put(inode, content);
     }
     for (const std::string& path : removal.obsolete_files) remove_path(tree, path);
 }
 
 }  // namespace
 
-void separate_tree(store::SavedTree& tree, const std::string& node) {
-    tree.head.version = Version(tree.head.version.value() + 1);
+void separate_tree(store::MemoryTree& tree, const std::string& node) {
+    TreeHead head = tree.head();
+    head.version = Version(head.version.value() + 1);
+    tree.set_head(head);
     remove_references(tree, node);
     remove_others(tree, node);
     for (const std::string& directory :

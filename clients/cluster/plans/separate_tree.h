@@ -4,13 +4,13 @@
 
 #include <string>
 
-#include "store/rescue/saved_tree.h"
+#include "store/tree/memory_tree.h"
 
 namespace cfsgate::clients {
 
 /// Keeps the node's guests, storages, users and settings. Deletes the other nodes' directories, the
 /// references to them and their guests, and the cluster's keys, certificates and corosync.conf. A
 /// file that cannot be edited safely keeps its references, which are harmless on a standalone host.
-void separate_tree(store::SavedTree& tree, const std::string& node);
+void separate_tree(store::MemoryTree& tree, const std::string& node);
 
 }  // namespace cfsgate::clients

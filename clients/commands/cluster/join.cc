@@ -75,7 +75,7 @@ Result<NamedMember> member_named(const std::string& text, Environment& environme
 /// This host, and its tree if its daemon is stopped.
 struct Joining {
     ClusterState state;
-    std::optional<store::SavedTree> tree = {};
+    std::optional<store::MemoryTree> tree = {};
 };
 
 /// A daemon that is starting or stopping holds the store but does not respond.

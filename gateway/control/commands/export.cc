@@ -5,7 +5,6 @@
 #include "gateway/control/target_file.h"
 #include "replication/lineage/lineage_file.h"
 #include "store/config_db/config_db.h"
-#include "store/rescue/saved_tree.h"
 #include "store/store.h"
 
 namespace cfsgate::gateway::daemon {
@@ -19,10 +18,11 @@ Result<json> respond(ControlContext& context, const requests::Export& request,
         std::string lineage;
         const auto view = CFSGATE_TRY(
             replication::read_with_lineage(context.state_directory, context.store, lineage));
-        store::SavedTree tree = CFSGATE_TRY(store::copy_tree(*view));
-        response = {{"version", tree.head.version.value()}, {"entries", tree.entries.size()}};
         store::ConfigDb database{
-            .head = tree.head, .entries = std::move(tree.entries), .lineage = std::move(lineage)};
+            .head = view->head(), .entries = {}, .lineage = std::move(lineage)};
+        database.entries = CFSGATE_TRY(store::copy_entries(*view));
+        response = {{"version", database.head.version.value()},
+                    {"entries", database.entries.size()}};
         return [file = request.file, database = std::move(database)] {
             return store::write_config_db(file, database);
         };

@@ -84,16 +84,17 @@ Result<store::ForkMerge> perform_merge(ControlContext& context, const requests::
     }
     store::ForkMerge merge;
     const auto source = [&]() -> Result<Planner> {
-        std::shared_ptr<const TreeThen> tree;
+        std::shared_ptr<const store::PastState> tree;
         if (!request.discard)
-            tree = std::make_shared<TreeThen>(CFSGATE_TRY(tree_at(context, fork.snapshot())));
+            tree =
+                std::make_shared<store::PastState>(CFSGATE_TRY(tree_at(context, fork.snapshot())));
         return Planner([&, tree](const store::PathListing& now,
                                  const store::ClusterFacts& facts) -> Result<store::Plan> {
             if (!tree) {
                 merge = store::discard_fork(now, fork.paths);
                 return merge.plan;
             }
-            const store::PathListing forked = CFSGATE_TRY(tree->list());
+            const store::PathListing forked = CFSGATE_TRY(store::list_tree(*tree));
             choices.on_trial = paths_on_trial(forked, now);
             merge = store::merge_fork(now, forked, fork.paths, choices, facts);
             return merge.plan;

@@ -8,6 +8,7 @@
 #include "gateway/control/change_reports.h"
 #include "gateway/control/command.h"
 #include "gateway/file_system/by_path.h"
+#include "gateway/queries/queries.h"
 #include "store/model/operation_text.h"
 #include "store/model/path.h"
 
@@ -40,8 +41,9 @@ Result<std::string> path_to_restore(const ControlContext& context,
     return fail(Errno::Invalid, "cannot restore the root directory by path; use --all");
 }
 
-Result<TreeThen> tree_to_restore(const ControlContext& context, const requests::Restore& request) {
-    if (request.file) return tree_in_backup(context, *request.file, request.purged);
+Result<store::PastState> tree_to_restore(const ControlContext& context,
+                                         const requests::Restore& request) {
+    if (request.file) return tree_in_backup(*request.file, request.purged);
     if (request.time) return tree_at(context, store::At{*request.time});
     if (!request.at) return fail(Errno::Invalid, "invalid request: missing string field \"at\"");
     return tree_at(context, CFSGATE_TRY(store::parse_position(*request.at)));
@@ -87,7 +89,7 @@ Result<nlohmann::json> respond(ControlContext& context, const requests::Restore&
 
     responses::Restored response;
     describe_changes(outcome, request.dry_run, response);
-    response.position = describe_position(position);
+    response.position = queries::describe_position(position);
     if (request.undo) {
         const auto& first = std::ranges::min(undone.files, {}, &store::FileEdit::previous);
         response.position = {first.previous.value(), first.previous_version.value(), undone.time,

@@ -5,9 +5,9 @@
 #include <string_view>
 #include <vector>
 
-#include "gateway/changes/past_trees.h"
 #include "gateway/control/command.h"
 #include "gateway/file_system/by_path.h"
+#include "gateway/queries/queries.h"
 #include "store/model/path.h"
 
 namespace cfsgate::gateway::daemon {
@@ -65,22 +65,20 @@ Result<json> respond(ControlContext& context, const requests::Search& request,
     const std::string below = context.tree.stored_path(request.path.value_or(""));
     const std::uint64_t most = std::min(request.count, requests::Search::kCountMax);
     const MutexLock lock(context.past_mutex);
-    const TreeThen tree =
-        CFSGATE_TRY(request.at ? tree_at(context, CFSGATE_TRY(store::parse_position(*request.at)))
-                               : present_tree(context));
+    const store::PastState state = CFSGATE_TRY(query_source(context).state_at(request.at));
     const TextFinder finder(request.text);
     std::vector<json> found;
     bool is_cut = false;
     const Status searched =
-        tree.view->for_each([&](const Inode& inode, std::string_view content) -> Status {
+        state.tree->for_each([&](const Inode& inode, std::string_view content) -> Status {
             if (stop.stop_requested()) return fail(Errno::Interrupted, "the daemon is stopping");
-            const auto at = tree.is_purged(inode) ? std::nullopt : finder.find(content);
+            const auto at = state.is_purged(inode) ? std::nullopt : finder.find(content);
             if (!at && !finder.find(inode.name)) return {};
-            const std::string path = CFSGATE_TRY(tree.view->path_of(inode.number));
+            const std::string path = CFSGATE_TRY(state.tree->path_of(inode.number));
             if (path.empty() || is_private_path(path) || !is_within(path, below)) return {};
             is_cut = found.size() == most;
             if (is_cut) return fail(Errno::Interrupted);
-            found.push_back(to_json(inode));
+            found.push_back(queries::describe_entry(inode));
             found.back()["path"] = path;
             if (at) found.back()["line"] = line_at(content, *at);
             return {};

@@ -8,9 +8,9 @@
 
 #include "gateway/changes/past_trees.h"
 #include "gateway/control/command.h"
-#include "gateway/control/records.h"
 #include "gateway/file_system/activity.h"
 #include "gateway/file_system/by_path.h"
+#include "gateway/queries/queries.h"
 #include "store/changeset/diff.h"
 #include "store/history/change_feed.h"
 #include "store/store.h"
@@ -74,16 +74,17 @@ Result<std::vector<responses::Record>> net_differences(ControlContext& context,
                                                        const HistoryRecord& takeover,
                                                        Sequence before_it) {
     const MutexLock lock(context.past_mutex);
-    const TreeThen before = CFSGATE_TRY(tree_at(context, store::Position(before_it)));
-    const TreeThen after = CFSGATE_TRY(tree_at(context, store::Position(takeover.sequence)));
+    const store::PastState before = CFSGATE_TRY(tree_at(context, store::Position(before_it)));
+    const store::PastState after =
+        CFSGATE_TRY(tree_at(context, store::Position(takeover.sequence)));
     std::vector<responses::Record> changes;
     const auto add = [&](const char* what, const std::string& path) {
         changes.push_back(
             {{takeover.sequence.value(), takeover.version.value(), takeover.stamp.time, what},
              path});
     };
-    const store::PathListing from = CFSGATE_TRY(before.list());
-    const store::PathListing to = CFSGATE_TRY(after.list());
+    const store::PathListing from = CFSGATE_TRY(store::list_tree(before));
+    const store::PathListing to = CFSGATE_TRY(store::list_tree(after));
     for (const std::string& path : store::differing_paths(from, to)) {
         if (before.omits(path) || after.omits(path)) continue;
         const store::ListedEntry* const was = store::entry_at(from, path);
@@ -108,7 +109,7 @@ public:
     /// `before`: the last record before this answer.
     void add(const HistoryRecord& record, Sequence before) {
         if (!concerns(record, paths_)) return;
-        events_.push_back(describe_change(context_, record));
+        events_.push_back(queries::describe_change(source_, record));
         if (record.kind == HistoryRecord::Kind::Takeover) add_replacement(record, before);
         // The events of one record belong together: only the last one says where to go on.
         events_.back().cursor =
@@ -133,6 +134,7 @@ private:
     }
 
     ControlContext& context_;
+    const queries::Source source_ = query_source(context_);
     std::vector<std::string> paths_;
     std::vector<responses::Record> events_;
 };

@@ -8,7 +8,7 @@
 #include <ctime>
 #include <utility>
 
-#include "gateway/control/records.h"
+#include "gateway/queries/queries.h"
 #include "store/base/contain.h"
 #include "store/base/display.h"
 #include "store/files/state_file.h"
@@ -189,7 +189,8 @@ void AuditLogComponent::note_gap(std::uint64_t dropped, const std::string& reaso
 
 std::string AuditLogComponent::name_of(const store::Edit& edit) const {
     if (edit.node == NodeId() || edit.node == self_) return node_;
-    return configured_node_name(core_.store(), edit.node)
+    const auto tree = core_.store().read();
+    return (tree ? queries::configured_node_name(**tree, edit.node) : fail(Errno::NotFound))
         .value_or("node " + std::to_string(edit.node.value()));
 }
 

@@ -84,10 +84,8 @@ Result<bool> is_stored_tree_standalone(const store::StoreOptions& options) {
     if (!found && found.error().code == Errno::Corrupt) return false;  // opening it says why
     if (!found) return tl::unexpected(found.error());
     // A tree that was never changed imports corosync's configuration.
-    return found->tree.head.version != Version(1) &&
-           std::ranges::none_of(found->tree.entries, [](const Entry& entry) {
-               return entry.inode.parent == kRootInode && entry.inode.name == kCorosyncConfFile;
-           });
+    return found->tree.head().version != Version(1) &&
+           found->tree.find(kCorosyncConfFile) == nullptr;
 }
 
 Result<bool> is_member_store(const store::Store& store) {

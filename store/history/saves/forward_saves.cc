@@ -49,7 +49,8 @@ Result<SavedState> first_state_from(const SaveSource& source, Sequence from) {
         if (state || !is_lost_state(state.error())) return state;
     }
     const SaveTracker tracker = CFSGATE_TRY(first_tracker_from(source, log, from));
-    return SavedState{tracker.point(), tracker.tree(), source.ignored};
+    PathTree tree = CFSGATE_TRY(tracker.tree());
+    return SavedState{tracker.point(), std::move(tree), source.ignored};
 }
 
 Result<SaveSlice> read_saves_after(const SaveSource& source, Sequence after) {

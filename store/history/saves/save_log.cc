@@ -77,7 +77,8 @@ Result<SavedState> SaveLog::state_at(Sequence at) const {
                               "cfsgate history -p still shows the individual saves");
     }
 
-    SavedState state{first->header.start, anchor->tree(), {}};
+    SavedState state{first->header.start, {}, {}};
+    state.tree = CFSGATE_TRY(anchor->tree());
     std::unordered_set<std::string> reverted;
     bool skipped = false;
     SaveFilter filter;

@@ -1,87 +1,30 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "store/history/saves/save_tracker.h"
 
-#include <algorithm>
+#include <set>
 #include <utility>
 
 #include "store/base/numbers.h"
+#include "store/change/replay.h"
+#include "store/change/take_over.h"
 #include "store/files/file_io.h"
 #include "store/files/journal_reader.h"
-#include "store/files/snapshot.h"
-#include "store/model/limits.h"
+#include "store/history/past_tree.h"
 #include "store/model/path.h"
 #include "store/model/path_rules.h"
 
 namespace cfsgate::store {
 namespace {
 
-/// An entry as snapshots and state transfers identify it.
-struct LinkedEntry {
-    InodeNumber parent;
-    std::string name;
-    SavedEntry entry;
-};
-using LinkedTree = std::unordered_map<InodeNumber, LinkedEntry>;
-
-void link_entry(LinkedTree& tree, const Inode& inode, std::string content) {
-    if (inode.number == kRootInode) return;
-    SavedEntry entry{inode.number, inode.version, inode.writer,
-                     inode.mtime,  inode.size,    inode.type};
-    content.resize(inode.size);  // an unbacked file reads as zeros
-    if (!inode.is_directory()) entry.content = std::make_shared<std::string>(std::move(content));
-    tree.insert_or_assign(inode.number, LinkedEntry{inode.parent, inode.name, std::move(entry)});
+bool is_same_node(const MemoryTree::Node& one, const MemoryTree::Node* other) {
+    if (other == nullptr) return false;
+    Inode here = other->inode;
+    here.parent = one.inode.parent;  // the directory at that path may be another one now
+    return here == one.inode && (one.content == other->content || *one.content == *other->content);
 }
 
-Result<PathTree> by_path(const LinkedTree& linked) {
-    PathTree tree;
-    for (const auto& [number, one] : linked) {
-        std::string path = one.name;
-        std::size_t depth = 0;
-        for (InodeNumber above = one.parent; above != kRootInode; ++depth) {
-            const auto parent = linked.find(above);
-            if (parent == linked.end() || depth > linked.size()) {
-                return fail(Errno::Corrupt, "'" + path + "' is not connected to the root");
-            }
-            path.insert(0, parent->second.name + "/");
-            above = parent->second.parent;
-        }
-        tree.emplace(std::move(path), one.entry);
-    }
-    return tree;
-}
-
-LinkedTree linked_by_inode(const PathTree& tree) {
-    LinkedTree linked;
-    for (const auto& [path, entry] : tree) {
-        const SplitPath split = split_path(path);
-        const auto parent = tree.find(std::string(split.directory));
-        linked.emplace(entry.inode,
-                       LinkedEntry{parent == tree.end() ? kRootInode : parent->second.inode,
-                                   std::string(split.name), entry});
-    }
-    return linked;
-}
-
-bool is_same_entry(const SavedEntry& one, const SavedEntry& other) {
-    return one.inode == other.inode && one.version == other.version && one.writer == other.writer &&
-           one.mtime == other.mtime && one.type == other.type &&
-           (one.content == other.content || one.text() == other.text());
-}
-
-Status write_into(SavedEntry& entry, WriteFile& write) {
-    const std::uint64_t end = std::uint64_t{write.offset} + write.data.size();
-    if (entry.is_directory() || end > limits::kFileBytesMax) return fail(Errno::Corrupt);
-    std::string content;
-    if (write.offset == 0 && (write.truncate || end >= entry.size)) {
-        content = std::move(write.data);
-    } else {
-        content = entry.text();
-        if (end > content.size() || write.truncate) content.resize(static_cast<std::size_t>(end));
-        content.replace(write.offset, write.data.size(), write.data);
-    }
-    entry.size = static_cast<std::uint32_t>(content.size());
-    entry.content = std::make_shared<std::string>(std::move(content));
-    return {};
+HistoryPoint point_of(const ReadView& tree) {
+    return {tree.journal(), tree.head().version, tree.head().mtime};
 }
 
 /// A VMID exists once, so a guest that has vanished in one place and appeared in another has moved.
@@ -120,9 +63,10 @@ Result<SaveTracker> SaveTracker::open(const PastSource& source, Sequence at, Ign
     bool has_base = source.from_empty;
     for (auto snapshot = snapshots.rbegin(); snapshot != snapshots.rend(); ++snapshot) {
         if (snapshot->journal > at) continue;
-        const Status loaded = tracker.load(*snapshot, nullptr);
+        auto loaded = load_snapshot_tree(source, &*snapshot);
         if (!loaded && is_missing_history(loaded.error())) continue;
-        CFSGATE_TRY(loaded);
+        tracker.tree_ = CFSGATE_TRY(std::move(loaded));
+        tracker.point_ = point_of(tracker.tree_);
         has_base = true;
         break;
     }
@@ -156,7 +100,10 @@ Status SaveTracker::advance(Sequence upto, const Sink& sink) {
         std::vector<Save> saves;
         for (const SnapshotFile& snapshot : CFSGATE_TRY(list_snapshots(source_.directory))) {
             if (snapshot.journal <= point_.sequence || snapshot.journal > upto) continue;
-            Status loaded = load(snapshot, &saves);
+            auto tree = load_snapshot_tree(source_, &snapshot);
+            const HistoryPoint to = tree ? point_of(*tree) : HistoryPoint();
+            Status loaded =
+                tree ? jump(std::move(*tree), to, saves) : Status(tl::unexpected(tree.error()));
             if (loaded) break;
             if (!is_missing_history(loaded.error())) return loaded;
         }
@@ -178,9 +125,12 @@ Status SaveTracker::apply_record(Sequence sequence, std::string_view payload,
     return {};
 }
 
-PathTree SaveTracker::tree() const {
+Result<PathTree> SaveTracker::tree() const {
     PathTree tree;
-    for (const auto& [path, entry] : tree_) tree.emplace(path, *as_of(entry, point_.sequence));
+    for (const auto& [number, node] : tree_.nodes()) {
+        std::string path = CFSGATE_TRY(tree_.path_of(number));
+        tree.emplace(std::move(path), saved_entry(&node, point_.sequence).value());
+    }
     return tree;
 }
 
@@ -207,65 +157,27 @@ Status SaveTracker::replay(Sequence upto, const Sink& sink, bool& sink_failed) {
     return {};
 }
 
-Status SaveTracker::load(const SnapshotFile& snapshot, std::vector<Save>* saves) {
-    LinkedTree linked;
-    const SnapshotHeader header = CFSGATE_TRY(read_snapshot_file(
-        source_.directory + "/" + snapshot.file, [&](const Inode& inode, std::string_view content) {
-            link_entry(linked, inode, std::string(content));
-            return Status();
-        }));
-    if (header.store_id != source_.ids.store) {
-        return fail(Errno::Corrupt, snapshot.file + ": belongs to another store");
-    }
-    PathTree tree = CFSGATE_TRY(by_path(linked));
-    const HistoryPoint to{header.journal, header.head.version, header.head.mtime};
-    if (saves != nullptr) {
-        jump(std::move(tree), to, *saves);
-    } else {
-        tree_ = std::move(tree);
-        point_ = to;
-    }
-    return {};
-}
-
-Status SaveTracker::apply_operation(Sequence sequence, JournalRecord record,
+Status SaveTracker::apply_operation(Sequence sequence, const JournalRecord& record,
                                     std::vector<Save>& saves) {
-    Operation& operation = record.operation;
     const std::string path = normalized_path(
-        std::visit([](const auto& one) -> std::string_view { return one.path; }, operation));
-    const bool makes_directory = std::holds_alternative<MakeDirectory>(operation);
-    const bool creates = makes_directory || std::holds_alternative<CreateFile>(operation);
-    const auto found = tree_.find(path);
-    if (creates == (found != tree_.end())) return fail(Errno::Corrupt);
-
-    SavedEntry entry = creates ? SavedEntry() : found->second;
-    entry.version = record.version;
-    entry.writer = record.stamp.node;
-    entry.mtime = record.stamp.time;
+        std::visit([](const auto& one) -> std::string_view { return one.path; }, record.operation));
+    const auto* const write = std::get_if<WriteFile>(&record.operation);
+    const auto* const rename = std::get_if<Rename>(&record.operation);
+    const std::string target = rename != nullptr ? normalized_path(rename->target) : path;
     Save save{.sequence = sequence, .version = record.version, .stamp = record.stamp};
-    if (creates) {
-        entry.inode = InodeNumber(record.version.value());
-        entry.type = makes_directory ? EntryType::Directory : EntryType::File;
-        if (!makes_directory) entry.content = std::make_shared<std::string>();
-        change(path, std::move(entry), save, saves);
-    } else if (auto* write = std::get_if<WriteFile>(&operation)) {
-        if (write->offset > 0) save.kind = SaveKind::Partial;
-        CFSGATE_TRY(write_into(entry, *write));
-        change(path, std::move(entry), save, saves);
-    } else if (const auto* touch = std::get_if<SetMtime>(&operation)) {
-        entry.mtime = touch->mtime;
-        change(path, std::move(entry), save, saves);
-    } else if (const auto* rename = std::get_if<Rename>(&operation)) {
-        const std::string target = normalized_path(rename->target);
+    if (write != nullptr && write->offset > 0) save.kind = SaveKind::Partial;
+    if (rename != nullptr) {
         save.hints = hints_of_rename(path, target, record.stamp);
-        change(path, std::nullopt, save, saves);
-        change(target, std::move(entry), save, saves);
-        if (saves.size() == 2) {
-            saves[0].other_path = target;
-            saves[1].other_path = path;
-        }
-    } else {
-        change(path, std::nullopt, save, saves);
+        begin_save(path, save, saves);
+    }
+    begin_save(target, save, saves);
+    const InodeNumber changed = CFSGATE_TRY(replay_operation(tree_, record));
+    const auto after = tree_.nodes().find(changed);
+    if (!saves.empty() && saves.back().path == target && after != tree_.nodes().end())
+        saves.back().after = saved_entry(&after->second, sequence);
+    if (saves.size() == 2) {
+        saves[0].other_path = target;
+        saves[1].other_path = path;
     }
     point_ = {sequence, record.version, record.stamp.time};
     if (saves.empty() || record.note.empty()) return {};
@@ -284,34 +196,33 @@ SaveHints SaveTracker::hints_of_rename(const std::string& path, const std::strin
     }
     if (!is_temporary_name(split_path(path).name)) return {};
     SaveHints hints{parse_number<std::uint32_t>(path.substr(path.rfind('.') + 1)).value_or(0)};
-    const auto lock = tree_.find(join_path(kLockDirectory, lock_of(target).cluster));
+    const auto lock = saved_entry(tree_.find(join_path(kLockDirectory, lock_of(target).cluster)),
+                                  point_.sequence);
     // A lock whose holder has died stays until somebody else needs it.
-    if (lock != tree_.end() && lock->second.writer == stamp.node &&
-        std::uint64_t{lock->second.mtime} + kLockLeaseSeconds >= stamp.time) {
-        hints.locked_at = Version(lock->second.inode.value());
+    if (lock && lock->writer == stamp.node &&
+        std::uint64_t{lock->mtime} + kLockLeaseSeconds >= stamp.time) {
+        hints.locked_at = Version(lock->inode.value());
     }
     return hints;
 }
 
 Status SaveTracker::apply_transfer(Sequence sequence, TakeoverRecord record,
                                    std::vector<Save>& saves) {
-    LinkedTree linked = linked_by_inode(tree_);
-    for (const InodeNumber removed : record.removed) linked.erase(removed);
-    for (Entry& entry : record.entries) link_entry(linked, entry.inode, std::move(entry.content));
-    jump(CFSGATE_TRY(by_path(linked)), {sequence, record.head.version, record.time}, saves);
-    return {};
+    // An interrupted purge can leave a checksum that no longer fits, which must not cost the saves.
+    record.index = kUncheckedIndex;
+    MemoryTree tree = tree_;
+    CFSGATE_TRY(replay_takeover(tree, record));
+    return jump(std::move(tree), {sequence, record.head.version, record.time}, saves);
 }
 
-void SaveTracker::jump(PathTree tree, const HistoryPoint& to, std::vector<Save>& saves) {
-    std::vector<std::string> paths;
-    for (const auto& [path, entry] : tree_) {
-        if (!tree.contains(path)) paths.push_back(path);
+Status SaveTracker::jump(MemoryTree tree, const HistoryPoint& to, std::vector<Save>& saves) {
+    std::set<std::string> paths;
+    for (const auto& [one, other] : {std::pair(&tree_, &tree), std::pair(&tree, &tree_)}) {
+        for (const auto& [number, node] : one->nodes()) {
+            std::string path = CFSGATE_TRY(one->path_of(number));
+            if (!is_same_node(node, other->find(path))) paths.insert(std::move(path));
+        }
     }
-    for (const auto& [path, entry] : tree) {
-        const auto old = tree_.find(path);
-        if (old == tree_.end() || !is_same_entry(old->second, entry)) paths.push_back(path);
-    }
-    std::sort(paths.begin(), paths.end());
 
     Save save{.kind = SaveKind::Jump,
               .sequence = to.sequence,
@@ -320,33 +231,34 @@ void SaveTracker::jump(PathTree tree, const HistoryPoint& to, std::vector<Save>&
     saves.push_back(save);
     saves.back().from = point_;
     save.kind = SaveKind::Transferred;
-    for (const std::string& path : paths) {
-        auto entry = tree.extract(path);
-        change(path, entry ? std::optional(std::move(entry.mapped())) : std::nullopt, save, saves);
+    for (const std::string& path : paths) begin_save(path, save, saves);
+    tree_ = std::move(tree);
+    for (Save& one : saves) {
+        if (one.kind == SaveKind::Transferred)
+            one.after = saved_entry(tree_.find(one.path), to.sequence);
     }
     pair_moved_guests(saves);
     point_ = to;
+    return {};
 }
 
-void SaveTracker::change(const std::string& path, std::optional<SavedEntry> after, const Save& save,
-                         std::vector<Save>& saves) {
-    if (!ignored_.contains(path)) {
-        Save& added = saves.emplace_back(save);
-        added.path = path;
-        if (const auto old = tree_.find(path); old != tree_.end()) {
-            added.before = as_of(old->second, point_.sequence);
-        }
-        added.after = as_of(after, save.sequence);
-    }
-    if (after) {
-        tree_.insert_or_assign(path, std::move(*after));
-    } else {
-        tree_.erase(path);
-    }
+void SaveTracker::begin_save(const std::string& path, const Save& save,
+                             std::vector<Save>& saves) const {
+    if (ignored_.contains(path)) return;
+    Save& added = saves.emplace_back(save);
+    added.path = path;
+    added.before = saved_entry(tree_.find(path), point_.sequence);
 }
 
-std::optional<SavedEntry> SaveTracker::as_of(std::optional<SavedEntry> entry, Sequence at) const {
-    if (entry && purged_.has(entry->inode, at)) entry->purge();
+std::optional<SavedEntry> SaveTracker::saved_entry(const MemoryTree::Node* node,
+                                                   Sequence at) const {
+    if (node == nullptr) return {};
+    const Inode& inode = node->inode;
+    SavedEntry entry{inode.number, inode.version, inode.writer,
+                     inode.mtime,  inode.size,    inode.type};
+    if (!inode.is_directory()) entry.content = node->content;
+    if (inode.unbacked) entry.content = std::make_shared<const std::string>(inode.size, '\0');
+    if (purged_.has(entry.inode, at)) entry.purge();
     return entry;
 }
 

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <functional>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -13,12 +14,12 @@
 #include "store/history/saves/save.h"
 #include "store/history/snapshots.h"
 #include "store/recovery/survey.h"
+#include "store/tree/memory_tree.h"
 
 namespace cfsgate::store {
 
-/// Follows the journal on a copy of the tree in memory. The journal holds only operations that
-/// succeeded, so this omits the checks and the tables of apply(), which dominate a replay.
-/// Threads: one.
+/// Replays the journal on a tree in memory, and compares the paths of each record before and after
+/// it. Threads: one.
 class SaveTracker {
 public:
     /// Receives the saves of one record, never none, after the tracker has moved to that record.
@@ -39,7 +40,7 @@ public:
 
     const HistoryPoint& point() const { return point_; }
     /// Includes ignored paths.
-    PathTree tree() const;
+    Result<PathTree> tree() const;
 
 private:
     SaveTracker(PastSource source, IgnoredPaths ignored, Purged purged)
@@ -48,23 +49,22 @@ private:
 
     /// `sink_failed` tells the sink's errors from the journal's.
     Status replay(Sequence upto, const Sink& sink, bool& sink_failed);
-    /// Without `saves`, it does not compare the snapshot with the previous state.
-    Status load(const SnapshotFile& snapshot, std::vector<Save>* saves);
-    Status apply_operation(Sequence sequence, JournalRecord record, std::vector<Save>& saves);
+    Status apply_operation(Sequence sequence, const JournalRecord& record,
+                           std::vector<Save>& saves);
     SaveHints hints_of_rename(const std::string& path, const std::string& target,
                               const Stamp& stamp) const;
     Status apply_transfer(Sequence sequence, TakeoverRecord record, std::vector<Save>& saves);
     /// Replaces the tree, and appends a Jump and the differences.
-    void jump(PathTree tree, const HistoryPoint& to, std::vector<Save>& saves);
-    /// Sets or removes one entry. Appends `save` with both sides unless the path is ignored.
-    void change(const std::string& path, std::optional<SavedEntry> after, const Save& save,
-                std::vector<Save>& saves);
-    std::optional<SavedEntry> as_of(std::optional<SavedEntry> entry, Sequence at) const;
+    Status jump(MemoryTree tree, const HistoryPoint& to, std::vector<Save>& saves);
+    /// Appends `save` for this path with its current entry as `before`, unless the path is ignored.
+    void begin_save(const std::string& path, const Save& save, std::vector<Save>& saves) const;
+    /// As of the record `at`. None for null.
+    std::optional<SavedEntry> saved_entry(const MemoryTree::Node* node, Sequence at) const;
 
     PastSource source_;
     IgnoredPaths ignored_;
     Purged purged_;
-    PathTree tree_;
+    MemoryTree tree_;
     HistoryPoint point_;
 };
 

@@ -453,22 +453,23 @@ TEST(Guests, TheNextIdIsTheLowestFreeOneOfTheRange) {
 }
 
 /// A directory, if `content` is null.
-void add_entry(store::SavedTree& tree, const char* path, const char* content) {
+void add_entry(store::MemoryTree& tree, const char* path, const char* content) {
     const std::size_t slash = std::string_view(path).rfind('/');
     Entry entry;
-    entry.inode.number = InodeNumber(tree.entries.size() + 2);
+    entry.inode.number = InodeNumber(tree.nodes().size() + 2);
     entry.inode.type = content == nullptr ? EntryType::Directory : EntryType::File;
     entry.inode.name = slash == std::string_view::npos ? path : path + slash + 1;
     const std::string above(path, slash == std::string_view::npos ? 0 : slash);
-    entry.inode.parent = above.empty() ? kRootInode : store::resolve(tree, above).value();
+    entry.inode.parent = above.empty() ? kRootInode : tree.resolve(above).value();
     entry.content = content == nullptr ? "" : content;
-    tree.entries.push_back(entry);
+    entry.inode.size = static_cast<std::uint32_t>(entry.content.size());
+    tree.put(entry.inode, entry.content);
 }
 
 TEST(PlanJoin, TheStoreTellsOfGuestsIfTheDaemonIsSilent) {
     ClusterState host = host_alone("node2", "10.0.0.2");
     set_daemon_down(host);
-    store::SavedTree tree;
+    store::MemoryTree tree;
     for (const char* folder : {"nodes", "nodes/node2", "nodes/node2/lxc", "firewall"})
         add_entry(tree, folder, nullptr);
     add_entry(tree, "nodes/node2/lxc/100.conf", "arch: amd64\n");
@@ -494,7 +495,7 @@ TEST(PlanJoin, TheStoreTellsOfGuestsIfTheDaemonIsSilent) {
 }
 
 TEST(SeparateTree, LeavesTheNodeWhatIsItsOwn) {
-    store::SavedTree tree;
+    store::MemoryTree tree;
     for (const char* folder :
          {"nodes", "nodes/n1", "nodes/n1/lxc", "nodes/n2", "nodes/n2/lxc", "priv"}) {
         add_entry(tree, folder, nullptr);
@@ -509,14 +510,14 @@ TEST(SeparateTree, LeavesTheNodeWhatIsItsOwn) {
     add("user.cfg", "user:root@pam:1:\n");
     separate_tree(tree, "n1");
     std::map<std::string, std::string> left;
-    for (const Entry& entry : tree.entries) {
-        if (!entry.inode.is_directory()) left[entry.inode.name] = entry.content;
+    for (const auto& [number, entry] : tree.nodes()) {
+        if (!entry.inode.is_directory()) left[entry.inode.name] = *entry.content;
     }
     EXPECT_EQ(left, (std::map<std::string, std::string>{{"100.conf", "mine"},
                                                         {"storage.cfg", "nfs: a\n\tnodes n1\n"},
                                                         {"user.cfg", "user:root@pam:1:\n"}}));
-    EXPECT_TRUE(store::resolve(tree, "nodes/n1/lxc"));
-    EXPECT_FALSE(store::resolve(tree, "nodes/n2"));
+    EXPECT_TRUE(tree.resolve("nodes/n1/lxc"));
+    EXPECT_FALSE(tree.resolve("nodes/n2"));
 }
 
 TEST(JoinText, IsThatOfTheWebPage) {

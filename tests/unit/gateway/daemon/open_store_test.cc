@@ -205,11 +205,10 @@ protected:
         const auto found = history.snapshots().value();
         for (const auto& snapshot : found) {
             if (!snapshot.name.starts_with("before-config-db-")) continue;
-            const auto past = history.tree_at(snapshot.journal).value();
-            const auto tree = past->read().value();
-            const auto inode = tree->resolve(path);
+            const auto tree = history.tree_at(snapshot.journal).value();
+            const auto inode = tree.resolve(path);
             if (!inode) return "not there";
-            return std::string(tree->content(tree->inode(*inode).value()).value());
+            return std::string(tree.content(tree.inode(*inode).value()).value());
         }
         return "no snapshot";
     }

@@ -115,9 +115,7 @@ TEST_P(InterruptionTest, AMergeNeverFreesAVmidAndLeavesOnlyItsConflicts) {
         const std::size_t index = prng.below(states.size() - 1);
         const auto base = test::take(history().tree_at(states[index]));
         const auto side = test::take(history().tree_at(states[index + 1]));
-        const auto base_view = test::take(base->read());
-        const auto side_view = test::take(side->read());
-        const PathListing fork = test::take(list_tree(*side_view));
+        const PathListing fork = test::take(list_tree(side));
         ChangedPaths changes;
         MergeChoices choices{.take = {}, .keep = {}, .credentials = prng.one_in(2)};
         const auto merged = [&] {
@@ -125,7 +123,7 @@ TEST_P(InterruptionTest, AMergeNeverFreesAVmidAndLeavesOnlyItsConflicts) {
             const PathListing cluster = test::take(list_tree(*view));
             if (changes.empty()) {
                 changes = changes_missing_from(cluster, fork,
-                                               fingerprints_of(test::take(list_tree(*base_view))));
+                                               fingerprints_of(test::take(list_tree(base))));
                 for (const auto& change : changes) {
                     if (prng.one_in(2)) choices.take.push_back(change.first);
                 }

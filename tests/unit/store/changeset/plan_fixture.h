@@ -18,11 +18,10 @@ class PlanTest : public HistoryTest {
 protected:
     /// As `cfsgate restore` proposes it.
     Plan plan(const std::string& path, Sequence then, Proposal proposal = {}) const {
-        const auto tree = test::take(history().tree_at(then));
-        const auto past = test::take(tree->read());
+        const auto past = test::take(history().tree_at(then));
         const auto present = test::take(store->read());
         const PathListing current = test::take(list_tree(*present));
-        PathListing source = test::take(list_tree(*past));
+        PathListing source = test::take(list_tree(past));
         for (auto& [name, entry] : source)
             entry.is_purged = !entry.is_directory() && purged.contains(entry.inode.number);
         proposal.paths = paths_within(current, source, path);

@@ -441,39 +441,39 @@ TEST_F(RefusalTest, Header) {
 }
 
 TEST_F(RefusalTest, Parents) {
-    EXPECT_EQ(refusal(row("2,9,2,1,1,8,'f',NULL")), "inode 2 'f': parent 9 does not exist");
+    EXPECT_EQ(refusal(row("2,9,2,1,1,8,'f',NULL")), "inode 2 'f': its parent 9 does not exist");
     EXPECT_EQ(refusal(row("2,0,2,1,1,8,'f',NULL") + row("3,2,3,1,1,8,'g',NULL")),
-              "inode 3 'g': parent 2 is a file");
+              "inode 3 'g': its parent is a file");
 }
 
 TEST_F(RefusalTest, Circles) {
     EXPECT_EQ(refusal(row("2,2,2,1,1,4,'d',NULL")),
-              "inode 2 'd': parent 2 is the entry itself or one of its descendants");
+              "inode 2 'd': its parent 2 is the entry itself or one of its descendants");
     // The file below the circle is not to blame.
     EXPECT_EQ(refusal(row("2,4,2,1,1,8,'f',NULL") + row("3,5,3,1,1,4,'a',NULL") +
                       row("4,3,4,1,1,4,'b',NULL") + row("5,4,5,1,1,4,'c',NULL")),
-              "inode 4 'b': parent 3 is the entry itself or one of its descendants; "
-              "inode 3 'a': parent 5 is the entry itself or one of its descendants; "
-              "inode 5 'c': parent 4 is the entry itself or one of its descendants");
+              "inode 3 'a': its parent 5 is the entry itself or one of its descendants; "
+              "inode 4 'b': its parent 3 is the entry itself or one of its descendants; "
+              "inode 5 'c': its parent 4 is the entry itself or one of its descendants");
 }
 
 TEST_F(RefusalTest, SameNameTwice) {
     EXPECT_EQ(refusal(row("2,0,2,1,1,4,'x',NULL") + row("3,0,3,1,1,8,'x',NULL")),
-              "inode 3 'x': inode 2 has the same name in directory 0");
+              "inode 2 'x': duplicate name (also inode 3)");
     EXPECT_EQ(refusal(row("2,0,2,1,1,4,'x',NULL") + row("3,2,3,1,1,8,'x',NULL")), "");
 }
 
 TEST_F(RefusalTest, SameInodeTwice) {
     EXPECT_EQ(refusal(row("2,0,2,1,1,8,'x',NULL") + row("2,0,2,1,1,8,'y',NULL")),
-              "inode 2 'y': duplicate inode");
+              "inode 2 'x': duplicate inode");
 }
 
 TEST_F(RefusalTest, AboveTheVersionOfTheRoot) {
     EXPECT_EQ(refusal(row("100,0,100,1,1,8,'f',NULL")), "");
     EXPECT_EQ(refusal(row("101,0,100,1,1,8,'f',NULL")),
-              "inode 101 'f': the inode is above the root's version 100");
+              "inode 101 'f': has an inode number above the store's version 100");
     EXPECT_EQ(refusal(row("2,0,101,1,1,8,'f',NULL")),
-              "inode 2 'f': version 101 is above the root's version 100");
+              "inode 2 'f': is newer than the store: version 101 is above 100");
     // Negative in the table is large here.
     EXPECT_THAT(refusal(row("-1,0,100,1,1,8,'f',NULL")), HasSubstr("inode 18446744073709551615 "));
 }
@@ -482,7 +482,7 @@ TEST_F(RefusalTest, NoHeaderIsANewDatabase) {
     EXPECT_EQ(refusal("", ""), "");
     EXPECT_EQ(read(file_).head, TreeHead{});
     EXPECT_EQ(refusal(row("2,0,1,1,1,8,'f',NULL"), ""),
-              "inode 2 'f': the inode is above the root's version 1");
+              "inode 2 'f': has an inode number above the store's version 1");
 }
 
 class GuestRefusalTest : public RefusalTest {
@@ -496,7 +496,7 @@ protected:
 
 TEST_F(GuestRefusalTest, SameVmidTwice) {
     EXPECT_EQ(tree(row("7,5,7,1,1,8,'100.conf',NULL") + row("8,6,8,1,1,8,'100.conf',NULL")),
-              "inode 8 '100.conf': VMID 100 is also used by inode 7 '100.conf'");
+              "inode 7 '100.conf': guest 100 is configured twice (also inode 8)");
     EXPECT_EQ(tree(row("7,5,7,1,1,8,'100.conf',NULL") + row("8,6,8,1,1,8,'101.conf',NULL")), "");
 }
 
@@ -517,7 +517,7 @@ TEST_F(GuestRefusalTest, OnlyRegularFilesInTheirPlaceCount) {
 
 TEST_F(GuestRefusalTest, GuestInACircleDoesNotHang) {
     EXPECT_EQ(tree(row("7,7,7,1,1,4,'lxc',NULL") + row("8,7,8,1,1,8,'100.conf',NULL")),
-              "inode 7 'lxc': parent 7 is the entry itself or one of its descendants");
+              "inode 7 'lxc': its parent 7 is the entry itself or one of its descendants");
 }
 
 TEST_F(GuestRefusalTest, FileNamedLikeAGuestDirectoryIsAccepted) {
@@ -531,7 +531,7 @@ TEST_F(RefusalTest, EveryFaultIsListedUpToALimit) {
         rows += row(number + ",99,2,1,1,8,'f" + number + "',NULL");
     }
     const auto text = refusal(rows);
-    EXPECT_THAT(text, HasSubstr("inode 2 'f2': parent 99 does not exist; inode 3 'f3': "));
+    EXPECT_THAT(text, HasSubstr("inode 2 'f2': its parent 99 does not exist; inode 3 'f3': "));
     EXPECT_THAT(text, HasSubstr("inode 21 'f21'"));
     EXPECT_THAT(text, Not(HasSubstr("inode 22")));
     EXPECT_TRUE(text.ends_with("; and 3 more")) << text;

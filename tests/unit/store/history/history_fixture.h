@@ -55,7 +55,7 @@ protected:
     Listing at(const Position& position) const {
         const auto past = history();
         const auto tree = test::take(past.tree_at(test::take(past.locate(position))));
-        return listing_of(*test::take(tree->read()));
+        return listing_of(tree);
     }
     /// The files of the state directory that have these bytes in them.
     std::vector<std::string> holders(const std::string& secret) const {

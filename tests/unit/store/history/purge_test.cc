@@ -80,12 +80,12 @@ TEST_F(PurgeTest, ADeletedFilesContentIsGoneAndItsFactsStay) {
     }
     const auto past = history();
     const auto tree = take(past.tree_at(take(past.locate(std::string("with-it")))));
-    const auto view = take(tree->read());
+    const ReadView* const view = &tree;
     const Inode key = take(view->inode(take(view->resolve("priv/key"))));
     EXPECT_EQ(key.size, std::string(kSecret).size());
     EXPECT_EQ(take(view->content(key)), std::string(key.size, '\0'));
-    EXPECT_TRUE(take(past.purged()).has(key.number, tree->at()));
-    EXPECT_FALSE(take(past.purged()).has(take(view->resolve("other")), tree->at()));
+    EXPECT_TRUE(take(past.purged()).has(key.number, tree.journal()));
+    EXPECT_FALSE(take(past.purged()).has(take(view->resolve("other")), tree.journal()));
 }
 
 TEST_F(PurgeTest, TheFileIsStillThereWithItsPresentContent) {
@@ -195,7 +195,7 @@ TEST_F(PurgeTest, ANewerSnapshotKeepsItsContent) {
     const std::string bytes = test::read_file(newer);
     const StateFile state = take(read_state_file(directory.path()));
     const PastSource source{directory.path(), state.ids, state.from_empty};
-    take(purge_past(source, "f", upto, *take(before->read())));
+    take(purge_past(source, "f", upto, before));
     EXPECT_EQ(test::read_file(newer), bytes);
 }
 
@@ -296,7 +296,7 @@ TEST_F(PurgeTest, UnmergedContentIsSparedAndItsOtherVersionsAreNot) {
     EXPECT_EQ(holders(kSecret), Names{});
     const auto expect_spared = [&] {
         const auto tree = take(history().tree_at(fork));
-        const auto view = take(tree->read());
+        const ReadView* const view = &tree;
         const Purged purged = take(read_purged(directory.path()));
         EXPECT_TRUE(listing_of(*view).at("d/edited").starts_with("file edited in the fork "));
         EXPECT_TRUE(listing_of(*view).at("d/new").starts_with("file the only copy "));

@@ -51,7 +51,7 @@ protected:
     Listing saved_at(const Position& position) const {
         const History past = history();
         const PastState state = test::take(past.state_at(test::take(past.locate(position))));
-        return without_runtime(listing_of(*test::take(state.tree->read())));
+        return without_runtime(listing_of(*state.tree));
     }
     Version version() const { return test::take(store->read())->head().version; }
 

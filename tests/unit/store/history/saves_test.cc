@@ -73,7 +73,7 @@ TEST_P(SavesPropertyTest, EveryStateOutlivesTheJournal) {
     const History past = history();
     for (const auto& [sequence, expected] : states) {
         const PastState state = take(past.state_at(sequence));
-        const auto view = take(state.tree->read());
+        const auto& view = state.tree;
         ASSERT_TRUE(state.omitted) << "record " << sequence.value() << " is still in the journal";
         ASSERT_EQ(without_implied(listing_of(*view)), expected.second) << sequence.value();
         ASSERT_EQ(view->head().version, expected.first) << sequence.value();
@@ -111,7 +111,7 @@ TEST_F(SavesTest, IgnoredPathsAreNotKeptAndStayUnknownAfterThePatternIsRemoved) 
 
     const PastState state = take(history().state_at(then));
     EXPECT_TRUE(state.omitted->contains("noisy.state"));
-    EXPECT_FALSE(take(state.tree->read())->resolve("noisy.state"));
+    EXPECT_FALSE(state.tree->resolve("noisy.state"));
     EXPECT_EQ(edits({.path = "noisy.state"}),
               EditLines{"modify noisy.state: the noise > later noise"});
 }
@@ -195,8 +195,7 @@ TEST_F(SavesTest, PurgeFollowsRenamesThroughBothForms) {
     EXPECT_NE(all_saved_content(directory).find("unrelated"), std::string::npos);
     EXPECT_EQ(holders("SECRET"), EditLines{});
     const PastState state = take(history().state_at(take(history().locate(both))));
-    EXPECT_TRUE(
-        state.purged.has(take(take(state.tree->read())->resolve("priv/key")), state.tree->at()));
+    EXPECT_TRUE(state.purged.has(take(state.tree->resolve("priv/key")), state.tree->journal()));
     EXPECT_EQ(edits({.path = "notes"}, 1), EditLines{"delete notes: purged > -"});
 }
 
@@ -329,7 +328,7 @@ TEST_F(SavesTest, AnInterruptionAtAnyFlushLosesNoState) {
         const History past = take(History::open(image->path()));
         for (const auto& [wanted, listing] : states) {
             const PastState state = take(past.state_at(take(past.locate(wanted))));
-            ASSERT_EQ(without_runtime(listing_of(*take(state.tree->read()))), listing);
+            ASSERT_EQ(without_runtime(listing_of(*state.tree)), listing);
         }
     }
 }

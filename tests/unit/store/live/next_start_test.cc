@@ -252,7 +252,7 @@ TEST_F(RecoveryTest, OfAnUnreadableRecordARepairSaysThatItIsLost) {
     directory.pretend_power_cut();
     make_unreadable(directory.files("journal.").back(), 4096);
     const Salvage found = take(salvage(directory.path()));
-    EXPECT_EQ(found.tree.journal, Sequence(1));
+    EXPECT_EQ(found.tree.journal(), Sequence(1));
     EXPECT_TRUE(found.loses_something());
 }
 

@@ -104,7 +104,7 @@ protected:
         const Files before = files();
         const auto found = salvage(directory.path());
         ASSERT_EQ(files(), before) << "salvage changes nothing";
-        const bool all = found && cfsgate::to_hex(checksum_of(found->tree)) == expected;
+        const bool all = found && cfsgate::to_hex(found->tree.checksum()) == expected;
         EXPECT_TRUE(all || !found || found->loses_something())
             << "a repair would lose something, and does not say so";
         for (int attempt = 0; attempt < 3; ++attempt) {
@@ -206,7 +206,7 @@ TEST_F(StartTest, TheStoreIsTheOneThatMostFilesBelongTo) {
         EXPECT_EQ(refused, 1);
         refused = 0;
         const Salvage found = take(salvage(directory.path()));
-        EXPECT_EQ(cfsgate::to_hex(checksum_of(found.tree)), expected);
+        EXPECT_EQ(cfsgate::to_hex(found.tree.checksum()), expected);
         EXPECT_EQ(found.damage.front().where, "state");
     }
 }

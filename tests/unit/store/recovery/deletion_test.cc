@@ -107,7 +107,7 @@ TEST_F(DeletionTest, AReaderKeepsTheHistoryThatItStartedWith) {
     store = directory.open();
     std::optional<History> reader = take(History::open(directory.path()));
     take(store->past().write_snapshot());
-    EXPECT_EQ(take(reader->tree_at(Sequence(2)))->at(), Sequence(2));
+    EXPECT_EQ(take(reader->tree_at(Sequence(2))).journal(), Sequence(2));
     reader.reset();
     take(store->past().write_snapshot());
     EXPECT_FALSE(take(History::open(directory.path())).tree_at(Sequence(2)));

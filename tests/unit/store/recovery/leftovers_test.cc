@@ -151,7 +151,7 @@ TEST_P(UnpackVariantTest, ServesTheArchive) {
         take(resolve_leftovers(directory.path(), Keep::Archive));
     }
     const Salvage offline = take(read_stopped_store(directory.path(), Loss::Refuse));
-    EXPECT_EQ(cfsgate::to_hex(checksum_of(offline.tree)), archived);
+    EXPECT_EQ(cfsgate::to_hex(offline.tree.checksum()), archived);
     expect_served(archived);
     EXPECT_EQ(folders(), 1U);
     EXPECT_NE(take(read_state_file(directory.path())).ids.file_system, file_system);

@@ -62,7 +62,7 @@ TEST_F(BackupTest, TheWholeTreeComesBackAndWhoseItIs) {
     EXPECT_EQ(backup.header.time, 1700000000U);
     EXPECT_EQ(backup.header.former, std::vector<std::uint64_t>{17});
     EXPECT_EQ(backup.header.entries, written.entries);
-    EXPECT_EQ(to_hex(checksum_of(backup.tree)), test::checksum_of(*store));
+    EXPECT_EQ(to_hex(backup.tree.checksum()), test::checksum_of(*store));
     EXPECT_EQ(encode_backup(backup), test::read_file(target));
     struct stat info{};
     ASSERT_EQ(::stat(target.c_str(), &info), 0);
@@ -134,11 +134,11 @@ TEST_F(BackupTest, TheRecoveredStoreHasTheTree) {
     EXPECT_TRUE(done.mending.nothing());
     EXPECT_EQ(done.moved_from, "");
     const auto recovered = fresh.open();
-    const auto before = take(copy_tree(*take(store->read())));
-    const auto after = take(copy_tree(*take(recovered->read())));
-    EXPECT_EQ(after.entries, before.entries);
+    const auto before = take(store->read());
+    const auto after = take(recovered->read());
+    EXPECT_EQ(take(copy_entries(*after)), take(copy_entries(*before)));
     // So that no number is given again that was given after the backup.
-    EXPECT_EQ(after.head.version.value(), before.head.version.value() + 1'000'000);
+    EXPECT_EQ(after->head().version.value(), before->head().version.value() + 1'000'000);
 }
 
 TEST_F(BackupTest, HandlesOfTheOldStoreStayGood) {

@@ -13,6 +13,7 @@
 #include "store/files/snapshot.h"
 #include "store/history/history.h"
 #include "store/lmdb/environment.h"
+#include "store/rescue/checker.h"
 #include "tests/support/store_directory.h"
 #include "tests/support/vectors.h"
 
@@ -165,14 +166,13 @@ TEST_F(RepairTest, AKilledDaemonsStoreIsWell) {
     in_use_by_another_boot();
     const Salvage found = take(salvage(state.path()));
     EXPECT_TRUE(found.is_well()) << testing::PrintToString(describe(found));
-    EXPECT_EQ(find_entry(found.tree, take(resolve(found.tree, "d/f")))->content,
-              "after the snapshot");
+    EXPECT_EQ(*found.tree.find("d/f")->content, "after the snapshot");
 }
 
 TEST_F(RepairTest, ATreeOfGarbageIsRebuilt) {
     test::write_file(file("tree.mdb"), std::string(65536, '\xa5'));
     EXPECT_THAT(repaired(), HasSubstr("corrupt: tree.mdb"));
-    EXPECT_EQ(report.found.tree.head.version, version);
+    EXPECT_EQ(report.found.tree.head().version, version);
     EXPECT_EQ(test::read_file(aside("tree.mdb")), std::string(65536, '\xa5'));
     EXPECT_EQ(content("d/f"), numbered(199));
 }
@@ -197,9 +197,9 @@ TEST_F(RepairTest, ADamagedPageEndsNothing) {
         test::write_file(file("state"), state_text);
         forget_sum();
         const Salvage found = take(salvage(state.path()));
-        EXPECT_EQ(found.tree.head.version, version) << page;
+        EXPECT_EQ(found.tree.head().version, version) << page;
         EXPECT_FALSE(found.loses_something()) << page;
-        EXPECT_EQ(find_entry(found.tree, take(resolve(found.tree, "d/f")))->content, numbered(199));
+        EXPECT_EQ(*found.tree.find("d/f")->content, numbered(199));
     }
 }
 
@@ -225,7 +225,7 @@ TEST_F(RepairTest, AFlippedBitAnywhereIsFoundBySum) {
 TEST_F(RepairTest, WhatIsOlderThanEverySnapshotCanStillBeHad) {
     const auto has_first_record = [&] {
         const auto tree = take(History::open(state.path())).tree_at(Sequence(1));
-        return tree && take((*tree)->read())->resolve("d").has_value();
+        return tree && tree->resolve("d").has_value();
     };
     ASSERT_TRUE(has_first_record());
     flip("tree.mdb", test::read_file(file("tree.mdb")).size() - 1);
@@ -261,7 +261,7 @@ TEST_F(RepairTest, ADamagedRecordInTheMiddleAfterAPowerCut) {
     EXPECT_EQ(content("d/f"), numbered(149));
     // No number of the lost ones is given again, neither of a version nor of a record.
     EXPECT_GT(report.version, version);
-    EXPECT_GT(take(salvage(state.path())).tree.journal, last);
+    EXPECT_GT(take(salvage(state.path())).tree.journal(), last);
     EXPECT_FALSE(std::filesystem::is_empty(aside("")));
 }
 
@@ -269,7 +269,7 @@ TEST_F(RepairTest, ADamagedRecordIsPassedByMeansOfANewerSnapshot) {
     state.pretend_power_cut();
     damage_record(numbered(50).substr(0, 100));
     const Salvage found = take(salvage(state.path()));
-    EXPECT_EQ(found.tree.head.version, version);
+    EXPECT_EQ(found.tree.head().version, version);
     EXPECT_TRUE(found.is_well());
 }
 
@@ -282,7 +282,7 @@ TEST_F(RepairTest, WhatWasKeptIsFoundByItsVersion) {
     const History history = take(History::open(state.path()));
     const auto kept = history.tree_at(take(history.locate(report.version)));
     ASSERT_TRUE(kept) << kept.error().detail;
-    EXPECT_TRUE(take((*kept)->read())->resolve("corosync.conf"));
+    EXPECT_TRUE(kept->resolve("corosync.conf"));
 }
 
 TEST_F(RepairTest, TheLastRecordAfterACleanStop) {
@@ -347,7 +347,7 @@ TEST_F(RepairTest, TheWholeJournalIsGoneAfterAPowerCut) {
     for (const std::string& name : state.files("journal.")) std::filesystem::remove(file(name));
     state.pretend_power_cut();
     const Salvage found = take(salvage(state.path()));
-    EXPECT_EQ(found.tree.head.version, of_snapshot);
+    EXPECT_EQ(found.tree.head().version, of_snapshot);
     EXPECT_TRUE(found.loses_something());
 }
 
@@ -460,7 +460,7 @@ protected:
 TEST_F(InconsistentTest, TheJournalKnowsBetter) {
     in_tables([](auto& txn) { put(txn, 20, 77, "orphan"); });
     EXPECT_THAT(repaired(), HasSubstr("its parent 77 does not exist"));
-    EXPECT_EQ(report.found.tree.head.version, version);
+    EXPECT_EQ(report.found.tree.head().version, version);
     EXPECT_EQ(content("d/f"), numbered(199));
 }
 
@@ -481,6 +481,13 @@ TEST_F(InconsistentTest, ANameTwiceIsKeptTwice) {
     EXPECT_THAT(text, HasSubstr("duplicate name"));
     EXPECT_EQ(content("d/f"), numbered(199));
     EXPECT_EQ(content("d/f.duplicate-20"), "the other");
+}
+
+TEST_F(InconsistentTest, AnEntryWithTheNumberOfTheRootIsListed) {
+    leave_the_tree_alone();
+    in_tables([](auto& txn) { put(txn, 0, 2, "zero"); });
+    EXPECT_THAT(repaired(true), HasSubstr("lost: tree.mdb: inode 0: its number is used twice"));
+    EXPECT_EQ(content("d/f"), numbered(199));
 }
 
 TEST_F(InconsistentTest, AGuestTwice) {

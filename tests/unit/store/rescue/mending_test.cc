@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "store/rescue/saved_tree.h"
+#include "store/rescue/mending.h"
 
 #include <gtest/gtest.h>
 
@@ -27,10 +27,10 @@ Entry directory(std::uint64_t number, std::uint64_t parent, const std::string& n
 }
 
 /// "number name" of each entry.
-std::string listing(const SavedTree& tree) {
+std::string listing(const MemoryTree& tree) {
     std::string text;
-    for (const Entry& one : tree.entries) {
-        text += std::to_string(one.inode.number.value()) + " " + one.inode.name + "\n";
+    for (const auto& [number, one] : tree.nodes()) {
+        text += std::to_string(number.value()) + " " + one.inode.name + "\n";
     }
     return text;
 }
@@ -38,26 +38,31 @@ std::string listing(const SavedTree& tree) {
 class MendTest : public testing::Test {
 protected:
     MendTest() {
-        tree.head.version = Version(100);
-        tree.entries = {
-            directory(2, 0, "d"),           entry(3, 2, "f", EntryType::File, "content"),
-            directory(4, 0, "nodes"),       directory(5, 4, "a"),
-            directory(6, 5, "qemu-server"), entry(7, 6, "100.conf")};
+        for (const Entry& one : {directory(2, 0, "d"), entry(3, 2, "f", EntryType::File, "content"),
+                                 directory(4, 0, "nodes"), directory(5, 4, "a"),
+                                 directory(6, 5, "qemu-server"), entry(7, 6, "100.conf")}) {
+            add(one);
+        }
     }
-    SavedTree tree;
+    void add(const Entry& one) { tree.put(one.inode, one.content); }
+    Entry at(std::uint64_t number) const {
+        return test::take(entry_as_stored(tree, InodeNumber(number)));
+    }
+
+    MemoryTree tree{TreeHead{Version(100), NodeId(), 0}};
 };
 
 TEST_F(MendTest, ATreeThatIsWellStaysAsItIs) {
-    const auto before = tree.entries;
+    const auto before = tree.checksum();
     EXPECT_TRUE(mend_tree(tree).nothing());
-    EXPECT_EQ(tree.entries, before);
-    EXPECT_EQ(tree.head.version, Version(100));
+    EXPECT_EQ(tree.checksum(), before);
+    EXPECT_EQ(tree.head().version, Version(100));
 }
 
 TEST_F(MendTest, WhatHangsInNothingIsTakenOutWithAllBelowIt) {
-    tree.entries.push_back(directory(10, 77, "orphan"));
-    tree.entries.push_back(entry(11, 10, "below", EntryType::File, "kept"));
-    tree.entries.push_back(entry(12, 3, "in-a-file"));
+    add(directory(10, 77, "orphan"));
+    add(entry(11, 10, "below", EntryType::File, "kept"));
+    add(entry(12, 3, "in-a-file"));
     const Mending done = mend_tree(tree);
     ASSERT_EQ(done.taken_out.size(), 3U);
     EXPECT_EQ(done.taken_out[0].path, "?/orphan");
@@ -65,45 +70,45 @@ TEST_F(MendTest, WhatHangsInNothingIsTakenOutWithAllBelowIt) {
     EXPECT_EQ(done.taken_out[1].path, "?/orphan/below");
     EXPECT_EQ(done.taken_out[1].entry.content, "kept");
     EXPECT_EQ(done.taken_out[2].why, "its parent is a file");
-    EXPECT_EQ(tree.entries.size(), 6U);
+    EXPECT_EQ(tree.nodes().size(), 6U);
 }
 
 TEST_F(MendTest, ACircleIsTakenOut) {
-    tree.entries.push_back(directory(10, 11, "x"));
-    tree.entries.push_back(directory(11, 10, "y"));
-    tree.entries.push_back(directory(12, 12, "self"));
+    add(directory(10, 11, "x"));
+    add(directory(11, 10, "y"));
+    add(directory(12, 12, "self"));
     EXPECT_EQ(mend_tree(tree).taken_out.size(), 3U);
-    EXPECT_EQ(tree.entries.size(), 6U);
+    EXPECT_EQ(tree.nodes().size(), 6U);
 }
 
 TEST_F(MendTest, OfTwoWithOneNameTheNewerKeepsIt) {
-    tree.entries.push_back(entry(10, 2, "f", EntryType::File, "newer"));
+    add(entry(10, 2, "f", EntryType::File, "newer"));
     const Mending done = mend_tree(tree);
     EXPECT_TRUE(done.taken_out.empty());
     ASSERT_EQ(done.changed.size(), 1U);
     EXPECT_EQ(done.changed[0].where, "d/f");
-    EXPECT_EQ(find_entry(tree, InodeNumber(10))->inode.name, "f");
-    EXPECT_EQ(find_entry(tree, InodeNumber(3))->inode.name, "f.duplicate-3");
-    EXPECT_EQ(find_entry(tree, InodeNumber(3))->content, "content");
+    EXPECT_EQ(at(10).inode.name, "f");
+    EXPECT_EQ(at(3).inode.name, "f.duplicate-3");
+    EXPECT_EQ(at(3).content, "content");
 }
 
 TEST_F(MendTest, OfThreeWithOneNameOneKeepsIt) {
-    tree.entries.push_back(entry(10, 2, "f"));
-    tree.entries.push_back(entry(11, 2, "f"));
-    tree.entries.push_back(entry(12, 2, "f.duplicate-10"));
+    add(entry(10, 2, "f"));
+    add(entry(11, 2, "f"));
+    add(entry(12, 2, "f.duplicate-10"));
     mend_tree(tree);
-    EXPECT_EQ(find_entry(tree, InodeNumber(11))->inode.name, "f");
+    EXPECT_EQ(at(11).inode.name, "f");
     EXPECT_TRUE(mend_tree(tree).nothing()) << listing(tree);
 }
 
 TEST_F(MendTest, OfTwoConfigurationsOfAGuestTheNewerIsTheGuest) {
-    tree.entries.push_back(directory(8, 5, "lxc"));
-    tree.entries.push_back(entry(9, 8, "100.conf"));
+    add(directory(8, 5, "lxc"));
+    add(entry(9, 8, "100.conf"));
     const Mending done = mend_tree(tree);
     ASSERT_EQ(done.changed.size(), 1U);
     EXPECT_NE(done.changed[0].what.find("guest 100"), std::string::npos);
-    EXPECT_EQ(find_entry(tree, InodeNumber(7))->inode.name, "100.conf.duplicate-7");
-    EXPECT_EQ(find_entry(tree, InodeNumber(9))->inode.name, "100.conf");
+    EXPECT_EQ(at(7).inode.name, "100.conf.duplicate-7");
+    EXPECT_EQ(at(9).inode.name, "100.conf");
 }
 
 TEST_F(MendTest, NamesThatCannotBeAreReplaced) {
@@ -111,41 +116,53 @@ TEST_F(MendTest, NamesThatCannotBeAreReplaced) {
     for (const std::string& name :
          {std::string(), std::string("."), std::string(".."), std::string("a/b"),
           std::string("a\0b", 3), std::string(limits::kNameBytesStoredMax + 1, 'n')}) {
-        tree.entries.push_back(entry(number++, 2, name));
+        add(entry(number++, 2, name));
     }
     EXPECT_EQ(mend_tree(tree).changed.size(), 6U);
-    EXPECT_EQ(find_entry(tree, InodeNumber(10))->inode.name, "inode-10");
+    EXPECT_EQ(at(10).inode.name, "inode-10");
     EXPECT_TRUE(mend_tree(tree).nothing());
 }
 
 TEST_F(MendTest, ALongNameStaysPossibleAsADuplicate) {
     const std::string name(limits::kNameBytesStoredMax, 'n');
-    tree.entries.push_back(entry(10, 2, name));
-    tree.entries.push_back(entry(11, 2, name));
+    add(entry(10, 2, name));
+    add(entry(11, 2, name));
     mend_tree(tree);
-    EXPECT_LE(find_entry(tree, InodeNumber(10))->inode.name.size(), limits::kNameBytesStoredMax);
+    EXPECT_LE(at(10).inode.name.size(), limits::kNameBytesStoredMax);
     EXPECT_TRUE(mend_tree(tree).nothing());
 }
 
+TEST_F(MendTest, ADuplicateIsRenamedEvenIfItsLongNameHasTheSuffixAlready) {
+    std::string name = ".duplicate-10";
+    name.insert(0, limits::kNameBytesStoredMax - name.size(), 'n');
+    add(entry(10, 2, name));
+    add(entry(11, 2, name));
+    mend_tree(tree);
+    EXPECT_EQ(at(10).inode.name, "inode-10");
+    EXPECT_EQ(tree.find("d/" + name)->inode.number, InodeNumber(11));
+}
+
 TEST_F(MendTest, ContentThatCannotBeIsTakenOut) {
-    tree.entries.push_back(
-        entry(10, 2, "large", EntryType::File, std::string(limits::kFileBytesMax + 1, 'l')));
-    tree.entries.push_back(entry(11, 2, "short", EntryType::File, "12345"));
-    tree.entries.back().inode.size = 6;
-    tree.entries.push_back(entry(12, 2, "dir", EntryType::Directory, "content"));
-    tree.entries.push_back(entry(13, 2, "what", static_cast<EntryType>(5)));
+    add(entry(10, 2, "large", EntryType::File, std::string(limits::kFileBytesMax + 1, 'l')));
+    Entry cut = entry(11, 2, "short", EntryType::File, "12345");
+    cut.inode.size = 6;
+    add(cut);
+    add(entry(12, 2, "dir", EntryType::Directory, "content"));
+    add(entry(13, 2, "what", static_cast<EntryType>(5)));
     const Mending done = mend_tree(tree);
     EXPECT_EQ(done.taken_out.size(), 4U);
-    EXPECT_EQ(find_entry(tree, InodeNumber(12))->inode.size, 0U);
-    EXPECT_EQ(find_entry(tree, InodeNumber(10)), nullptr);
-    EXPECT_EQ(find_entry(tree, InodeNumber(13)), nullptr);
+    EXPECT_EQ(at(12).inode.size, 0U);
+    EXPECT_FALSE(tree.inode(InodeNumber(10)));
+    EXPECT_FALSE(tree.inode(InodeNumber(13)));
 }
 
 TEST_F(MendTest, TheTreeIsAtLeastAsNewAsItsEntries) {
-    tree.head.version = Version(6);
-    tree.entries.back().inode.version = Version(9);
+    tree.set_head({Version(6), NodeId(), 0});
+    Entry newer = at(7);
+    newer.inode.version = Version(9);
+    add(newer);
     EXPECT_EQ(mend_tree(tree).changed.size(), 1U);
-    EXPECT_EQ(tree.head.version, Version(9));
+    EXPECT_EQ(tree.head().version, Version(9));
 }
 
 /// The checker is somebody else's opinion: whatever the entries were, it must be content.
@@ -154,8 +171,7 @@ TEST(MendAnything, TheCheckerFindsNothingWrong) {
         "nodes", "a", "b", "qemu-server", "lxc", "100.conf", "200.conf", "priv", "", ".", "x/y"};
     for (std::uint64_t seed = 1; seed <= 40; ++seed) {
         test::Prng random(seed);
-        SavedTree tree;
-        tree.head.version = Version(random.below(30) + 1);
+        MemoryTree tree(TreeHead{Version(random.below(30) + 1), NodeId(), 0});
         for (std::uint64_t i = 0; i < 40; ++i) {
             const bool is_directory = random.below(3) != 0;
             Entry one = entry(random.below(40), random.below(40),
@@ -163,14 +179,15 @@ TEST(MendAnything, TheCheckerFindsNothingWrong) {
                               is_directory ? EntryType::Directory : EntryType::File,
                               is_directory ? "" : std::string(random.below(3), 'c'));
             one.inode.version = Version(random.below(60));
-            tree.entries.push_back(one);
+            tree.put(one.inode, one.content);
         }
-        const std::size_t before = tree.entries.size();
+        const std::size_t before = tree.nodes().size();
         const Mending done = mend_tree(tree);
-        EXPECT_EQ(tree.entries.size() + done.taken_out.size(), before) << seed;
+        EXPECT_EQ(tree.nodes().size() + done.taken_out.size(), before) << seed;
         EXPECT_TRUE(mend_tree(tree).nothing()) << seed;
         const test::StoreDirectory state;
-        test::take(Store::create_from(state.options, tree.head, tree.entries, null_logger()));
+        test::take(Store::create_from(state.options, tree.head(), test::take(copy_entries(tree)),
+                                      null_logger()));
         EXPECT_EQ(state.findings(), "") << seed;
     }
 }
