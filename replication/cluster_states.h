@@ -75,6 +75,14 @@ struct QDeviceFlags {
     friend bool operator==(const QDeviceFlags&, const QDeviceFlags&) = default;
 };
 
+struct Verification {
+    std::uint64_t number = 0;
+    bool equal = false;
+    std::int64_t at = 0;  ///< seconds since 1970
+
+    friend bool operator==(const Verification&, const Verification&) = default;
+};
+
 /// The part of a node's status that the status response has unchanged.
 struct ClusterFacts {
     std::string name;  ///< empty until the node list is known

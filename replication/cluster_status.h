@@ -35,12 +35,6 @@ struct Votes {
     std::uint32_t device_votes = 0;
 };
 
-struct Verification {
-    std::uint64_t number = 0;
-    bool equal = false;
-    std::uint32_t at = 0;  ///< seconds since 1970
-};
-
 /// One group, as this node sees it.
 struct GroupStatus {
     GroupState state = GroupState::Disconnected;

@@ -73,13 +73,7 @@ struct Group {
                    queued, waits_for, plain_members);
 };
 
-struct Verification {
-    std::uint64_t number = 0;
-    bool equal = false;
-    std::int64_t at = 0;
-
-    friend bool operator==(const Verification&, const Verification&) = default;
-
+struct Verification : replication::Verification {
     CFSGATE_FIELDS(number, equal, at);
 };
 

@@ -96,9 +96,8 @@ Result<responses::Cluster> describe_cluster(const replication::ClusterStatus& cl
     part.configuration = group_part(cluster.configuration);
     part.values = group_part(cluster.values);
     if (cluster.last_leader) part.last_leader = cluster.last_leader->value();
-    if (const auto& last = cluster.last_verification) {
-        part.last_verification = {.number = last->number, .equal = last->equal, .at = last->at};
-    }
+    if (const auto& last = cluster.last_verification)
+        part.last_verification = responses::Verification{*last};
     for (responses::Node& node : part.nodes) {
         node.stays_out = node.id == part.node_id ? cluster.is_foreign
                                                  : node.online && forks.stays_out(node.name);

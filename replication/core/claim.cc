@@ -2,14 +2,6 @@
 #include "replication/core/claim.h"
 
 namespace cfsgate::replication {
-namespace {
-
-void put_nodes(ByteWriter& out, const std::set<NodeId>& nodes) {
-    out.put(static_cast<std::uint16_t>(nodes.size()));
-    for (const NodeId node : nodes) out.put(node.value());
-}
-
-}  // namespace
 
 std::set<NodeId> take_nodes(ByteReader& in) {
     std::set<NodeId> nodes;
@@ -69,7 +61,7 @@ void put_standing(ByteWriter& out, const Standing& standing) {
     put_lineage(out, standing.lineage);
     out.put(standing.promise.founding);
     out.put(standing.promise.number);
-    put_nodes(out, {});
+    out.put(std::uint16_t{0});  // nodes
     out.put(static_cast<std::uint8_t>(standing.rank.has_value()));
     if (standing.rank) {
         out.put(standing.rank->founding);
@@ -110,7 +102,8 @@ Standing take_standing_2(ByteReader& in) {
 std::string encode_claim(const Claim& claim) {
     ByteWriter out;
     put_standing(out, claim);
-    put_nodes(out, claim.activity.witnesses);
+    out.put(static_cast<std::uint16_t>(claim.activity.witnesses.size()));
+    for (const NodeId node : claim.activity.witnesses) out.put(node.value());
     out.put_sized(claim.cluster_id);
     put_electorate(out, claim.electorate);
     out.put(static_cast<std::uint8_t>(

@@ -4,7 +4,6 @@
 #include "replication/core/state_sync.h"
 
 #include <algorithm>
-#include <iterator>
 #include <tuple>
 #include <utility>
 
@@ -13,10 +12,6 @@
 
 namespace cfsgate::replication {
 namespace {
-
-bool is_newer(const TreeHead& a, const TreeHead& b) {
-    return a.version > b.version || (a.version == b.version && a.mtime > b.mtime);
-}
 
 /// The entries of `leader` that are not in `other` just so.
 void collect_missing(const Index& leader, const Index& other, std::set<InodeNumber>& missing) {
@@ -57,14 +52,6 @@ void choose_by_legacy_claims(const std::map<Member, Index>& indexes, const Legac
     if (decision.rank) decision.rank->protected_change = indexes.at(decision.leader).head.version;
 }
 
-Member newest_member(const std::map<Member, Index>& indexes) {
-    auto newest = indexes.begin();
-    for (auto other = std::next(newest); other != indexes.end(); ++other) {
-        if (is_newer(other->second.head, newest->second.head)) newest = other;
-    }
-    return newest->first;
-}
-
 }  // namespace
 
 Result<SyncDecision> decide_sync(const std::map<Member, std::string>& indexes, const Claims& claims,
@@ -89,7 +76,10 @@ Result<SyncDecision> decide_sync(const std::map<Member, std::string>& indexes, c
     } else if (is_from_all(legacy)) {
         choose_by_legacy_claims(decoded, legacy, decision);
     } else {
-        decision.leader = newest_member(decoded);
+        const auto head = [](const auto& one) {
+            return std::pair(one.second.head.version, one.second.head.mtime);
+        };
+        decision.leader = std::ranges::max_element(decoded, {}, head)->first;
     }
     std::set<InodeNumber> missing;
     for (const auto& [member, index] : decoded) {

@@ -32,10 +32,6 @@ ElectorateChanged electorate_of(const ClusterConfig& config) {
     return {std::move(electorate)};
 }
 
-std::string why_not_current(const std::optional<Error>& refusal) {
-    return refusal ? "it cannot sync: " + refusal->detail : "waiting for the state sync";
-}
-
 bool has_any_of(const std::vector<NodeId>& nodes, const std::set<NodeId>& wanted) {
     return std::ranges::any_of(nodes, [&](NodeId node) { return wanted.contains(node); });
 }
@@ -487,10 +483,13 @@ ClusterStatus ClusterNode::describe() const {
     status.awaits_sync = quorate() && !status.quorate;
     status.quorate_since = shown_.since();
     if (!quorate()) status.why_not_quorate = quorum_.why_not(configuration_.members());
-    if (status.awaits_sync) status.why_not_quorate = why_not_current(refusal_.get());
+    const auto refusal = refusal_.get();
+    status.cannot_sync = status.awaits_sync && refusal;
+    if (status.awaits_sync) status.why_not_quorate = "waiting for the state sync";
+    if (refusal && status.awaits_sync)
+        status.why_not_quorate = "it cannot sync: " + refusal->detail;
     status.is_foreign = !foreign_to_.empty();
     if (status.is_foreign) status.why_not_quorate = kIsForeign;
-    status.cannot_sync = status.awaits_sync && refusal_.get().has_value();
     status.votes = quorum_.votes();
     status.ack_limit = majority_.limit();
     status.has_new_stores = majority_.has_new_stores();
@@ -503,17 +502,14 @@ ClusterStatus ClusterNode::describe() const {
         if (const auto leader = machine->last_leader()) status.last_leader = leader->node;
     }
     const std::vector<NodeId> last_members = values_.link().last_members();
-    const auto is_in = [](const std::vector<NodeId>& members, NodeId node) {
-        return std::find(members.begin(), members.end(), node) != members.end();
-    };
     for (const auto& node : corosync_config_.nodes) {
-        const bool is_online = is_in(status.values.members, node.id);
+        const bool is_online = has_any_of(status.values.members, {node.id});
         auto offline_since = absences_.since(node.id);
         // It has gone since the last tick.
         if (!is_online && !offline_since) offline_since = options_.clock();
         status.nodes.push_back({node.id, node.name, node.votes, node.addresses, is_online,
                                 options_.values->address_of(node.name), offline_since,
-                                is_in(last_members, node.id)});
+                                has_any_of(last_members, {node.id})});
     }
     describe_counts(status);
     return status;

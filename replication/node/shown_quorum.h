@@ -37,7 +37,7 @@ public:
           quorum_(quorum),
           clock_(std::move(clock)),
           since_(clock_()),
-          is_cold_(is_cold) {}
+          waits_until_(is_cold ? SteadyTime::max() : SteadyTime()) {}
 
     bool is_shown() const { return is_shown_.load(std::memory_order_acquire); }
     /// The last change of is_shown(), in seconds since 1970.
@@ -54,11 +54,12 @@ public:
     }
     /// Changes wait too. Call it only with quorum.
     bool awaits_daemons() {
+        if (ports_.now() >= waits_until_) return false;
         const std::vector<NodeId> members = link_.members();
         const auto is_member = [&](NodeId node) { return std::ranges::count(members, node) > 0; };
-        if (!is_cold_ || std::ranges::all_of(quorum_.ring(), is_member)) return false;
-        if (!waits_until_) waits_until_ = ports_.now() + kWaitForDaemons;
-        return ports_.now() < *waits_until_;
+        if (std::ranges::all_of(quorum_.ring(), is_member)) return false;
+        waits_until_ = std::min(waits_until_, ports_.now() + kWaitForDaemons);
+        return true;
     }
     /// A barrier from before a view proves nothing, and may have been dropped.
     void on_view() { awaited_.reset(); }
@@ -75,7 +76,7 @@ private:
         awaited_.reset();
         if (!link_.can_send()) return;
         since_ = clock_();
-        is_cold_ = false;
+        waits_until_ = {};
         is_shown_.store(true, std::memory_order_release);
     }
 
@@ -85,8 +86,7 @@ private:
     const WallClock clock_;
     std::atomic<bool> is_shown_{false};
     std::uint32_t since_;
-    bool is_cold_;  ///< neither this process nor one that handed over to it has shown quorum
-    std::optional<SteadyTime> waits_until_;
+    SteadyTime waits_until_;  ///< for other daemons; the maximum until that wait begins
     std::optional<std::uint64_t> awaited_;
     std::uint64_t barriers_ = 0;
 };
