@@ -251,7 +251,10 @@ bool StoryPlayer::is_possible(const StoryStep& step) const {
         case Verb::Local: return !view.is_up || ring_of(node).size() == 1;
         case Verb::Empty:
         case Verb::Choose: return may_break;
-        case Verb::Forget: return may_break && process(node).has("nodes");
+        // Two states without a lineage can only compare content: epochs.md, "Older members".
+        case Verb::Forget:
+            return may_break && process(node).has("nodes") &&
+                   std::ranges::count(played_.steps, Verb::Forget, &StoryStep::verb) == 0;
         case Verb::Restore:
             return may_break && (copies_.contains({node, step.count()}) ||
                                  (view.changes.size() + 1 == step.count() && view.stored.rank &&
