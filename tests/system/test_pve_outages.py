@@ -231,7 +231,7 @@ def test_survivor_reboots_and_the_others_take_the_locks_first():
         boot_with_ha([pve[1], pve[2]])
         await_guests(pve)
         boot_with_ha([pve[3]])
-        await_lrm_rounds(pve, ROUNDS_UNTIL_FENCED)
+        pve.wait(lambda: pve[1].fenced() and pve[2].fenced(), 180, "the others are fenced")
         fenced[pve.daemon] = boot_fenced_nodes(pve)
         check_survivor_won(pve)
         await_guests(pve)
