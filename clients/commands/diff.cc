@@ -121,12 +121,11 @@ const Command kDiffCommand{
     .operands = "PATH[@POSITION] [PATH@POSITION]",
     .forms = {"PATH", "PATH@POSITION [PATH@POSITION]", "--from FILE PATH"},
     .summary = "Compare two versions of a file or directory",
-    .description =
-        std::string("Prints a unified diff between two positions, or between one "
-                    "position and the current state. Without a position, shows the last "
-                    "edit of PATH. @POSITION or the PATH / compares everything. "
-                    "Without --from, it reads the store directly if the daemon is not running. ") +
-        kPositionHelp,
+    .description = std::string("Prints a unified diff between two positions, or between one "
+                               "position and the current state. Without a position, shows the last "
+                               "edit of PATH. @POSITION or the PATH / compares everything. "
+                               "With --state, it also reads a stopped store. ") +
+                   kPositionHelp,
     .examples = {"cfsgate diff storage.cfg", "cfsgate diff storage.cfg@17",
                  "cfsgate diff storage.cfg@17 @21", "cfsgate diff --names @before-upgrade",
                  "cfsgate diff --exit-code @approved"},

@@ -146,7 +146,7 @@ const Command kHistoryCommand{
         "Prints the version, time, node and author of each edit at or below PATH, with a line for "
         "each file. An edit is everything that one command, task or editor session did. HA status, "
         "locks and temporary files are omitted. Without PATH, -p hides the contents of "
-        "credentials. Reads the store directly if the daemon is not running. "
+        "credentials. With --state, it also reads a stopped store. "
         "To erase a secret, see cfsgate help history purge.",
     .examples = {"cfsgate history", "cfsgate history -p storage.cfg",
                  "cfsgate history --guest 100 --since yesterday"},

@@ -69,8 +69,7 @@ const Command kShowCommand{
     .operands = "PATH@POSITION",
     .forms = {"PATH@POSITION", "--from FILE PATH"},
     .summary = "Print an earlier version of a file or directory",
-    .description =
-        std::string("Reads the store directly if the daemon is not running. ") + kPositionHelp,
+    .description = std::string("With --state, it also reads a stopped store. ") + kPositionHelp,
     .examples = {"cfsgate show storage.cfg@17", "cfsgate show nodes@before-upgrade",
                  "cfsgate show --from /root/pve.backup storage.cfg"},
     .options = {kFromBackup, kBackupKey},

@@ -4,6 +4,8 @@
 #include <array>
 #include <string_view>
 
+#include "clients/cli/settings.h"
+
 namespace cfsgate::clients {
 namespace {
 
@@ -11,6 +13,9 @@ struct InstanceUseRule {
     std::string_view command;  ///< a full name, or the first word of a group
     InstanceUse use;
     const char* with_switch = nullptr;  ///< the rule applies only if this option is given
+    /// If the caller has named a state directory, Reach::Daemon becomes Reach::Store. Without one,
+    /// the command must still exit with 3 while the daemon is stopped, as in earlier releases.
+    bool reads_named_store = false;
 };
 
 /// The first rule that matches applies.
@@ -41,7 +46,7 @@ constexpr auto kInstanceUseRules = std::to_array<InstanceUseRule>({
     {"clusterlog", {Reach::Socket, InShadow::Refused}},
     {"confirm", {Reach::Socket, InShadow::Allowed}},
     {"diff", {Reach::Daemon, InShadow::Reads}, "from"},
-    {"diff", {Reach::Store, InShadow::Reads}},
+    {"diff", {Reach::Daemon, InShadow::Reads}, nullptr, true},
     {"doctor", {Reach::Daemon, InShadow::Refused}, "dry-run"},
     {"doctor", {Reach::Host, InShadow::Refused}, "fix"},
     {"doctor", {Reach::Daemon, InShadow::Refused}},
@@ -50,7 +55,7 @@ constexpr auto kInstanceUseRules = std::to_array<InstanceUseRule>({
     {"git-export", {Reach::Daemon, InShadow::Reads}},
     {"guests", {Reach::Daemon, InShadow::Refused}},
     {"history purge", {Reach::Socket, InShadow::Allowed}},
-    {"history", {Reach::Store, InShadow::Reads}},
+    {"history", {Reach::Daemon, InShadow::Reads}, nullptr, true},
     {"import", {Reach::Files, InShadow::Refused}},
     {"log", {Reach::Daemon, InShadow::Reads}},
     {"ls", {Reach::Store, InShadow::Reads}},
@@ -78,7 +83,7 @@ constexpr auto kInstanceUseRules = std::to_array<InstanceUseRule>({
     {"shadow status", {Reach::Socket, InShadow::Allowed}},
     {"shadow", {Reach::Host, InShadow::Allowed}},
     {"show", {Reach::None, InShadow::Allowed}, "from"},
-    {"show", {Reach::Store, InShadow::Reads}},
+    {"show", {Reach::Daemon, InShadow::Reads}, nullptr, true},
     {"snapshot", {Reach::Socket, InShadow::Allowed}},
     {"status", {Reach::Socket, InShadow::Allowed}},
     {"sync", {Reach::Socket, InShadow::Allowed}},
@@ -99,7 +104,9 @@ InstanceUse instance_use(const Command& command, const Arguments& arguments) {
     for (const InstanceUseRule& rule : kInstanceUseRules) {
         if (rule.command != name && rule.command != group) continue;
         if (rule.with_switch == nullptr || arguments.has({.name = rule.with_switch})) {
-            return rule.use;
+            const bool is_named = arguments.source(kStateOption) > Source::ConfigFile;
+            return {rule.reads_named_store && is_named ? Reach::Store : rule.use.reach,
+                    rule.use.in_shadow};
         }
     }
     return {};

@@ -196,12 +196,12 @@ SaveHints SaveTracker::hints_of_rename(const std::string& path, const std::strin
     }
     if (!is_temporary_name(split_path(path).name)) return {};
     SaveHints hints{parse_number<std::uint32_t>(path.substr(path.rfind('.') + 1)).value_or(0)};
-    const auto lock = saved_entry(tree_.find(join_path(kLockDirectory, lock_of(target).cluster)),
-                                  point_.sequence);
+    const std::string name(lock_of(target).cluster);
+    const auto* const lock = name.empty() ? nullptr : tree_.find(join_path(kLockDirectory, name));
     // A lock whose holder has died stays until somebody else needs it.
-    if (lock && lock->writer == stamp.node &&
-        std::uint64_t{lock->mtime} + kLockLeaseSeconds >= stamp.time) {
-        hints.locked_at = Version(lock->inode.value());
+    if (lock != nullptr && lock->inode.writer == stamp.node &&
+        std::uint64_t{lock->inode.mtime} + kLockLeaseSeconds >= stamp.time) {
+        hints.locked_at = Version(lock->inode.number.value());
     }
     return hints;
 }

@@ -41,7 +41,7 @@ def change(daemon, chance):
 def make(daemon, seed, condensed):
     """Returns versions along the way. With `condensed`, the journal has lost the first half."""
     chance = random.Random(seed)
-    for directory in (*DIRECTORIES, "ha"):
+    for directory in (*DIRECTORIES, "ha", "priv/lock"):
         os.makedirs(daemon.path(directory), exist_ok=True)
     versions = []
     for step in range(6):
