@@ -61,7 +61,7 @@ std::string header() {
     head.put(kStore);
     head.put(kNumber);
     head.put(kFirst);
-    std::string bytes = head.take();
+    std::string bytes = head.bytes();
     bytes.resize(60);
     ByteWriter out;
     out.put_bytes(bytes);
