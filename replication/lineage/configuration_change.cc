@@ -32,7 +32,9 @@ struct ChangeClassifier {
         return is_routine_path(path) ? ChangeClass::Routine : ChangeClass::Configuration;
     }
     ChangeClass operator()(const CreateFile& create) const { return by_path(create.path); }
-    ChangeClass operator()(const Delete& remove) const { return by_path(remove.path); }
+    ChangeClass operator()(const Delete& remove) const {
+        return parse_guest_path(remove.path) ? ChangeClass::GuestMove : by_path(remove.path);
+    }
     ChangeClass operator()(const Unlock& /*unlock*/) const { return ChangeClass::Routine; }
     ChangeClass operator()(const MakeDirectory& make) const { return by_path(make.path); }
     ChangeClass operator()(const SetMtime& /*touch*/) const { return ChangeClass::Routine; }

@@ -19,6 +19,8 @@
 namespace cfsgate::replication {
 namespace {
 
+using Kind = store::HistoryRecord::Kind;
+
 constexpr int kLineageFormat = 3;
 constexpr std::uint8_t kLineageCopyFormat = 1;
 
@@ -66,7 +68,6 @@ tl::unexpected<Error> outdated_lineage() {
 
 /// The journal does not say whether a save changed the content, so each one counts. The digests cancel it.
 bool may_change_configuration(const store::HistoryRecord& change) {
-    using Kind = store::HistoryRecord::Kind;
     return change.kind != Kind::SetMtime &&
            (!is_routine_path(change.path) ||
             (change.kind == Kind::Rename && !is_routine_path(change.target)));
@@ -85,7 +86,8 @@ Status add_later_changes(const std::string& directory, Sequence sequence, Versio
     for (const store::HistoryRecord& change : changes | std::views::reverse) {
         if (change.kind == store::HistoryRecord::Kind::Takeover) return outdated_lineage();
         record.note_change(change.version, change.stamp.node, may_change_configuration(change));
-        if (change.kind == store::HistoryRecord::Kind::Rename && parse_guest_path(change.path))
+        if ((change.kind == Kind::Rename || change.kind == Kind::Delete) &&
+            parse_guest_path(change.path))
             record.lineage.epochs.back().has_moved_guest = true;
     }
     if (!is_complete)

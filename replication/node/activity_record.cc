@@ -30,12 +30,9 @@ Basis ActivityRecord::basis_of_service() const {
 }
 
 void ActivityRecord::apply_quorum() {
-    const Basis basis = basis_of_service();
-    const bool has_served =
-        quorum_ != Basis::None && (activity_.has_served || basis != Basis::None);
     if (quorum_ < Basis::Quorum) activity_ = {activity_.holds_locks && quorum_ != Basis::None};
-    activity_.has_served = has_served;
-    if (basis >= Basis::Quorum) activity_.witnesses.insert(members_.begin(), members_.end());
+    if (basis_of_service() >= Basis::Quorum)
+        activity_.witnesses.insert(members_.begin(), members_.end());
 }
 
 void ActivityRecord::tick(SteadyTime now) {

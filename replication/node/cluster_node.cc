@@ -259,6 +259,7 @@ void ClusterNode::on_applier_answer(Event event) {
         if (!foreign_to_.empty() && !has_any_of(configuration_.members(), foreign_to_))
             return configuration_.feed(ApplierFailed{"this node waits for the running nodes"});
         state->claim->activity = activity_.claim(state->claim->lineage, ports_.now());
+        state->claim->activity.has_served = shown_.was_shown();
     }
     configuration_.feed(event);
 }

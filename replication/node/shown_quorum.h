@@ -40,6 +40,8 @@ public:
           waits_until_(is_cold ? SteadyTime::max() : SteadyTime()) {}
 
     bool is_shown() const { return is_shown_.load(std::memory_order_acquire); }
+    /// Since the cold start, so Proxmox VE may have started guests. They outlast a loss of quorum.
+    bool was_shown() const { return waits_until_ == SteadyTime(); }
     /// The last change of is_shown(), in seconds since 1970.
     std::uint32_t since() const { return since_; }
 

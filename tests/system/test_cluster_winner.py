@@ -172,6 +172,21 @@ def test_a_forced_node_that_was_only_behind_is_denied_its_lock_for_a_moved_guest
     guest.end()
 
 
+def test_a_booting_node_takes_no_guest_from_a_node_that_has_shown_quorum(ring):
+    recover_guest_on_survivor(ring, lock=lambda node: None)
+    ring[3].kill()
+    for number in (1, 2):
+        ring[number].restart()
+    await_group(ring[1], ring[2])
+    beat(ring[1], 20)
+    ring[2].kill()
+    ring.wait_ring([1], quorate=False)
+    ring[3].restart()
+    await_group(ring[1], ring[3])
+    assert content(ring[3], GUEST("n1"))
+    await_forks([ring[1], ring[3]], 1)
+
+
 def test_after_a_cold_start_quorum_is_shown_only_with_the_daemons_of_the_ring(ring):
     ring[3].kill()
     await_group(ring[1], ring[2])

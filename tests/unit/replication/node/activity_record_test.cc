@@ -126,7 +126,7 @@ TEST_F(ActivityRecordTest, ForcedQuorumNeverRunsAndAJoinedRingDoesNotChangeThat)
     write_lock();
     record.on_view();
     pass(1);
-    EXPECT_EQ(record.claim(lineage, now), (Activity{true, false, {}, true}));
+    EXPECT_EQ(record.claim(lineage, now), (Activity{true, false}));
 }
 
 TEST_F(ActivityRecordTest, FormerMembersAreWitnessesUntilRealQuorumEnds) {
