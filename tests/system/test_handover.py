@@ -138,6 +138,15 @@ def test_an_edit_of_config_db_reaches_pmxcfs(node):
     assert revert(node) == expected
 
 
+def test_a_revert_refuses_to_drop_an_edit_from_after_the_restart(node):
+    node.save_and_wait(edited="old")
+    hand_over(node)
+    node.sql("UPDATE tree SET data = CAST('new' AS BLOB) WHERE name = 'edited'")
+    with pytest.raises(AssertionError, match="was changed after the daemon ended"):
+        revert(node)
+    assert contents(node.database)["edited"] == "new"
+
+
 def test_an_edit_between_the_processes_is_merged(node):
     node.save_and_wait(edited="old")
     hand_over(node)
