@@ -35,8 +35,9 @@ def system(*files: str) -> list[str]:
 SANITIZED = ["asan.*"]
 HOSTS = system("hosts_*")
 PACKAGES = HOSTS + system("build_version")
-NFS = SANITIZED + ["random.*"] + system("nfs_*", "guarantees", "compat_*", "exceptions", "findings")
-P9 = SANITIZED + system("9p_*", "guarantees", "compat_*")
+NFS = SANITIZED + ["random.*"] + system("nfs_*", "guarantees", "differences", "compat_*",
+                                       "exceptions", "findings")
+P9 = SANITIZED + system("9p_*", "guarantees", "differences", "compat_*")
 MANAGER = SANITIZED + HOSTS + ["cluster_simulation.*"] + system(
     "cluster*", "certificates", "compat_*", "console", "diagnostics", "findings", "pvecm*",
     "state_catalog", "who")
@@ -47,8 +48,8 @@ HISTORY = SANITIZED + system(
     "audit_log", "cluster_trials", "compat_*", "console", "git_export", "history_benchmark",
     "recorded_edits", "watch", "who")
 # These run or compare text of the manual.
-MANUAL = HOSTS + system("backup_job", "cluster", "findings", "metrics", "pvecm_output", "recovery",
-                        "watch")
+MANUAL = HOSTS + system("backup_job", "cluster", "differences", "findings", "metrics",
+                        "pvecm_output", "recovery", "watch")
 
 # A file, or a directory without its subdirectories, and the names of the CTest entries it needs.
 NEEDS: dict[str, list[str]] = {

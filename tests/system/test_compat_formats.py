@@ -73,11 +73,16 @@ def start_first_and_third(ring):
 
 
 @pytest.mark.needs(cluster.why_not)
-def test_the_lineage_selects_the_winner_and_the_ancestor_avoids_a_conflict(unpack):
+def test_the_lineage_shows_a_fork_and_the_ancestor_avoids_a_conflict(unpack):
     with cluster.Cluster(3, agents=False) as ring:
         for number in (1, 3):
             unpack(f"lineage/n{number}", ring[number].disk())
-        start_first_and_third(ring)
+        ring[1].start_daemon(*KEEP_HISTORY)
+        forks.await_group(ring[1])
+        for beat in range(50):  # for the higher version
+            forks.save(ring[1], "authkey.pub", str(beat))
+        ring[3].start_daemon(*KEEP_HISTORY)
+        forks.await_group(ring[1], ring[3])
         names = ("local.cfg", "cluster.cfg")
         assert [forks.content(ring[3], name) for name in names] == ["common", "cluster"]
         preview = json_of(ring[3], "merge", "--dry-run")
