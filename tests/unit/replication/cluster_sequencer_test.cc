@@ -203,6 +203,7 @@ TEST_F(ClusterSequencerTest, WhatWasPreparedForAnOlderTreeIsPreparedAnew) {
     other.put(CreateFile{"in-service"}, {NodeId(2), kTime});
     other.put(CreateFile{"old-name"}, {NodeId(2), kTime});
     other.put(Rename{"old-name", "new-name"}, {NodeId(1), kTime + 1});
+    other.claim.lineage = lineage_of_unknown_state(1, Version(other.version()));
     join(other);
     run_until([this] { return test::exists_in(*store, "new-name"); }, "the tree is taken over");
     run_until([this] { return change("after").ok(); }, "changes are taken again");
