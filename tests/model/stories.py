@@ -75,7 +75,8 @@ STORIES = {
     "stale node only idles": Story(
         3, "plain", f"{STALE}, 1|2|3, force 3, idle 3, beat 3 99, 123", "1 wins"),
     "stale daemon starts first": Story(
-        3, "plain", "12|3, save 1, 1|2|3, stop 1, stop 2, 123, lock 3, beat 3 9, start 1", "1 wins"),
+        3, "plain", "12|3, save 1, 1|2|3, stop 1, stop 2, 123, lock 3, beat 3 9, start 1",
+        "1 wins"),
     "lone daemon": Story(
         3, "plain", "stop 1, stop 2, save 3, beat 3 9, 12|3, reboot 3, start 1, start 2, save 1, "
         "1|2|3, 123", "1 wins, fork 3"),

@@ -262,6 +262,7 @@ def test_a_stalled_disk_keeps_its_locks_through_membership_changes(tmp_path):
         save(ring[1], "saved", "with the vote of n3")
 
 
+@pytest.mark.long
 @pytest.mark.seconds(300)
 def test_a_stalled_disk_keeps_its_locks_when_its_only_peer_leaves(tmp_path):
     with cluster.Cluster(2, agents=False, qdevice=True) as ring:
