@@ -35,8 +35,8 @@ def system(*files: str) -> list[str]:
 SANITIZED = ["asan.*"]
 HOSTS = system("hosts_*")
 PACKAGES = HOSTS + system("build_version")
-NFS = SANITIZED + ["random.*"] + system("nfs_*", "guarantees", "differences", "compat_*",
-                                       "exceptions", "findings")
+NFS = SANITIZED + ["random.*"] + system(
+    "nfs_*", "guarantees", "differences", "compat_*", "exceptions", "findings")
 P9 = SANITIZED + system("9p_*", "guarantees", "differences", "compat_*")
 MANAGER = SANITIZED + HOSTS + ["cluster_simulation.*"] + system(
     "cluster*", "certificates", "compat_*", "console", "diagnostics", "findings", "pvecm*",
