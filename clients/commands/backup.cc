@@ -22,15 +22,14 @@ constexpr Option kCheck{.name = "check",
 
 void print_backup(const Arguments& arguments, const json& answer, const char* done) {
     if (arguments.json) return print_json(answer);
-    const std::string node = answer.value("node", "");
-    const std::string cluster = answer.value("cluster", "");
+    const auto backup = responses::decode<responses::BackedUp>(answer);
     const std::string checksum = answer.value("checksum", "");
-    std::printf("%s: %s: %s%s%s, %s, version %s, %s entries, %s bytes, %s%s%s\n",
-                answer.value("file", "").c_str(), done,
-                node.empty() ? "an unnamed node" : ("node " + node).c_str(),
-                cluster.empty() ? "" : " of cluster ", cluster.c_str(),
-                time_text(answer.value("time", 0U)).c_str(), answer["version"].dump().c_str(),
-                answer["entries"].dump().c_str(), answer["bytes"].dump().c_str(),
+    const std::string source = (backup.node.empty() ? "an unnamed node" : "node " + backup.node) +
+                               (backup.cluster.empty() ? "" : " of cluster " + backup.cluster);
+    std::printf("%s: %s: %s, %s, version %s, %s entries, %s bytes, %s%s%s\n",
+                backup.file.value_or("").c_str(), done, source.c_str(),
+                time_text(backup.time).c_str(), std::to_string(backup.version).c_str(),
+                std::to_string(backup.entries).c_str(), std::to_string(backup.bytes).c_str(),
                 counted(answer.value("host_files", 0U), "host file").c_str(),
                 checksum.empty() ? "" : ", checksum ", checksum.c_str());
 }

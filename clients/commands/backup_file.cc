@@ -12,6 +12,7 @@
 #include "clients/instance/offline_store.h"
 #include "clients/instance/tree_path.h"
 #include "clients/terminal/read_input.h"
+#include "gateway/queries/queries.h"
 #include "store/files/file_io.h"
 #include "store/model/path.h"
 
@@ -81,14 +82,9 @@ Result<HostFiles> read_host_files(const Arguments& arguments, bool has_daemon) {
 }  // namespace
 
 json to_json(const store::BackupHeader& header) {
-    return {{"ok", true},
-            {"node", header.node},
-            {"cluster", header.cluster},
-            {"program", header.program},
-            {"time", header.time},
-            {"version", header.head.version.value()},
-            {"entries", header.entries},
-            {"bytes", header.content_bytes}};
+    json answer = responses::encode(queries::describe_backup(header));
+    answer["ok"] = true;
+    return answer;
 }
 
 std::string host_root(const Arguments& arguments, const Option& option) {

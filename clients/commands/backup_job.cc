@@ -173,11 +173,11 @@ int back_up_once(const Arguments& arguments) {
         return report({kFailed, arguments.text(kCertificate) + ": " + sealed.error().detail});
     }
     json& answer = *backup.response;
+    const auto taken_from = responses::decode<responses::BackedUp>(answer);
     // Many clusters have a node of this name.
-    const std::string cluster = answer.value("cluster", "");
     const std::string begin =
-        (cluster.empty() ? "" : cluster + "-") + answer.value("node", "") + "-";
-    const std::string name = begin + time_name(answer.value("time", std::time_t{0})) + kEnding;
+        (taken_from.cluster.empty() ? "" : taken_from.cluster + "-") + taken_from.node + "-";
+    const std::string name = begin + time_name(taken_from.time) + kEnding;
     std::size_t removed = 0;
     if (directory.empty()) {
         const Status taken = hand_to(command, name, *sealed);

@@ -68,17 +68,18 @@ std::variant<ComparedBackup, AskError> open_own_source(const Arguments& argument
     return ComparedBackup{std::move(*backup), std::move(*current)};
 }
 
-Answer show_in_backup(const Arguments& arguments, const requests::Show& request) {
+AnswerTo<requests::Show> show_in_backup(const Arguments& arguments, const requests::Show& request) {
     auto backup = open_source(arguments);
-    if (!backup) return {{}, {kFailed, backup.error().detail}};
-    return as_answer(queries::show(state_in(*backup), request));
+    if (!backup) return {{{}, {kFailed, backup.error().detail}}};
+    return {as_answer(queries::show(state_in(*backup), request))};
 }
 
-Answer diff_with_backup(const Arguments& arguments, const requests::Diff& request) {
+AnswerTo<requests::Diff> diff_with_backup(const Arguments& arguments,
+                                          const requests::Diff& request) {
     auto opened = open_own_source(arguments);
-    if (const auto* error = std::get_if<AskError>(&opened)) return {{}, *error};
+    if (const auto* error = std::get_if<AskError>(&opened)) return {{{}, *error}};
     auto& [backup, current] = std::get<ComparedBackup>(opened);
-    return as_answer(queries::diff(state_in(backup), state_in(current), request));
+    return {as_answer(queries::diff(state_in(backup), state_in(current), request))};
 }
 
 }  // namespace cfsgate::clients

@@ -27,7 +27,8 @@ struct ComparedBackup {
 /// The same, but refuses a backup of another installation unless --foreign is given.
 std::variant<ComparedBackup, AskError> open_own_source(const Arguments& arguments);
 
-Answer show_in_backup(const Arguments& arguments, const requests::Show& request);
-Answer diff_with_backup(const Arguments& arguments, const requests::Diff& request);
+AnswerTo<requests::Show> show_in_backup(const Arguments& arguments, const requests::Show& request);
+AnswerTo<requests::Diff> diff_with_backup(const Arguments& arguments,
+                                          const requests::Diff& request);
 
 }  // namespace cfsgate::clients

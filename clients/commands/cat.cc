@@ -1,56 +1,37 @@
 // SPDX-License-Identifier: Apache-2.0
-#include <cstdio>
 
 #include "clients/commands/commands.h"
 #include "clients/instance/offline_store.h"
 #include "clients/instance/tree_path.h"
-#include "clients/terminal/json_fields.h"
-#include "clients/terminal/output.h"
 #include "store/base/base64.h"
 #include "store/model/limits.h"
 
 namespace cfsgate::clients {
 namespace {
 
-int print_cat(const Arguments& arguments, const std::string& path, const nlohmann::json& response) {
-    if (arguments.json) {
-        print_json(response);
-        return kOk;
-    }
-    const auto content = decode_base64(response.value("data", ""));
-    if (!content) return report({kFailed, path + ": invalid response from the daemon"});
-    const std::size_t written = std::fwrite(content->data(), 1, content->size(), stdout);
-    if (written != content->size() || std::fflush(stdout) != 0) {
-        return report({kFailed, "cannot write to standard output"});
-    }
-    return kOk;
-}
-
 /// Daemons of earlier releases truncate virtual files at the size limit of stored files.
-bool is_truncated(const Arguments& arguments, const std::string& path,
-                  const nlohmann::json& response) {
-    const auto content = decode_base64(response.value("data", ""));
+bool is_truncated(const Arguments& arguments, const std::string& path, const std::string& data) {
+    const auto content = decode_base64(data);
     if (!content || content->size() != limits::kFileBytesMax) return false;
-    const Answer listed = ask(arguments.control, requests::Ls{.path = path});
-    if (!listed.response) return false;
-    const auto& entries = list_field(*listed.response, {"entries"});
-    return !entries.empty() &&
-           number_field(entries.front(), {"size"}).value_or(0) > content->size();
+    const auto entries = ask(arguments.control, requests::Ls{.path = path}).decoded().entries;
+    return !entries.empty() && entries.front().size > content->size();
 }
 
 int run_cat(const Arguments& arguments) {
     const std::string path = tree_path(arguments, arguments.operands[0]);
-    const Answer answer = ask_store(arguments, requests::Get{path});
+    const auto answer = ask_store(arguments, requests::Get{path});
     if (!answer.response && answer.error.name == "NotFound" &&
         !split_position(arguments.operands[0]).position.empty()) {
         return kShowCommand.run(arguments);  // no file has that name
     }
-    if (answer.response && is_truncated(arguments, path, *answer.response)) {
+    const std::string data = answer.decoded().data;
+    if (is_truncated(arguments, path, data)) {
         return report({kFailed, "cannot read " + path +
                                     ": the running daemon truncates it at 1 MiB; read it from " +
                                     arguments.mount + " or upgrade the daemon"});
     }
-    return answer.response ? print_cat(arguments, path, *answer.response) : report(answer.error);
+    if (!answer.response || arguments.json) return report(arguments, answer);
+    return print_content(data, path);
 }
 
 }  // namespace

@@ -5,6 +5,7 @@
 #include "clients/commands/commands.h"
 #include "clients/instance/offline_store.h"
 #include "clients/terminal/output.h"
+#include "gateway/queries/queries.h"
 #include "store/files/state_file.h"
 #include "store/model/digest.h"
 #include "store/rescue/checker.h"
@@ -15,34 +16,26 @@ namespace {
 
 using nlohmann::json;
 
+/// The daemon's response, and what only a stopped store can tell.
 json to_json(const store::CheckReport& report) {
-    json findings = json::array();
-    for (const store::Finding& finding : report.findings) {
-        findings.push_back({{"where", finding.where}, {"what", finding.what}});
-    }
-    return {{"ok", true},
-            {"scope", "directory"},
-            {"findings", std::move(findings)},
-            {"entries", report.entries},
-            {"bytes", report.content_bytes},
-            {"version", report.version},
-            {"checksum", report.tree_checksum},
-            {"state", report.state},
-            {"journal_segments", report.journal_segments},
-            {"journal_records", report.journal_records},
-            {"snapshots", report.snapshots}};
+    json answer = responses::encode(queries::describe_check(report, "directory"));
+    answer.update({{"ok", true},
+                   {"state", report.state},
+                   {"journal_segments", report.journal_segments},
+                   {"journal_records", report.journal_records},
+                   {"snapshots", report.snapshots}});
+    return answer;
 }
 
 void print_text(const json& answer) {
-    const bool whole = answer.value("scope", "") == "directory";
-    for (const auto& finding : answer["findings"]) {
-        print_line(finding.value("where", "") + ": " + finding.value("what", ""));
-    }
-    std::printf("%zu findings in %s: version %s, %s entries, %s bytes, checksum %s\n",
-                answer["findings"].size(),
-                whole ? "the store" : "the current state of the running daemon",
-                answer["version"].dump().c_str(), answer["entries"].dump().c_str(),
-                answer["bytes"].dump().c_str(), answer.value("checksum", "").c_str());
+    const auto checked = responses::decode<responses::Checked>(answer);
+    const bool whole = checked.scope == "directory";
+    for (const auto& finding : checked.findings) print_line(finding.where + ": " + finding.what);
+    print_line(std::to_string(checked.findings.size()) + " findings in " +
+               (whole ? "the store" : "the current state of the running daemon") + ": version " +
+               std::to_string(checked.version) + ", " + std::to_string(checked.entries) +
+               " entries, " + std::to_string(checked.bytes) + " bytes, checksum " +
+               checked.checksum);
     if (!whole) return;
     std::printf("journal: %s records in %s segments; %s snapshots; state %s\n",
                 answer["journal_records"].dump().c_str(), answer["journal_segments"].dump().c_str(),

@@ -14,14 +14,11 @@
 namespace cfsgate::clients {
 namespace {
 
-/// `response` has the "position" of the tree, and the inodes whose content was "purged".
 int check_out(const Arguments& arguments, const store::MemoryTree& tree,
               const nlohmann::json& response) {
     const std::string& directory = arguments.operands.back();
-    std::set<InodeNumber> purged;
-    for (const nlohmann::json& inode : list_field(response, {"purged"})) {
-        purged.emplace(number_field(inode, {}).value_or(0));
-    }
+    const auto state = responses::decode<responses::CheckedOut>(response);
+    const std::set<InodeNumber> purged(state.purged.begin(), state.purged.end());
     const auto written = write_plain_files(tree, purged, directory);
     if (!written) return report({kFailed, "cannot check out: " + written.error().detail});
     if (arguments.json) {
@@ -34,7 +31,7 @@ int check_out(const Arguments& arguments, const store::MemoryTree& tree,
     for (const std::string& path : written->purged) {
         print_line("skipped: " + path + " (the content of this version has been purged)");
     }
-    print_line("checked out version " + text_field(response, {"position", "version"}) + " into " +
+    print_line("checked out version " + std::to_string(state.position.version) + " into " +
                directory + ": " + std::to_string(written->files) + " files");
     return kOk;
 }

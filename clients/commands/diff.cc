@@ -46,13 +46,11 @@ void print_patch(const std::string& patch) {
 
 /// Shows what `undo` would revert.
 int show_last_edit(const Arguments& arguments, const std::string& path) {
-    int code = kOk;
     const requests::History request{.path = path, .patch = true, .last = true};
-    const auto response = report(
-        arguments, with_path_hint(arguments, arguments.operands[0], ask_store(arguments, request)),
-        code);
-    if (!response || arguments.json) return code;
-    for (const responses::EditedFile& edit : responses::decode<responses::Edits>(*response).edits) {
+    const auto answer = ask_store(arguments, request);
+    if (!answer.response || arguments.json)
+        return report(arguments, with_path_hint(arguments, arguments.operands[0], answer));
+    for (const responses::EditedFile& edit : answer.decoded().edits) {
         if (side_kind(edit.after) == "directory") {
             return report(
                 {kUsage, "diff: missing position: '" + path +

@@ -5,7 +5,6 @@
 
 #include "clients/commands/commands.h"
 #include "clients/instance/offline_store.h"
-#include "clients/terminal/output.h"
 #include "store/config_db/config_db.h"
 #include "store/config_db/known_config_db.h"
 #include "store/rescue/backup.h"
@@ -13,25 +12,13 @@
 namespace cfsgate::clients {
 namespace {
 
-using nlohmann::json;
-
-Result<json> export_tree(const std::string& directory, const std::string& file,
-                         const store::Backup& state) {
+Result<responses::Exported> export_tree(const std::string& directory, const std::string& file,
+                                        const store::Backup& state) {
     store::ConfigDb tree{.head = state.tree.head(), .entries = {}, .lineage = state.header.lineage};
     tree.entries = CFSGATE_TRY(store::copy_entries(state.tree));
     CFSGATE_TRY(store::write_config_db(file, tree));
     CFSGATE_TRY(store::mark_as_known(directory, file));
-    return json{
-        {"ok", true}, {"version", tree.head.version.value()}, {"entries", tree.entries.size()}};
-}
-
-void print_exported(const Arguments& arguments, const std::string& file, const json& answer) {
-    if (arguments.json) {
-        print_json(answer);
-    } else {
-        std::printf("%s: wrote version %s, %s entries\n", file.c_str(),
-                    answer["version"].dump().c_str(), answer["entries"].dump().c_str());
-    }
+    return responses::Exported{tree.head.version.value(), tree.entries.size()};
 }
 
 int run_export(const Arguments& arguments) {
@@ -62,8 +49,12 @@ int run_export(const Arguments& arguments) {
     // A disk that hangs must not keep the store's lock.
     if (!is_own) offline.lock.reset();
     const auto written = export_tree(arguments.state, file, state);
-    if (!written) return report({kFailed, written.error().detail});
-    print_exported(arguments, file, *written);
+    if (const int code = report(arguments, as_answer(written)); code != kOk) return code;
+    if (!arguments.json) {
+        std::printf("%s: wrote version %s, %s entries\n", file.c_str(),
+                    std::to_string(written->version).c_str(),
+                    std::to_string(written->entries).c_str());
+    }
     return loses ? kLost : kOk;
 }
 

@@ -74,12 +74,12 @@ ListedEdits list_edits(const Arguments& arguments, requests::History request, Pa
     std::uint64_t wanted = arguments.number(kEditCount);
     for (bool more = true; more && wanted > 0;) {
         request.count = std::min(wanted, requests::History::kCountMax);
-        const Answer answer = ask_store(arguments, request);
+        const auto answer = ask_store(arguments, request);
         if (!answer.response) {
             listed.error = answer.error;
             break;
         }
-        auto [edits, has_more, gaps] = responses::decode<responses::Edits>(*answer.response);
+        auto [edits, has_more, gaps] = answer.decoded();
         listed.gaps.insert(gaps.begin(), gaps.end());
         if (edits.empty()) break;
         request.before = edits.back().sequence;

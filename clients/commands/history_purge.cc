@@ -6,43 +6,30 @@
 #include "clients/instance/control_client.h"
 #include "clients/instance/known_path.h"
 #include "clients/instance/tree_path.h"
-#include "clients/terminal/json_fields.h"
 #include "clients/terminal/output.h"
 
 namespace cfsgate::clients {
 namespace {
 
-using nlohmann::json;
-
 constexpr Option kAllNodes{.name = "all-nodes", .help = "also purge on all other online nodes"};
 
-std::string names(const json& nodes, const char* key) {
-    std::string text;
-    for (const json& name : list_field(nodes, {key})) {
-        text += (text.empty() ? "" : ", ") + name.get<std::string>();
-    }
-    return text;
-}
-
-void print_purged(const Arguments& arguments, const json& answer, const std::string& path) {
-    print_line("'" + path + "': purged from " + text_field(answer, {"records"}) +
-               " journal records and " + std::to_string(list_field(answer, {"snapshots"}).size()) +
+void print_purged(const Arguments& arguments, const responses::Purged& purged,
+                  const std::vector<std::string>& git_exports, const std::string& path) {
+    print_line("'" + path + "': purged from " + std::to_string(purged.records) +
+               " journal records and " + std::to_string(purged.snapshots.size()) +
                " snapshots on this node");
-    if (!list_field(answer, {"saves"}).empty())
-        print_line("also purged from the condensed history");
-    for (const json& file : list_field(answer, {"still_there"})) {
-        print_line("current content not purged: " + file.get<std::string>());
+    if (!purged.saves.empty()) print_line("also purged from the condensed history");
+    for (const std::string& file : purged.still_there) {
+        print_line("current content not purged: " + file);
     }
-    if (is_true(answer, {"config_db"})) {
+    if (purged.config_db) {
         std::puts("not purged: the imported or exported config.db in the state directory");
     }
-    for (const json& file : list_field(answer, {"not_purged"})) {
-        print_line("not purged, and may contain the data: " + file.get<std::string>() +
-                   " in the state directory");
+    for (const std::string& file : purged.not_purged) {
+        print_line("not purged, and may contain the data: " + file + " in the state directory");
     }
-    for (const json& directory : list_field(answer, {"git_exports"})) {
-        print_line("not purged, and may contain the data: the Git export " +
-                   directory.get<std::string>());
+    for (const std::string& directory : git_exports) {
+        print_line("not purged, and may contain the data: the Git export " + directory);
     }
     std::puts("Git exports and their remotes were not purged.");
     if (!arguments.has(kAllNodes)) {
@@ -50,31 +37,28 @@ void print_purged(const Arguments& arguments, const json& answer, const std::str
             std::puts("Backups and other nodes were not purged. Repeat this on every node, or use "
                       "--all-nodes."));
     }
-    const std::string asked = names(field(answer, {"nodes"}), "asked");
+    const std::string asked = purged.nodes ? joined(purged.nodes->asked) : "";
     if (!asked.empty()) {
         std::printf("purge requested on %s; check their logs for the result\n", asked.c_str());
     }
     std::puts("Backups and pmxcfs nodes were not purged.");
 }
 
-int report_missed(const json& answer) {
-    const std::string missed = names(field(answer, {"nodes"}), "missed");
-    if (missed.empty()) return kOk;
-    return report({kFailed, "cannot purge on offline nodes: " + missed +
+int report_missed(const responses::Purged& purged) {
+    if (!purged.nodes || purged.nodes->missed.empty()) return kOk;
+    return report({kFailed, "cannot purge on offline nodes: " + joined(purged.nodes->missed) +
                                 "; repeat the command when they are online"});
 }
 
-int report_unmerged(const json& answer) {
+int report_unmerged(const responses::Purged& purged) {
     int code = kOk;
-    for (const json& file : list_field(answer, {"unmerged"})) {
-        code = report({kFailed, "cannot purge " + text_field(file, {"path"}) + "@" +
-                                    text_field(file, {"snapshot"}) +
+    for (const responses::UnmergedFile& file : purged.unmerged) {
+        code = report({kFailed, "cannot purge " + file.path + "@" + file.snapshot +
                                     ": it awaits a merge; run cfsgate merge or cfsgate merge "
                                     "--discard, then repeat the purge"});
     }
-    const std::string nodes = names(field(answer, {"nodes"}), "unmerged");
-    if (nodes.empty()) return code;
-    return report({kFailed, "the purge may be incomplete on " + nodes +
+    if (!purged.nodes || !purged.nodes->unmerged) return code;
+    return report({kFailed, "the purge may be incomplete on " + joined(*purged.nodes->unmerged) +
                                 ": content that awaits a merge is kept; run cfsgate merge or "
                                 "cfsgate merge --discard there, then repeat the purge"});
 }
@@ -82,31 +66,30 @@ int report_unmerged(const json& answer) {
 int run_history_purge(const Arguments& arguments) {
     int code = kOk;
     const std::string path = tree_path(arguments, arguments.operands[0]);
-    auto [response, error, body] =
-        ask(arguments.control,
-            requests::HistoryPurge{.path = path, .all_nodes = arguments.has(kAllNodes)});
-    if (!response) return report(error);
+    auto answer = ask(arguments.control,
+                      requests::HistoryPurge{.path = path, .all_nodes = arguments.has(kAllNodes)});
+    if (!answer.response) return report(answer.error);
+    const responses::Purged purged = answer.decoded();
     // Checked afterwards, because other nodes may have history that this one lacks.
-    if (number_field(*response, {"records"}).value_or(0) == 0 &&
-        list_field(*response, {"snapshots"}).empty() && list_field(*response, {"saves"}).empty()) {
+    if (purged.records == 0 && purged.snapshots.empty() && purged.saves.empty()) {
         code = require_known_path(arguments, path, arguments.operands[0]);
     }
-    (*response)["git_exports"] = json::array();
+    std::vector<std::string> git_exports;
     if (const auto exports = git::read_outcomes(arguments.control)) {
-        for (const git::Outcome& one : *exports)
-            (*response)["git_exports"].push_back(one.directory);
+        for (const git::Outcome& one : *exports) git_exports.push_back(one.directory);
     } else {
         report({kFailed, "cannot list the Git exports: " + exports.error().detail});
     }
-    (*response)["ok"] = code == kOk;
-    if (arguments.json) print_json(*response);
+    (*answer.response)["git_exports"] = git_exports;
+    (*answer.response)["ok"] = code == kOk;
+    if (arguments.json) print_json(*answer.response);
     if (!arguments.json && (code == kOk || arguments.has(kAllNodes)))
-        print_purged(arguments, *response, path);
-    if (const int missed = report_missed(*response); missed != kOk) code = missed;
-    if (const int unmerged = report_unmerged(*response); unmerged != kOk) code = unmerged;
-    for (const json& file : list_field(*response, {"unreadable"})) {
-        code = report({kFailed, file.get<std::string>() +
-                                    ": cannot purge this file because it is corrupt; it may still "
+        print_purged(arguments, purged, git_exports, path);
+    if (const int missed = report_missed(purged); missed != kOk) code = missed;
+    if (const int unmerged = report_unmerged(purged); unmerged != kOk) code = unmerged;
+    for (const std::string& file : purged.unreadable) {
+        code =
+            report({kFailed, file + ": cannot purge this file because it is corrupt; it may still "
                                     "contain the data, so delete it if you do not need it"});
     }
     return code;

@@ -102,12 +102,12 @@ int print_log(const Arguments& arguments, requests::Log request) {
     bool found_path = false;
     for (std::uint64_t left = arguments.number(kCount); left > 0 && std::ferror(stdout) == 0;) {
         request.count = std::min(left, requests::Log::kCountMax);
-        const Answer answer = ask(arguments.control, request);
+        const auto answer = ask(arguments.control, request);
         if (!answer.response) {
             printer.finish(gaps, false);
             return report(answer.error);
         }
-        auto [page, page_gaps] = responses::decode<responses::Log>(*answer.response);
+        auto [page, page_gaps] = answer.decoded();
         for (const responses::RecordGap& gap : page_gaps) {
             // Two pages can end in the same segment.
             if (std::find(gaps.begin(), gaps.end(), gap) == gaps.end()) gaps.push_back(gap);

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-#include <cstdint>
 #include <cstdio>
 
 #include "clients/commands/commands.h"
@@ -11,27 +10,19 @@
 namespace cfsgate::clients {
 namespace {
 
-using nlohmann::json;
-
-void print_entry(const json& entry) {
-    const std::string target = entry.value("target", "");
-    std::printf(
-        "%s %9llu %s %s%s%s\n", mode_text(entry.value("kind", ""), entry.value("mode", 0U)).c_str(),
-        static_cast<unsigned long long>(entry.value("size", std::uint64_t{0})),
-        time_text(entry.value("mtime", 0U)).c_str(), printable(entry.value("name", "")).c_str(),
-        target.empty() ? "" : " -> ", printable(target).c_str());
+void print_entry(const responses::ListedName& entry) {
+    std::printf("%s %9llu %s %s%s\n", mode_text(entry.kind, entry.mode).c_str(),
+                static_cast<unsigned long long>(entry.size), time_text(entry.mtime).c_str(),
+                printable(entry.name).c_str(),
+                entry.target ? printable(" -> " + *entry.target).c_str() : "");
 }
 
 int run_ls(const Arguments& arguments) {
     const std::string path =
         arguments.operands.empty() ? "" : tree_path(arguments, arguments.operands[0]);
-    const Answer answer = ask_store(arguments, requests::Ls{.path = path});
-    if (!answer.response) return report(answer.error);
-    if (arguments.json) {
-        print_json(*answer.response);
-        return kOk;
-    }
-    for (const auto& entry : answer.response->value("entries", json::array())) print_entry(entry);
+    const auto answer = ask_store(arguments, requests::Ls{.path = path});
+    if (!answer.response || arguments.json) return report(arguments, answer);
+    for (const responses::ListedName& entry : answer.decoded().entries) print_entry(entry);
     return kOk;
 }
 

@@ -7,10 +7,8 @@ namespace cfsgate::clients {
 namespace {
 
 int run_mkdir(const Arguments& arguments) {
-    int code = kOk;
     const std::string path = tree_path(arguments, arguments.operands[0]);
-    ask_and_report(arguments, requests::Mkdir{path}, code);
-    return code;
+    return report(arguments, ask(arguments.control, requests::Mkdir{path}));
 }
 
 }  // namespace

@@ -7,7 +7,6 @@ namespace cfsgate::clients {
 namespace {
 
 int run_mv(const Arguments& arguments) {
-    int code = kOk;
     const std::string from = tree_path(arguments, arguments.operands[0]);
     const std::string to = tree_path(arguments, arguments.operands[1]);
     // In priv/, `mv ./new token` would otherwise move a secret to the root, which others can read.
@@ -16,8 +15,7 @@ int run_mv(const Arguments& arguments) {
         return report({kUsage, "ambiguous target '" + arguments.operands[1] + "': for a path in " +
                                    "the root, begin it with " + arguments.mount + hint});
     }
-    ask_and_report(arguments, requests::Mv{.path = from, .target = to}, code);
-    return code;
+    return report(arguments, ask(arguments.control, requests::Mv{.path = from, .target = to}));
 }
 
 }  // namespace

@@ -11,10 +11,9 @@ namespace {
 int run_put(const Arguments& arguments) {
     const auto content = read_input("-");
     if (!content) return report({kFailed, content.error().detail});
-    int code = kOk;
     const std::string path = tree_path(arguments, arguments.operands[0]);
-    ask_and_report(arguments, requests::Put{.path = path, .data = encode_base64(*content)}, code);
-    return code;
+    return report(arguments, ask(arguments.control,
+                                 requests::Put{.path = path, .data = encode_base64(*content)}));
 }
 
 }  // namespace

@@ -7,22 +7,18 @@
 #include "clients/instance/control_client.h"
 #include "clients/instance/known_path.h"
 #include "clients/instance/tree_path.h"
-#include "clients/terminal/json_fields.h"
 #include "clients/terminal/output.h"
 
 namespace cfsgate::clients {
 namespace {
 
-using nlohmann::json;
-
 /// "datacenter.cfg:3: keyboard: de", or the path alone where its name is what was found.
-std::string found_text(const json& found) {
-    const std::string path = text_field(found, {"path"});
-    if (!found.contains("line")) return path;
-    std::string text = text_field(found, {"line", "text"});
+std::string found_text(const responses::Match& found) {
+    if (!found.line) return found.path;
+    std::string text = found.line->text;
     // Proxmox VE indents with tabs, which would be printed as escapes.
     std::ranges::replace(text, '\t', ' ');
-    return path + ":" + text_field(found, {"line", "number"}) + ": " + text;
+    return found.path + ":" + std::to_string(found.line->number) + ": " + text;
 }
 
 int run_search(const Arguments& arguments) {
@@ -33,17 +29,18 @@ int run_search(const Arguments& arguments) {
         request.path = wanted->path;
         if (!wanted->position.empty()) request.at = wanted->position;
     }
-    auto [response, error, body] = ask(arguments.control, request);
-    if (!response) return report(error);
+    auto answer = ask(arguments.control, request);
+    if (!answer.response) return report(answer.error);
+    const responses::Matches matches = answer.decoded();
     int code = kOk;
-    if (request.path && list_field(*response, {"found"}).empty()) {
+    if (request.path && matches.found.empty()) {
         code = require_known_path(arguments, *request.path, arguments.operands[1]);
     }
-    (*response)["ok"] = code == kOk;
-    if (arguments.json) print_json(*response);
+    (*answer.response)["ok"] = code == kOk;
+    if (arguments.json) print_json(*answer.response);
     if (arguments.json || code != kOk) return code;
-    for (const json& found : list_field(*response, {"found"})) print_line(found_text(found));
-    if (is_true(*response, {"more"}))
+    for (const responses::Match& found : matches.found) print_line(found_text(found));
+    if (matches.more)
         return report({kFailed, "too many matches; specify a PATH to narrow the search"});
     return kOk;
 }

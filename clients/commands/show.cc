@@ -1,40 +1,24 @@
 // SPDX-License-Identifier: Apache-2.0
-#include <cstdio>
 
 #include "clients/commands/backup_source.h"
 #include "clients/commands/commands.h"
 #include "clients/history/position.h"
 #include "clients/instance/offline_store.h"
 #include "clients/instance/tree_path.h"
-#include "clients/terminal/json_fields.h"
 #include "clients/terminal/listing.h"
 #include "clients/terminal/table.h"
-#include "store/base/base64.h"
 
 namespace cfsgate::clients {
 namespace {
 
-using nlohmann::json;
-
-int print_file(const json& entry, const std::string& path) {
-    const auto content = decode_base64(text_field(entry, {"data"}));
-    if (!content) return report({kFailed, path + ": invalid response from the daemon"});
-    const std::size_t written = std::fwrite(content->data(), 1, content->size(), stdout);
-    if (written != content->size() || std::fflush(stdout) != 0) {
-        return report({kFailed, "cannot write to standard output"});
-    }
-    return kOk;
-}
-
-void print_directory(const json& directory) {
+void print_directory(const std::vector<responses::ShownEntry>& entries) {
     std::vector<TableRow> rows;
-    for (const json& entry : list_field(directory, {"entries"})) {
-        const bool is_directory = text_field(entry, {"kind"}) == "directory";
-        rows.push_back(
-            {text_field(entry, {"version"}),
-             time_text(static_cast<std::time_t>(number_field(entry, {"mtime"}).value_or(0))),
-             is_directory ? "-" : text_field(entry, {"size"}),
-             text_field(entry, {"name"}) + (is_directory ? "/" : "")});
+    for (const responses::ShownEntry& entry : entries) {
+        const bool is_directory = entry.kind == "directory";
+        rows.push_back({std::to_string(entry.version.value_or(0)),
+                        time_text(entry.mtime.value_or(0)),
+                        is_directory ? "-" : std::to_string(entry.size),
+                        entry.name.value_or("") + (is_directory ? "/" : "")});
     }
     print_lines(table_lines(rows));
 }
@@ -49,16 +33,15 @@ int run_show(const Arguments& arguments) {
                        "show: missing position: specify PATH@VERSION, PATH@TIME or PATH@SNAPSHOT; "
                        "see cfsgate history"});
     }
-    int code = kOk;
     const requests::Show request{
         .path = wanted.path, .at = wanted.position, .change = arguments.json};
-    const Answer answer =
+    const auto answer =
         has_from(arguments) ? show_in_backup(arguments, request) : ask_store(arguments, request);
-    const auto response =
-        report(arguments, with_path_hint(arguments, arguments.operands[0], answer), code);
-    if (!response || arguments.json) return code;
-    if (text_field(*response, {"kind"}) == "file") return print_file(*response, wanted.path);
-    print_directory(*response);
+    if (!answer.response || arguments.json)
+        return report(arguments, with_path_hint(arguments, arguments.operands[0], answer));
+    const responses::Shown shown = answer.decoded();
+    if (shown.kind == "file") return print_content(shown.data.value_or(""), wanted.path);
+    if (shown.entries) print_directory(*shown.entries);
     return kOk;
 }
 

@@ -6,9 +6,7 @@ namespace cfsgate::clients {
 namespace {
 
 int run_snapshot(const Arguments& arguments) {
-    int code = kOk;
-    ask_and_report(arguments, requests::Snapshot{}, code);
-    return code;
+    return report(arguments, ask(arguments.control, requests::Snapshot{}));
 }
 
 }  // namespace

@@ -3,7 +3,6 @@
 
 #include "clients/commands/commands.h"
 #include "clients/instance/control_client.h"
-#include "clients/terminal/json_fields.h"
 
 namespace cfsgate::clients {
 namespace {
@@ -11,10 +10,10 @@ namespace {
 int run_snapshot_create(const Arguments& arguments) {
     requests::SnapshotCreate request;
     if (!arguments.operands.empty()) request.name = arguments.operands[0];
-    int code = kOk;
-    const auto response = ask_and_report(arguments, request, code);
-    if (response && !arguments.json) std::printf("%s\n", text_field(*response, {"name"}).c_str());
-    return code;
+    const auto answer = ask(arguments.control, request);
+    if (!answer.response || arguments.json) return report(arguments, answer);
+    std::puts(answer.decoded().name.c_str());
+    return kOk;
 }
 
 }  // namespace

@@ -6,9 +6,8 @@ namespace cfsgate::clients {
 namespace {
 
 int run_snapshot_delete(const Arguments& arguments) {
-    int code = kOk;
-    ask_and_report(arguments, requests::SnapshotDelete{arguments.operands[0]}, code);
-    return code;
+    return report(arguments,
+                  ask(arguments.control, requests::SnapshotDelete{arguments.operands[0]}));
 }
 
 }  // namespace

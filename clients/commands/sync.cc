@@ -8,10 +8,8 @@ namespace {
 
 /// The path is looked up afterwards: another node may just have made it.
 int run_sync(const Arguments& arguments) {
-    int code = kOk;
-    if (!ask_and_report(arguments, requests::Sync{}, code) || arguments.operands.empty()) {
-        return code;
-    }
+    const int code = report(arguments, ask(arguments.control, requests::Sync{}));
+    if (code != kOk || arguments.operands.empty()) return code;
     const std::string path = tree_path(arguments, arguments.operands[0]);
     const Answer found = ask(arguments.control, requests::Ls{path});
     return found.response ? kOk : report(found.error);

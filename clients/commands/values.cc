@@ -3,7 +3,6 @@
 
 #include "clients/commands/commands.h"
 #include "clients/instance/control_client.h"
-#include "clients/terminal/json_fields.h"
 #include "clients/terminal/table.h"
 
 namespace cfsgate::clients {
@@ -15,20 +14,18 @@ int run_values(const Arguments& arguments) {
     if (!arguments.operands.empty()) request.node = arguments.operands[0];
     const bool one = arguments.operands.size() > 1;
     if (one) request.key = arguments.operands[1];
-    int code = kOk;
-    const auto response = ask_and_report(arguments, request, code);
-    if (!response || arguments.json) return code;
+    const auto answer = ask(arguments.control, request);
+    if (!answer.response || arguments.json) return report(arguments, answer);
     std::vector<TableRow> rows;
-    for (const auto& value : list_field(*response, {"values"})) {
+    for (const responses::Value& value : answer.decoded().values) {
         if (one) {
-            std::puts(text_field(value, {"value"}).c_str());
-            return code;
+            std::puts(value.value.c_str());
+            return kOk;
         }
-        rows.push_back({text_field(value, {"node"}), text_field(value, {"key"}),
-                        text_field(value, {"version"}), text_field(value, {"value"})});
+        rows.push_back({value.node, value.key, std::to_string(value.version), value.value});
     }
     print_lines(table_lines(rows));
-    return code;
+    return kOk;
 }
 
 }  // namespace

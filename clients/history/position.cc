@@ -5,7 +5,6 @@
 #include <ctime>
 
 #include "clients/instance/offline_store.h"
-#include "clients/terminal/json_fields.h"
 #include "clients/terminal/listing.h"
 #include "clients/terminal/moment.h"
 #include "store/base/numbers.h"
@@ -15,12 +14,9 @@ namespace cfsgate::clients {
 namespace {
 
 bool has_snapshot_named(const Arguments& arguments, const std::string& name) {
-    const Answer list = ask_store(arguments, requests::SnapshotList{});
-    if (!list.response) return false;  // the request that follows reports it
-    const auto& snapshots = list_field(*list.response, {"snapshots"});
-    return std::any_of(snapshots.begin(), snapshots.end(), [&](const auto& snapshot) {
-        return text_field(snapshot, {"name"}) == name;
-    });
+    // The request that follows reports a failure.
+    const responses::Snapshots list = ask_store(arguments, requests::SnapshotList{}).decoded();
+    return std::ranges::count(list.snapshots, name, &responses::Snapshot::name) > 0;
 }
 
 }  // namespace

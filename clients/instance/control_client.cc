@@ -12,6 +12,7 @@
 #include <string_view>
 
 #include "clients/terminal/output.h"
+#include "store/base/base64.h"
 #include "store/base/json_bytes.h"
 #include "store/base/unique_fd.h"
 
@@ -111,14 +112,22 @@ int report(const AskError& error) {
     return error.code;
 }
 
-std::optional<json> report(const Arguments& arguments, Answer answer, int& code) {
-    if (!answer.response) {
-        code = report(answer.error);
-        return {};
-    }
-    code = kOk;
+int report(const Arguments& arguments, const Answer& answer) {
+    if (!answer.response) return report(answer.error);
     if (arguments.json) print_json(*answer.response);
-    return std::move(answer.response);
+    return kOk;
+}
+
+int finish_output() {
+    if (std::fflush(stdout) == 0 && std::ferror(stdout) == 0) return kOk;
+    return report({kFailed, "cannot write to standard output"});
+}
+
+int print_content(const std::string& data, const std::string& path) {
+    const auto content = decode_base64(data);
+    if (!content) return report({kFailed, path + ": invalid response from the daemon"});
+    std::fwrite(content->data(), 1, content->size(), stdout);
+    return finish_output();
 }
 
 }  // namespace cfsgate::clients

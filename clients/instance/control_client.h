@@ -26,24 +26,41 @@ struct Answer {
     std::string body = {};                   ///< the bytes behind the response (request `tree`)
 };
 
+template <class Request>
+struct AnswerTo : Answer {
+    /// Has only default values if there is no response. `--json` prints `response` instead, which
+    /// has exactly the keys of the daemon's version.
+    typename Request::Response decoded() const {
+        if (!response) return {};
+        return responses::decode<typename Request::Response>(*response);
+    }
+};
+
 /// A request as JSON, for those that keep one to send it later.
 Answer ask_encoded(const std::string& control, const nlohmann::json& request);
 /// Sends one request of gateway/api/requests.h and waits for its response.
 template <class Request>
-Answer ask(const std::string& control, const Request& request) {
-    return ask_encoded(control, requests::encode(request));
+AnswerTo<Request> ask(const std::string& control, const Request& request) {
+    return {ask_encoded(control, requests::encode(request))};
 }
 
 /// Prints an error in the form of all messages. Returns its exit code.
 int report(const AskError& error);
-std::optional<nlohmann::json> report(const Arguments& arguments, Answer answer, int& code);
+/// Prints the error, or with --json the response. Returns the exit code.
+int report(const Arguments& arguments, const Answer& answer);
+/// After the last output: fails if any of it was lost.
+int finish_output();
+/// Prints the base64 `data` of a response about `path`. Returns the exit code.
+int print_content(const std::string& data, const std::string& path);
 
 /// ask(), then prints the error, or with --json the response. Nothing is returned in the first case,
 /// with the exit code in `code`.
 template <class Request>
 std::optional<nlohmann::json> ask_and_report(const Arguments& arguments, const Request& request,
                                              int& code) {
-    return report(arguments, ask(arguments.control, request), code);
+    Answer answer = ask(arguments.control, request);
+    code = report(arguments, answer);
+    return std::move(answer.response);
 }
 
 }  // namespace cfsgate::clients

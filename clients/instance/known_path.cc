@@ -3,7 +3,6 @@
 
 #include "clients/instance/offline_store.h"
 #include "clients/instance/tree_path.h"
-#include "clients/terminal/json_fields.h"
 
 namespace cfsgate::clients {
 namespace {
@@ -21,30 +20,25 @@ public:
     bool is_in_journal() {
         requests::Log request{.path = path_};
         while (true) {
-            const Answer answer = query(request);
-            if (!answer.response) return false;
-            const auto& records = list_field(*answer.response, {"records"});
-            for (const nlohmann::json& record : records) {
+            const std::vector<responses::Record> records = query(request).decoded().records;
+            for (const responses::Record& record : records) {
                 // A state transfer has no path, and matches every query.
-                if (record.contains("path")) return true;
+                if (record.path) return true;
             }
             if (records.size() < request.count) return false;
-            request.from = number_field(records.back(), {"sequence"}).value_or(0);
+            request.from = records.back().sequence;
         }
     }
 
     bool is_in_saves() {
-        const Answer answer = query(requests::History{.path = path_, .count = 1});
-        return answer.response && !list_field(*answer.response, {"edits"}).empty();
+        return !query(requests::History{.path = path_, .count = 1}).decoded().edits.empty();
     }
 
     bool is_in_snapshot() {
-        const Answer list = query(requests::SnapshotList{});
-        if (!list.response) return false;
-        for (const nlohmann::json& snapshot : list_field(*list.response, {"snapshots"})) {
+        const responses::Snapshots list = query(requests::SnapshotList{}).decoded();
+        for (const responses::Snapshot& snapshot : list.snapshots) {
             // Unlike `show`, `diff` also finds a file whose content was purged.
-            const requests::Diff request{
-                .path = path_, .at = text_field(snapshot, {"name"}), .names = true};
+            const requests::Diff request{.path = path_, .at = snapshot.name, .names = true};
             if (query(request).response) return true;
         }
         return false;
@@ -55,8 +49,8 @@ public:
 
 private:
     template <class Request>
-    Answer query(const Request& request) {
-        Answer answer = ask_store(arguments_, request);
+    AnswerTo<Request> query(const Request& request) {
+        auto answer = ask_store(arguments_, request);
         const bool is_absent = answer.error.name == "NotFound" ||
                                answer.error.name == "NotDirectory" ||
                                answer.error.name == "NotImplemented";

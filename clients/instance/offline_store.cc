@@ -52,8 +52,8 @@ Result<store::Salvage> read_store_files(const Arguments& arguments, store::Loss 
 }
 
 template <class Request>
-Result<nlohmann::json> answer_from_files(const Arguments& arguments, const store::Salvage& found,
-                                         Request request) {
+Result<typename Request::Response> answer_from_files(const Arguments& arguments,
+                                                     const store::Salvage& found, Request request) {
     const store::MemoryTree& tree = found.tree;
     if constexpr (std::same_as<Request, requests::Get>) {
         request.path = CFSGATE_TRY(follow_links_offline(arguments, request.path));
@@ -158,32 +158,25 @@ std::string stopped_lineage(const Arguments& arguments, const store::Salvage& fo
         arguments.state, {found.state.ids.store, found.tree.journal(), found.tree.head().version});
 }
 
-Answer as_answer(Result<nlohmann::json> result) {
-    if (!result) {
-        return {{}, {kFailed, result.error().detail, std::string(to_string(result.error().code))}};
-    }
-    (*result)["ok"] = true;
-    return {std::move(*result), {}};
-}
-
 template <class Request>
-Answer ask_store(const Arguments& arguments, const Request& request) {
-    Answer answer = ask(arguments.control, request);
+AnswerTo<Request> ask_store(const Arguments& arguments, const Request& request) {
+    auto answer = ask(arguments.control, request);
     if (answer.response || answer.error.code != kNotReachable || !arguments.may_read_files ||
         !(arguments.control.empty() || store::Store::exists(arguments.state))) {
         return answer;
     }
     OfflineTree offline = read_state(arguments, store::Loss::Accept);
-    if (!offline.store) return {{}, offline.error};
-    return as_answer(answer_from_files(arguments, *offline.store, request));
+    if (!offline.store) return {{{}, offline.error}};
+    return {as_answer(answer_from_files(arguments, *offline.store, request))};
 }
-template Answer ask_store(const Arguments&, const requests::Diff&);
-template Answer ask_store(const Arguments&, const requests::Get&);
-template Answer ask_store(const Arguments&, const requests::History&);
-template Answer ask_store(const Arguments&, const requests::Log&);
-template Answer ask_store(const Arguments&, const requests::Ls&);
-template Answer ask_store(const Arguments&, const requests::Show&);
-template Answer ask_store(const Arguments&, const requests::SnapshotList&);
+template AnswerTo<requests::Diff> ask_store(const Arguments&, const requests::Diff&);
+template AnswerTo<requests::Get> ask_store(const Arguments&, const requests::Get&);
+template AnswerTo<requests::History> ask_store(const Arguments&, const requests::History&);
+template AnswerTo<requests::Log> ask_store(const Arguments&, const requests::Log&);
+template AnswerTo<requests::Ls> ask_store(const Arguments&, const requests::Ls&);
+template AnswerTo<requests::Show> ask_store(const Arguments&, const requests::Show&);
+template AnswerTo<requests::SnapshotList> ask_store(const Arguments&,
+                                                    const requests::SnapshotList&);
 
 Answer ask_holder(const Arguments& arguments, const nlohmann::json& request,
                   const AskError& in_use) {

@@ -46,11 +46,19 @@ Result<std::string> follow_links_offline(const Arguments& arguments, const std::
 std::string stopped_lineage(const Arguments& arguments, const store::Salvage& found);
 
 /// The result of a function in gateway/queries, in the form of the daemon's response.
-Answer as_answer(Result<nlohmann::json> result);
+template <class Response>
+Answer as_answer(const Result<Response>& result) {
+    if (!result) {
+        return {{}, {kFailed, result.error().detail, std::string(to_string(result.error().code))}};
+    }
+    nlohmann::json response = responses::encode(*result);
+    response["ok"] = true;
+    return {std::move(response), {}};
+}
 
 /// Asks the daemon. If none responds and the command may read the store's files, it answers from
 /// them, and holds their lock only meanwhile. offline_store.cc lists the requests.
 template <class Request>
-Answer ask_store(const Arguments& arguments, const Request& request);
+AnswerTo<Request> ask_store(const Arguments& arguments, const Request& request);
 
 }  // namespace cfsgate::clients

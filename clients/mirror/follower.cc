@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "clients/instance/control_client.h"
-#include "clients/terminal/json_fields.h"
 #include "store/model/path.h"
 
 namespace cfsgate::clients::mirror {
@@ -34,18 +33,10 @@ bool Follower::succeeded(const Result<T>& result) {
 }
 
 Result<Follower::Fetched> Follower::fetch(const std::string& source) const {
-    Answer answer = ask(control_, requests::Fetch{.path = source});
+    auto answer = ask(control_, requests::Fetch{.path = source});
     if (!answer.response) return daemon_failure(answer.error);
-    const nlohmann::json& response = *answer.response;
-    Fetched entry;
-    entry.source = text_field(response, {"path"});
-    entry.kind = text_field(response, {"kind"});
-    entry.version = number_field(response, {"version"}).value_or(0);
-    entry.mtime = static_cast<std::int64_t>(number_field(response, {"mtime"}).value_or(0));
-    entry.is_open_for_writing = is_true(response, {"open_for_writing"});
-    for (const auto& name : list_field(response, {"names"}))
-        entry.names.insert(text_field(name, {}));
-    entry.content = std::move(answer.body);
+    Fetched entry = answer.decoded();
+    entry.body = std::move(answer.body);
     return entry;
 }
 
@@ -64,64 +55,61 @@ Status Follower::advance(std::chrono::milliseconds wait) {
 
 Status Follower::compare_all() {
     // First, so that the feed repeats whatever changes during the comparison.
-    const Answer present = ask(control_, requests::Watch{});
+    const auto present = ask(control_, requests::Watch{});
     if (!present.response) return daemon_failure(present.error);
     std::vector<SelectedPath> paths;
     missing_.clear();
     for (const std::string& path : declaration_.paths) {
         const Fetched entry = CFSGATE_TRY(fetch(join_path(declaration_.base, path)));
         if (entry.kind == "virtual") {
-            return fail(Errno::Invalid, declaration_.file + ": cannot mirror " + entry.source +
+            return fail(Errno::Invalid, declaration_.file + ": cannot mirror " + entry.path +
                                             ": changes of virtual files are not reported");
         }
-        if (entry.kind == "missing") missing_.push_back(entry.source);
-        paths.push_back({path, entry.source});
+        if (entry.kind == "missing") missing_.push_back(entry.path);
+        paths.push_back({path, entry.path});
     }
     selection_ = Selection(std::move(paths));
     failure_.reset();
     CFSGATE_TRY(update("", {.is_comparison = true}));
-    cursor_ = text_field(*present.response, {"cursor"});
+    cursor_ = present.decoded().cursor;
     return {};
 }
 
 std::map<std::string, Follower::Cause> Follower::affected_copies(
-    const nlohmann::json::array_t& events) const {
+    const std::vector<responses::Record>& events) const {
     std::map<std::string, Cause> copies;
-    for (const nlohmann::json& event : events) {
-        const std::string what = text_field(event, {"what"});
-        if (what == "mtime") continue;
-        for (const std::string& copy : selection_.copies_of(text_field(event, {"path"}))) {
+    for (const responses::Record& event : events) {
+        if (event.what == "mtime") continue;
+        for (const std::string& copy : selection_.copies_of(event.path.value_or(""))) {
             copies.try_emplace(copy);
         }
-        if (what != "rename") continue;
-        for (const std::string& copy : selection_.copies_of(text_field(event, {"target"}))) {
-            copies[copy].renames.insert(number_field(event, {"version"}).value_or(0));
+        if (event.what != "rename") continue;
+        for (const std::string& copy : selection_.copies_of(event.target.value_or(""))) {
+            copies[copy].renames.insert(event.version);
         }
     }
     return copies;
 }
 
 Status Follower::follow(std::chrono::milliseconds wait) {
-    const Answer answer =
+    const auto answer =
         ask(control_, requests::Watch{.paths = selection_.sources(),
                                       .since = cursor_,
                                       .wait_ms = static_cast<std::uint64_t>(wait.count())});
     // The change at the cursor is no longer in the journal.
     if (answer.error.name == "NotFound") return compare_all();
     if (!answer.response) return daemon_failure(answer.error);
-    const nlohmann::json::array_t& events = list_field(*answer.response, {"events"});
-    if (std::any_of(events.begin(), events.end(), [](const nlohmann::json& event) {
-            return text_field(event, {"what"}) == "replaced";
-        })) {
+    const responses::Feed feed = answer.decoded();
+    if (std::ranges::count(feed.events, "replaced", &responses::Record::what) > 0) {
         unsettled_.clear();
         return compare_all();
     }
-    auto copies = affected_copies(events);
+    auto copies = affected_copies(feed.events);
     for (const auto& [copy, state] : unsettled_) {
         if (Clock::now() >= state.seen + kSettleTime) copies.try_emplace(copy);
     }
     for (const auto& [copy, cause] : copies) CFSGATE_TRY(update(copy, cause));
-    cursor_ = text_field(*answer.response, {"cursor"});
+    cursor_ = feed.cursor;
     return {};
 }
 
@@ -133,7 +121,7 @@ Status Follower::update(const std::string& copy, const Cause& cause) {
     const auto source = selection_.source_of(copy);
     Fetched entry = source ? CFSGATE_TRY(fetch(*source)) : Fetched();
     // A link could lead to private files.
-    if (entry.source != source) entry = {};
+    if (entry.path != source) entry = {};
     if (entry.kind == "file" && names.empty()) return update_file(copy, std::move(entry), cause);
     if (entry.kind != "directory" && !is_permanent) {
         const auto exists = target_.has(copy);
@@ -147,7 +135,7 @@ Status Follower::update(const std::string& copy, const Cause& cause) {
     unsettled_.erase(copy);
     auto present = target_.make_directory(copy);
     if (!succeeded(present)) return {};
-    names.merge(entry.names);
+    if (entry.names) names.insert(entry.names->begin(), entry.names->end());
     names.merge(*present);
     for (const std::string& name : names) {
         CFSGATE_TRY(update(join_path(copy, name), {.is_comparison = cause.is_comparison}));
@@ -156,26 +144,29 @@ Status Follower::update(const std::string& copy, const Cause& cause) {
 }
 
 Status Follower::update_file(const std::string& copy, Fetched file, const Cause& cause) {
-    const auto is_current = target_.holds(copy, file.content);
+    std::string content = std::move(file.body).value_or("");
+    const std::uint64_t version = file.version.value_or(0);
+    const auto is_current = target_.holds(copy, content);
     if (!succeeded(is_current) || *is_current) {
         unsettled_.erase(copy);
         return {};
     }
-    const bool is_old = cause.is_comparison && file.mtime + kSettledAgeSeconds < std::time(nullptr);
-    if (!cause.renames.contains(file.version)) {
+    const bool is_old =
+        cause.is_comparison && file.mtime.value_or(0) + kSettledAgeSeconds < std::time(nullptr);
+    if (!cause.renames.contains(version)) {
         const auto earlier = unsettled_.find(copy);
         if (earlier != unsettled_.end() && earlier->second.content &&
             cause.renames.contains(earlier->second.version)) {
             succeeded(target_.write(copy, *earlier->second.content));
             unsettled_.erase(earlier);
         }
-        const bool is_quiet = has_settled(copy, file.version) || is_old;
-        if (!is_quiet || file.is_open_for_writing) {
-            if (!cause.renames.empty()) unsettled_.at(copy).content = std::move(file.content);
+        const bool is_quiet = has_settled(copy, version) || is_old;
+        if (!is_quiet || file.open_for_writing.value_or(false)) {
+            if (!cause.renames.empty()) unsettled_.at(copy).content = std::move(content);
             return {};
         }
     }
-    succeeded(target_.write(copy, file.content));
+    succeeded(target_.write(copy, content));
     unsettled_.erase(copy);
     return {};
 }

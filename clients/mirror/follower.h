@@ -17,7 +17,7 @@
 #include "clients/mirror/declaration.h"
 #include "clients/mirror/selection.h"
 #include "clients/mirror/target.h"
-#include "store/base/json.h"
+#include "gateway/api/responses_files.h"
 
 namespace cfsgate::clients::mirror {
 
@@ -47,15 +47,7 @@ public:
     const std::vector<std::string>& missing() const { return missing_; }
 
 private:
-    struct Fetched {
-        std::string source;
-        std::string kind;
-        std::uint64_t version = 0;
-        std::int64_t mtime = 0;
-        bool is_open_for_writing = false;
-        std::set<std::string> names;
-        std::string content;
-    };
+    using Fetched = responses::Fetched;
     /// Why a copy is looked at.
     struct Cause {
         std::set<std::uint64_t> renames = {};  ///< the versions that were renamed into place
@@ -72,7 +64,8 @@ private:
     Result<Fetched> fetch(const std::string& source) const;
     Status compare_all();
     Status follow(std::chrono::milliseconds wait);
-    std::map<std::string, Cause> affected_copies(const nlohmann::json::array_t& events) const;
+    std::map<std::string, Cause> affected_copies(
+        const std::vector<responses::Record>& events) const;
     Status update(const std::string& copy, const Cause& cause);
     Status update_file(const std::string& copy, Fetched file, const Cause& cause);
     bool has_settled(const std::string& copy, std::uint64_t version);

@@ -9,7 +9,6 @@
 #include <utility>
 
 #include "clients/instance/control_client.h"
-#include "clients/terminal/json_fields.h"
 #include "clients/terminal/listing.h"
 #include "store/base/directories.h"
 #include "store/base/files.h"
@@ -22,6 +21,14 @@ namespace cfsgate::clients::mirror {
 namespace {
 
 constexpr const char* kLockSuffix = ".lock";
+
+/// The content of a progress file.
+struct ProgressRecord : Progress {
+    std::string declaration;
+    std::string target;
+
+    CFSGATE_FIELDS(declaration, target, sources, cursor, problem);
+};
 
 std::string progress_directory(const std::string& control) { return control + ".mirrors"; }
 
@@ -38,19 +45,18 @@ bool is_locked(const std::string& path) {
     return file && ::fcntl(file->get(), F_OFD_GETLK, &lock) == 0 && lock.l_type != F_UNLCK;
 }
 
-std::string find_missed_change(const std::string& control, const nlohmann::json& record) {
-    const auto cursor = store::parse_cursor(text_field(record, {"cursor"}));
+std::string find_missed_change(const std::string& control, const Progress& record) {
+    const auto cursor = store::parse_cursor(record.cursor);
     if (!cursor) return "its first copy is not complete";
-    for (const nlohmann::json& source : list_field(record, {"sources"})) {
-        const Answer answer = ask(control, requests::Log{.path = text_field(source, {}),
-                                                         .count = 1,
-                                                         .oldest_first = true,
-                                                         .from = cursor->record.value()});
+    for (const std::string& source : record.sources) {
+        const auto answer = ask(
+            control,
+            requests::Log{
+                .path = source, .count = 1, .oldest_first = true, .from = cursor->record.value()});
         if (!answer.response) return "cannot check its progress: " + answer.error.text;
-        for (const nlohmann::json& change : list_field(*answer.response, {"records"})) {
-            const auto time = static_cast<std::time_t>(number_field(change, {"time"}).value_or(0));
-            if (std::time(nullptr) - time <= kLagMax.count()) continue;
-            return "it has not copied the changes since " + time_text(time);
+        for (const responses::Record& change : answer.decoded().records) {
+            if (std::time(nullptr) - change.time <= kLagMax.count()) continue;
+            return "it has not copied the changes since " + time_text(change.time);
         }
     }
     return {};
@@ -75,11 +81,8 @@ Result<ProgressFile> ProgressFile::open(const std::string& control,
 
 Status ProgressFile::update(const Progress& progress) {
     if (written_ == progress) return {};
-    nlohmann::json record{{"declaration", declaration_.file},
-                          {"target", declaration_.target},
-                          {"sources", progress.sources},
-                          {"cursor", progress.cursor},
-                          {"problem", progress.problem}};
+    nlohmann::json record =
+        responses::encode(ProgressRecord{progress, declaration_.file, declaration_.target});
     encode_byte_strings(record);
     CFSGATE_TRY(write_file_atomically(path_, record.dump(), 0600, Flush::No));
     written_ = progress;
@@ -100,12 +103,12 @@ std::vector<MirrorStatus> read_mirror_statuses(const std::string& control) {
         if (!is_valid_name(name)) continue;
         const std::string path = directory + "/" + name;
         const auto text = read_small_file(path, limits::kFileBytesMax);
-        auto record = nlohmann::json::parse(text.value_or(""), nullptr, false);
-        decode_byte_strings(record);
-        MirrorStatus mirror{name, text_field(record, {"target"}), is_locked(path + kLockSuffix),
-                            text_field(record, {"problem"})};
+        auto document = nlohmann::json::parse(text.value_or(""), nullptr, false);
+        decode_byte_strings(document);
+        const auto record = responses::decode<ProgressRecord>(document);
+        MirrorStatus mirror{name, record.target, is_locked(path + kLockSuffix), record.problem};
         if (!mirror.is_running) {
-            if (!exists(text_field(record, {"declaration"}))) continue;
+            if (!exists(record.declaration)) continue;
             mirror.problem =
                 "it is not running" + (mirror.problem.empty() ? "" : ": " + mirror.problem);
         } else if (mirror.problem.empty()) {

@@ -1,10 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "clients/nfs/commands.h"
 
-#include <cstdio>
 #include <utility>
 
-#include "clients/instance/control_client.h"
 #include "clients/nfs/path.h"
 
 namespace cfsgate::clients {
@@ -59,11 +57,6 @@ std::string target_of(NfsConnection& nfs, const std::string& path,
                       const NfsAttributes& attributes) {
     if (attributes.kind != "symlink") return {};
     return nfs.read_link(path).value_or(std::string());
-}
-
-int finish_output() {
-    if (std::fflush(stdout) == 0 && std::ferror(stdout) == 0) return kOk;
-    return report({kFailed, "cannot write to standard output"});
 }
 
 int to_exit_code(const Status& status) { return status ? kOk : report_nfs(status.error()); }

@@ -8,8 +8,8 @@
 
 #include "clients/cli/arguments.h"
 #include "clients/cli/settings.h"
+#include "clients/instance/control_client.h"
 #include "clients/nfs/connection.h"
-#include "clients/terminal/exit_code.h"
 #include "store/base/json.h"
 
 namespace cfsgate::clients {
@@ -34,8 +34,6 @@ std::unique_ptr<NfsConnection> open_nfs(const Arguments& arguments, int& code);
 /// Prints what failed. Returns the exit code.
 int report_nfs(const Error& error);
 int to_exit_code(const Status& status);
-/// After the last output: fails where it did not get out.
-int finish_output();
 
 /// Operand `index` as a path inside the export; the root where it is missing.
 std::string nfs_path(const Arguments& arguments, std::size_t index = 0);

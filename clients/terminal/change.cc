@@ -9,10 +9,6 @@
 namespace cfsgate::clients {
 namespace {
 
-std::string count_text(const std::optional<std::uint64_t>& count) {
-    return count ? std::to_string(*count) : "";
-}
-
 std::string extent_of(const responses::Record& record) {
     std::string text = count_text(record.bytes) + " bytes at " + count_text(record.offset);
     if (!record.truncate.value_or(false)) return text;
@@ -20,6 +16,10 @@ std::string extent_of(const responses::Record& record) {
 }
 
 }  // namespace
+
+std::string count_text(const std::optional<std::uint64_t>& count) {
+    return count ? std::to_string(*count) : "";
+}
 
 std::string author_name(const responses::Author& by) {
     const std::string who = by.user.value_or(by.login.value_or(std::to_string(by.uid)));

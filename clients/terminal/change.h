@@ -8,6 +8,9 @@
 
 namespace cfsgate::clients {
 
+/// Empty if it is unknown.
+std::string count_text(const std::optional<std::uint64_t>& count);
+
 /// The Proxmox VE user, else the user who logged in, else the process owner.
 std::string author_name(const responses::Author& by);
 /// The one who made it, such as "kim@pve, pvedaemon". Empty if this node does not know.

@@ -34,9 +34,4 @@ std::string group_text(std::uint32_t gid) {
     return found == nullptr ? std::to_string(gid) : found->gr_name;
 }
 
-std::string time_field(const nlohmann::json& from, FieldPath path) {
-    const auto seconds = number_field(from, path);
-    return seconds ? time_text(static_cast<std::time_t>(*seconds)) : "-";
-}
-
 }  // namespace cfsgate::clients

@@ -18,7 +18,5 @@ std::string mode_text(std::string_view kind, std::uint32_t mode);
 /// Name of a user or group as this host knows it, else the number.
 std::string user_text(std::uint32_t uid);
 std::string group_text(std::uint32_t gid);
-/// time_text() of a field in seconds since 1970; "-" if it is missing.
-std::string time_field(const nlohmann::json& from, FieldPath path);
 
 }  // namespace cfsgate::clients

@@ -6,9 +6,6 @@
 // member unchanged and is reported by its key. What follows from a mismatch is the caller's
 // decision. The daemon refuses the request (request_codec.h), while a client still shows the rest of
 // a response (responses.h).
-//
-// These templates are slow to compile for large structs, so responses.cc instantiates them once for
-// all users of the responses.
 #pragma once
 
 #include <concepts>

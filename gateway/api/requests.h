@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // The requests of the control socket, for both ends of it: `cfsgate` fills in such a struct, and the
 // daemon gets it back. So the name of a field is written once. docs/reference/api.md has them for others.
+// `Response` is what the daemon returns: void if it only reports success.
 //
 // A missing field has the value that it has here, except that a string is required unless it is
 // optional. A new field must be an optional, a boolean or a list; see request_codec.h.
@@ -13,11 +14,14 @@
 #include <vector>
 
 #include "gateway/api/request_codec.h"
+#include "gateway/api/responses_files.h"
+#include "gateway/api/responses_maintenance.h"
 #include "store/base/fields.h"
 
 namespace cfsgate::requests {
 
 struct Status {
+    using Response = responses::Status;
     static constexpr const char* kCommand = "status";
     bool checksum = false;
 
@@ -28,33 +32,42 @@ struct NoFields {
     static void fields(auto&, auto&&) {}
 };
 struct Check : NoFields {
+    using Response = responses::Checked;
     static constexpr const char* kCommand = "check";
 };
 struct Metrics : NoFields {
+    using Response = responses::Metrics;
     static constexpr const char* kCommand = "metrics";
 };
 struct NfsClients : NoFields {
+    using Response = responses::NfsClients;
     static constexpr const char* kCommand = "nfs-clients";
 };
 struct Snapshot : NoFields {
+    using Response = void;
     static constexpr const char* kCommand = "snapshot";
 };
 struct SnapshotList : NoFields {
+    using Response = responses::Snapshots;
     static constexpr const char* kCommand = "snapshot-list";
 };
 struct Sync : NoFields {
+    using Response = void;
     static constexpr const char* kCommand = "sync";
 };
 struct Tree : NoFields {
+    using Response = responses::BackedUp;
     static constexpr const char* kCommand = "tree";
 };
 struct Verify : NoFields {
+    using Response = void;
     static constexpr const char* kCommand = "verify";
 };
 
 // --- Files that the daemon writes. Paths are absolute. `cfsgate` uses Tree instead ---
 
 struct Backup {
+    using Response = responses::BackedUp;
     static constexpr const char* kCommand = "backup";
     std::string file;
     std::optional<std::string> temporary = {};  ///< in the directory of `file`
@@ -63,6 +76,7 @@ struct Backup {
     CFSGATE_FIELDS(file, temporary, force);
 };
 struct Export {
+    using Response = responses::Exported;
     static constexpr const char* kCommand = "export";
     std::string file;
 
@@ -72,6 +86,7 @@ struct Export {
 // --- The tree as it is ---
 
 struct Get {
+    using Response = responses::Content;
     static constexpr const char* kCommand = "get";
     std::string path;
 
@@ -79,12 +94,14 @@ struct Get {
 };
 /// A stored entry with its content or names, all of one version. A missing one is no error.
 struct Fetch {
+    using Response = responses::Fetched;
     static constexpr const char* kCommand = "fetch";
     std::string path;
 
     CFSGATE_FIELDS(path);
 };
 struct Ls {
+    using Response = responses::Listing;
     static constexpr const char* kCommand = "ls";
     std::string path;
     std::uint64_t from = 0;  ///< leaves out so many of the first entries, by name
@@ -94,6 +111,7 @@ struct Ls {
 };
 /// Names and contents, but nothing private. Without regard to the case of ASCII letters.
 struct Search {
+    using Response = responses::Matches;
     static constexpr const char* kCommand = "search";
     static constexpr std::uint64_t kCountMax = 1000;
     std::string text;
@@ -104,6 +122,7 @@ struct Search {
     CFSGATE_FIELDS(text, path, at, count);
 };
 struct Put {
+    using Response = void;
     static constexpr const char* kCommand = "put";
     std::string path;
     std::string data;  ///< in base64
@@ -111,18 +130,21 @@ struct Put {
     CFSGATE_FIELDS(path, data);
 };
 struct Rm {
+    using Response = void;
     static constexpr const char* kCommand = "rm";
     std::string path;
 
     CFSGATE_FIELDS(path);
 };
 struct Mkdir {
+    using Response = void;
     static constexpr const char* kCommand = "mkdir";
     std::string path;
 
     CFSGATE_FIELDS(path);
 };
 struct Mv {
+    using Response = void;
     static constexpr const char* kCommand = "mv";
     std::string path;
     std::string target;
@@ -133,6 +155,7 @@ struct Mv {
 // --- The past. Positions are as store::parse_position() reads them ---
 
 struct Log {
+    using Response = responses::Log;
     static constexpr const char* kCommand = "log";
     static constexpr std::uint64_t kCountMax = 1000;
     std::optional<std::string> path = {};  ///< without it everything
@@ -147,6 +170,7 @@ struct Log {
 /// Answers as soon as there is a change, or after `wait_ms` without one. Its cursor is the next one's
 /// `since`. Without `since` it answers at once, with the cursor of the present.
 struct Watch {
+    using Response = responses::Feed;
     static constexpr const char* kCommand = "watch";
     static constexpr std::uint64_t kCountMax = 10000;
     static constexpr std::uint64_t kWaitMsMax = 30000;
@@ -158,6 +182,7 @@ struct Watch {
     CFSGATE_FIELDS(paths, since, count, wait_ms);
 };
 struct Show {
+    using Response = responses::Shown;
     static constexpr const char* kCommand = "show";
     std::string path;
     std::string at;
@@ -169,6 +194,7 @@ struct Show {
     CFSGATE_FIELDS(path, at, hide_private, change, from, count);
 };
 struct Diff {
+    using Response = responses::Differences;
     static constexpr const char* kCommand = "diff";
     std::string path;
     std::string at;
@@ -180,6 +206,7 @@ struct Diff {
 };
 /// Edits, newest first.
 struct History {
+    using Response = responses::Edits;
     static constexpr const char* kCommand = "history";
     static constexpr std::uint64_t kCountMax = 1000;
     std::optional<std::string> path = {};  ///< without it everything
@@ -197,6 +224,7 @@ struct History {
 };
 /// The files after a journal record, or in the first later state that history has.
 struct SavedState {
+    using Response = responses::SavedState;
     static constexpr const char* kCommand = "saved-state";
     static constexpr bool kReturnsPaths = true;
     std::uint64_t from = 0;
@@ -205,6 +233,7 @@ struct SavedState {
 };
 /// The next changes of those files, oldest first.
 struct Saves {
+    using Response = responses::Saves;
     static constexpr const char* kCommand = "saves";
     static constexpr bool kReturnsPaths = true;
     std::uint64_t after = 0;  ///< a journal record
@@ -212,12 +241,14 @@ struct Saves {
     CFSGATE_FIELDS(after);
 };
 struct Checkout {
+    using Response = responses::CheckedOut;
     static constexpr const char* kCommand = "checkout";
     std::string at;
 
     CFSGATE_FIELDS(at);
 };
 struct Try {
+    using Response = responses::Trial;
     static constexpr const char* kCommand = "try";
     std::vector<std::string> paths = {};
     std::uint32_t seconds = 0;
@@ -225,6 +256,7 @@ struct Try {
     CFSGATE_FIELDS(paths, seconds);
 };
 struct Confirm {
+    using Response = responses::Trial;
     static constexpr const char* kCommand = "confirm";
     std::optional<std::string> node = {};  ///< that started the trial
 
@@ -235,6 +267,7 @@ struct Rollback : Confirm {
 };
 /// A position, a time, a file or `undo`; a path or all.
 struct Restore {
+    using Response = responses::Restored;
     static constexpr const char* kCommand = "restore";
     std::optional<std::string> path = {};
     bool all = false;
@@ -259,6 +292,7 @@ struct Restore {
                    guests, reviewed, undo, edit, guest, edit_version, plan);
 };
 struct Merge {
+    using Response = std::optional<responses::Merged>;  ///< empty with `rejoin`
     static constexpr const char* kCommand = "merge";
     std::optional<std::string> fork = {};  ///< its ID; by default the oldest
     bool dry_run = false;
@@ -276,18 +310,21 @@ struct Merge {
                    plan);
 };
 struct SnapshotCreate {
+    using Response = responses::CreatedSnapshot;
     static constexpr const char* kCommand = "snapshot-create";
     std::optional<std::string> name = {};
 
     CFSGATE_FIELDS(name);
 };
 struct SnapshotDelete {
+    using Response = void;
     static constexpr const char* kCommand = "snapshot-delete";
     std::string name;
 
     CFSGATE_FIELDS(name);
 };
 struct HistoryPurge {
+    using Response = responses::Purged;
     static constexpr const char* kCommand = "history-purge";
     std::string path;
     bool all_nodes = false;
@@ -299,6 +336,7 @@ struct HistoryPurge {
 
 /// Quorum without the missing nodes.
 struct ForceQuorum {
+    using Response = responses::QuorumForced;
     static constexpr const char* kCommand = "force-quorum";
     std::uint64_t minutes = 0;  ///< 0: it ends now
 
@@ -308,6 +346,7 @@ struct ForceQuorum {
 // --- What programs tell other nodes ---
 
 struct Values {
+    using Response = responses::Values;
     static constexpr const char* kCommand = "values";
     std::optional<std::string> node = {};
     std::optional<std::string> key = {};
@@ -315,6 +354,7 @@ struct Values {
     CFSGATE_FIELDS(node, key);
 };
 struct ClusterLog {
+    using Response = responses::ClusterLog;
     static constexpr const char* kCommand = "clusterlog";
     static constexpr std::uint64_t kCountMax = 10000;
     std::uint64_t count = 50;

@@ -16,12 +16,14 @@
 #include <string_view>
 #include <vector>
 
+#include "gateway/api/codec.h"
 #include "gateway/api/responses_audit.h"
 #include "gateway/api/responses_changes.h"
 #include "gateway/api/responses_cluster.h"
 #include "gateway/api/responses_frontends.h"
 #include "gateway/api/responses_health.h"
 #include "gateway/api/responses_history.h"
+#include "gateway/api/responses_legacy.h"
 #include "gateway/api/responses_shadow.h"
 #include "gateway/api/responses_store.h"
 #include "store/base/fields.h"
@@ -117,16 +119,24 @@ struct Status {
                    files, operations, certificates, locks, probe, control, as(findings, kFindings));
 };
 
-/// Also writes the text fields that released clients depend on. responses.cc lists the types that
-/// these two templates are available for.
+/// Also writes the text fields that released clients depend on.
 template <class Response>
-nlohmann::json encode(const Response& response);
+nlohmann::json encode(const Response& response) {
+    return codec::encode(response);
+}
+/// Slow to compile, so responses.cc instantiates it once.
+extern template nlohmann::json encode(const Status&);
 
 /// Reads the response of a daemon of any version, and never fails. A key that is missing or
 /// malformed leaves its member at the default, which never claims quorum, sync or a vote. Unknown
 /// keys are ignored, and an unknown identifier reads as Unknown.
 template <class Response>
-Response decode(const nlohmann::json& object);
+Response decode(const nlohmann::json& object) {
+    Response response;
+    std::vector<std::string> malformed;
+    Response::fields(response, codec::FieldReader(object, "", malformed));
+    return response;
+}
 
 /// The same, and sets `malformed_fields`.
 Status decode_status(const nlohmann::json& response);

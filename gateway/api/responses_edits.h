@@ -85,16 +85,27 @@ struct Feed {
     CFSGATE_FIELDS(events, cursor, more);
 };
 
-/// An entry on one side of a difference.
-struct Side {
+/// A file or directory of some state.
+struct StoredEntry {
     std::string kind;  ///< "file" or "directory"
     std::uint64_t size = 0;
     std::optional<bool> purged = {};
     std::optional<std::string> data = {};  ///< in base64
 
-    friend bool operator==(const Side&, const Side&) = default;
-    CFSGATE_FIELDS(kind, size, if_set(purged), if_set(data));
+    /// Missing in the sides of an edit.
+    std::optional<std::string> name = {};
+    std::optional<std::uint32_t> mtime = {};
+    std::optional<std::uint64_t> version = {};
+    std::optional<std::uint64_t> inode = {};
+    std::optional<std::uint32_t> writer = {};
+
+    friend bool operator==(const StoredEntry&, const StoredEntry&) = default;
+    CFSGATE_FIELDS(kind, size, if_set(purged), if_set(data), if_set(name), if_set(mtime),
+                   if_set(version), if_set(inode), if_set(writer));
 };
+
+/// An entry on one side of a difference.
+using Side = StoredEntry;
 
 struct Difference {
     std::string path;
@@ -106,7 +117,6 @@ struct Difference {
     CFSGATE_FIELDS(path, as(is_private, "private"), if_set(moved_from), before, after);
 };
 
-/// What clients read of the response to `diff`, whose sides have further attributes.
 struct Differences {
     std::vector<Difference> changes;
 

@@ -4,7 +4,9 @@
 // part of the protocol: never reword it.
 #pragma once
 
-#include "gateway/api/responses.h"
+#include "gateway/api/responses_cluster.h"
+#include "gateway/api/responses_frontends.h"
+#include "store/base/json.h"
 
 namespace cfsgate::responses {
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// What the commands of the control socket work with. Each is a file in commands/ that overloads
-// respond() for its request; commands.cc lists them.
+// What the commands of the control socket work with. Each is an overload of respond() in
+// commands/, which returns the Response of its request; commands.cc lists them.
 #pragma once
 
 #include <atomic>

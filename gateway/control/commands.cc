@@ -9,6 +9,7 @@
 #include "gateway/changes/guest_activity.h"
 #include "gateway/changes/trial.h"
 #include "gateway/control/purge_worker.h"
+#include "gateway/control/server.h"
 #include "gateway/file_system/by_path.h"
 #include "replication/cluster_sequencer.h"
 #include "replication/values/values.h"
@@ -36,14 +37,33 @@ struct ControlCommand {
                                   const std::stop_token&);
 };
 
+Result<nlohmann::json> encode_response(Status done) {
+    CFSGATE_TRY(std::move(done));
+    return nlohmann::json::object();
+}
+
+template <class Response>
+Result<nlohmann::json> encode_response(Result<Response> result) {
+    const Response response = CFSGATE_TRY(std::move(result));
+    nlohmann::json object = responses::encode(response);
+    if constexpr (requires { response.body; }) {
+        if (const auto& body = response.body)
+            object[kBody] = nlohmann::json::binary({body->begin(), body->end()});
+    }
+    return object;
+}
+
 }  // namespace
 
 template <class Request>
 Result<nlohmann::json> decode_and_respond(ControlContext& context, const nlohmann::json& object,
                                           UnknownKeys unknown_keys, const std::stop_token& stop) {
-    // Defined in commands/. A request without such an overload does not link.
-    Result<nlohmann::json> respond(ControlContext&, const Request&, const std::stop_token&);
-    return respond(context, CFSGATE_TRY(requests::decode<Request>(object, unknown_keys)), stop);
+    // Defined in commands/. A request without such an overload does not link. Another return type
+    // does not compile, because those files are in the same batch of the unity build.
+    Result<typename Request::Response> respond(ControlContext&, const Request&,
+                                               const std::stop_token&);
+    const Request request = CFSGATE_TRY(requests::decode<Request>(object, unknown_keys));
+    return encode_response(respond(context, request, stop));
 }
 
 namespace {

@@ -12,36 +12,19 @@ add_library(cfsgate_daemon STATIC
   changes/trial_notices.cc
   control/change_reports.cc
   control/commands.cc
-  control/commands/backup.cc
-  control/commands/check.cc
-  control/commands/checkout.cc
-  control/commands/clusterlog.cc
-  control/commands/export.cc
-  control/commands/fetch.cc
-  control/commands/force_quorum.cc
-  control/commands/get.cc
+  control/commands/cluster.cc
+  control/commands/copies.cc
+  control/commands/diagnostics.cc
+  control/commands/files.cc
   control/commands/history_purge.cc
-  control/commands/ls.cc
   control/commands/merge.cc
-  control/commands/metrics.cc
-  control/commands/mkdir.cc
-  control/commands/mv.cc
-  control/commands/nfs_clients.cc
-  control/commands/put.cc
   control/commands/queries.cc
   control/commands/restore.cc
-  control/commands/rm.cc
   control/commands/saves.cc
   control/commands/search.cc
-  control/commands/snapshot.cc
-  control/commands/snapshot_create.cc
-  control/commands/snapshot_delete.cc
+  control/commands/snapshots.cc
   control/commands/status.cc
-  control/commands/sync.cc
-  control/commands/tree.cc
   control/commands/trial.cc
-  control/commands/values.cc
-  control/commands/verify.cc
   control/commands/watch.cc
   control/metrics_text.cc
   control/purge_worker.cc

@@ -17,8 +17,6 @@
 namespace cfsgate::gateway::daemon {
 namespace {
 
-using nlohmann::json;
-
 const std::vector<std::string> kListenByDefault{"127.0.0.1", "::1"};
 
 constexpr std::chrono::seconds kBetweenStarts{2};
@@ -43,29 +41,6 @@ std::string describe_listener(std::uint16_t port, std::size_t own = 0) {
         }
     }
     return "";
-}
-
-const char* kind_name(nfs::ClientStatus::Kind kind) {
-    switch (kind) {
-        case nfs::ClientStatus::Kind::Everybody: return "any";
-        case nfs::ClientStatus::Kind::User: return "user";
-        case nfs::ClientStatus::Kind::Remote: return "remote";
-    }
-    return "";
-}
-
-json to_json(const nfs::ClientStatus& client, std::int64_t now) {
-    const bool remote = client.kind == nfs::ClientStatus::Kind::Remote;
-    return {{"address", client.address.ip.to_string()},
-            {"port", client.address.port},
-            {"owner", remote ? json() : json(client.owner)},
-            {"speaks_for", kind_name(client.kind)},
-            {"since", now - client.connected_seconds},
-            {"requests", client.requests},
-            {"errors", client.errors},
-            {"last_error", client.last_error},
-            {"bytes_in", client.bytes_in},
-            {"bytes_out", client.bytes_out}};
 }
 
 #if !defined(__SANITIZE_ADDRESS__) && !defined(__SANITIZE_THREAD__)
@@ -171,17 +146,12 @@ std::string NfsService::addresses() const {
     return text;
 }
 
-Result<json> NfsService::clients() const {
+Result<std::vector<nfs::ClientStatus>> NfsService::clients() const {
     const nfs::Server* const server = this->server();
     if (server == nullptr) {
         return fail(Errno::NotSupported, "the NFS export is unavailable: " + why_off());
     }
-    const std::int64_t now = system_wall_clock()();
-    json clients = json::array();
-    for (const nfs::ClientStatus& client : CFSGATE_TRY(server->clients())) {
-        clients.push_back(to_json(client, now));
-    }
-    return json{{"clients", std::move(clients)}};
+    return server->clients();
 }
 
 void prepare_for_memory_pressure(const Logger& log) {

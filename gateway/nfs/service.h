@@ -8,7 +8,6 @@
 
 #include "gateway/file_system/file_system.h"
 #include "gateway/nfs/server.h"
-#include "store/base/json.h"
 #include "store/base/log.h"
 #include "store/base/mutex.h"
 #include "store/base/worker.h"
@@ -48,7 +47,7 @@ public:
     /// The reason why there is no server, for display.
     std::string why_off() const CFSGATE_EXCLUDES(mutex_);
     /// Errors: TimedOut; NotSupported where it is off.
-    Result<nlohmann::json> clients() const;
+    Result<std::vector<nfs::ClientStatus>> clients() const;
     /// "127.0.0.1:2049 and [::1]:2049"; empty where it is off.
     std::string addresses() const;
 

@@ -5,7 +5,6 @@
 #include <utility>
 #include <vector>
 
-#include "gateway/api/responses_listing.h"
 #include "gateway/queries/queries.h"
 #include "store/base/base64.h"
 #include "store/changeset/diff.h"
@@ -14,8 +13,6 @@
 
 namespace cfsgate::queries {
 namespace {
-
-using nlohmann::json;
 
 constexpr std::uint64_t kDiffBytesMax = 64ULL << 20;  ///< of contents in one answer
 
@@ -34,17 +31,17 @@ std::span<const Inode> page_of(std::span<const Inode> all, std::uint64_t from,
 
 const char* kind_of(const Inode& inode) { return inode.is_directory() ? "directory" : "file"; }
 
-/// The change that made the entry so. `then`: the place of its tree in the journal. Null where the past does not
+/// The change that made the entry so. `then`: the place of its tree in the journal. None where the past does not
 /// tell.
-json last_change(const Source& source, const std::string& path, Version version, Sequence then) {
+std::optional<responses::Record> last_change(const Source& source, const std::string& path,
+                                             Version version, Sequence then) {
     const auto history = store::History::open(source.directory);
     if (!history) return {};
-    const auto made_it = [&](const store::HistoryQuery& query) -> json {
+    const auto made_it = [&](const store::HistoryQuery& query) -> std::optional<responses::Record> {
         const auto records = history->find(query);
         if (!records) return {};
         for (const store::HistoryRecord& record : *records) {
-            if (record.version == version)
-                return responses::encode(describe_change(source, record));
+            if (record.version == version) return describe_change(source, record);
         }
         return {};
     };
@@ -80,96 +77,112 @@ Result<store::PastState> Source::state_at(const std::optional<std::string>& posi
     return store::PastState{std::move(tree)};
 }
 
-json describe_entry(const Inode& inode) {
-    return {{"name", inode.name},
-            {"kind", kind_of(inode)},
-            {"size", inode.size},
-            {"mtime", inode.mtime},
-            {"version", inode.version.value()},
-            {"inode", inode.number.value()},
-            {"writer", inode.writer.value()}};
+responses::StoredEntry describe_entry(const Inode& inode) {
+    return {.kind = kind_of(inode),
+            .size = inode.size,
+            .name = inode.name,
+            .mtime = inode.mtime,
+            .version = inode.version.value(),
+            .inode = inode.number.value(),
+            .writer = inode.writer.value()};
+}
+
+responses::BackedUp describe_backup(const store::BackupHeader& header) {
+    return {header.node,
+            header.cluster,
+            header.program,
+            header.time,
+            header.head.version.value(),
+            header.entries,
+            header.content_bytes};
+}
+
+responses::Checked describe_check(const store::CheckReport& report, const char* scope) {
+    responses::Checked checked{scope, report.entries, report.content_bytes, report.version,
+                               report.tree_checksum};
+    for (const store::Finding& finding : report.findings)
+        checked.findings.push_back({finding.where, finding.what});
+    return checked;
 }
 
 responses::Position describe_position(const store::HistoryPoint& point) {
     return {point.sequence.value(), point.version.value(), point.time};
 }
 
-Result<json> show(const store::PastState& state, const requests::Show& request) {
+Result<responses::Shown> show(const store::PastState& state, const requests::Show& request) {
     const std::string& path = request.path;
     CFSGATE_TRY(state.require_kept(path));
     const Inode inode =
         CFSGATE_TRY(find_entry(*state.tree, path, "'" + path + "' did not exist at that time"));
-    json shown = describe_entry(inode);
-    shown["position"] = responses::encode(describe_position(state.point()));
-    shown["private"] = is_private_path(path);
+    responses::Shown shown{{describe_entry(inode), is_private_path(path)},
+                           describe_position(state.point())};
     if (!inode.is_directory()) {
         if (is_private_path(path) && request.hide_private) return shown;
         if (state.is_purged(inode)) {
             return fail(Errno::NotFound,
                         "'" + path + "': the content of this version has been purged");
         }
-        shown["data"] = encode_base64(CFSGATE_TRY(state.tree->content(inode)));
+        shown.data = encode_base64(CFSGATE_TRY(state.tree->content(inode)));
         return shown;
     }
     const std::vector<Inode> children = CFSGATE_TRY(state.tree->children_by_name(inode.number));
-    shown["entries"] = json::array();
-    shown["total"] = children.size();
+    shown.entries.emplace();
+    shown.total = children.size();
     for (const Inode& child : page_of(children, request.from, request.count)) {
-        json entry = describe_entry(child);
-        entry["private"] = is_private_path(join_path(path, child.name));
-        shown["entries"].push_back(std::move(entry));
+        shown.entries->push_back(
+            {describe_entry(child), is_private_path(join_path(path, child.name))});
     }
     return shown;
 }
 
-Result<json> answer(const Source& source, const requests::Show& request) {
+Result<responses::Shown> answer(const Source& source, const requests::Show& request) {
     requests::Show stored = request;
     stored.path = CFSGATE_TRY(source.stored_path(request.path));
     const store::PastState state = CFSGATE_TRY(source.state_at(request.at));
-    json shown = CFSGATE_TRY(show(state, stored));
+    responses::Shown shown = CFSGATE_TRY(show(state, stored));
     if (request.change) {
-        const Version version(shown["version"].get<std::uint64_t>());
-        shown["change"] = last_change(source, stored.path, version, state.tree->journal());
+        const Version version(shown.version.value_or(0));
+        shown.change.emplace(last_change(source, stored.path, version, state.tree->journal()));
     }
     return shown;
 }
 
-Result<json> diff(const store::PastState& before, const store::PastState& after,
-                  const requests::Diff& request, std::uint64_t bytes_max) {
+Result<responses::Differences> diff(const store::PastState& before, const store::PastState& after,
+                                    const requests::Diff& request, std::uint64_t bytes_max) {
     const std::string& path = request.path;
     const std::string other_path = request.other_path.value_or(path);
     std::uint64_t bytes = 0;
-    const auto side = [&](const store::ListedEntry* listed) {
-        if (listed == nullptr) return json();
+    const auto side = [&](const store::ListedEntry* listed) -> std::optional<responses::Side> {
+        if (listed == nullptr) return {};
         const Inode* const inode = &listed->inode;
-        json entry = describe_entry(*inode);
+        responses::Side entry = describe_entry(*inode);
         if (inode->is_directory() || request.names) return entry;
         if (listed->is_purged) {
-            entry["purged"] = true;
+            entry.purged = true;
             return entry;
         }
         bytes += inode->size;
         if (bytes <= bytes_max) {
-            entry["data"] = encode_base64(listed->content);
+            entry.data = encode_base64(listed->content);
         }
         return entry;
     };
-    json changes = json::array();
+    responses::Differences found;
     const store::PathListing from = CFSGATE_TRY(part_to_compare(before, path, after, path));
     const store::PathListing to = CFSGATE_TRY(part_to_compare(after, other_path, before, path));
     if (from.empty() && to.empty() && !path.empty())
         return fail(Errno::NotFound, "'" + path + "' does not exist in either version");
     for (const std::string& one : store::differing_paths(from, to)) {
-        json then = side(store::entry_at(from, one));
-        changes.push_back({{"path", one},
-                           {"private", is_private_path(one)},
-                           {"before", std::move(then)},
-                           {"after", side(store::entry_at(to, one))}});
+        responses::Difference& change = found.changes.emplace_back();
+        change.path = one;
+        change.is_private = is_private_path(one);
+        change.before = side(store::entry_at(from, one));
+        change.after = side(store::entry_at(to, one));
     }
-    return json{{"changes", std::move(changes)}};
+    return found;
 }
 
-Result<json> answer(const Source& source, const requests::Diff& request) {
+Result<responses::Differences> answer(const Source& source, const requests::Diff& request) {
     requests::Diff stored = request;
     stored.path = CFSGATE_TRY(source.stored_path(request.path));
     if (request.other_path)
@@ -178,8 +191,8 @@ Result<json> answer(const Source& source, const requests::Diff& request) {
     return diff(before, CFSGATE_TRY(source.state_at(request.other_at)), stored, kDiffBytesMax);
 }
 
-Result<json> list(const store::ReadView& tree, const requests::Ls& request, const std::string& name,
-                  std::uint32_t gid) {
+Result<responses::Listing> list(const store::ReadView& tree, const requests::Ls& request,
+                                const std::string& name, std::uint32_t gid) {
     const Inode top = CFSGATE_TRY(find_entry(tree, request.path, request.path + ": no such entry"));
     responses::Listing listing{kind_of(top), 1};
     const auto add = [&](const std::string& as, const std::string& path, const Inode& inode) {
@@ -189,21 +202,20 @@ Result<json> list(const store::ReadView& tree, const requests::Ls& request, cons
     };
     if (!top.is_directory()) {
         add(name, request.path, top);
-        return codec::encode(listing);
+        return listing;
     }
     const std::vector<Inode> children = CFSGATE_TRY(tree.children_by_name(top.number));
     listing.total = children.size();
     for (const Inode& child : page_of(children, request.from, request.count))
         add(child.name, join_path(request.path, child.name), child);
-    return codec::encode(listing);
+    return listing;
 }
 
-Result<json> get(const store::ReadView& tree, const requests::Get& request) {
+Result<responses::Content> get(const store::ReadView& tree, const requests::Get& request) {
     const Inode file =
         CFSGATE_TRY(find_entry(tree, request.path, request.path + ": no such entry"));
     if (file.is_directory()) return fail(Errno::IsDirectory, request.path + ": is a directory");
-    const std::string data = encode_base64(CFSGATE_TRY(tree.content(file)));
-    return json{{"data", data}};
+    return responses::Content{encode_base64(CFSGATE_TRY(tree.content(file)))};
 }
 
 }  // namespace cfsgate::queries

@@ -20,10 +20,10 @@
 #include <string>
 
 #include "gateway/api/requests.h"
-#include "gateway/api/responses_edits.h"
-#include "store/base/json.h"
 #include "store/history/history.h"
 #include "store/history/saves/edit_search.h"
+#include "store/rescue/backup.h"
+#include "store/rescue/checker.h"
 
 namespace cfsgate::queries {
 
@@ -46,30 +46,33 @@ struct Source {
     std::string name_of(NodeId node) const;
 };
 
-Result<nlohmann::json> answer(const Source& source, const requests::Show& request);
-Result<nlohmann::json> answer(const Source& source, const requests::Diff& request);
-Result<nlohmann::json> answer(const Source& source, const requests::Log& request);
-Result<nlohmann::json> answer(const Source& source, const requests::SnapshotList& request);
+Result<responses::Shown> answer(const Source& source, const requests::Show& request);
+Result<responses::Differences> answer(const Source& source, const requests::Diff& request);
+Result<responses::Log> answer(const Source& source, const requests::Log& request);
+Result<responses::Snapshots> answer(const Source& source, const requests::SnapshotList& request);
 /// The daemon passes a function that continues the search of the previous page.
 using FindEdits = std::function<Result<store::FoundEdits>(const store::SaveSource&,
                                                           const store::EditQuery&, std::size_t)>;
-Result<nlohmann::json> answer(const Source& source, const requests::History& request,
-                              const FindEdits& find = store::find_edits);
+Result<responses::Edits> answer(const Source& source, const requests::History& request,
+                                const FindEdits& find = store::find_edits);
 
 // --- For states without a history, such as a backup. Paths are stored ones; positions are not used ---
 
-Result<nlohmann::json> show(const store::PastState& state, const requests::Show& request);
+Result<responses::Shown> show(const store::PastState& state, const requests::Show& request);
 /// Omits contents beyond a total of `bytes_max`.
-Result<nlohmann::json> diff(const store::PastState& before, const store::PastState& after,
-                            const requests::Diff& request, std::uint64_t bytes_max = UINT64_MAX);
+Result<responses::Differences> diff(const store::PastState& before, const store::PastState& after,
+                                    const requests::Diff& request,
+                                    std::uint64_t bytes_max = UINT64_MAX);
 /// The stored entries, with the modes that they have with quorum. `name` is the path as requested.
-Result<nlohmann::json> list(const store::ReadView& tree, const requests::Ls& request,
-                            const std::string& name, std::uint32_t gid);
-Result<nlohmann::json> get(const store::ReadView& tree, const requests::Get& request);
+Result<responses::Listing> list(const store::ReadView& tree, const requests::Ls& request,
+                                const std::string& name, std::uint32_t gid);
+Result<responses::Content> get(const store::ReadView& tree, const requests::Get& request);
 
 // --- Parts of responses ---
 
-nlohmann::json describe_entry(const Inode& inode);
+responses::StoredEntry describe_entry(const Inode& inode);
+responses::BackedUp describe_backup(const store::BackupHeader& header);
+responses::Checked describe_check(const store::CheckReport& report, const char* scope);
 responses::Position describe_position(const store::HistoryPoint& point);
 responses::Record describe_change(const Source& source, const store::HistoryRecord& record);
 /// By the replicated corosync.conf. Errors: NotFound; those of parsing it.

@@ -15,7 +15,6 @@
 namespace cfsgate::queries {
 namespace {
 
-using nlohmann::json;
 using store::HistoryRecord;
 
 /// None if it was not recorded.
@@ -135,7 +134,8 @@ responses::Record describe_change(const Source& source, const HistoryRecord& rec
     return entry;
 }
 
-Result<json> answer(const Source& source, const requests::History& request, const FindEdits& find) {
+Result<responses::Edits> answer(const Source& source, const requests::History& request,
+                                const FindEdits& find) {
     if (request.count > requests::History::kCountMax) {
         return fail(Errno::Invalid, "\"count\" must be an integer from 0 to " +
                                         std::to_string(requests::History::kCountMax));
@@ -158,10 +158,10 @@ Result<json> answer(const Source& source, const requests::History& request, cons
     }
     responses::Edits page{{}, found.more, std::move(found.gaps)};
     for (const store::Edit& edit : found.edits) describe_edit(source, edit, request, page.edits);
-    return responses::encode(page);
+    return page;
 }
 
-Result<json> answer(const Source& source, const requests::Log& request) {
+Result<responses::Log> answer(const Source& source, const requests::Log& request) {
     if (request.count > requests::Log::kCountMax) {
         return fail(Errno::Invalid, "\"count\" must be an integer from 0 to " +
                                         std::to_string(requests::Log::kCountMax));
@@ -182,25 +182,22 @@ Result<json> answer(const Source& source, const requests::Log& request) {
     for (const store::HistoryGap& gap : found_gaps) {
         log.gaps.push_back({gap.first.value(), gap.last.value()});
     }
-    return responses::encode(log);
+    return log;
 }
 
-Result<json> answer(const Source& source, const requests::SnapshotList&) {
-    json listed = json::array();
+Result<responses::Snapshots> answer(const Source& source, const requests::SnapshotList&) {
+    responses::Snapshots listed;
     for (const store::SnapshotFile& snapshot :
          CFSGATE_TRY(store::list_snapshots(source.directory))) {
-        json entry = {{"name", snapshot.name},
-                      {"kind", std::string(to_string(snapshot.kind))},
-                      {"sequence", snapshot.journal.value()},
-                      {"bytes", snapshot.bytes},
-                      {"written", snapshot.written}};
         const auto header = store::read_snapshot_header(source.directory + "/" + snapshot.file);
         if (!header && header.error().code == Errno::NotFound) continue;
-        entry["version"] = header ? json(header->head.version.value()) : json();
-        entry["entries"] = header ? json(header->entries) : json();
-        listed.push_back(std::move(entry));
+        listed.snapshots.push_back({snapshot.name, std::string(to_string(snapshot.kind)),
+                                    snapshot.journal.value(), snapshot.bytes, snapshot.written});
+        if (!header) continue;
+        listed.snapshots.back().version = header->head.version.value();
+        listed.snapshots.back().entries = header->entries;
     }
-    return json{{"snapshots", std::move(listed)}};
+    return listed;
 }
 
 }  // namespace cfsgate::queries

@@ -16,7 +16,6 @@
 namespace cfsgate::gateway::daemon {
 namespace {
 
-using nlohmann::json;
 using Members = std::vector<NodeId>;
 
 Status can_order(const replication::ClusterSequencer* cluster) {
@@ -31,52 +30,46 @@ Status can_order(const replication::ClusterSequencer* cluster) {
     return {};
 }
 
-Result<json> purge_here(const ControlContext& context, const std::string& path) {
+Result<responses::Purged> purge_here(const ControlContext& context, const std::string& path) {
     const store::PurgeReport report = CFSGATE_TRY(context.purges.purge(path));
     const auto items = CFSGATE_TRY(store::list_state_directory(context.state_directory));
-    bool database = false;
-    std::vector<std::string> copies;
+    responses::Purged purged{report.records, report.snapshots, report.saves, report.still_there,
+                             report.unreadable};
     for (const store::DirectoryItem& item : items) {
         if (!item.may_hold_secrets || item.role == store::FileRole::Store) continue;
         // The report already lists corrupt files.
         if (item.name.starts_with(store::kDamagedPrefix)) continue;
         if (item.name == "config.db" || item.name == "config.db-wal" ||
             item.name == "config.db-shm") {
-            database = !context.purges.keeps_copy();
+            purged.config_db = !context.purges.keeps_copy();
         } else {
-            copies.push_back(item.name);
+            purged.not_purged.push_back(item.name);
         }
     }
-    json unmerged = json::array();
     for (const store::UnmergedFiles& files : report.unmerged) {
         for (const std::string& file : files.paths)
-            unmerged.push_back({{"path", file}, {"snapshot", files.snapshot}});
+            purged.unmerged.push_back({file, files.snapshot});
     }
-    return json{{"records", report.records},       {"snapshots", report.snapshots},
-                {"saves", report.saves},           {"still_there", report.still_there},
-                {"unreadable", report.unreadable}, {"unmerged", std::move(unmerged)},
-                {"config_db", database},           {"not_purged", copies}};
+    return purged;
 }
 
 /// By name: the members that got it besides this node, and the nodes of the list that did not.
 /// Nodes announce only that they have forks, so any of them may spare content of this path.
-json describe_members(const ControlContext& context, Members members) {
+responses::PurgedNodes describe_members(const ControlContext& context, Members members) {
     const replication::ClusterStatus status = context.cluster->cluster_status();
-    json unmerged = json::array();
-    json asked = json::array();
-    json missed = json::array();
+    responses::PurgedNodes nodes;
+    std::vector<std::string> unmerged;
     for (const auto& node : status.nodes) {
         const bool member = std::erase(members, node.id) > 0;
         if (node.id == status.self) continue;
-        (member ? asked : missed).push_back(node.name);
+        (member ? nodes.asked : nodes.missed).push_back(node.name);
         if (member && !context.forks->announced_by(node.id.value(), node.name).empty())
             unmerged.push_back(node.name);
     }
     for (const NodeId id : members) {  // what the list does not know
-        if (id != status.self) asked.push_back("node " + std::to_string(id.value()));
+        if (id != status.self) nodes.asked.push_back("node " + std::to_string(id.value()));
     }
-    json nodes{{"asked", std::move(asked)}, {"missed", std::move(missed)}};
-    if (!unmerged.empty()) nodes["unmerged"] = std::move(unmerged);
+    if (!unmerged.empty()) nodes.unmerged = std::move(unmerged);
     return nodes;
 }
 
@@ -86,8 +79,8 @@ json describe_members(const ControlContext& context, Members members) {
 /// the same. Before anything is done: NotSupported in local mode, NoAccess without quorum, Busy out of
 /// sync, Invalid and NameTooLong for a path that cannot be sent. Once this node has done it, what kept the
 /// others from being asked; the text says so.
-Result<json> respond(ControlContext& context, const requests::HistoryPurge& request,
-                     const std::stop_token& stop) {
+Result<responses::Purged> respond(ControlContext& context, const requests::HistoryPurge& request,
+                                  const std::stop_token& stop) {
     const std::string path = context.tree.stored_path(request.path);
     if (!request.all_nodes) return purge_here(context, path);
     const std::string wanted = normalized_path(path);
@@ -95,7 +88,7 @@ Result<json> respond(ControlContext& context, const requests::HistoryPurge& requ
         return fail(good.error().code, "--all-nodes: " + good.error().detail);
     }
     CFSGATE_TRY(can_order(context.cluster));
-    json answer = CFSGATE_TRY(purge_here(context, wanted));
+    responses::Purged answer = CFSGATE_TRY(purge_here(context, wanted));
     const auto members =
         await<Members>([&](auto done) { context.cluster->order_purge(wanted, std::move(done)); },
                        context.deadline, stop);
@@ -104,7 +97,7 @@ Result<json> respond(ControlContext& context, const requests::HistoryPurge& requ
                     "history was purged on this node, but the request to the other nodes failed: " +
                         members.error().detail);
     }
-    answer["nodes"] = describe_members(context, *members);
+    answer.nodes = describe_members(context, *members);
     return answer;
 }
 

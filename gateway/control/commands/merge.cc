@@ -21,8 +21,6 @@
 namespace cfsgate::gateway::daemon {
 namespace {
 
-using nlohmann::json;
-
 Result<replication::Fork> select_fork(const ControlContext& context,
                                       const std::optional<std::string>& id) {
     for (const replication::Fork& fork :
@@ -114,8 +112,9 @@ Result<store::ForkMerge> perform_merge(ControlContext& context, const requests::
 
 }  // namespace
 
-Result<json> respond(ControlContext& context, const requests::Merge& request,
-                     const std::stop_token& stop) {
+Result<std::optional<responses::Merged>> respond(ControlContext& context,
+                                                 const requests::Merge& request,
+                                                 const std::stop_token& stop) {
     if (context.cluster == nullptr)
         return fail(Errno::NotSupported, "this node is not in a cluster");
     const replication::ClusterStatus cluster = context.cluster->cluster_status();
@@ -123,7 +122,7 @@ Result<json> respond(ControlContext& context, const requests::Merge& request,
         if (!cluster.is_foreign)
             return fail(Errno::Invalid, "this node does not stay out of the cluster");
         if (!request.dry_run) context.cluster->give_up_state();
-        return json::object();
+        return std::nullopt;
     }
     CFSGATE_TRY(context.store.check_files());
     replication::Fork fork = CFSGATE_TRY(select_fork(context, request.fork));
@@ -149,12 +148,12 @@ Result<json> respond(ControlContext& context, const requests::Merge& request,
         if (path.action == store::MergedPath::Action::Apply) fork.paths.erase(path.path);
     }
     response.conflicts = conflicts.size();
-    if (request.dry_run) return responses::encode(response);
+    if (request.dry_run) return response;
     CFSGATE_TRY(context.forks->abandon(fork.paths));
     fork.paths = std::move(conflicts);
     CFSGATE_TRY(fork.paths.empty() ? context.forks->close(fork.id)
                                    : replication::write_fork(context.state_directory, fork));
-    return responses::encode(response);
+    return response;
 }
 
 }  // namespace cfsgate::gateway::daemon

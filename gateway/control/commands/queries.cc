@@ -69,32 +69,32 @@ queries::Source query_source(const ControlContext& context) {
             .node_name = [&context](NodeId id) { return known_node_name(context, id); }};
 }
 
-Result<nlohmann::json> respond(ControlContext& context, const requests::Show& request,
-                               const std::stop_token&) {
+Result<responses::Shown> respond(ControlContext& context, const requests::Show& request,
+                                 const std::stop_token&) {
     const MutexLock lock(context.past_mutex);
     return queries::answer(query_source(context), request);
 }
 
-Result<nlohmann::json> respond(ControlContext& context, const requests::Diff& request,
-                               const std::stop_token&) {
+Result<responses::Differences> respond(ControlContext& context, const requests::Diff& request,
+                                       const std::stop_token&) {
     const MutexLock lock(context.past_mutex);
     return queries::answer(query_source(context), request);
 }
 
-Result<nlohmann::json> respond(ControlContext& context, const requests::History& request,
-                               const std::stop_token&) {
+Result<responses::Edits> respond(ControlContext& context, const requests::History& request,
+                                 const std::stop_token&) {
     const MutexLock lock(context.past_mutex);
     return queries::answer(query_source(context), request,
                            std::bind_front(next_page, std::ref(context)));
 }
 
-Result<nlohmann::json> respond(ControlContext& context, const requests::Log& request,
+Result<responses::Log> respond(ControlContext& context, const requests::Log& request,
                                const std::stop_token&) {
     return queries::answer(query_source(context), request);
 }
 
-Result<nlohmann::json> respond(ControlContext& context, const requests::SnapshotList& request,
-                               const std::stop_token&) {
+Result<responses::Snapshots> respond(ControlContext& context, const requests::SnapshotList& request,
+                                     const std::stop_token&) {
     return queries::answer(query_source(context), request);
 }
 

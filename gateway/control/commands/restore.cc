@@ -77,8 +77,8 @@ ChangeOrder undo_order(const ControlContext& context, const requests::Restore& r
 
 }  // namespace
 
-Result<nlohmann::json> respond(ControlContext& context, const requests::Restore& request,
-                               const std::stop_token& stop) {
+Result<responses::Restored> respond(ControlContext& context, const requests::Restore& request,
+                                    const std::stop_token& stop) {
     const std::string path = CFSGATE_TRY(path_to_restore(context, request));
     store::HistoryPoint position;
     store::Edit undone;
@@ -101,7 +101,7 @@ Result<nlohmann::json> respond(ControlContext& context, const requests::Restore&
     response.total = operations.size();
     if (request.dry_run) response.operations = std::move(operations);
     response.snapshot = outcome.snapshot;
-    return responses::encode(response);
+    return response;
 }
 
 }  // namespace cfsgate::gateway::daemon

@@ -36,8 +36,8 @@ responses::SavedFile describe_saved(const std::string& path,
 
 }  // namespace
 
-Result<nlohmann::json> respond(ControlContext& context, const requests::SavedState& request,
-                               const std::stop_token&) {
+Result<responses::SavedState> respond(ControlContext& context, const requests::SavedState& request,
+                                      const std::stop_token&) {
     const MutexLock lock(context.past_mutex);
     const auto history = CFSGATE_TRY(store::History::open(context.state_directory));
     const store::SaveSource source = save_source(context, history);
@@ -51,11 +51,11 @@ Result<nlohmann::json> respond(ControlContext& context, const requests::SavedSta
         if (!entry.is_directory() && is_shareable(source, path))
             response.files.push_back(describe_saved(path, entry));
     }
-    return responses::encode(response);
+    return response;
 }
 
-Result<nlohmann::json> respond(ControlContext& context, const requests::Saves& request,
-                               const std::stop_token&) {
+Result<responses::Saves> respond(ControlContext& context, const requests::Saves& request,
+                                 const std::stop_token&) {
     const MutexLock lock(context.past_mutex);
     const auto history = CFSGATE_TRY(store::History::open(context.state_directory));
     const store::SaveSource source = save_source(context, history);
@@ -77,7 +77,7 @@ Result<nlohmann::json> respond(ControlContext& context, const requests::Saves& r
              {save.sequence.value(), save.version.value(), save.stamp.time},
              save.after && credentials.contains({save.sequence, save.after->inode})});
     }
-    return responses::encode(response);
+    return response;
 }
 
 }  // namespace cfsgate::gateway::daemon

@@ -13,8 +13,6 @@
 namespace cfsgate::gateway::daemon {
 namespace {
 
-using nlohmann::json;
-
 constexpr std::size_t kLineBytesMax = 300;
 
 char lower(char letter) {
@@ -49,25 +47,25 @@ private:
 };
 
 /// The line around a place in a file, without what no text has.
-json line_at(std::string_view content, std::size_t at) {
+responses::MatchedLine line_at(std::string_view content, std::size_t at) {
     const std::string_view before = content.substr(0, at);
     const std::size_t begin = before.rfind('\n') + 1;  // 0 where there is none
     const std::size_t end = std::min(content.find('\n', at), content.size());
-    return {{"number", 1 + std::count(before.begin(), before.end(), '\n')},
-            {"text", content.substr(begin, std::min(end - begin, kLineBytesMax))}};
+    return {static_cast<std::uint64_t>(1 + std::count(before.begin(), before.end(), '\n')),
+            std::string(content.substr(begin, std::min(end - begin, kLineBytesMax)))};
 }
 
 }  // namespace
 
-Result<json> respond(ControlContext& context, const requests::Search& request,
-                     const std::stop_token& stop) {
+Result<responses::Matches> respond(ControlContext& context, const requests::Search& request,
+                                   const std::stop_token& stop) {
     if (request.text.empty()) return fail(Errno::Invalid, "the search text is empty");
     const std::string below = context.tree.stored_path(request.path.value_or(""));
     const std::uint64_t most = std::min(request.count, requests::Search::kCountMax);
     const MutexLock lock(context.past_mutex);
     const store::PastState state = CFSGATE_TRY(query_source(context).state_at(request.at));
     const TextFinder finder(request.text);
-    std::vector<json> found;
+    std::vector<responses::Match> found;
     bool is_cut = false;
     const Status searched =
         state.tree->for_each([&](const Inode& inode, std::string_view content) -> Status {
@@ -78,15 +76,13 @@ Result<json> respond(ControlContext& context, const requests::Search& request,
             if (path.empty() || is_private_path(path) || !is_within(path, below)) return {};
             is_cut = found.size() == most;
             if (is_cut) return fail(Errno::Interrupted);
-            found.push_back(queries::describe_entry(inode));
-            found.back()["path"] = path;
-            if (at) found.back()["line"] = line_at(content, *at);
+            found.push_back({queries::describe_entry(inode), path});
+            if (at) found.back().line = line_at(content, *at);
             return {};
         });
     if (!searched && !is_cut) return tl::unexpected(searched.error());
-    std::sort(found.begin(), found.end(),
-              [](const json& one, const json& other) { return one["path"] < other["path"]; });
-    return json{{"found", std::move(found)}, {"more", is_cut}};
+    std::ranges::sort(found, {}, &responses::Match::path);
+    return responses::Matches{std::move(found), is_cut};
 }
 
 }  // namespace cfsgate::gateway::daemon

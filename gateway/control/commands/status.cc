@@ -10,8 +10,6 @@
 namespace cfsgate::gateway::daemon {
 namespace {
 
-using nlohmann::json;
-
 responses::History history_status(const store::HistoryReach& reach) {
     const std::int64_t wanted = std::time(nullptr) - std::int64_t{reach.configured_seconds};
     return {.oldest = reach.oldest,
@@ -41,9 +39,9 @@ Result<responses::Status> full_status(const ControlContext& context, bool with_c
     return status;
 }
 
-Result<json> respond(ControlContext& context, const requests::Status& request,
-                     const std::stop_token&) {
-    return responses::encode(CFSGATE_TRY(full_status(context, request.checksum)));
+Result<responses::Status> respond(ControlContext& context, const requests::Status& request,
+                                  const std::stop_token&) {
+    return full_status(context, request.checksum);
 }
 
 }  // namespace cfsgate::gateway::daemon

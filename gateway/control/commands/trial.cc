@@ -7,23 +7,22 @@
 
 namespace cfsgate::gateway::daemon {
 
-Result<nlohmann::json> respond(ControlContext& context, const requests::Try& request,
-                               const std::stop_token&) {
+Result<responses::Trial> respond(ControlContext& context, const requests::Try& request,
+                                 const std::stop_token&) {
     std::vector<std::string> paths;
     paths.reserve(request.paths.size());
     for (const std::string& path : request.paths) paths.push_back(context.tree.stored_path(path));
-    return responses::encode(CFSGATE_TRY(context.trial->begin(paths, request.seconds)));
+    return context.trial->begin(paths, request.seconds);
 }
 
-Result<nlohmann::json> respond(ControlContext& context, const requests::Confirm& request,
-                               const std::stop_token&) {
-    return responses::encode(CFSGATE_TRY(context.trial->end(Trial::Ending::Confirm, request.node)));
+Result<responses::Trial> respond(ControlContext& context, const requests::Confirm& request,
+                                 const std::stop_token&) {
+    return context.trial->end(Trial::Ending::Confirm, request.node);
 }
 
-Result<nlohmann::json> respond(ControlContext& context, const requests::Rollback& request,
-                               const std::stop_token&) {
-    return responses::encode(
-        CFSGATE_TRY(context.trial->end(Trial::Ending::RollBack, request.node)));
+Result<responses::Trial> respond(ControlContext& context, const requests::Rollback& request,
+                                 const std::stop_token&) {
+    return context.trial->end(Trial::Ending::RollBack, request.node);
 }
 
 }  // namespace cfsgate::gateway::daemon

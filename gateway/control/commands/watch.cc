@@ -17,7 +17,6 @@
 
 namespace cfsgate::gateway::daemon {
 
-using nlohmann::json;
 using store::HistoryRecord;
 
 KeptFeeds::KeptFeeds() = default;
@@ -141,8 +140,8 @@ private:
 
 }  // namespace
 
-Result<json> respond(ControlContext& context, const requests::Watch& request,
-                     const std::stop_token& stop) {
+Result<responses::Feed> respond(ControlContext& context, const requests::Watch& request,
+                                const std::stop_token& stop) {
     using Clock = std::chrono::steady_clock;
     if (request.count == 0 || request.count > requests::Watch::kCountMax) {
         return fail(Errno::Invalid, "\"count\" must be an integer from 1 to " +
@@ -173,7 +172,7 @@ Result<json> respond(ControlContext& context, const requests::Watch& request,
     }
     const std::string cursor = to_string(feed->cursor());
     context.feeds.keep(std::move(feed));
-    return responses::encode(responses::Feed{events.take(), cursor, is_behind});
+    return responses::Feed{events.take(), cursor, is_behind};
 }
 
 }  // namespace cfsgate::gateway::daemon
