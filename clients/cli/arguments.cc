@@ -2,12 +2,10 @@
 #include "clients/cli/arguments.h"
 
 #include <array>
-#include <charconv>
 #include <cstdlib>
 #include <optional>
 #include <sstream>
 #include <stdexcept>
-#include <system_error>
 #include <utility>
 
 #include <boost/program_options.hpp>
@@ -15,6 +13,7 @@
 #include "clients/cli/help.h"
 #include "clients/cli/settings.h"
 #include "clients/terminal/exit_code.h"
+#include "store/base/numbers.h"
 
 namespace cfsgate::clients {
 namespace {
@@ -102,17 +101,9 @@ Result<Settings> find_settings(const po::variables_map& values) {
 
 // --- Both together ---
 
-std::optional<std::uint32_t> to_number(const std::string& text) {
-    std::uint32_t value = 0;
-    const char* const end = text.data() + text.size();
-    const auto read = std::from_chars(text.data(), end, value);
-    if (read.ec != std::errc() || read.ptr != end) return {};
-    return value;
-}
-
 void check_number(const Option& option, const Setting& setting) {
     const std::string& text = setting.values.back();
-    const auto value = to_number(text);
+    const auto value = parse_number<std::uint32_t>(text);
     if (value && *value >= option.min && *value <= option.max) return;
     const std::string invalid = "invalid value '" + text + "'";
     const std::string where = setting.origin.starts_with("--") ? invalid + " for " + setting.origin
@@ -216,7 +207,7 @@ std::string Arguments::text(const Option& option) const {
 }
 
 std::uint32_t Arguments::number(const Option& option) const {
-    return to_number(text(option)).value_or(0);
+    return parse_number<std::uint32_t>(text(option)).value_or(0);
 }
 
 std::vector<std::string> Arguments::texts(const Option& option) const {

@@ -1,11 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Mounts the tree by 9P from this host's daemon. docs/exports.md says why each mount option is there.
-#include <sys/socket.h>
-#include <sys/un.h>
 
-#include <cerrno>
 #include <chrono>
-#include <cstring>
 #include <filesystem>
 #include <string>
 #include <utility>
@@ -17,7 +13,6 @@
 #include "clients/instance/control_client.h"
 #include "gateway/api/mount_options.h"
 #include "store/base/files.h"
-#include "store/base/unique_fd.h"
 
 namespace cfsgate::clients {
 namespace {
@@ -32,17 +27,10 @@ constexpr std::size_t kFileSystemsBytesMax = 65536;
 
 /// Whether somebody serves the socket.
 Status look_for_server(const std::string& socket) {
-    sockaddr_un address{};
-    address.sun_family = AF_UNIX;
-    if (socket.size() >= sizeof(address.sun_path)) {
-        return fail(Errno::NameTooLong, socket + ": socket path is too long");
-    }
-    std::memcpy(&address.sun_path[0], socket.data(), socket.size());
-    const UniqueFd probe(::socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0));
-    if (!probe.valid()) return fail_posix(errno, "socket");
-    const auto* const generic = static_cast<const sockaddr*>(static_cast<const void*>(&address));
-    if (::connect(probe.get(), generic, sizeof(address)) == 0) return {};
-    return fail_posix(errno, socket);
+    const auto probe = connect_socket(socket);
+    if (probe) return {};
+    if (probe.error().code != Errno::NameTooLong) return tl::unexpected(probe.error());
+    return fail(Errno::NameTooLong, socket + ": socket path is too long");
 }
 
 /// The kernel loads most modules by itself when it mounts, but not the one for sockets of older kernels.

@@ -14,7 +14,6 @@
 #include "clients/terminal/output.h"
 #include "store/base/base64.h"
 #include "store/base/json_bytes.h"
-#include "store/base/unique_fd.h"
 
 namespace cfsgate::clients {
 namespace {
@@ -22,18 +21,6 @@ namespace {
 using nlohmann::json;
 
 constexpr std::size_t kResponseBytesMax = 256UL << 20;
-
-Result<UniqueFd> connect_to(const std::string& path) {
-    sockaddr_un address{};
-    address.sun_family = AF_UNIX;
-    if (path.size() >= sizeof(address.sun_path)) return fail(Errno::NameTooLong, path);
-    std::memcpy(&address.sun_path[0], path.data(), path.size());
-    UniqueFd socket(::socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0));
-    if (!socket.valid()) return fail_posix(errno, "socket");
-    const auto* generic = static_cast<const sockaddr*>(static_cast<const void*>(&address));
-    if (::connect(socket.get(), generic, sizeof(address)) != 0) return fail_posix(errno, path);
-    return socket;
-}
 
 Status send_all(const UniqueFd& socket, std::string_view text) {
     while (!text.empty()) {
@@ -86,9 +73,21 @@ Answer failed(ExitCode code, std::string text) { return {{}, {code, std::move(te
 
 }  // namespace
 
+Result<UniqueFd> connect_socket(const std::string& path) {
+    sockaddr_un address{};
+    address.sun_family = AF_UNIX;
+    if (path.size() >= sizeof(address.sun_path)) return fail(Errno::NameTooLong, path);
+    std::memcpy(&address.sun_path[0], path.data(), path.size());
+    UniqueFd socket(::socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0));
+    if (!socket.valid()) return fail_posix(errno, "socket");
+    const auto* generic = static_cast<const sockaddr*>(static_cast<const void*>(&address));
+    if (::connect(socket.get(), generic, sizeof(address)) != 0) return fail_posix(errno, path);
+    return socket;
+}
+
 Answer ask_encoded(const std::string& control, const json& request) {
     if (control.empty()) return failed(kNotReachable, "no daemon serves the selected store");
-    const auto socket = connect_to(control);
+    const auto socket = connect_socket(control);
     if (!socket) {
         return failed(kNotReachable, "cannot connect to the daemon: " + socket.error().detail +
                                          "; run this as root, and check that the service is "

@@ -10,6 +10,7 @@
 #include "gateway/api/requests.h"
 #include "store/base/json.h"
 #include "store/base/result.h"
+#include "store/base/unique_fd.h"
 
 namespace cfsgate::clients {
 
@@ -35,6 +36,9 @@ struct AnswerTo : Answer {
         return responses::decode<typename Request::Response>(*response);
     }
 };
+
+/// Connects to a Unix socket of the daemon. Errors: NameTooLong; system errors.
+Result<UniqueFd> connect_socket(const std::string& path);
 
 /// A request as JSON, for those that keep one to send it later.
 Answer ask_encoded(const std::string& control, const nlohmann::json& request);

@@ -6,13 +6,12 @@
 
 #include <algorithm>
 #include <cctype>
-#include <charconv>
 #include <cstdint>
-#include <memory>
 #include <optional>
 #include <set>
 
 #include "clients/mirror/selection.h"
+#include "store/base/numbers.h"
 #include "store/model/path.h"
 
 namespace cfsgate::clients::mirror {
@@ -21,11 +20,9 @@ namespace {
 constexpr std::size_t kAccountBytesMax = 1UL << 20;
 
 std::optional<std::uint32_t> parse_unsigned(std::string_view text, int base) {
-    std::uint32_t value = 0;
-    const char* const begin = std::to_address(text.begin());
-    const auto [end, error] = std::from_chars(begin, begin + text.size(), value, base);
+    const auto value = parse_number<std::uint32_t>(text, base);
     // chown() ignores the highest ID.
-    if (error != std::errc() || end != begin + text.size() || value == UINT32_MAX) return {};
+    if (value == UINT32_MAX) return {};
     return value;
 }
 
