@@ -18,7 +18,6 @@ add_library(cfsgate_client_base STATIC
   instance/control_client.cc
   instance/known_path.cc
   instance/offline_store.cc
-  instance/reach.cc
   instance/selection.cc
   instance/shadow.cc
   instance/status_client.cc
@@ -169,7 +168,7 @@ target_link_libraries(cfsgate_client_parts PUBLIC cfsgate_cluster_manager cfsgat
   PRIVATE PkgConfig::LIBNFS)
 
 # Options and output of each command.
-add_library(cfsgate_clients STATIC
+add_library(cfsgate_commands STATIC
   commands/abort.cc
   commands/acknowledge.cc
   commands/backup.cc
@@ -266,7 +265,10 @@ add_library(cfsgate_clients STATIC
   commands/verify.cc
   commands/watch.cc
   commands/web.cc)
-target_link_libraries(cfsgate_clients PUBLIC cfsgate_client_parts PRIVATE PkgConfig::LIBNFS)
+target_link_libraries(cfsgate_commands PUBLIC cfsgate_client_parts PRIVATE PkgConfig::LIBNFS)
+# Nothing refers to a command's object, so the linker must keep them all.
+add_library(cfsgate_clients INTERFACE)
+target_link_libraries(cfsgate_clients INTERFACE "$<LINK_LIBRARY:WHOLE_ARCHIVE,cfsgate_commands>")
 
 add_executable(cfsgate main.cc)
 target_link_libraries(cfsgate PRIVATE cfsgate_clients)
@@ -319,4 +321,4 @@ add_executable(cfsgate-console console/main.cc ${embedded})
 target_link_libraries(cfsgate-console PRIVATE cfsgate_console_parts)
 
 cfsgate_cold_code(cfsgate_client_base cfsgate_cluster_plans cfsgate_cluster_manager cfsgate_client_parts
-  cfsgate_clients cfsgate_console_parts cfsgate cfsgate-invite cfsgate-console)
+  cfsgate_commands cfsgate_console_parts cfsgate cfsgate-invite cfsgate-console)

@@ -319,7 +319,7 @@ def self_test():
         ("clients/main.cc", '"store/lmdb/environment.h"'),
         ("clients/main.cc", "<sqlite3.h>"),
         ("clients/loose.cc", '"store/store.h"'),
-        ("clients/cluster/node/ssh.cc", '"clients/commands/commands.h"'),
+        ("clients/cluster/node/ssh.cc", '"clients/commands/command_table.h"'),
         ("clients/main.cc", "<nlohmann/json.hpp>"),
         ("store/store.cc", '"store/base/json.h"'),
         ("elsewhere/main.cc", '"store/store.h"'),

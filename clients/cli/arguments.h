@@ -7,6 +7,7 @@
 #include <map>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <variant>
 #include <vector>
 
@@ -69,6 +70,44 @@ enum class Common : std::uint8_t {
     NfsServer  ///< none: the command lists those of nfs_commands.h itself
 };
 
+/// The parts of an instance that a command uses.
+enum class Reach : std::uint8_t {
+    None,    ///< only its operands
+    Socket,  ///< only the daemon's socket
+    Daemon,  ///< the daemon, and also its state directory or mount point
+    Store,   ///< the daemon if one serves the state directory, and otherwise the files
+    /// Store if the caller has named a state directory. Otherwise Daemon, so that the command exits
+    /// with 3 while the daemon is stopped, as in earlier releases.
+    History,
+    Files,   ///< only the state directory
+    Mount,   ///< only the mount point; the daemon may be hung, so it is never queried
+    Export,  ///< the daemon's NFS port
+    Host,  ///< this host's services and corosync, which belong to one instance; with --dry-run, Daemon
+};
+
+enum class InShadow : std::uint8_t {
+    Refused,
+    Allowed,
+    Reads,         ///< if the shadow is not recording, it runs, but warns and fails
+    NeedsCurrent,  ///< refused if the shadow is not recording
+};
+
+/// The default is the most restrictive use.
+struct InstanceUse {
+    Reach reach = Reach::Host;
+    InShadow in_shadow = InShadow::Refused;
+};
+
+/// The sections of help, in its order. Hidden is for commands that other programs run, or that exist
+/// for compatibility.
+// clang-format off
+enum class Section : std::uint8_t {
+    Status, Files, History, Backup, Exports,
+    ClusterStatus, Membership, Quorum, Networks, Keys, Guests,
+    Hidden
+};
+// clang-format on
+
 struct Command {
     std::string name;
     std::string alias = {};               ///< a former name, accepted but not shown in help
@@ -83,6 +122,10 @@ struct Command {
     Common common = Common::Daemon;
     /// Called instead of `run` if the command needs current data, and the selected shadow lacks it.
     void (*note_refusal)(const Arguments&) = nullptr;
+    std::pair<Section, int> listed = {Section::Hidden, 0};  ///< with its position in the section
+    InstanceUse use = {};
+    /// Replaces `use` if that option is given. The first match applies.
+    std::vector<std::pair<Option, InstanceUse>> use_with = {};
 };
 
 // --- Options of several commands ---

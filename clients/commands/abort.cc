@@ -8,7 +8,7 @@
 #include <cerrno>
 #include <cstdio>
 
-#include "clients/commands/commands.h"
+#include "clients/commands/command_table.h"
 #include "clients/instance/control_client.h"
 #include "clients/terminal/output.h"
 #include "store/base/mount_table.h"
@@ -59,7 +59,7 @@ int run_abort(const Arguments& arguments) {
 
 }  // namespace
 
-const Command kAbortCommand{
+const DeclaredCommand kAbortCommand({
     .name = "abort",
     .summary = "Abort the FUSE connection of a hung mount",
     .description =
@@ -67,6 +67,8 @@ const Command kAbortCommand{
         "exits when it resumes.",
     .examples = {"cfsgate abort"},
     .run = run_abort,
-};
+    .listed = {Section::Backup, 12},
+    .use = {Reach::Mount, InShadow::Refused},
+});
 
 }  // namespace cfsgate::clients

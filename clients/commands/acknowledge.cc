@@ -2,7 +2,7 @@
 #include <string>
 #include <vector>
 
-#include "clients/commands/commands.h"
+#include "clients/commands/command_table.h"
 #include "clients/instance/control_client.h"
 #include "clients/terminal/output.h"
 #include "gateway/api/responses.h"
@@ -35,7 +35,7 @@ int run_acknowledge(const Arguments& arguments) {
 
 }  // namespace
 
-const Command kAcknowledgeCommand{
+const DeclaredCommand kAcknowledgeCommand({
     .name = "acknowledge",
     .operands = "[ID]",
     .summary = "Clear notices about replaced or set-aside data",
@@ -44,6 +44,8 @@ const Command kAcknowledgeCommand{
         "deleted. Works whether or not the daemon is running.",
     .examples = {"cfsgate acknowledge"},
     .run = run_acknowledge,
-};
+    .listed = {Section::Backup, 11},
+    .use = {Reach::Store, InShadow::Allowed},
+});
 
 }  // namespace cfsgate::clients

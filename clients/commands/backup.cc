@@ -5,7 +5,7 @@
 #include <filesystem>
 
 #include "clients/commands/backup_file.h"
-#include "clients/commands/commands.h"
+#include "clients/commands/command_table.h"
 #include "clients/terminal/listing.h"
 #include "clients/terminal/output.h"
 #include "clients/terminal/progress.h"
@@ -99,7 +99,7 @@ int run_backup(const Arguments& arguments) {
 
 }  // namespace
 
-const Command kBackupCommand{
+const DeclaredCommand kBackupCommand({
     .name = "backup",
     .operands = "FILE",
     .summary = "Write a backup to a file, or verify one",
@@ -111,6 +111,9 @@ const Command kBackupCommand{
     .examples = {"cfsgate backup /root/pve.backup", "cfsgate backup --check /root/pve.backup"},
     .options = {kForce, kCheck, kBackupKey, kIncludedPaths, kHostRoot, kNodeOfBackup},
     .run = run_backup,
-};
+    .listed = {Section::Backup, 1},
+    .use = {Reach::Store, InShadow::NeedsCurrent},
+    .use_with = {{kCheck, {Reach::None, InShadow::Allowed}}},
+});
 
 }  // namespace cfsgate::clients

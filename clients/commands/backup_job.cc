@@ -17,7 +17,7 @@
 
 #include "clients/cli/settings.h"
 #include "clients/commands/backup_file.h"
-#include "clients/commands/commands.h"
+#include "clients/commands/command_table.h"
 #include "clients/diagnosis/backup_record.h"
 #include "clients/host/encryption.h"
 #include "clients/terminal/output.h"
@@ -211,7 +211,8 @@ int check_backup_section(const Arguments& arguments) {
         const auto is_key = [&name = key](const Option& option) {
             return option.file_key != nullptr && name == option.file_key;
         };
-        if (!key.starts_with("backup.") || std::ranges::any_of(kBackupJobCommand.options, is_key))
+        if (!key.starts_with("backup.") ||
+            std::ranges::any_of(find_command("backup-job")->options, is_key))
             continue;
         code =
             report({kUsage, setting.origin + ": unknown key; the daemon does not start with it"});
@@ -238,7 +239,7 @@ int run_backup_job(const Arguments& arguments) {
 
 }  // namespace
 
-const Command kBackupJobCommand{
+const DeclaredCommand kBackupJobCommand({
     .name = "backup-job",
     .summary = "Run the scheduled, encrypted backup",
     .description =
@@ -251,6 +252,8 @@ const Command kBackupJobCommand{
                 kNodeOfBackup},
     .run = run_backup_job,
     .note_refusal = [](const Arguments& arguments) { mark_started(arguments); },
-};
+    .listed = {Section::Backup, 2},
+    .use = {Reach::Store, InShadow::NeedsCurrent},
+});
 
 }  // namespace cfsgate::clients

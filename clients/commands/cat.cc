@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-#include "clients/commands/commands.h"
+#include "clients/commands/command_table.h"
 #include "clients/instance/offline_store.h"
 #include "clients/instance/tree_path.h"
 #include "store/base/base64.h"
@@ -22,7 +22,7 @@ int run_cat(const Arguments& arguments) {
     const auto answer = ask_store(arguments, requests::Get{path});
     if (!answer.response && answer.error.name == "NotFound" &&
         !split_position(arguments.operands[0]).position.empty()) {
-        return kShowCommand.run(arguments);  // no file has that name
+        return find_command("show")->run(arguments);  // no file has that name
     }
     const std::string data = answer.decoded().data;
     if (is_truncated(arguments, path, data)) {
@@ -36,7 +36,7 @@ int run_cat(const Arguments& arguments) {
 
 }  // namespace
 
-const Command kCatCommand{
+const DeclaredCommand kCatCommand({
     .name = "cat",
     .operands = "PATH[@POSITION]",
     .summary = "Print a file",
@@ -45,12 +45,15 @@ const Command kCatCommand{
         "if --state selects another store. With a position, it is the same as cfsgate show.",
     .examples = {"cfsgate cat storage.cfg"},
     .run = run_cat,
-};
-const Command kGetCommand{
+    .listed = {Section::Files, 2},
+    .use = {Reach::Store, InShadow::Reads},
+});
+const DeclaredCommand kGetCommand({
     .name = "get",
     .operands = "PATH",
     .summary = "Print a file (same as cat)",
     .run = run_cat,
-};
+    .use = {Reach::Store, InShadow::Reads},
+});
 
 }  // namespace cfsgate::clients

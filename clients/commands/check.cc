@@ -2,7 +2,7 @@
 #include <cstdio>
 #include <optional>
 
-#include "clients/commands/commands.h"
+#include "clients/commands/command_table.h"
 #include "clients/instance/offline_store.h"
 #include "clients/terminal/output.h"
 #include "gateway/queries/queries.h"
@@ -92,7 +92,7 @@ int run_check(const Arguments& arguments) {
 
 }  // namespace
 
-const Command kCheckCommand{
+const DeclaredCommand kCheckCommand({
     .name = "check",
     .summary = "Check the store for corruption",
     .description =
@@ -100,6 +100,8 @@ const Command kCheckCommand{
         "and snapshots if it is stopped. Exits with 1 if it finds a problem.",
     .examples = {"cfsgate check", "cfsgate check --state /mnt/old/var/lib/pve-cluster"},
     .run = run_check,
-};
+    .listed = {Section::Backup, 4},
+    .use = {Reach::Store, InShadow::Allowed},
+});
 
 }  // namespace cfsgate::clients

@@ -3,7 +3,7 @@
 #include <set>
 
 #include "clients/commands/backup_source.h"
-#include "clients/commands/commands.h"
+#include "clients/commands/command_table.h"
 #include "clients/history/plain_files.h"
 #include "clients/history/position.h"
 #include "clients/instance/control_client.h"
@@ -68,7 +68,7 @@ int run_checkout(const Arguments& arguments) {
 
 }  // namespace
 
-const Command kCheckoutCommand{
+const DeclaredCommand kCheckoutCommand({
     .name = "checkout",
     .operands = "[POSITION] DIR",
     .forms = {"POSITION DIR", "--from FILE DIR"},
@@ -79,6 +79,9 @@ const Command kCheckoutCommand{
     .examples = {"cfsgate checkout yesterday /root/pve-yesterday"},
     .options = {kFromBackup, kBackupKey},
     .run = run_checkout,
-};
+    .listed = {Section::History, 6},
+    .use = {Reach::Daemon, InShadow::Reads},
+    .use_with = {{kFromBackup, {Reach::None, InShadow::Allowed}}},
+});
 
 }  // namespace cfsgate::clients

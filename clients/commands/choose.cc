@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <string>
 
-#include "clients/commands/commands.h"
+#include "clients/commands/command_table.h"
 #include "clients/instance/offline_store.h"
 #include "clients/terminal/output.h"
 #include "store/config_db/known_config_db.h"
@@ -79,7 +79,7 @@ int run_choose(const Arguments& arguments) {
 
 }  // namespace
 
-const Command kChooseCommand{
+const DeclaredCommand kChooseCommand({
     .name = "choose",
     .operands = "CHOICE",
     .summary = "Choose which data the next start serves",
@@ -90,6 +90,8 @@ const Command kChooseCommand{
         "be stopped.",
     .examples = {"cfsgate choose store"},
     .run = run_choose,
-};
+    .listed = {Section::Backup, 10},
+    .use = {Reach::Files, InShadow::Refused},
+});
 
 }  // namespace cfsgate::clients

@@ -6,7 +6,7 @@
 #include <thread>
 #include <utility>
 
-#include "clients/commands/commands.h"
+#include "clients/commands/command_table.h"
 #include "clients/instance/control_client.h"
 #include "clients/terminal/listing.h"
 #include "clients/terminal/moment.h"
@@ -76,7 +76,7 @@ int run_clusterlog(const Arguments& arguments) {
 
 }  // namespace
 
-const Command kClusterLogCommand{
+const DeclaredCommand kClusterLogCommand({
     .name = "clusterlog",
     .summary = "Show the cluster log",
     .description =
@@ -85,6 +85,8 @@ const Command kClusterLogCommand{
     .examples = {"cfsgate clusterlog -n 20", "cfsgate clusterlog --follow"},
     .options = {kNewest, kFollow},
     .run = run_clusterlog,
-};
+    .listed = {Section::Status, 9},
+    .use = {Reach::Socket, InShadow::Refused},
+});
 
 }  // namespace cfsgate::clients

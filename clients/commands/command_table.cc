@@ -5,8 +5,8 @@
 #include <cstddef>
 #include <map>
 #include <set>
-
-#include "clients/commands/commands.h"
+#include <tuple>
+#include <utility>
 
 namespace cfsgate::clients {
 namespace {
@@ -33,85 +33,44 @@ std::string_view last_word(std::string_view name) { return name.substr(name.rfin
 
 std::set<std::string> listed_names() {
     std::set<std::string> names;
-    for (const CommandSection& section : command_sections()) {
-        for (const Command* command : section.commands) {
+    for (const Command* command : all_commands()) {
+        if (command->listed.first != Section::Hidden)
             names.insert({command->name, first_word(command->name)});
-        }
     }
     return names;
 }
 
+std::vector<const Command*>& declared_commands() {
+    static std::vector<const Command*> commands;
+    return commands;
+}
+
 }  // namespace
 
-const std::vector<CommandSection>& command_sections() {
-    static const std::vector<CommandSection> sections{
-        {"Status",
-         "Commands",
-         {&kStatusCommand, &kDoctorCommand, &kTopCommand, &kWebCommand, &kMetricsCommand,
-          &kSyncCommand, &kVerifyCommand, &kValuesCommand, &kClusterLogCommand}},
-        {"Files",
-         "Commands",
-         {&kLsCommand, &kCatCommand, &kPutCommand, &kMkdirCommand, &kMvCommand, &kRmCommand,
-          &kSearchCommand}},
-        {"History",
-         "Commands",
-         {&kHistoryCommand, &kDiffCommand, &kShowCommand, &kUndoCommand, &kRestoreCommand,
-          &kCheckoutCommand, &kTryCommand, &kConfirmCommand, &kLogCommand, &kWatchCommand,
-          &kSnapshotCreateCommand, &kSnapshotListCommand, &kSnapshotDeleteCommand,
-          &kHistoryPurgeCommand, &kShadowEnableCommand, &kShadowStatusCommand,
-          &kShadowDisableCommand}},
-        {"Backup and repair",
-         "Commands",
-         {&kBackupCommand, &kBackupJobCommand, &kRecoverCommand, &kCheckCommand, &kRepairCommand,
-          &kMergeCommand, &kImportCommand, &kExportCommand, &kGitExportCommand, &kChooseCommand,
-          &kAcknowledgeCommand, &kAbortCommand}},
-        {"Exports",
-         "Commands",
-         {&kMirrorCommand, &kMountNfsCommand, &kMount9pCommand, &kNfsLsCommand, &kNfsCatCommand,
-          &kNfsStatCommand, &kNfsPutCommand, &kNfsMvCommand, &kNfsRmCommand, &kNfsClientsCommand}},
-        {"Cluster", "Status", {&kClusterStatusCommand, &kClusterNodesCommand}},
-        {"Cluster",
-         "Membership",
-         {&kClusterCreateCommand, &kClusterJoinCommand, &kClusterJoinInfoCommand,
-          &kClusterInviteCommand, &kClusterInvitationsCommand, &kClusterLeaveCommand,
-          &kClusterRemoveCommand, &kClusterDelNodeCommand, &kClusterCleanCommand,
-          &kClusterRenameNodeCommand}},
-        {"Cluster",
-         "Quorum",
-         {&kClusterForceQuorumCommand, &kClusterExpectedCommand, &kClusterVotesCommand,
-          &kClusterQdeviceSetupCommand, &kClusterQdeviceStatusCommand,
-          &kClusterQdeviceRemoveCommand, &kClusterWitnessCommand}},
-        {"Cluster",
-         "Links and configuration",
-         {&kClusterNetworksCommand, &kClusterProbeCommand, &kClusterLinkAddCommand,
-          &kClusterLinkAddressCommand, &kClusterLinkPriorityCommand, &kClusterLinkRemoveCommand,
-          &kClusterEditCommand}},
-        {"Cluster",
-         "Keys and certificates",
-         {&kClusterUpdateCertsCommand, &kClusterRekeyCommand, &kClusterRotateCaCommand,
-          &kClusterKeygenCommand}},
-        {"Cluster", "Commands", {&kGuestsTakeCommand, &kGuestsNextIdCommand}},
-    };
-    return sections;
+DeclaredCommand::DeclaredCommand(Command command) : Command(std::move(command)) {
+    const auto place = [](const Command* one) { return std::tie(one->listed, one->name); };
+    auto& commands = declared_commands();
+    commands.insert(std::ranges::upper_bound(commands, place(this), {}, place), this);
 }
 
-const std::vector<const Command*>& hidden_commands() {
-    static const std::vector<const Command*> commands{&kGetCommand,
-                                                      &kSnapshotCommand,
-                                                      &kClusterAddNodeCommand,
-                                                      &kClusterCatchUpCommand,
-                                                      &kClusterMtunnelCommand,
-                                                      &kShadowAdoptCommand};
-    return commands;
-}
+const std::vector<const Command*>& all_commands() { return declared_commands(); }
 
-std::vector<const Command*> all_commands() {
-    std::vector<const Command*> commands;
-    for (const CommandSection& section : command_sections()) {
-        commands.insert(commands.end(), section.commands.begin(), section.commands.end());
+SectionTitles titles_of(const Command& command) {
+    switch (command.listed.first) {
+        case Section::Status: return {"Status", "Commands"};
+        case Section::Files: return {"Files", "Commands"};
+        case Section::History: return {"History", "Commands"};
+        case Section::Backup: return {"Backup and repair", "Commands"};
+        case Section::Exports: return {"Exports", "Commands"};
+        case Section::ClusterStatus: return {"Cluster", "Status"};
+        case Section::Membership: return {"Cluster", "Membership"};
+        case Section::Quorum: return {"Cluster", "Quorum"};
+        case Section::Networks: return {"Cluster", "Links and configuration"};
+        case Section::Keys: return {"Cluster", "Keys and certificates"};
+        case Section::Guests: return {"Cluster", "Commands"};
+        case Section::Hidden: break;
     }
-    commands.insert(commands.end(), hidden_commands().begin(), hidden_commands().end());
-    return commands;
+    return {};
 }
 
 bool is_command_group(std::string_view word) {

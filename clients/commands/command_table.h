@@ -10,18 +10,19 @@
 
 namespace cfsgate::clients {
 
-struct CommandSection {
-    std::string_view title;     ///< the heading in `cfsgate --help`
-    std::string_view subtitle;  ///< the heading in the help of a group, such as `cluster --help`
-    std::vector<const Command*> commands;
+/// An object of this type at namespace scope adds its command to the table.
+struct DeclaredCommand : Command {
+    explicit DeclaredCommand(Command command);
 };
 
-/// The commands that help lists, in its order.
-const std::vector<CommandSection>& command_sections();
-/// Commands that other programs run, or that exist for compatibility. Help does not list them.
-const std::vector<const Command*>& hidden_commands();
-/// The listed commands, then the hidden ones.
-std::vector<const Command*> all_commands();
+/// In the order of help; the hidden ones come last.
+const std::vector<const Command*>& all_commands();
+
+struct SectionTitles {
+    std::string_view title;     ///< in `cfsgate --help`; empty for hidden commands
+    std::string_view subtitle;  ///< in the help of a group, such as `cluster --help`
+};
+SectionTitles titles_of(const Command& command);
 
 /// Whether `word` is the first word of a two-word command.
 bool is_command_group(std::string_view word);

@@ -7,7 +7,7 @@
 #include <string_view>
 
 #include "clients/commands/backup_source.h"
-#include "clients/commands/commands.h"
+#include "clients/commands/command_table.h"
 #include "clients/history/edit_text.h"
 #include "clients/history/position.h"
 #include "clients/instance/offline_store.h"
@@ -114,7 +114,7 @@ int run_diff(const Arguments& arguments) {
 
 }  // namespace
 
-const Command kDiffCommand{
+const DeclaredCommand kDiffCommand({
     .name = "diff",
     .operands = "PATH[@POSITION] [PATH@POSITION]",
     .forms = {"PATH", "PATH@POSITION [PATH@POSITION]", "--from FILE PATH"},
@@ -129,6 +129,9 @@ const Command kDiffCommand{
                  "cfsgate diff --exit-code @approved"},
     .options = {kNames, kDiffExitCode, kFromBackup, kBackupKey, kForeignBackup},
     .run = run_diff,
-};
+    .listed = {Section::History, 2},
+    .use = {Reach::History, InShadow::Reads},
+    .use_with = {{kFromBackup, {Reach::Daemon, InShadow::Reads}}},
+});
 
 }  // namespace cfsgate::clients

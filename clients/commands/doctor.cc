@@ -16,7 +16,7 @@
 #include "clients/cluster/plans/repair_configuration.h"
 #include "clients/commands/cluster/options.h"
 #include "clients/commands/cluster/repair_configuration.h"
-#include "clients/commands/commands.h"
+#include "clients/commands/command_table.h"
 #include "clients/diagnosis/doctor_checks.h"
 #include "clients/diagnosis/hidden_files.h"
 #include "clients/diagnosis/host_findings.h"
@@ -324,7 +324,7 @@ int run_doctor(const Arguments& arguments) {
 
 }  // namespace
 
-const Command kDoctorCommand{
+const DeclaredCommand kDoctorCommand({
     .name = "doctor",
     .summary = "Diagnose problems with the daemon and corosync",
     .description =
@@ -338,6 +338,9 @@ const Command kDoctorCommand{
     .examples = {"cfsgate doctor", "cfsgate doctor --fix --dry-run"},
     .options = change_options({kMend}),
     .run = run_doctor,
-};
+    .listed = {Section::Status, 2},
+    .use = {Reach::Daemon, InShadow::Refused},
+    .use_with = {{kMend, {Reach::Host, InShadow::Refused}}},
+});
 
 }  // namespace cfsgate::clients

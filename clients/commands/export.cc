@@ -3,7 +3,7 @@
 #include <filesystem>
 #include <utility>
 
-#include "clients/commands/commands.h"
+#include "clients/commands/command_table.h"
 #include "clients/instance/offline_store.h"
 #include "store/config_db/config_db.h"
 #include "store/config_db/known_config_db.h"
@@ -60,7 +60,7 @@ int run_export(const Arguments& arguments) {
 
 }  // namespace
 
-const Command kExportCommand{
+const DeclaredCommand kExportCommand({
     .name = "export",
     .operands = "FILE",
     .summary = "Write the current state as a pmxcfs config.db",
@@ -69,6 +69,8 @@ const Command kExportCommand{
         "store is corrupt and the file may be incomplete.",
     .examples = {"cfsgate export /root/config.db"},
     .run = run_export,
-};
+    .listed = {Section::Backup, 8},
+    .use = {Reach::Store, InShadow::Reads},
+});
 
 }  // namespace cfsgate::clients

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <filesystem>
 
-#include "clients/commands/commands.h"
+#include "clients/commands/command_table.h"
 #include "clients/git/outcomes.h"
 #include "clients/git/update.h"
 #include "clients/instance/control_client.h"
@@ -91,7 +91,7 @@ int run_git_export(const Arguments& arguments) {
 
 }  // namespace
 
-const Command kGitExportCommand{
+const DeclaredCommand kGitExportCommand({
     .name = "git-export",
     .operands = "DIR",
     .summary = "Create or update a Git repository of all edits",
@@ -105,6 +105,8 @@ const Command kGitExportCommand{
                  "cfsgate git-export --push /var/lib/cfsgate-git"},
     .options = {kPushExport},
     .run = run_git_export,
-};
+    .listed = {Section::Backup, 9},
+    .use = {Reach::Daemon, InShadow::Reads},
+});
 
 }  // namespace cfsgate::clients

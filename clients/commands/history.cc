@@ -5,7 +5,7 @@
 #include <set>
 #include <utility>
 
-#include "clients/commands/commands.h"
+#include "clients/commands/command_table.h"
 #include "clients/history/edit_text.h"
 #include "clients/history/pager.h"
 #include "clients/history/position.h"
@@ -138,7 +138,7 @@ int run_history(const Arguments& arguments) {
 
 }  // namespace
 
-const Command kHistoryCommand{
+const DeclaredCommand kHistoryCommand({
     .name = "history",
     .operands = "[PATH]",
     .summary = "List edits, newest first",
@@ -152,6 +152,8 @@ const Command kHistoryCommand{
                  "cfsgate history --guest 100 --since yesterday"},
     .options = {kWithPatch, kOfGuest, kEditCount, kEditsSince, kEditsUntil, kNoPager},
     .run = run_history,
-};
+    .listed = {Section::History, 1},
+    .use = {Reach::History, InShadow::Reads},
+});
 
 }  // namespace cfsgate::clients

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <cstdio>
 
-#include "clients/commands/commands.h"
+#include "clients/commands/command_table.h"
 #include "clients/git/outcomes.h"
 #include "clients/instance/control_client.h"
 #include "clients/instance/known_path.h"
@@ -97,7 +97,7 @@ int run_history_purge(const Arguments& arguments) {
 
 }  // namespace
 
-const Command kHistoryPurgeCommand{
+const DeclaredCommand kHistoryPurgeCommand({
     .name = "history purge",
     .operands = "PATH",
     .summary = "Erase a path's earlier contents from history",
@@ -110,6 +110,8 @@ const Command kHistoryPurgeCommand{
                  "cfsgate history purge --all-nodes priv/leaked.key"},
     .options = {kAllNodes},
     .run = run_history_purge,
-};
+    .listed = {Section::History, 14},
+    .use = {Reach::Socket, InShadow::Allowed},
+});
 
 }  // namespace cfsgate::clients

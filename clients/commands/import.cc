@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <cstdio>
 
-#include "clients/commands/commands.h"
+#include "clients/commands/command_table.h"
 #include "clients/instance/offline_store.h"
 #include "clients/terminal/output.h"
 #include "store/base/directories.h"
@@ -62,13 +62,15 @@ int run_import(const Arguments& arguments) {
 
 }  // namespace
 
-const Command kImportCommand{
+const DeclaredCommand kImportCommand({
     .name = "import",
     .operands = "FILE",
     .summary = "Create a store from a pmxcfs config.db",
     .description = "The daemon must be stopped, and the state directory must not contain a store.",
     .examples = {"cfsgate import /root/config.db"},
     .run = run_import,
-};
+    .listed = {Section::Backup, 7},
+    .use = {Reach::Files, InShadow::Refused},
+});
 
 }  // namespace cfsgate::clients

@@ -4,7 +4,7 @@
 #include <set>
 #include <utility>
 
-#include "clients/commands/commands.h"
+#include "clients/commands/command_table.h"
 #include "clients/history/position.h"
 #include "clients/history/who.h"
 #include "clients/instance/control_client.h"
@@ -145,7 +145,7 @@ int run_log(const Arguments& arguments) {
 
 }  // namespace
 
-const Command kLogCommand{
+const DeclaredCommand kLogCommand({
     .name = "log",
     .operands = "[PATH]",
     .summary = "List changes, newest first",
@@ -155,6 +155,8 @@ const Command kLogCommand{
     .examples = {"cfsgate log storage.cfg", "cfsgate log --since 2h --who nodes"},
     .options = {kCount, kSince, kUntil, kReverse, kWho},
     .run = run_log,
-};
+    .listed = {Section::History, 9},
+    .use = {Reach::Daemon, InShadow::Reads},
+});
 
 }  // namespace cfsgate::clients

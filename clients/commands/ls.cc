@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <cstdio>
 
-#include "clients/commands/commands.h"
+#include "clients/commands/command_table.h"
 #include "clients/instance/offline_store.h"
 #include "clients/instance/tree_path.h"
 #include "clients/terminal/listing.h"
@@ -28,7 +28,7 @@ int run_ls(const Arguments& arguments) {
 
 }  // namespace
 
-const Command kLsCommand{
+const DeclaredCommand kLsCommand({
     .name = "ls",
     .operands = "[PATH]",
     .summary = "List a directory",
@@ -37,6 +37,8 @@ const Command kLsCommand{
         "if --state selects another store.",
     .examples = {"cfsgate ls nodes"},
     .run = run_ls,
-};
+    .listed = {Section::Files, 1},
+    .use = {Reach::Store, InShadow::Reads},
+});
 
 }  // namespace cfsgate::clients

@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "clients/commands/commands.h"
+#include "clients/commands/command_table.h"
 #include "clients/history/review.h"
 #include "clients/instance/control_client.h"
 #include "clients/instance/tree_path.h"
@@ -115,7 +115,7 @@ int run_merge(const Arguments& arguments) {
 
 }  // namespace
 
-const Command kMergeCommand{
+const DeclaredCommand kMergeCommand({
     .name = "merge",
     .operands = "[FORK]",
     .summary = "Merge or discard changes after a split-brain",
@@ -130,6 +130,8 @@ const Command kMergeCommand{
     .options = {kTakeFromFork, kKeepInCluster, kDiscardFork, kMergeCredentials, kRejoin,
                 kForceChange, kWithoutAsking, kDryRun},
     .run = run_merge,
-};
+    .listed = {Section::Backup, 6},
+    .use = {Reach::Socket, InShadow::Refused},
+});
 
 }  // namespace cfsgate::clients

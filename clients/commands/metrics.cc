@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <cstdio>
 
-#include "clients/commands/commands.h"
+#include "clients/commands/command_table.h"
 #include "clients/instance/control_client.h"
 
 namespace cfsgate::clients {
@@ -17,11 +17,13 @@ int run_metrics(const Arguments& arguments) {
 
 }  // namespace
 
-const Command kMetricsCommand{
+const DeclaredCommand kMetricsCommand({
     .name = "metrics",
     .summary = "Print metrics in the Prometheus text format",
     .description = "To serve the metrics over HTTP instead, set metrics-listen in cfsgate.conf.",
     .run = run_metrics,
-};
+    .listed = {Section::Status, 5},
+    .use = {Reach::Socket, InShadow::Allowed},
+});
 
 }  // namespace cfsgate::clients

@@ -5,7 +5,7 @@
 #include <string>
 #include <system_error>
 
-#include "clients/commands/commands.h"
+#include "clients/commands/command_table.h"
 #include "clients/instance/control_client.h"
 #include "clients/mirror/service.h"
 
@@ -72,7 +72,7 @@ int run_mirror(const Arguments& arguments) {
 
 }  // namespace
 
-const Command kMirrorCommand{
+const DeclaredCommand kMirrorCommand({
     .name = "mirror",
     .operands = "NAME",
     .summary = "Keep a live copy of selected files for a container",
@@ -84,6 +84,9 @@ const Command kMirrorCommand{
     .options = {kMirrorFile, kMirrorOnce, kMirrorRemove},
     .run = run_mirror,
     .common = Common::Places,
-};
+    .listed = {Section::Exports, 1},
+    .use = {Reach::Socket, InShadow::Allowed},
+    .use_with = {{kMirrorOnce, {Reach::Daemon, InShadow::NeedsCurrent}}},
+});
 
 }  // namespace cfsgate::clients

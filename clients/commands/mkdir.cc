@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "clients/commands/commands.h"
+#include "clients/commands/command_table.h"
 #include "clients/instance/control_client.h"
 #include "clients/instance/tree_path.h"
 
@@ -13,13 +13,15 @@ int run_mkdir(const Arguments& arguments) {
 
 }  // namespace
 
-const Command kMkdirCommand{
+const DeclaredCommand kMkdirCommand({
     .name = "mkdir",
     .operands = "PATH",
     .summary = "Create a directory",
     .description = "The parent directory must exist. In a cluster, this requires quorum.",
     .examples = {"cfsgate mkdir nodes/n1/qemu-server"},
     .run = run_mkdir,
-};
+    .listed = {Section::Files, 4},
+    .use = {Reach::Socket, InShadow::Allowed},
+});
 
 }  // namespace cfsgate::clients

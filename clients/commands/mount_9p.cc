@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include "clients/commands/commands.h"
+#include "clients/commands/command_table.h"
 #include "clients/host/command_process.h"
 #include "clients/host/mount_place.h"
 #include "clients/instance/control_client.h"
@@ -72,7 +72,7 @@ int run_mount_9p(const Arguments& arguments) {
 
 }  // namespace
 
-const Command kMount9pCommand{
+const DeclaredCommand kMount9pCommand({
     .name = "mount-9p",
     .operands = "DIR",
     .summary = "Mount this node's 9P export",
@@ -83,6 +83,8 @@ const Command kMount9pCommand{
     .options = {kP9ReadOnly, kP9Options},
     .run = run_mount_9p,
     .common = Common::Places,
-};
+    .listed = {Section::Exports, 3},
+    .use = {Reach::Socket, InShadow::Refused},
+});
 
 }  // namespace cfsgate::clients

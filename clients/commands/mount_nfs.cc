@@ -10,7 +10,7 @@
 #include <utility>
 #include <vector>
 
-#include "clients/commands/commands.h"
+#include "clients/commands/command_table.h"
 #include "clients/host/command_process.h"
 #include "clients/host/mount_place.h"
 #include "clients/instance/control_client.h"
@@ -128,7 +128,7 @@ int run_mount_nfs(const Arguments& arguments) {
 
 }  // namespace
 
-const Command kMountNfsCommand{
+const DeclaredCommand kMountNfsCommand({
     .name = "mount-nfs",
     .operands = "DIR",
     .summary = "Mount or unmount this node's NFS export",
@@ -138,6 +138,9 @@ const Command kMountNfsCommand{
     .options = {kAddress, kNfsPort, kReadOnly, kExtraOptions, kUnmount},
     .run = run_mount_nfs,
     .common = Common::NfsServer,
-};
+    .listed = {Section::Exports, 2},
+    .use = {Reach::Export, InShadow::Refused},
+    .use_with = {{kUnmount, {Reach::None, InShadow::Refused}}},
+});
 
 }  // namespace cfsgate::clients

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "clients/commands/commands.h"
+#include "clients/commands/command_table.h"
 #include "clients/instance/control_client.h"
 #include "clients/instance/tree_path.h"
 
@@ -20,13 +20,15 @@ int run_mv(const Arguments& arguments) {
 
 }  // namespace
 
-const Command kMvCommand{
+const DeclaredCommand kMvCommand({
     .name = "mv",
     .operands = "FROM TO",
     .summary = "Rename a file or directory",
     .description = "Replaces an existing file at TO. In a cluster, this requires quorum.",
     .examples = {"cfsgate mv storage.cfg.new storage.cfg"},
     .run = run_mv,
-};
+    .listed = {Section::Files, 5},
+    .use = {Reach::Socket, InShadow::Allowed},
+});
 
 }  // namespace cfsgate::clients

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <cstdio>
 
-#include "clients/commands/commands.h"
+#include "clients/commands/command_table.h"
 #include "clients/nfs/commands.h"
 #include "clients/terminal/progress.h"
 
@@ -25,7 +25,7 @@ int run_nfs_cat(const Arguments& arguments) {
 
 }  // namespace
 
-const Command kNfsCatCommand{
+const DeclaredCommand kNfsCatCommand({
     .name = "nfs cat",
     .operands = "PATH",
     .summary = "Print a file over NFS",
@@ -34,6 +34,8 @@ const Command kNfsCatCommand{
     .options = with_nfs_options({}),
     .run = run_nfs_cat,
     .common = Common::NfsServer,
-};
+    .listed = {Section::Exports, 5},
+    .use = {Reach::Export, InShadow::Allowed},
+});
 
 }  // namespace cfsgate::clients

@@ -2,7 +2,7 @@
 #include <string>
 #include <vector>
 
-#include "clients/commands/commands.h"
+#include "clients/commands/command_table.h"
 #include "clients/host/https.h"
 #include "clients/instance/control_client.h"
 #include "clients/terminal/listing.h"
@@ -37,11 +37,13 @@ int run_nfs_clients(const Arguments& arguments) {
 
 }  // namespace
 
-const Command kNfsClientsCommand{
+const DeclaredCommand kNfsClientsCommand({
     .name = "nfs clients",
     .summary = "List this node's NFS connections",
     .description = "Prints the address, user, traffic and last error of each connection.",
     .run = run_nfs_clients,
-};
+    .listed = {Section::Exports, 10},
+    .use = {Reach::Socket, InShadow::Allowed},
+});
 
 }  // namespace cfsgate::clients

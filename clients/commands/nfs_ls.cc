@@ -2,7 +2,7 @@
 #include <cstdio>
 #include <utility>
 
-#include "clients/commands/commands.h"
+#include "clients/commands/command_table.h"
 #include "clients/nfs/commands.h"
 #include "clients/terminal/listing.h"
 #include "clients/terminal/output.h"
@@ -74,7 +74,7 @@ int run_nfs_ls(const Arguments& arguments) {
 
 }  // namespace
 
-const Command kNfsLsCommand{
+const DeclaredCommand kNfsLsCommand({
     .name = "nfs ls",
     .operands = "[PATH]",
     .summary = "List a directory over NFS",
@@ -83,6 +83,8 @@ const Command kNfsLsCommand{
     .options = with_nfs_options({kJson, kLong}),
     .run = run_nfs_ls,
     .common = Common::NfsServer,
-};
+    .listed = {Section::Exports, 4},
+    .use = {Reach::Export, InShadow::Allowed},
+});
 
 }  // namespace cfsgate::clients

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "clients/commands/commands.h"
+#include "clients/commands/command_table.h"
 #include "clients/nfs/commands.h"
 
 namespace cfsgate::clients {
@@ -14,7 +14,7 @@ int run_nfs_mv(const Arguments& arguments) {
 
 }  // namespace
 
-const Command kNfsMvCommand{
+const DeclaredCommand kNfsMvCommand({
     .name = "nfs mv",
     .operands = "FROM TO",
     .summary = "Rename a file or directory over NFS",
@@ -23,6 +23,8 @@ const Command kNfsMvCommand{
     .options = with_nfs_options({}),
     .run = run_nfs_mv,
     .common = Common::NfsServer,
-};
+    .listed = {Section::Exports, 8},
+    .use = {Reach::Export, InShadow::Allowed},
+});
 
 }  // namespace cfsgate::clients

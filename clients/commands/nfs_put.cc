@@ -9,7 +9,7 @@
 #include <cstdio>
 #include <random>
 
-#include "clients/commands/commands.h"
+#include "clients/commands/command_table.h"
 #include "clients/instance/control_client.h"
 #include "clients/nfs/commands.h"
 #include "clients/nfs/path.h"
@@ -106,7 +106,7 @@ int run_nfs_put(const Arguments& arguments) {
 
 }  // namespace
 
-const Command kNfsPutCommand{
+const DeclaredCommand kNfsPutCommand({
     .name = "nfs put",
     .operands = "PATH [FILE]",
     .summary = "Write a file over NFS",
@@ -117,6 +117,8 @@ const Command kNfsPutCommand{
     .options = with_nfs_options({kInPlace}),
     .run = run_nfs_put,
     .common = Common::NfsServer,
-};
+    .listed = {Section::Exports, 7},
+    .use = {Reach::Export, InShadow::Allowed},
+});
 
 }  // namespace cfsgate::clients

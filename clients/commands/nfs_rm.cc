@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "clients/commands/commands.h"
+#include "clients/commands/command_table.h"
 #include "clients/nfs/commands.h"
 
 namespace cfsgate::clients {
@@ -13,7 +13,7 @@ int run_nfs_rm(const Arguments& arguments) {
 
 }  // namespace
 
-const Command kNfsRmCommand{
+const DeclaredCommand kNfsRmCommand({
     .name = "nfs rm",
     .operands = "PATH",
     .summary = "Delete a file or an empty directory over NFS",
@@ -22,6 +22,8 @@ const Command kNfsRmCommand{
     .options = with_nfs_options({}),
     .run = run_nfs_rm,
     .common = Common::NfsServer,
-};
+    .listed = {Section::Exports, 9},
+    .use = {Reach::Export, InShadow::Allowed},
+});
 
 }  // namespace cfsgate::clients

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <cstdio>
 
-#include "clients/commands/commands.h"
+#include "clients/commands/command_table.h"
 #include "clients/nfs/commands.h"
 #include "clients/terminal/listing.h"
 #include "clients/terminal/output.h"
@@ -48,7 +48,7 @@ int run_nfs_stat(const Arguments& arguments) {
 
 }  // namespace
 
-const Command kNfsStatCommand{
+const DeclaredCommand kNfsStatCommand({
     .name = "nfs stat",
     .operands = "PATH",
     .summary = "Show file attributes over NFS",
@@ -57,6 +57,8 @@ const Command kNfsStatCommand{
     .options = with_nfs_options({kJson}),
     .run = run_nfs_stat,
     .common = Common::NfsServer,
-};
+    .listed = {Section::Exports, 6},
+    .use = {Reach::Export, InShadow::Allowed},
+});
 
 }  // namespace cfsgate::clients

@@ -25,27 +25,26 @@ std::string overview_help() {
     std::string text = "Usage: cfsgate COMMAND [OPTION...] [ARGUMENT...]\n\n";
     std::string_view title;
     std::string previous;
-    for (const CommandSection& section : command_sections()) {
+    for (const Command* command : all_commands()) {
+        const SectionTitles section = titles_of(*command);
+        if (section.title.empty()) break;
         if (section.title != title) text += std::string(section.title) + ":\n";
         title = section.title;
-        for (const Command* command : section.commands) {
-            const std::string group = first_word(command->name);
-            const std::string summary(group_summary(group));
-            const auto* const line =
-                std::ranges::find_if(kSharedHelpLines, [&](std::string_view names) {
-                    return (", " + std::string(names) + ",").find(", " + command->name + ",") !=
-                           std::string::npos;
-                });
-            if (line != kSharedHelpLines.end()) {
-                if (line->starts_with(command->name + ","))
-                    text += "  " + std::string(*line) + "\n";
-            } else if (summary.empty()) {
-                text += wrap_help(command->summary, "  " + command->name, kSummaryColumn);
-            } else if (group != previous) {
-                text += wrap_help(summary, "  " + group + " ...", kSummaryColumn);
-            }
-            previous = group;
+        const std::string group = first_word(command->name);
+        const std::string summary(group_summary(group));
+        const auto* const line =
+            std::ranges::find_if(kSharedHelpLines, [&](std::string_view names) {
+                return (", " + std::string(names) + ",").find(", " + command->name + ",") !=
+                       std::string::npos;
+            });
+        if (line != kSharedHelpLines.end()) {
+            if (line->starts_with(command->name + ",")) text += "  " + std::string(*line) + "\n";
+        } else if (summary.empty()) {
+            text += wrap_help(command->summary, "  " + command->name, kSummaryColumn);
+        } else if (group != previous) {
+            text += wrap_help(summary, "  " + group + " ...", kSummaryColumn);
         }
+        previous = group;
     }
     return text + "\nRun 'cfsgate help COMMAND' for options and examples, or see cfsgate(1).\n";
 }
@@ -55,25 +54,21 @@ std::string group_help(const std::string& group) {
     const std::string summary(group_summary(group));
     std::string text = summary.empty() ? "" : summary + "\n\n";
     text += "Usage: cfsgate " + group + " COMMAND [OPTION...] [ARGUMENT...]\n";
-    for (const CommandSection& section : command_sections()) {
-        std::string entries;
-        for (const Command* command : section.commands) {
-            if (first_word(command->name) != group) continue;
-            entries += wrap_help(command->summary, "  " + command->name, kSummaryColumn);
-        }
-        if (!entries.empty()) text += "\n" + std::string(section.subtitle) + ":\n" + entries;
+    std::string_view subtitle;
+    for (const Command* command : all_commands()) {
+        const SectionTitles section = titles_of(*command);
+        if (section.title.empty() || first_word(command->name) != group) continue;
+        if (section.subtitle != subtitle) text += "\n" + std::string(section.subtitle) + ":\n";
+        subtitle = section.subtitle;
+        text += wrap_help(command->summary, "  " + command->name, kSummaryColumn);
     }
     return text + "\nRun 'cfsgate help " + group + " COMMAND' for options and examples.\n";
 }
 
 std::string help_json() {
     nlohmann::json commands = nlohmann::json::array();
-    for (const CommandSection& section : command_sections()) {
-        for (const Command* command : section.commands) {
-            commands.push_back(command_json(*command, section.title));
-        }
-    }
-    for (const Command* command : hidden_commands()) commands.push_back(command_json(*command, ""));
+    for (const Command* command : all_commands())
+        commands.push_back(command_json(*command, titles_of(*command).title));
     return commands.dump() + "\n";
 }
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "clients/commands/commands.h"
+#include "clients/commands/command_table.h"
 #include "clients/instance/control_client.h"
 #include "clients/instance/tree_path.h"
 #include "clients/terminal/read_input.h"
@@ -18,7 +18,7 @@ int run_put(const Arguments& arguments) {
 
 }  // namespace
 
-const Command kPutCommand{
+const DeclaredCommand kPutCommand({
     .name = "put",
     .operands = "PATH",
     .summary = "Write standard input to a file",
@@ -27,6 +27,8 @@ const Command kPutCommand{
         "this requires quorum.",
     .examples = {"cfsgate put datacenter.cfg </root/datacenter.cfg"},
     .run = run_put,
-};
+    .listed = {Section::Files, 3},
+    .use = {Reach::Socket, InShadow::Allowed},
+});
 
 }  // namespace cfsgate::clients

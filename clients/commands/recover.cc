@@ -8,7 +8,7 @@
 #include <ctime>
 
 #include "clients/commands/backup_file.h"
-#include "clients/commands/commands.h"
+#include "clients/commands/command_table.h"
 #include "clients/commands/recover_host_files.h"
 #include "clients/host/host_names.h"
 #include "clients/instance/offline_store.h"
@@ -217,7 +217,7 @@ int run_recover(const Arguments& arguments) {
 
 }  // namespace
 
-const Command kRecoverCommand{
+const DeclaredCommand kRecoverCommand({
     .name = "recover",
     .operands = "FILE",
     .forms = {"FILE", "(--list | --extract DIR | --install PATH) FILE"},
@@ -235,6 +235,11 @@ const Command kRecoverCommand{
                 kExtractHostFiles, kInstallHostFiles, kOverwriteHostFiles, kOtherNodesFiles,
                 kInstallRoot},
     .run = run_recover,
-};
+    .listed = {Section::Backup, 3},
+    .use = {Reach::Files, InShadow::Refused},
+    .use_with = {{kExtractHostFiles, {Reach::None, InShadow::Allowed}},
+                 {kInstallHostFiles, {Reach::None, InShadow::Allowed}},
+                 {kListHostFiles, {Reach::None, InShadow::Allowed}}},
+});
 
 }  // namespace cfsgate::clients

@@ -4,7 +4,7 @@
 #include <cstdio>
 #include <ctime>
 
-#include "clients/commands/commands.h"
+#include "clients/commands/command_table.h"
 #include "clients/instance/offline_store.h"
 #include "clients/terminal/output.h"
 #include "store/config_db/config_db.h"
@@ -126,7 +126,7 @@ int run_repair(const Arguments& arguments) {
 
 }  // namespace
 
-const Command kRepairCommand{
+const DeclaredCommand kRepairCommand({
     .name = "repair",
     .summary = "Repair a corrupt store",
     .description =
@@ -136,6 +136,8 @@ const Command kRepairCommand{
     .examples = {"cfsgate repair --dry-run", "cfsgate repair"},
     .options = {kDryRun},
     .run = run_repair,
-};
+    .listed = {Section::Backup, 5},
+    .use = {Reach::Files, InShadow::Allowed},
+});
 
 }  // namespace cfsgate::clients

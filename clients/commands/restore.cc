@@ -9,7 +9,7 @@
 #include <utility>
 
 #include "clients/commands/backup_source.h"
-#include "clients/commands/commands.h"
+#include "clients/commands/command_table.h"
 #include "clients/history/plain_files.h"
 #include "clients/history/position.h"
 #include "clients/history/review.h"
@@ -157,7 +157,7 @@ int run_restore(const Arguments& arguments) {
 
 }  // namespace
 
-const Command kRestoreCommand{
+const DeclaredCommand kRestoreCommand({
     .name = "restore",
     .operands = "[PATH@POSITION]",
     .forms = {"PATH@POSITION", "@POSITION", "--all (--at TIME | --version POSITION)",
@@ -175,6 +175,8 @@ const Command kRestoreCommand{
     .options = {kWholeTree, kAt, kVersion, kFromSource, kBackupKey, kForeignBackup, kCredentials,
                 kMoveGuests, kForceChange, kWithoutAsking, kDryRun},
     .run = run_restore,
-};
+    .listed = {Section::History, 5},
+    .use = {Reach::Socket, InShadow::Allowed},
+});
 
 }  // namespace cfsgate::clients

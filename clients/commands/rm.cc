@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "clients/commands/commands.h"
+#include "clients/commands/command_table.h"
 #include "clients/instance/control_client.h"
 #include "clients/instance/tree_path.h"
 
@@ -13,7 +13,7 @@ int run_rm(const Arguments& arguments) {
 
 }  // namespace
 
-const Command kRmCommand{
+const DeclaredCommand kRmCommand({
     .name = "rm",
     .operands = "PATH",
     .summary = "Delete a file or an empty directory",
@@ -22,6 +22,8 @@ const Command kRmCommand{
         "this requires quorum.",
     .examples = {"cfsgate rm storage.cfg.old"},
     .run = run_rm,
-};
+    .listed = {Section::Files, 6},
+    .use = {Reach::Socket, InShadow::Allowed},
+});
 
 }  // namespace cfsgate::clients

@@ -2,7 +2,7 @@
 #include <algorithm>
 #include <cstdio>
 
-#include "clients/commands/commands.h"
+#include "clients/commands/command_table.h"
 #include "clients/history/position.h"
 #include "clients/instance/control_client.h"
 #include "clients/instance/known_path.h"
@@ -47,7 +47,7 @@ int run_search(const Arguments& arguments) {
 
 }  // namespace
 
-const Command kSearchCommand{
+const DeclaredCommand kSearchCommand({
     .name = "search",
     .operands = "TEXT [PATH@POSITION]",
     .forms = {"TEXT [PATH[@POSITION]]"},
@@ -57,6 +57,8 @@ const Command kSearchCommand{
         "to search an earlier version.",
     .examples = {"cfsgate search vmbr1", "cfsgate search local-zfs nodes@before-upgrade"},
     .run = run_search,
-};
+    .listed = {Section::Files, 7},
+    .use = {Reach::Daemon, InShadow::Reads},
+});
 
 }  // namespace cfsgate::clients

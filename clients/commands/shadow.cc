@@ -8,7 +8,7 @@
 #include <system_error>
 #include <thread>
 
-#include "clients/commands/commands.h"
+#include "clients/commands/command_table.h"
 #include "clients/host/command_process.h"
 #include "clients/instance/status_client.h"
 #include "clients/terminal/output.h"
@@ -116,7 +116,7 @@ int run_shadow_adopt(const Arguments& arguments) {
 
 }  // namespace
 
-const Command kShadowEnableCommand{
+const DeclaredCommand kShadowEnableCommand({
     .name = "shadow enable",
     .summary = "Record the history of a running pmxcfs",
     .description =
@@ -125,9 +125,11 @@ const Command kShadowEnableCommand{
     .examples = {"cfsgate shadow enable"},
     .run = run_shadow_enable,
     .common = Common::Places,
-};
+    .listed = {Section::History, 15},
+    .use = {Reach::Host, InShadow::Allowed},
+});
 
-const Command kShadowDisableCommand{
+const DeclaredCommand kShadowDisableCommand({
     .name = "shadow disable",
     .summary = "Stop recording the history of pmxcfs",
     .description =
@@ -136,9 +138,11 @@ const Command kShadowDisableCommand{
     .options = {kPurgeShadow},
     .run = run_shadow_disable,
     .common = Common::Places,
-};
+    .listed = {Section::History, 17},
+    .use = {Reach::Host, InShadow::Allowed},
+});
 
-const Command kShadowAdoptCommand{
+const DeclaredCommand kShadowAdoptCommand({
     .name = "shadow adopt",
     .summary = "Move the shadow's store to the state directory",
     .description =
@@ -149,6 +153,7 @@ const Command kShadowAdoptCommand{
     .options = {kShadowStore},
     .run = run_shadow_adopt,
     .common = Common::Places,
-};
+    .use = {Reach::Files, InShadow::Allowed},
+});
 
 }  // namespace cfsgate::clients

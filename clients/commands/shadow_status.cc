@@ -5,7 +5,7 @@
 #include <system_error>
 #include <vector>
 
-#include "clients/commands/commands.h"
+#include "clients/commands/command_table.h"
 #include "clients/instance/status_client.h"
 #include "clients/terminal/listing.h"
 #include "clients/terminal/output.h"
@@ -96,7 +96,7 @@ int run_shadow_status(const Arguments& arguments) {
 
 }  // namespace
 
-const Command kShadowStatusCommand{
+const DeclaredCommand kShadowStatusCommand({
     .name = "shadow status",
     .summary = "Show what the shadow has compared with pmxcfs",
     .description =
@@ -105,6 +105,8 @@ const Command kShadowStatusCommand{
         "an obstacle, except with --json.",
     .examples = {"cfsgate shadow status"},
     .run = run_shadow_status,
-};
+    .listed = {Section::History, 16},
+    .use = {Reach::Socket, InShadow::Allowed},
+});
 
 }  // namespace cfsgate::clients

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 #include "clients/commands/backup_source.h"
-#include "clients/commands/commands.h"
+#include "clients/commands/command_table.h"
 #include "clients/history/position.h"
 #include "clients/instance/offline_store.h"
 #include "clients/instance/tree_path.h"
@@ -47,7 +47,7 @@ int run_show(const Arguments& arguments) {
 
 }  // namespace
 
-const Command kShowCommand{
+const DeclaredCommand kShowCommand({
     .name = "show",
     .operands = "PATH@POSITION",
     .forms = {"PATH@POSITION", "--from FILE PATH"},
@@ -57,6 +57,9 @@ const Command kShowCommand{
                  "cfsgate show --from /root/pve.backup storage.cfg"},
     .options = {kFromBackup, kBackupKey},
     .run = run_show,
-};
+    .listed = {Section::History, 3},
+    .use = {Reach::History, InShadow::Reads},
+    .use_with = {{kFromBackup, {Reach::None, InShadow::Allowed}}},
+});
 
 }  // namespace cfsgate::clients

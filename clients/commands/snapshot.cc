@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "clients/commands/commands.h"
+#include "clients/commands/command_table.h"
 #include "clients/instance/control_client.h"
 
 namespace cfsgate::clients {
@@ -11,13 +11,14 @@ int run_snapshot(const Arguments& arguments) {
 
 }  // namespace
 
-const Command kSnapshotCommand{
+const DeclaredCommand kSnapshotCommand({
     .name = "snapshot",
     .summary = "Write an automatic snapshot",
     .description =
         "The snapshot is subject to history retention. To keep one, use \"cfsgate snapshot "
         "create\".",
     .run = run_snapshot,
-};
+    .use = {Reach::Socket, InShadow::Allowed},
+});
 
 }  // namespace cfsgate::clients

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <cstdio>
 
-#include "clients/commands/commands.h"
+#include "clients/commands/command_table.h"
 #include "clients/instance/control_client.h"
 
 namespace cfsgate::clients {
@@ -18,7 +18,7 @@ int run_snapshot_create(const Arguments& arguments) {
 
 }  // namespace
 
-const Command kSnapshotCreateCommand{
+const DeclaredCommand kSnapshotCreateCommand({
     .name = "snapshot create",
     .operands = "[NAME]",
     .summary = "Save the current state as a named snapshot",
@@ -27,6 +27,8 @@ const Command kSnapshotCreateCommand{
         "64 letters, digits, hyphens and underscores, and defaults to at-TIME.",
     .examples = {"cfsgate snapshot create before-upgrade"},
     .run = run_snapshot_create,
-};
+    .listed = {Section::History, 11},
+    .use = {Reach::Socket, InShadow::Allowed},
+});
 
 }  // namespace cfsgate::clients

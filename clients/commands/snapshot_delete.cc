@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "clients/commands/commands.h"
+#include "clients/commands/command_table.h"
 #include "clients/instance/control_client.h"
 
 namespace cfsgate::clients {
@@ -12,7 +12,7 @@ int run_snapshot_delete(const Arguments& arguments) {
 
 }  // namespace
 
-const Command kSnapshotDeleteCommand{
+const DeclaredCommand kSnapshotDeleteCommand({
     .name = "snapshot delete",
     .operands = "NAME",
     .summary = "Delete a named snapshot",
@@ -21,6 +21,8 @@ const Command kSnapshotDeleteCommand{
         "snapshot fork-ID permanently discards the changes that await cfsgate merge.",
     .examples = {"cfsgate snapshot delete before-upgrade"},
     .run = run_snapshot_delete,
-};
+    .listed = {Section::History, 13},
+    .use = {Reach::Socket, InShadow::Allowed},
+});
 
 }  // namespace cfsgate::clients

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <vector>
 
-#include "clients/commands/commands.h"
+#include "clients/commands/command_table.h"
 #include "clients/instance/control_client.h"
 #include "clients/terminal/change.h"
 #include "clients/terminal/listing.h"
@@ -26,12 +26,14 @@ int run_snapshot_list(const Arguments& arguments) {
 
 }  // namespace
 
-const Command kSnapshotListCommand{
+const DeclaredCommand kSnapshotListCommand({
     .name = "snapshot list",
     .summary = "List the snapshots on this node",
     .description =
         "Prints the version, journal record, time, kind, size and name of each snapshot.",
     .run = run_snapshot_list,
-};
+    .listed = {Section::History, 12},
+    .use = {Reach::Socket, InShadow::Allowed},
+});
 
 }  // namespace cfsgate::clients

@@ -6,7 +6,7 @@
 #include <utility>
 #include <vector>
 
-#include "clients/commands/commands.h"
+#include "clients/commands/command_table.h"
 #include "clients/diagnosis/host_findings.h"
 #include "clients/instance/status_client.h"
 #include "clients/mirror/progress.h"
@@ -98,7 +98,7 @@ int run_status(const Arguments& arguments) {
 
 }  // namespace
 
-const Command kStatusCommand{
+const DeclaredCommand kStatusCommand({
     .name = "status",
     .summary = "Show the health of this node and its cluster",
     .description =
@@ -109,6 +109,8 @@ const Command kStatusCommand{
     .examples = {"cfsgate status", "cfsgate status --all"},
     .options = {kAll, kChecksum},
     .run = run_status,
-};
+    .listed = {Section::Status, 1},
+    .use = {Reach::Socket, InShadow::Allowed},
+});
 
 }  // namespace cfsgate::clients

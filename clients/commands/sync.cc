@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "clients/commands/commands.h"
+#include "clients/commands/command_table.h"
 #include "clients/instance/control_client.h"
 #include "clients/instance/tree_path.h"
 
@@ -17,7 +17,7 @@ int run_sync(const Arguments& arguments) {
 
 }  // namespace
 
-const Command kSyncCommand{
+const DeclaredCommand kSyncCommand({
     .name = "sync",
     .operands = "[PATH]",
     .summary = "Wait until this node has caught up with the cluster",
@@ -26,6 +26,8 @@ const Command kSyncCommand{
         "PATH is given and does not exist at that point, exits with 1.",
     .examples = {"cfsgate sync nodes/n2/qemu-server/100.conf"},
     .run = run_sync,
-};
+    .listed = {Section::Status, 6},
+    .use = {Reach::Socket, InShadow::Allowed},
+});
 
 }  // namespace cfsgate::clients

@@ -7,7 +7,7 @@
 #include <cstdio>
 #include <thread>
 
-#include "clients/commands/commands.h"
+#include "clients/commands/command_table.h"
 #include "clients/instance/status_client.h"
 #include "clients/terminal/table.h"
 
@@ -64,7 +64,7 @@ int run_top(const Arguments& arguments) {
 
 }  // namespace
 
-const Command kTopCommand{
+const DeclaredCommand kTopCommand({
     .name = "top",
     .summary = "Show request rates and replication lag",
     .description = "Refreshes until interrupted. A rate is shown as \"-\" across a daemon restart.",
@@ -72,6 +72,8 @@ const Command kTopCommand{
     .options = {kInterval, kRounds},
     .run = run_top,
     .common = Common::Places,
-};
+    .listed = {Section::Status, 3},
+    .use = {Reach::Socket, InShadow::Allowed},
+});
 
 }  // namespace cfsgate::clients

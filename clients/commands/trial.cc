@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "clients/commands/commands.h"
+#include "clients/commands/command_table.h"
 #include "clients/instance/control_client.h"
 #include "clients/instance/tree_path.h"
 #include "clients/terminal/json_fields.h"
@@ -70,7 +70,7 @@ int run_confirm(const Arguments& arguments) {
 
 }  // namespace
 
-const Command kTryCommand{
+const DeclaredCommand kTryCommand({
     .name = "try",
     .operands = "[PATH...]",
     .forms = {"PATH...", "--rollback"},
@@ -83,14 +83,18 @@ const Command kTryCommand{
     .examples = {"cfsgate try --for 5m firewall", "cfsgate try --rollback"},
     .options = {kTrialDuration, kRollBackNow, kTrialNode},
     .run = run_try,
-};
+    .listed = {Section::History, 7},
+    .use = {Reach::Socket, InShadow::Allowed},
+});
 
-const Command kConfirmCommand{
+const DeclaredCommand kConfirmCommand({
     .name = "confirm",
     .summary = "Keep the changes made since cfsgate try",
     .examples = {"cfsgate confirm"},
     .options = {kTrialNode},
     .run = run_confirm,
-};
+    .listed = {Section::History, 8},
+    .use = {Reach::Socket, InShadow::Allowed},
+});
 
 }  // namespace cfsgate::clients

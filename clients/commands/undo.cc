@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "clients/commands/commands.h"
+#include "clients/commands/command_table.h"
 #include "clients/history/review.h"
 #include "clients/instance/tree_path.h"
 #include "store/base/numbers.h"
@@ -33,7 +33,7 @@ int run_undo(const Arguments& arguments) {
 
 }  // namespace
 
-const Command kUndoCommand{
+const DeclaredCommand kUndoCommand({
     .name = "undo",
     .operands = "[PATH]",
     .forms = {"PATH", "--guest VMID", "--edit VERSION"},
@@ -48,6 +48,8 @@ const Command kUndoCommand{
                  "cfsgate undo --edit 17"},
     .options = {kUndoGuest, kUndoEdit, kForceChange, kWithoutAsking, kDryRun},
     .run = run_undo,
-};
+    .listed = {Section::History, 4},
+    .use = {Reach::Socket, InShadow::Allowed},
+});
 
 }  // namespace cfsgate::clients

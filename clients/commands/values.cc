@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <cstdio>
 
-#include "clients/commands/commands.h"
+#include "clients/commands/command_table.h"
 #include "clients/instance/control_client.h"
 #include "clients/terminal/table.h"
 
@@ -30,7 +30,7 @@ int run_values(const Arguments& arguments) {
 
 }  // namespace
 
-const Command kValuesCommand{
+const DeclaredCommand kValuesCommand({
     .name = "values",
     .operands = "[NODE [KEY]]",
     .summary = "Show node status data",
@@ -39,6 +39,8 @@ const Command kValuesCommand{
         "lists. With NODE and KEY, prints only that value.",
     .examples = {"cfsgate values n2", "cfsgate values n2 totem.config_version"},
     .run = run_values,
-};
+    .listed = {Section::Status, 8},
+    .use = {Reach::Socket, InShadow::Refused},
+});
 
 }  // namespace cfsgate::clients

@@ -3,7 +3,7 @@
 #include <cstdio>
 #include <thread>
 
-#include "clients/commands/commands.h"
+#include "clients/commands/command_table.h"
 #include "clients/instance/control_client.h"
 #include "clients/instance/status_client.h"
 #include "clients/terminal/json_fields.h"
@@ -58,7 +58,7 @@ int run_verify(const Arguments& arguments) {
 
 }  // namespace
 
-const Command kVerifyCommand{
+const DeclaredCommand kVerifyCommand({
     .name = "verify",
     .summary = "Compare this node's checksum with the cluster's",
     .description =
@@ -66,6 +66,8 @@ const Command kVerifyCommand{
         "node. Prints \"equal\", or prints \"different\" and exits with 1. Run it on the member "
         "with the lowest node ID; it fails elsewhere.",
     .run = run_verify,
-};
+    .listed = {Section::Status, 7},
+    .use = {Reach::Socket, InShadow::Refused},
+});
 
 }  // namespace cfsgate::clients

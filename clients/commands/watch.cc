@@ -6,7 +6,7 @@
 #include <string>
 #include <thread>
 
-#include "clients/commands/commands.h"
+#include "clients/commands/command_table.h"
 #include "clients/history/edit_text.h"
 #include "clients/history/edit_watch.h"
 #include "clients/history/position.h"
@@ -183,7 +183,7 @@ int run_watch(const Arguments& arguments) {
 
 }  // namespace
 
-const Command kWatchCommand{
+const DeclaredCommand kWatchCommand({
     .name = "watch",
     .operands = "[PATH...]",
     .summary = "Follow changes as they happen",
@@ -194,6 +194,8 @@ const Command kWatchCommand{
                  "cfsgate watch --exec 'logger -t pve-change' storage.cfg"},
     .options = {kWatchSaves, kWatchPatch, kSinceCursor, kCursorFile, kExec, kExecText, kChangesMax},
     .run = run_watch,
-};
+    .listed = {Section::History, 10},
+    .use = {Reach::Socket, InShadow::Allowed},
+});
 
 }  // namespace cfsgate::clients

@@ -6,7 +6,7 @@
 #include <filesystem>
 #include <system_error>
 
-#include "clients/commands/commands.h"
+#include "clients/commands/command_table.h"
 #include "clients/instance/control_client.h"
 
 namespace cfsgate::clients {
@@ -55,7 +55,7 @@ int run_web(const Arguments& arguments) {
 
 }  // namespace
 
-const Command kWebCommand{
+const DeclaredCommand kWebCommand({
     .name = "web",
     .summary = "Start the web console",
     .description =
@@ -66,6 +66,8 @@ const Command kWebCommand{
     .options = {kWebPort, kIdle},
     .run = run_web,
     .common = Common::Places,
-};
+    .listed = {Section::Status, 4},
+    .use = {Reach::Daemon, InShadow::Allowed},
+});
 
 }  // namespace cfsgate::clients

@@ -7,7 +7,6 @@
 #include <utility>
 
 #include "clients/cli/settings.h"
-#include "clients/instance/reach.h"
 #include "clients/instance/shadow.h"
 #include "clients/instance/status_client.h"
 #include "store/files/directory_lock.h"
@@ -242,6 +241,17 @@ private:
     const Source mount_source_;
     std::optional<responses::Status> daemon_;
 };
+
+InstanceUse instance_use(const Command& command, const Arguments& arguments) {
+    const auto special = std::ranges::find_if(
+        command.use_with, [&](const auto& rule) { return arguments.has(rule.first); });
+    InstanceUse use = special == command.use_with.end() ? command.use : special->second;
+    if (use.reach == Reach::Host && arguments.has(kDryRun)) use.reach = Reach::Daemon;
+    if (use.reach == Reach::History)
+        use.reach =
+            arguments.source(kStateOption) > Source::ConfigFile ? Reach::Store : Reach::Daemon;
+    return use;
+}
 
 }  // namespace
 

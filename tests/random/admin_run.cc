@@ -401,14 +401,14 @@ void AdminRun::choose(const Act& act) {
     const auto choices = choices_in(std::exchange(refusal_, ""));
     if (choices.empty()) {
         host_.say("cfsgate repair");
-        host_.run(clients::kRepairCommand, {});
+        host_.run("repair", {});
         repaired_ = true;
         return;
     }
     const std::string& choice = choices[act.number % choices.size()];
     host_.say("cfsgate choose " + choice);
     const auto present = rows(!foreign_log_);
-    const Ending ending = host_.run(clients::kChooseCommand, {choice}, act.fault);
+    const Ending ending = host_.run("choose", {choice}, act.fault);
     const bool faulted = host_.faulted();
     if (ending.code != 0 && !faulted) throw Broken("a choice is accepted", ending.text());
     const AdminModel unchosen = model_;
@@ -426,8 +426,7 @@ void AdminRun::choose(const Act& act) {
 
 void AdminRun::acknowledge(const Act& act) {
     host_.say(command_of(act));
-    const Ending ending =
-        host_.run(clients::kAcknowledgeCommand, {}, host_.running() ? Fault() : act.fault);
+    const Ending ending = host_.run("acknowledge", {}, host_.running() ? Fault() : act.fault);
     if (ending.code != 0 && !host_.faulted()) throw Broken("acknowledge succeeds", ending.text());
     model_.acknowledge();
     notices_.clear();

@@ -10,6 +10,7 @@
 #include <stdexcept>
 #include <variant>
 
+#include "clients/commands/command_table.h"
 #include "clients/terminal/exit_code.h"
 #include "tests/random/act.h"
 #include "tests/random/broken.h"
@@ -100,7 +101,8 @@ void Host::cut_power(std::uint64_t seed) {
     disk_.cut_power(seed);
 }
 
-Ending Host::run(const clients::Command& command, std::vector<std::string> words, Fault fault) {
+Ending Host::run(const std::string& name, std::vector<std::string> words, Fault fault) {
+    const clients::Command& command = *clients::find_command(name);
     words.insert(words.end(), {"--config=/dev/null", "--control=" + places_.control,
                                "--state=" + places_.state, "--mount=" + places_.root + "/mount"});
     const auto program = [&] {

@@ -9,7 +9,6 @@
 #include <string>
 #include <vector>
 
-#include "clients/commands/commands.h"
 #include "store/base/json.h"
 #include "tests/random/fault.h"
 #include "tests/random/processes.h"
@@ -37,7 +36,7 @@ public:
     void kill();
     void cut_power(std::uint64_t seed);
     /// Runs a `cfsgate` command in a process of its own.
-    Ending run(const clients::Command& command, std::vector<std::string> words, Fault fault = {});
+    Ending run(const std::string& name, std::vector<std::string> words, Fault fault = {});
 
     /// Whether the most recent action that had a fault, or could have had one, suffered it.
     bool faulted() const { return faulted_; }

@@ -5,7 +5,6 @@
 #include <cmath>
 #include <filesystem>
 
-#include "clients/commands/commands.h"
 #include "clients/terminal/exit_code.h"
 #include "store/files/layout.h"
 #include "store/model/path.h"
@@ -348,9 +347,9 @@ void Run::back_up(const Act& act) {
     } else {
         if (damage_.any() || doubt_ || !unflushed_.empty() || !has_store_) return;
         host_.say(command_of(act));
-        const Ending ending = database ? host_.run(clients::kExportCommand, {file}, act.fault)
-                                       : host_.run(clients::kBackupCommand,
-                                                   {"--force", "--node-name=n1", file}, act.fault);
+        const Ending ending =
+            database ? host_.run("export", {file}, act.fault)
+                     : host_.run("backup", {"--force", "--node-name=n1", file}, act.fault);
         if (interrupted(ending)) {
             known.erase(act.target);
             return;
@@ -496,7 +495,7 @@ void Run::repair(const Act& act) {
     const auto before = files_of_state();
     std::vector<std::string> words;
     if (act.dry_run) words.emplace_back("--dry-run");
-    const Ending ending = host_.run(clients::kRepairCommand, words, act.fault);
+    const Ending ending = host_.run("repair", words, act.fault);
     if (host_.faulted()) {
         // It may have taken the unreadable file for a corrupt one.
         if (!act.dry_run && !act.fault.kills()) {
@@ -539,7 +538,7 @@ void Run::recover(const Act& act) {
     if (backup == backups_.end()) return;
     host_.say(command_of(act));
     const std::string file = places_.out + "/" + act.target;
-    const Ending ending = host_.run(clients::kRecoverCommand, {"--replace", file}, act.fault);
+    const Ending ending = host_.run("recover", {"--replace", file}, act.fault);
     if (interrupted(ending)) {
         unflushed_.push_back({{backup->second}, false});
         damage_.other = true;  // it may have to be done again
@@ -578,9 +577,9 @@ void Run::import(const Act& act) {
 /// False: there was a store already, and it is as it was.
 bool Run::import_offline(const Act& act, const std::string& file) {
     const auto before = files_of_state();
-    Ending ending = host_.run(clients::kImportCommand, {file}, act.fault);
+    Ending ending = host_.run("import", {file}, act.fault);
     if (interrupted(ending) && !has_store_) {
-        ending = host_.run(clients::kImportCommand, {file});
+        ending = host_.run("import", {file});
         // Where only the process's end was missing, the next start shows whether all is there.
         if (ending.code == clients::kFailed) ending.code = 0;
     }
@@ -761,7 +760,7 @@ void Run::finish() {
         throw Broken("cfsgate check passes", checked->dump());
     }
     perform(Act{.kind = Kind::Stop});
-    const Ending ending = host_.run(clients::kCheckCommand, {});
+    const Ending ending = host_.run("check", {});
     if (ending.code != 0 && !damage_.past && !damage_.named) {
         throw Broken("cfsgate check passes", "cfsgate check " + ending.text());
     }

@@ -3,7 +3,7 @@
 #include "clients/commands/cluster/cluster_commands.h"
 #include "clients/commands/cluster/options.h"
 #include "clients/commands/cluster/run.h"
-#include "clients/commands/commands.h"
+#include "clients/commands/command_table.h"
 
 namespace cfsgate::clients {
 namespace {
@@ -31,13 +31,13 @@ int run_cluster_addnode(const Arguments& arguments, Environment& environment) {
     });
 }
 
-const Command kClusterAddNodeCommand{
+const DeclaredCommand kClusterAddNodeCommand({
     .name = "cluster addnode",
     .operands = "NODE",
     .summary = "Add a node to the node list",
     .description = "\"cfsgate cluster join\" and \"pvecm add\" run this on an existing member.",
     .options = member_options({kVoteLater}),
     .run = on_this_host<run_cluster_addnode>,
-};
+});
 
 }  // namespace cfsgate::clients

@@ -15,7 +15,7 @@
 #include "clients/commands/cluster/cluster_commands.h"
 #include "clients/commands/cluster/options.h"
 #include "clients/commands/cluster/run.h"
-#include "clients/commands/commands.h"
+#include "clients/commands/command_table.h"
 #include "clients/host/corosync_settings.h"
 #include "clients/terminal/output.h"
 
@@ -125,7 +125,7 @@ int run_catch_up(const Arguments& arguments, Environment& environment) {
     return is_removed(name, own, responses.files) ? kIsNoMember : code;
 }
 
-const Command kClusterCatchUpCommand{
+const DeclaredCommand kClusterCatchUpCommand({
     .name = "cluster catch-up",
     .summary = "Fetch a missed corosync.conf and authkey",
     .description =
@@ -137,6 +137,6 @@ const Command kClusterCatchUpCommand{
             return run_catch_up(arguments,
                                 *make_system_environment(arguments, HostKeySource::AtBoot));
         },
-};
+});
 
 }  // namespace cfsgate::clients

@@ -7,7 +7,7 @@
 #include "clients/commands/cluster/cluster_commands.h"
 #include "clients/commands/cluster/options.h"
 #include "clients/commands/cluster/run.h"
-#include "clients/commands/commands.h"
+#include "clients/commands/command_table.h"
 
 namespace cfsgate::clients {
 namespace {
@@ -52,7 +52,7 @@ int run_cluster_create(const Arguments& arguments, Environment& environment) {
     return run_host_change(arguments, environment, state, std::move(plan));
 }
 
-const Command kClusterCreateCommand{
+const DeclaredCommand kClusterCreateCommand({
     .name = "cluster create",
     .operands = "NAME",
     .summary = "Create a cluster with this node as its member",
@@ -64,6 +64,7 @@ const Command kClusterCreateCommand{
                  "cfsgate cluster create lab --link0 192.0.2.1 --link1 10.10.10.1"},
     .options = member_options({kTokenCoefficient, kRestHa}),
     .run = on_this_host<run_cluster_create>,
-};
+    .listed = {Section::Membership, 1},
+});
 
 }  // namespace cfsgate::clients

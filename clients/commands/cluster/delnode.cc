@@ -3,7 +3,7 @@
 #include "clients/commands/cluster/cluster_commands.h"
 #include "clients/commands/cluster/options.h"
 #include "clients/commands/cluster/run.h"
-#include "clients/commands/commands.h"
+#include "clients/commands/command_table.h"
 
 namespace cfsgate::clients {
 namespace {
@@ -19,7 +19,7 @@ int run_cluster_delnode(const Arguments& arguments, Environment& environment) {
     });
 }
 
-const Command kClusterDelNodeCommand{
+const DeclaredCommand kClusterDelNodeCommand({
     .name = "cluster delnode",
     .operands = "NODE [NODE...]",
     .summary = "Delete nodes from the node list only",
@@ -30,6 +30,7 @@ const Command kClusterDelNodeCommand{
     .examples = {"cfsgate cluster delnode n3"},
     .options = restart_options({kOnlyAddress}),
     .run = on_this_host<run_cluster_delnode>,
-};
+    .listed = {Section::Membership, 8},
+});
 
 }  // namespace cfsgate::clients

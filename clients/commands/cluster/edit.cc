@@ -11,7 +11,7 @@
 #include "clients/commands/cluster/cluster_commands.h"
 #include "clients/commands/cluster/options.h"
 #include "clients/commands/cluster/run.h"
-#include "clients/commands/commands.h"
+#include "clients/commands/command_table.h"
 #include "clients/terminal/diff.h"
 #include "clients/terminal/output.h"
 #include "store/base/files.h"
@@ -76,7 +76,7 @@ int run_cluster_edit(const Arguments& arguments, Environment& environment) {
     return code;
 }
 
-const Command kClusterEditCommand{
+const DeclaredCommand kClusterEditCommand({
     .name = "cluster edit",
     .summary = "Edit and distribute corosync.conf",
     .description =
@@ -87,6 +87,7 @@ const Command kClusterEditCommand{
                  "cfsgate cluster edit --file /root/corosync.conf.new --dry-run"},
     .options = restart_options({kEdited}),
     .run = on_this_host<run_cluster_edit>,
-};
+    .listed = {Section::Networks, 7},
+});
 
 }  // namespace cfsgate::clients

@@ -3,7 +3,7 @@
 #include "clients/commands/cluster/cluster_commands.h"
 #include "clients/commands/cluster/options.h"
 #include "clients/commands/cluster/run.h"
-#include "clients/commands/commands.h"
+#include "clients/commands/command_table.h"
 #include "store/base/numbers.h"
 
 namespace cfsgate::clients {
@@ -18,7 +18,7 @@ int run_cluster_expected(const Arguments& arguments, Environment& environment) {
     return run_plan(arguments, environment, ClusterState(), plan_expected_votes(number));
 }
 
-const Command kClusterExpectedCommand{
+const DeclaredCommand kClusterExpectedCommand({
     .name = "cluster expected",
     .operands = "VOTES",
     .summary = "Set corosync's expected votes",
@@ -29,6 +29,7 @@ const Command kClusterExpectedCommand{
     .examples = {"cfsgate cluster expected 1"},
     .options = change_options(),
     .run = on_this_host<run_cluster_expected>,
-};
+    .listed = {Section::Quorum, 2},
+});
 
 }  // namespace cfsgate::clients

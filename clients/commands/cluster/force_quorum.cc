@@ -4,7 +4,7 @@
 #include "clients/commands/cluster/cluster_commands.h"
 #include "clients/commands/cluster/options.h"
 #include "clients/commands/cluster/run.h"
-#include "clients/commands/commands.h"
+#include "clients/commands/command_table.h"
 
 namespace cfsgate::clients {
 namespace {
@@ -27,7 +27,7 @@ int run_force_quorum(const Arguments& arguments, Environment& environment) {
                         : plan_force_quorum(state, arguments.number(kForcedMinutes)));
 }
 
-const Command kClusterForceQuorumCommand{
+const DeclaredCommand kClusterForceQuorumCommand({
     .name = "cluster force-quorum",
     .summary = "Force quorum for a limited time",
     .description =
@@ -38,6 +38,7 @@ const Command kClusterForceQuorumCommand{
                  "cfsgate cluster force-quorum --end"},
     .options = change_options({kForcedMinutes, kEndForced}),
     .run = on_this_host<run_force_quorum>,
-};
+    .listed = {Section::Quorum, 1},
+});
 
 }  // namespace cfsgate::clients

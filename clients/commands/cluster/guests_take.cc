@@ -10,7 +10,7 @@
 #include "clients/commands/cluster/cluster_commands.h"
 #include "clients/commands/cluster/options.h"
 #include "clients/commands/cluster/run.h"
-#include "clients/commands/commands.h"
+#include "clients/commands/command_table.h"
 #include "clients/terminal/output.h"
 
 namespace cfsgate::clients {
@@ -57,7 +57,7 @@ int run_guests_take(const Arguments& arguments, Environment& environment) {
     });
 }
 
-const Command kGuestsTakeCommand{
+const DeclaredCommand kGuestsTakeCommand({
     .name = "guests recover",
     .alias = "guests take",
     .operands = "NODE",
@@ -72,6 +72,8 @@ const Command kGuestsTakeCommand{
                  "cfsgate guests recover n3 --allow unfenced-node --guest 100 --to n2"},
     .options = change_options({kTo, kGuest}),
     .run = on_this_host<run_guests_take>,
-};
+    .listed = {Section::Guests, 1},
+    .use = {Reach::Daemon, InShadow::Refused},
+});
 
 }  // namespace cfsgate::clients

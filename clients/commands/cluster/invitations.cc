@@ -4,7 +4,7 @@
 
 #include "clients/cluster/node/invitation_files.h"
 #include "clients/commands/cluster/run.h"
-#include "clients/commands/commands.h"
+#include "clients/commands/command_table.h"
 #include "clients/terminal/listing.h"
 #include "clients/terminal/output.h"
 #include "clients/terminal/table.h"
@@ -38,10 +38,12 @@ int run_cluster_invitations(const Arguments& arguments) {
 
 }  // namespace
 
-const Command kClusterInvitationsCommand{
+const DeclaredCommand kClusterInvitationsCommand({
     .name = "cluster invitations",
     .summary = "List the valid join tokens",
     .run = run_cluster_invitations,
-};
+    .listed = {Section::Membership, 5},
+    .use = {Reach::Daemon, InShadow::Refused},
+});
 
 }  // namespace cfsgate::clients

@@ -16,7 +16,7 @@
 #include "clients/cluster/node/token_join_endpoint.h"
 #include "clients/cluster/plans/checks.h"
 #include "clients/commands/cluster/run.h"
-#include "clients/commands/commands.h"
+#include "clients/commands/command_table.h"
 #include "clients/host/https.h"
 #include "clients/instance/control_client.h"
 #include "clients/instance/status_client.h"
@@ -153,7 +153,7 @@ int run_cluster_invite(const Arguments& arguments) {
 
 }  // namespace
 
-const Command kClusterInviteCommand{
+const DeclaredCommand kClusterInviteCommand({
     .name = "cluster invite",
     .operands = "NODE",
     .summary = "Create or revoke a join token",
@@ -163,6 +163,8 @@ const Command kClusterInviteCommand{
     .examples = {"cfsgate cluster invite n4", "cfsgate cluster invite n4 --revoke"},
     .options = {kMinutes, kRevoke},
     .run = run_cluster_invite,
-};
+    .listed = {Section::Membership, 4},
+    .use = {Reach::Daemon, InShadow::Refused},
+});
 
 }  // namespace cfsgate::clients

@@ -16,7 +16,7 @@
 #include "clients/commands/cluster/cluster_commands.h"
 #include "clients/commands/cluster/options.h"
 #include "clients/commands/cluster/run.h"
-#include "clients/commands/commands.h"
+#include "clients/commands/command_table.h"
 #include "clients/terminal/pasted_token.h"
 #include "store/pve/storage_config.h"
 
@@ -238,7 +238,7 @@ int run_cluster_join(const Arguments& arguments, Environment& environment) {
                            contacted->endpoint.get());
 }
 
-const Command kClusterJoinCommand{
+const DeclaredCommand kClusterJoinCommand({
     .name = "cluster join",
     .operands = "HOST",
     .summary = "Join this node to an existing cluster",
@@ -252,6 +252,7 @@ const Command kClusterJoinCommand{
                  "cfsgate cluster join -"},
     .options = member_options({kWeb, kFingerprint, kKeepGuests, kRenumber, kRestHa}),
     .run = on_this_host<run_cluster_join>,
-};
+    .listed = {Section::Membership, 2},
+});
 
 }  // namespace cfsgate::clients

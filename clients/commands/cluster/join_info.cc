@@ -7,7 +7,7 @@
 #include "clients/cluster/node/join_protocol.h"
 #include "clients/cluster/plans/checks.h"
 #include "clients/commands/cluster/run.h"
-#include "clients/commands/commands.h"
+#include "clients/commands/command_table.h"
 #include "clients/terminal/output.h"
 
 namespace cfsgate::clients {
@@ -54,7 +54,7 @@ int run_cluster_join_info(const Arguments& arguments) {
 
 }  // namespace
 
-const Command kClusterJoinInfoCommand{
+const DeclaredCommand kClusterJoinInfoCommand({
     .name = "cluster join-info",
     .summary = "Print the join information",
     .description =
@@ -62,6 +62,8 @@ const Command kClusterJoinInfoCommand{
         "node still needs SSH access or the root password.",
     .options = {kJoinProtocol},
     .run = run_cluster_join_info,
-};
+    .listed = {Section::Membership, 3},
+    .use = {Reach::Daemon, InShadow::Refused},
+});
 
 }  // namespace cfsgate::clients

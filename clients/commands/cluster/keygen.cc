@@ -3,7 +3,7 @@
 #include "clients/commands/cluster/cluster_commands.h"
 #include "clients/commands/cluster/options.h"
 #include "clients/commands/cluster/run.h"
-#include "clients/commands/commands.h"
+#include "clients/commands/command_table.h"
 
 namespace cfsgate::clients {
 
@@ -14,7 +14,7 @@ int run_cluster_keygen(const Arguments& arguments, Environment& environment) {
     return run_plan(arguments, environment, ClusterState(), plan_keygen(path, is_taken));
 }
 
-const Command kClusterKeygenCommand{
+const DeclaredCommand kClusterKeygenCommand({
     .name = "cluster keygen",
     .operands = "FILE",
     .summary = "Generate a corosync authkey file",
@@ -24,6 +24,8 @@ const Command kClusterKeygenCommand{
     .examples = {"cfsgate cluster keygen /root/authkey.new"},
     .options = change_options(),
     .run = on_this_host<run_cluster_keygen>,
-};
+    .listed = {Section::Keys, 4},
+    .use = {Reach::None, InShadow::Refused},
+});
 
 }  // namespace cfsgate::clients

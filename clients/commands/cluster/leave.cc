@@ -8,7 +8,7 @@
 #include "clients/commands/cluster/cluster_commands.h"
 #include "clients/commands/cluster/options.h"
 #include "clients/commands/cluster/run.h"
-#include "clients/commands/commands.h"
+#include "clients/commands/command_table.h"
 
 namespace cfsgate::clients {
 namespace {
@@ -82,7 +82,7 @@ int run_cluster_clean(const Arguments& arguments, Environment& environment) {
     return run_host_change(arguments, environment, state, plan_clean(state, storages.value_or("")));
 }
 
-const Command kClusterLeaveCommand{
+const DeclaredCommand kClusterLeaveCommand({
     .name = "cluster leave",
     .operands = "[HOST]",
     .summary = "Leave the cluster and run standalone",
@@ -93,9 +93,10 @@ const Command kClusterLeaveCommand{
     .examples = {"cfsgate cluster leave --dry-run", "cfsgate cluster leave"},
     .options = restart_options(),
     .run = on_this_host<run_cluster_leave>,
-};
+    .listed = {Section::Membership, 6},
+});
 
-const Command kClusterCleanCommand{
+const DeclaredCommand kClusterCleanCommand({
     .name = "cluster clean",
     .summary = "Make a removed node standalone",
     .description =
@@ -105,6 +106,7 @@ const Command kClusterCleanCommand{
     .examples = {"cfsgate cluster clean --allow unreachable-cluster"},
     .options = restart_options(),
     .run = on_this_host<run_cluster_clean>,
-};
+    .listed = {Section::Membership, 9},
+});
 
 }  // namespace cfsgate::clients

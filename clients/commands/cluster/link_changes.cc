@@ -10,7 +10,7 @@
 #include "clients/commands/cluster/cluster_commands.h"
 #include "clients/commands/cluster/options.h"
 #include "clients/commands/cluster/run.h"
-#include "clients/commands/commands.h"
+#include "clients/commands/command_table.h"
 #include "store/base/numbers.h"
 
 namespace cfsgate::clients {
@@ -90,7 +90,7 @@ int run_link_priority(const Arguments& arguments, Environment& environment) {
     });
 }
 
-const Command kClusterLinkAddCommand{
+const DeclaredCommand kClusterLinkAddCommand({
     .name = "cluster link-add",
     .operands = "NUMBER [NODE=ADDRESS...]",
     .summary = "Add a corosync link",
@@ -101,9 +101,10 @@ const Command kClusterLinkAddCommand{
     .examples = {"cfsgate cluster link-add 1 n1=10.10.10.1 n2=10.10.10.2 n3=10.10.10.3"},
     .options = change_options({kLinkPriority}),
     .run = on_this_host<run_link_add>,
-};
+    .listed = {Section::Networks, 3},
+});
 
-const Command kClusterLinkRemoveCommand{
+const DeclaredCommand kClusterLinkRemoveCommand({
     .name = "cluster link-remove",
     .operands = "NUMBER",
     .summary = "Remove a corosync link",
@@ -113,9 +114,10 @@ const Command kClusterLinkRemoveCommand{
     .examples = {"cfsgate cluster link-remove 1"},
     .options = change_options(),
     .run = on_this_host<run_link_remove>,
-};
+    .listed = {Section::Networks, 6},
+});
 
-const Command kClusterLinkPriorityCommand{
+const DeclaredCommand kClusterLinkPriorityCommand({
     .name = "cluster link-priority",
     .operands = "NUMBER PRIORITY",
     .summary = "Set the priority of a link",
@@ -125,9 +127,10 @@ const Command kClusterLinkPriorityCommand{
     .examples = {"cfsgate cluster link-priority 1 10"},
     .options = change_options(),
     .run = on_this_host<run_link_priority>,
-};
+    .listed = {Section::Networks, 5},
+});
 
-const Command kClusterLinkAddressCommand{
+const DeclaredCommand kClusterLinkAddressCommand({
     .name = "cluster link-address",
     .operands = "NUMBER [NODE=ADDRESS...]",
     .summary = "Change node addresses on a link",
@@ -137,6 +140,7 @@ const Command kClusterLinkAddressCommand{
     .examples = {"cfsgate cluster link-address 1 n2=10.10.10.22"},
     .options = change_options(),
     .run = on_this_host<run_link_address>,
-};
+    .listed = {Section::Networks, 4},
+});
 
 }  // namespace cfsgate::clients

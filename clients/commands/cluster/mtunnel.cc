@@ -12,7 +12,7 @@
 
 #include "clients/cluster/node/tree_files.h"
 #include "clients/commands/cluster/run.h"
-#include "clients/commands/commands.h"
+#include "clients/commands/command_table.h"
 #include "clients/host/host_names.h"
 #include "clients/instance/control_client.h"
 #include "clients/instance/status_client.h"
@@ -141,13 +141,14 @@ int run_cluster_mtunnel(const Arguments& arguments) {
 
 }  // namespace
 
-const Command kClusterMtunnelCommand{
+const DeclaredCommand kClusterMtunnelCommand({
     .name = "cluster mtunnel",
     .operands = "[COMMAND...]",
     .summary = "Provide the receiving end of a guest migration",
     .description = "Proxmox VE runs this as \"pvecm mtunnel\".",
     .options = {kAskAddress, kNetwork, kRunCommand},
     .run = run_cluster_mtunnel,
-};
+    .use = {Reach::Socket, InShadow::Refused},
+});
 
 }  // namespace cfsgate::clients

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // The addresses among which --link0 to --link7 choose.
-#include "clients/commands/commands.h"
+#include "clients/commands/command_table.h"
 #include "clients/host/host_names.h"
 #include "clients/terminal/exit_code.h"
 #include "clients/terminal/output.h"
@@ -35,10 +35,12 @@ int run_cluster_networks(const Arguments& arguments) {
 
 }  // namespace
 
-const Command kClusterNetworksCommand{
+const DeclaredCommand kClusterNetworksCommand({
     .name = "cluster networks",
     .summary = "List this host's addresses usable for links",
     .run = run_cluster_networks,
-};
+    .listed = {Section::Networks, 1},
+    .use = {Reach::Daemon, InShadow::Refused},
+});
 
 }  // namespace cfsgate::clients

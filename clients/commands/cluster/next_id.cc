@@ -6,7 +6,7 @@
 
 #include "clients/cluster/node/tree_files.h"
 #include "clients/commands/cluster/run.h"
-#include "clients/commands/commands.h"
+#include "clients/commands/command_table.h"
 #include "clients/instance/control_client.h"
 #include "clients/terminal/json_fields.h"
 #include "clients/terminal/output.h"
@@ -56,11 +56,13 @@ int run_guests_next_id(const Arguments& arguments) {
 
 }  // namespace
 
-const Command kGuestsNextIdCommand{
+const DeclaredCommand kGuestsNextIdCommand({
     .name = "guests next-id",
     .summary = "Print the lowest unused VMID",
     .description = "Respects the setting next-id in datacenter.cfg. The VMID is not reserved.",
     .run = run_guests_next_id,
-};
+    .listed = {Section::Guests, 2},
+    .use = {Reach::Daemon, InShadow::Refused},
+});
 
 }  // namespace cfsgate::clients

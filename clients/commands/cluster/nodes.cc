@@ -7,7 +7,7 @@
 #include "clients/cluster/node/member_ssh.h"
 #include "clients/cluster/node/ssh.h"
 #include "clients/commands/cluster/run.h"
-#include "clients/commands/commands.h"
+#include "clients/commands/command_table.h"
 #include "clients/host/command_process.h"
 #include "clients/instance/status_client.h"
 #include "clients/terminal/json_fields.h"
@@ -108,12 +108,14 @@ int run_cluster_nodes(const Arguments& arguments) {
 
 }  // namespace
 
-const Command kClusterNodesCommand{
+const DeclaredCommand kClusterNodesCommand({
     .name = "cluster nodes",
     .summary = "List the members and whether they are online",
     .examples = {"cfsgate cluster nodes --ask"},
     .options = {kAskNodes},
     .run = run_cluster_nodes,
-};
+    .listed = {Section::ClusterStatus, 2},
+    .use = {Reach::Socket, InShadow::Refused},
+});
 
 }  // namespace cfsgate::clients

@@ -4,7 +4,7 @@
 
 #include "clients/cluster/node/network_probe.h"
 #include "clients/commands/cluster/run.h"
-#include "clients/commands/commands.h"
+#include "clients/commands/command_table.h"
 #include "clients/terminal/output.h"
 
 namespace cfsgate::clients {
@@ -49,7 +49,7 @@ int run_cluster_probe(const Arguments& arguments) {
 
 }  // namespace
 
-const Command kClusterProbeCommand{
+const DeclaredCommand kClusterProbeCommand({
     .name = "cluster probe",
     .operands = "ADDRESS",
     .summary = "Test the latency, loss and MTU of a network",
@@ -59,6 +59,8 @@ const Command kClusterProbeCommand{
                  "cfsgate cluster probe 10.10.10.1"},
     .options = {kAnswer, kOnce, kTrialSeconds},
     .run = run_cluster_probe,
-};
+    .listed = {Section::Networks, 2},
+    .use = {Reach::Daemon, InShadow::Refused},
+});
 
 }  // namespace cfsgate::clients

@@ -8,7 +8,7 @@
 #include "clients/commands/cluster/cluster_commands.h"
 #include "clients/commands/cluster/options.h"
 #include "clients/commands/cluster/run.h"
-#include "clients/commands/commands.h"
+#include "clients/commands/command_table.h"
 #include "clients/terminal/pasted_token.h"
 
 namespace cfsgate::clients {
@@ -42,7 +42,7 @@ int run_qdevice_remove(const Arguments& arguments, Environment& environment) {
     return run_change(arguments, environment, plan_qdevice_remove);
 }
 
-const Command kClusterQdeviceSetupCommand{
+const DeclaredCommand kClusterQdeviceSetupCommand({
     .name = "cluster qdevice-setup",
     .operands = "SERVER",
     .summary = "Add a QDevice",
@@ -54,9 +54,10 @@ const Command kClusterQdeviceSetupCommand{
     .examples = {"cfsgate cluster qdevice-setup 192.0.2.9", "cfsgate cluster qdevice-setup -"},
     .options = change_options(),
     .run = on_this_host<run_qdevice_setup>,
-};
+    .listed = {Section::Quorum, 4},
+});
 
-const Command kClusterQdeviceRemoveCommand{
+const DeclaredCommand kClusterQdeviceRemoveCommand({
     .name = "cluster qdevice-remove",
     .summary = "Remove the QDevice",
     .description =
@@ -65,6 +66,7 @@ const Command kClusterQdeviceRemoveCommand{
     .examples = {"cfsgate cluster qdevice-remove"},
     .options = change_options(),
     .run = on_this_host<run_qdevice_remove>,
-};
+    .listed = {Section::Quorum, 6},
+});
 
 }  // namespace cfsgate::clients

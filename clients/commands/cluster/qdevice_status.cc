@@ -9,7 +9,7 @@
 #include "clients/commands/cluster/cluster_commands.h"
 #include "clients/commands/cluster/options.h"
 #include "clients/commands/cluster/run.h"
-#include "clients/commands/commands.h"
+#include "clients/commands/command_table.h"
 #include "clients/terminal/output.h"
 #include "clients/terminal/table.h"
 
@@ -125,13 +125,15 @@ int run_qdevice_status(const Arguments& arguments, Environment& environment) {
     return all_good ? kOk : kFailed;
 }
 
-const Command kClusterQdeviceStatusCommand{
+const DeclaredCommand kClusterQdeviceStatusCommand({
     .name = "cluster qdevice-status",
     .summary = "Show each member's view of the QDevice",
     .description =
         "The flags are A (server reachable), V (voting) and MW (master wins), prefixed with N if "
         "false. NR means that corosync-qdevice is not running.",
     .run = on_this_host<run_qdevice_status>,
-};
+    .listed = {Section::Quorum, 5},
+    .use = {Reach::Daemon, InShadow::Refused},
+});
 
 }  // namespace cfsgate::clients

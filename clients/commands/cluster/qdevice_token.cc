@@ -17,7 +17,7 @@
 #include "clients/cluster/formats/links.h"
 #include "clients/cluster/formats/witness.h"
 #include "clients/commands/cluster/run.h"
-#include "clients/commands/commands.h"
+#include "clients/commands/command_table.h"
 #include "clients/host/command_process.h"
 #include "clients/host/host_names.h"
 #include "clients/terminal/output.h"
@@ -160,7 +160,7 @@ int run_cluster_witness(const Arguments& arguments) {
 
 }  // namespace
 
-const Command kClusterWitnessCommand{
+const DeclaredCommand kClusterWitnessCommand({
     .name = "cluster qdevice-token",
     .alias = "cluster witness",
     .operands = "CLUSTER",
@@ -172,6 +172,7 @@ const Command kClusterWitnessCommand{
     .examples = {"cfsgate cluster qdevice-token lab --address 192.0.2.9"},
     .options = {kWitnessAddress},
     .run = run_cluster_witness,
-};
+    .listed = {Section::Quorum, 7},
+});
 
 }  // namespace cfsgate::clients

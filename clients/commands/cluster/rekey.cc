@@ -4,7 +4,7 @@
 #include "clients/commands/cluster/cluster_commands.h"
 #include "clients/commands/cluster/options.h"
 #include "clients/commands/cluster/run.h"
-#include "clients/commands/commands.h"
+#include "clients/commands/command_table.h"
 
 namespace cfsgate::clients {
 
@@ -15,7 +15,7 @@ int run_cluster_rekey(const Arguments& arguments, Environment& environment) {
                       [&](const ClusterState& state) { return plan_rekey(state, *key); });
 }
 
-const Command kClusterRekeyCommand{
+const DeclaredCommand kClusterRekeyCommand({
     .name = "cluster rekey",
     .summary = "Rotate the corosync authkey and ticket signing key",
     .description =
@@ -24,6 +24,7 @@ const Command kClusterRekeyCommand{
     .examples = {"cfsgate cluster rekey"},
     .options = change_options(),
     .run = on_this_host<run_cluster_rekey>,
-};
+    .listed = {Section::Keys, 2},
+});
 
 }  // namespace cfsgate::clients

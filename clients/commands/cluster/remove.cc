@@ -10,7 +10,7 @@
 #include "clients/commands/cluster/options.h"
 #include "clients/commands/cluster/run.h"
 #include "clients/commands/cluster/ssh_revocation.h"
-#include "clients/commands/commands.h"
+#include "clients/commands/command_table.h"
 
 namespace cfsgate::clients {
 namespace {
@@ -47,7 +47,7 @@ int run_cluster_remove(const Arguments& arguments, Environment& environment) {
     });
 }
 
-const Command kClusterRemoveCommand{
+const DeclaredCommand kClusterRemoveCommand({
     .name = "cluster remove",
     .operands = "NODE [NODE...]",
     .summary = "Remove permanently lost nodes and their files",
@@ -60,6 +60,7 @@ const Command kClusterRemoveCommand{
     .examples = {"cfsgate cluster remove n3", "cfsgate cluster remove n2 n3 --dry-run"},
     .options = change_options({kKeepKeys}),
     .run = on_this_host<run_cluster_remove>,
-};
+    .listed = {Section::Membership, 7},
+});
 
 }  // namespace cfsgate::clients

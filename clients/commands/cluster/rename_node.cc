@@ -12,7 +12,7 @@
 #include "clients/commands/cluster/options.h"
 #include "clients/commands/cluster/own_names.h"
 #include "clients/commands/cluster/run.h"
-#include "clients/commands/commands.h"
+#include "clients/commands/command_table.h"
 #include "clients/host/host_names.h"
 #include "store/pve/hosts_file.h"
 
@@ -107,7 +107,7 @@ int run_cluster_rename_node(const Arguments& arguments, Environment& environment
     });
 }
 
-const Command kClusterRenameNodeCommand{
+const DeclaredCommand kClusterRenameNodeCommand({
     .name = "cluster rename-node",
     .operands = "OLD NEW",
     .summary = "Rename this node",
@@ -120,6 +120,7 @@ const Command kClusterRenameNodeCommand{
     .examples = {"cfsgate cluster rename-node n3 alpha"},
     .options = restart_options(),
     .run = on_this_host<run_cluster_rename_node>,
-};
+    .listed = {Section::Membership, 10},
+});
 
 }  // namespace cfsgate::clients

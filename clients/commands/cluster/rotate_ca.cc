@@ -5,7 +5,7 @@
 #include "clients/commands/cluster/options.h"
 #include "clients/commands/cluster/own_names.h"
 #include "clients/commands/cluster/run.h"
-#include "clients/commands/commands.h"
+#include "clients/commands/command_table.h"
 
 namespace cfsgate::clients {
 
@@ -15,7 +15,7 @@ int run_cluster_rotate_ca(const Arguments& arguments, Environment& environment) 
     });
 }
 
-const Command kClusterRotateCaCommand{
+const DeclaredCommand kClusterRotateCaCommand({
     .name = "cluster rotate-ca",
     .summary = "Replace the cluster CA",
     .description =
@@ -24,6 +24,7 @@ const Command kClusterRotateCaCommand{
     .examples = {"cfsgate cluster rotate-ca"},
     .options = change_options(),
     .run = on_this_host<run_cluster_rotate_ca>,
-};
+    .listed = {Section::Keys, 3},
+});
 
 }  // namespace cfsgate::clients

@@ -9,7 +9,7 @@
 #include <utility>
 
 #include "clients/commands/cluster/run.h"
-#include "clients/commands/commands.h"
+#include "clients/commands/command_table.h"
 #include "clients/instance/status_client.h"
 #include "clients/terminal/json_fields.h"
 #include "clients/terminal/output.h"
@@ -87,7 +87,7 @@ Error exec_cluster_status(const std::string& configuration) {
     return exec_quorumtool({"-siH"});
 }
 
-const Command kClusterStatusCommand{
+const DeclaredCommand kClusterStatusCommand({
     .name = "cluster status",
     .summary = "Show corosync's quorum and membership",
     .description =
@@ -95,6 +95,8 @@ const Command kClusterStatusCommand{
         "it is not.",
     .options = {kCorosyncConf},
     .run = run_cluster_status,
-};
+    .listed = {Section::ClusterStatus, 1},
+    .use = {Reach::Daemon, InShadow::Refused},
+});
 
 }  // namespace cfsgate::clients

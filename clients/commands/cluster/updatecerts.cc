@@ -12,7 +12,7 @@
 #include "clients/commands/cluster/own_names.h"
 #include "clients/commands/cluster/run.h"
 #include "clients/commands/cluster/ssh_revocation.h"
-#include "clients/commands/commands.h"
+#include "clients/commands/command_table.h"
 
 namespace cfsgate::clients {
 namespace {
@@ -66,7 +66,7 @@ int run_cluster_updatecerts(const Arguments& arguments, Environment& environment
     return run_plan(arguments, environment, state, *plan);
 }
 
-const Command kClusterUpdateCertsCommand{
+const DeclaredCommand kClusterUpdateCertsCommand({
     .name = "cluster updatecerts",
     .summary = "Create or renew this node's certificates",
     .description =
@@ -77,6 +77,8 @@ const Command kClusterUpdateCertsCommand{
     .examples = {"cfsgate cluster updatecerts", "cfsgate cluster updatecerts --force"},
     .options = change_options({kNewCertificate, kRevokeFormerKeys}),
     .run = on_this_host<run_cluster_updatecerts>,
-};
+    .listed = {Section::Keys, 1},
+    .use = {Reach::Daemon, InShadow::Refused},
+});
 
 }  // namespace cfsgate::clients

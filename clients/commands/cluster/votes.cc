@@ -7,7 +7,7 @@
 #include "clients/commands/cluster/cluster_commands.h"
 #include "clients/commands/cluster/options.h"
 #include "clients/commands/cluster/run.h"
-#include "clients/commands/commands.h"
+#include "clients/commands/command_table.h"
 #include "store/base/numbers.h"
 
 namespace cfsgate::clients {
@@ -43,7 +43,7 @@ int run_cluster_votes(const Arguments& arguments, Environment& environment) {
     });
 }
 
-const Command kClusterVotesCommand{
+const DeclaredCommand kClusterVotesCommand({
     .name = "cluster votes",
     .operands = "NODE VOTES",
     .summary = "Change a node's number of votes",
@@ -51,6 +51,7 @@ const Command kClusterVotesCommand{
     .examples = {"cfsgate cluster votes n1 2"},
     .options = change_options({kWhenThere}),
     .run = on_this_host<run_cluster_votes>,
-};
+    .listed = {Section::Quorum, 3},
+});
 
 }  // namespace cfsgate::clients

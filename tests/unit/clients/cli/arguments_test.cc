@@ -169,6 +169,15 @@ TEST(CommandsTest, EachHasItsName) {
     }
 }
 
+TEST(CommandsTest, EachListedOneHasItsOwnPlaceInHelp) {
+    std::set<std::pair<Section, int>> places;
+    for (const Command* command : all_commands()) {
+        if (command->listed.first == Section::Hidden) continue;
+        EXPECT_TRUE(places.insert(command->listed).second) << command->name;
+    }
+    EXPECT_TRUE(places.contains({Section::Guests, 1}));
+}
+
 TEST(CommandsTest, EachHasInitialValuesThatItWouldTake) {
     for (const Command* command : all_commands()) {
         bool taken = false;
