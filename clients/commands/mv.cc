@@ -15,7 +15,7 @@ int run_mv(const Arguments& arguments) {
         return report({kUsage, "ambiguous target '" + arguments.operands[1] + "': for a path in " +
                                    "the root, begin it with " + arguments.mount + hint});
     }
-    return report(arguments, ask(arguments.control, requests::Mv{.path = from, .target = to}));
+    return report(arguments, ask(arguments.control, requests::Mv{{from}, to}));
 }
 
 }  // namespace

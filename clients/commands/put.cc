@@ -12,8 +12,8 @@ int run_put(const Arguments& arguments) {
     const auto content = read_input("-");
     if (!content) return report({kFailed, content.error().detail});
     const std::string path = tree_path(arguments, arguments.operands[0]);
-    return report(arguments, ask(arguments.control,
-                                 requests::Put{.path = path, .data = encode_base64(*content)}));
+    return report(arguments,
+                  ask(arguments.control, requests::Put{{path}, encode_base64(*content)}));
 }
 
 }  // namespace

@@ -8,7 +8,7 @@ namespace {
 
 int run_rm(const Arguments& arguments) {
     const std::string path = tree_path(arguments, arguments.operands[0]);
-    return report(arguments, ask(arguments.control, requests::Rm{path}));
+    return report(arguments, ask(arguments.control, requests::Rm{{path}}));
 }
 
 }  // namespace

@@ -121,20 +121,24 @@ struct Search {
 
     CFSGATE_FIELDS(text, path, at, count);
 };
-struct Put {
+struct FileChange {
     using Response = void;
-    static constexpr const char* kCommand = "put";
     std::string path;
+    /// The SHA-256 in hex that the file must have; empty if it must be missing. With it, the change
+    /// is a step of the change-set engine. Daemons before 0.3.0 ignore it.
+    std::optional<std::string> expected = {};
+    bool locked = false;  ///< the caller holds the file's cluster lock
+};
+struct Put : FileChange {
+    static constexpr const char* kCommand = "put";
     std::string data;  ///< in base64
 
-    CFSGATE_FIELDS(path, data);
+    CFSGATE_FIELDS(path, data, expected, locked);
 };
-struct Rm {
-    using Response = void;
+struct Rm : FileChange {
     static constexpr const char* kCommand = "rm";
-    std::string path;
 
-    CFSGATE_FIELDS(path);
+    CFSGATE_FIELDS(path, expected, locked);
 };
 struct Mkdir {
     using Response = void;
@@ -143,13 +147,11 @@ struct Mkdir {
 
     CFSGATE_FIELDS(path);
 };
-struct Mv {
-    using Response = void;
+struct Mv : FileChange {
     static constexpr const char* kCommand = "mv";
-    std::string path;
-    std::string target;
+    std::string target;  ///< with `expected`, it must be missing
 
-    CFSGATE_FIELDS(path, target);
+    CFSGATE_FIELDS(path, target, expected, locked);
 };
 
 // --- The past. Positions are as store::parse_position() reads them ---

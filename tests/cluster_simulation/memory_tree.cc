@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "store/model/path.h"
+#include "store/model/path_rules.h"
 
 namespace cfsgate::clients::simulation {
 namespace {
@@ -63,20 +64,27 @@ public:
         return host_.tree.read(path);
     }
 
-    Status put(const std::string& path, const std::string& content) override {
-        return edit("put " + path, [&](TreeEntries& entries) -> Status {
-            CFSGATE_TRY(check_parent(entries, path));
-            entries[path] = content;
+    Status put(const SeenFile& file, const std::string& content) override {
+        return step("put " + file.path, file, [&](TreeEntries& entries) -> Status {
+            CFSGATE_TRY(check_parent(entries, file.path));
+            entries[file.path] = content;
             return {};
         });
     }
 
-    Status move(const std::string& from, const std::string& to) override {
-        return edit("move " + from + " to " + to, [&](TreeEntries& entries) -> Status {
+    Status move(const SeenFile& from, const std::string& to) override {
+        return step("move " + from.path + " to " + to, from, [&](TreeEntries& entries) -> Status {
             CFSGATE_TRY(check_parent(entries, to));
-            auto moved = entries.extract(from);
-            if (!moved || !moved.mapped()) return fail(Errno::InputOutput, from + ": not a file");
-            entries[to] = moved.mapped();
+            if (!entries.emplace(to, from.content).second)
+                return fail(Errno::InputOutput, to + " exists");
+            entries.erase(from.path);
+            return {};
+        });
+    }
+
+    Status remove(const SeenFile& file) override {
+        return step("remove " + file.path, file, [&](TreeEntries& entries) -> Status {
+            entries.erase(file.path);
             return {};
         });
     }
@@ -89,7 +97,7 @@ public:
         });
     }
 
-    Status remove(const std::string& path) override {
+    Status remove_directory(const std::string& path) override {
         return edit("remove " + path, [&](TreeEntries& entries) -> Status {
             if (!items_in(entries, path).empty())
                 return fail(Errno::InputOutput, path + " is not empty");
@@ -107,6 +115,22 @@ private:
     Status check_daemon() const {
         if (!host_.daemon) return fail(Errno::InputOutput, "the daemon does not respond");
         return {};
+    }
+
+    /// Takes the file's lock as the daemon does, but releases it at once, because a killed command
+    /// leaves no lock of the daemon behind.
+    Status step(const std::string& what, const SeenFile& file,
+                const std::function<Status(TreeEntries&)>& apply) {
+        const std::string lock = lock_of(file.path).cluster;
+        const bool is_runtime = classify_path(file.path) == PathClass::Runtime;
+        if (!file.is_locked && !is_runtime && !lock.empty())
+            CFSGATE_TRY(process_.session.lock(process_, lock));
+        return edit(what, [&](TreeEntries& entries) -> Status {
+            const auto found = entries.find(file.path);
+            const auto content = found == entries.end() ? std::nullopt : found->second;
+            if (content == file.content || is_runtime) return apply(entries);
+            return fail(Errno::InputOutput, file.path + " has just been changed");
+        });
     }
 
     Status edit(const std::string& what, const std::function<Status(TreeEntries&)>& apply) {

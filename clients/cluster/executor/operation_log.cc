@@ -27,7 +27,6 @@ Status restore_logged_key(Environment& environment, const Action& action) {
 OperationLog::OperationLog(Environment& environment, const std::string& state_directory,
                            LogScope scope)
     : environment_(environment),
-      scope_(scope),
       path_(operation_log_path(state_directory, scope)),
       id_(std::to_string(environment.clock().wall_time())) {}
 
@@ -49,8 +48,6 @@ Status OperationLog::recover() {
                                 restored.error().detail + "; run 'cfsgate cluster rekey'");
         }
     }
-    if (scope_ == LogScope::Cluster)
-        CFSGATE_TRY(environment_.local().perform(RemoveTreeFile{kNewConfiguration}));
     due_ = std::move(killed->starts);
     return {};
 }

@@ -40,7 +40,6 @@ public:
 
 private:
     Environment& environment_;
-    LogScope scope_;
     std::string path_;
     std::string id_;
     bool follows_killed_command_ = false;

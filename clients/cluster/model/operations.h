@@ -199,12 +199,10 @@ struct ForgetStore {};
 
 // The cluster file system. This node only; paths are relative to its root.
 
-/// Writes corosync.conf without waiting for corosync to load it.
+/// Writes corosync.conf without waiting for corosync to load it. Its lock is the command's concern.
 struct StoreConfiguration {
     std::string text;
 };
-/// The temporary file of StoreConfiguration. corosync.conf.new may be an administrator's draft.
-inline constexpr const char* kNewConfiguration = "corosync.conf.tmp.0";
 /// Deletes corosync.conf. The daemon must be in local mode.
 struct DropConfiguration {};
 struct MakeTreeDirectory {

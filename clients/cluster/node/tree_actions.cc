@@ -17,16 +17,11 @@ TreeActions::TreeActions(TreeFiles tree, TakeLock take_lock)
     : tree_(std::move(tree)), keys_(tree_), take_lock_(std::move(take_lock)) {}
 
 Status TreeActions::operator()(const StoreConfiguration& store) const {
-    Status stored = tree_.write(kNewConfiguration, store.text);
-    if (stored) stored = tree_.move(kNewConfiguration, "corosync.conf");
-    // Without quorum this fails too; the next change overwrites the file.
-    if (!stored) [[maybe_unused]]
-        const Status removed = tree_.remove_file(kNewConfiguration);
-    return stored;
+    return tree_.locked().write("corosync.conf", store.text);
 }
 
 Status TreeActions::operator()(const DropConfiguration&) const {
-    return tree_.remove_file("corosync.conf");
+    return tree_.locked().remove_file("corosync.conf");
 }
 
 Status TreeActions::operator()(const RemoveTreeFile& remove) const {
@@ -37,9 +32,10 @@ Status TreeActions::operator()(const RotateTicketKey&) const {
     constexpr int kTicketKeyBits = 2048;
     // pvestatd rotates the key daily under this lock, and would save the old public key again.
     const auto lock = CFSGATE_TRY(take_lock_("authkey"));
-    CFSGATE_TRY(tree_.remove_file(tree_keys::kPreviousLoginPublic));
-    CFSGATE_TRY(keys_.make_key(tree_keys::kLoginKey, kTicketKeyBits));
-    return keys_.publish(tree_keys::kLoginKey, tree_keys::kLoginPublic);
+    const TreeKeyFiles keys(tree_.locked());
+    CFSGATE_TRY(tree_.locked().remove_file(tree_keys::kPreviousLoginPublic));
+    CFSGATE_TRY(keys.make_key(tree_keys::kLoginKey, kTicketKeyBits));
+    return keys.publish(tree_keys::kLoginKey, tree_keys::kLoginPublic);
 }
 
 Status TreeActions::operator()(const MakeTreeDirectory& make) const {
@@ -124,14 +120,9 @@ Result<std::unique_ptr<HeldLock>> TreeActions::lock_for(const std::string& path)
     return take_lock_(lock.local.empty() ? lock.cluster : lock.local);
 }
 
-Status TreeActions::change_file(
-    const std::string& path,
-    const std::function<Result<std::string>(const std::string&)>& change) const {
+Status TreeActions::change_file(const std::string& path, const TreeFiles::Edit& change) const {
     const auto lock = CFSGATE_TRY(lock_for(path));
-    const std::string before = CFSGATE_TRY(tree_.read(path));
-    const std::string after = CFSGATE_TRY(change(before));
-    if (after == before) return {};
-    return tree_.write(path, after);
+    return tree_.locked().update(path, change);
 }
 
 }  // namespace cfsgate::clients

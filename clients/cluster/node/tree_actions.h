@@ -44,8 +44,7 @@ private:
     /// The lock under which Proxmox VE changes this file.
     Result<std::unique_ptr<HeldLock>> lock_for(const std::string& path) const;
     /// Nobody else changes the file between reading and writing it, neither here nor on other nodes.
-    Status change_file(const std::string& path,
-                       const std::function<Result<std::string>(const std::string&)>& change) const;
+    Status change_file(const std::string& path, const TreeFiles::Edit& change) const;
 
     TreeFiles tree_;
     TreeKeyFiles keys_;

@@ -6,10 +6,17 @@
 #include "clients/instance/control_client.h"
 #include "clients/terminal/json_fields.h"
 #include "store/base/base64.h"
+#include "store/model/digest.h"
 #include "store/model/path.h"
+#include "store/model/path_rules.h"
 
 namespace cfsgate::clients {
 namespace {
+
+requests::FileChange change_of(const SeenFile& file) {
+    if (classify_path(file.path) == PathClass::Runtime) return {file.path};
+    return {file.path, file.content ? to_hex(Sha256::of(*file.content)) : "", file.is_locked};
+}
 
 class ControlSocketTree final : public TreeAccess {
 public:
@@ -27,17 +34,18 @@ public:
     Result<std::string> get(const std::string& path) override {
         return decode_base64(text_field(CFSGATE_TRY(request(requests::Get{path})), {"data"}));
     }
-    Status put(const std::string& path, const std::string& content) override {
-        return change(requests::Put{.path = path, .data = encode_base64(content)});
+    Status put(const SeenFile& file, const std::string& content) override {
+        return change(requests::Put{change_of(file), encode_base64(content)});
     }
-    Status move(const std::string& from, const std::string& to) override {
-        return change(requests::Mv{.path = from, .target = to});
+    Status move(const SeenFile& from, const std::string& to) override {
+        return change(requests::Mv{change_of(from), to});
     }
+    Status remove(const SeenFile& file) override { return change(requests::Rm{change_of(file)}); }
     Status make_directory(const std::string& path) override {
         return change(requests::Mkdir{path});
     }
-    Status remove(const std::string& path) override {
-        return change(requests::Rm{path}, Errno::NotFound);
+    Status remove_directory(const std::string& path) override {
+        return change(requests::Rm{{path}});
     }
     Status create_snapshot(const std::string& name) override {
         return change(requests::SnapshotCreate{name}, Errno::Exists);
@@ -79,15 +87,25 @@ Result<std::vector<TreeFiles::Item>> TreeFiles::list(const std::string& director
     return access_->list(directory);
 }
 
-Result<std::string> TreeFiles::read(const std::string& path) const {
+TreeFiles TreeFiles::locked() const {
+    TreeFiles files = *this;
+    files.is_locked_ = true;
+    return files;
+}
+
+Result<SeenFile> TreeFiles::see(const std::string& path) const {
+    SeenFile file{path, {}, is_locked_};
     const SplitPath parts = split_path(path);
     const auto beside = list(std::string(parts.directory));
-    if (!beside && beside.error().code == Errno::NotFound) return std::string();
-    if (!beside) return tl::unexpected(beside.error());
-    const bool is_there = std::any_of(beside->begin(), beside->end(),
-                                      [&](const Item& item) { return item.name == parts.name; });
-    if (!is_there) return std::string();
-    return access_->get(path);
+    if (!beside && beside.error().code == Errno::NotFound) return file;
+    for (const Item& item : CFSGATE_TRY(beside)) {
+        if (item.name == parts.name) file.content = CFSGATE_TRY(access_->get(path));
+    }
+    return file;
+}
+
+Result<std::string> TreeFiles::read(const std::string& path) const {
+    return CFSGATE_TRY(see(path)).content.value_or("");
 }
 
 Status TreeFiles::make_parents(const std::string& directory) const {
@@ -98,13 +116,23 @@ Status TreeFiles::make_parents(const std::string& directory) const {
     return make_directory(directory);
 }
 
+Status TreeFiles::replace(const SeenFile& file, const std::string& content) const {
+    CFSGATE_TRY(make_parents(std::string(split_path(file.path).directory)));
+    return access_->put(file, content);
+}
+
 Status TreeFiles::write(const std::string& path, const std::string& content) const {
-    CFSGATE_TRY(make_parents(std::string(split_path(path).directory)));
-    return access_->put(path, content);
+    return replace(CFSGATE_TRY(see(path)), content);
+}
+
+Status TreeFiles::update(const std::string& path, const Edit& edit) const {
+    const SeenFile file = CFSGATE_TRY(see(path));
+    const std::string after = CFSGATE_TRY(edit(file.content.value_or("")));
+    return after == file.content.value_or("") ? Status() : replace(file, after);
 }
 
 Status TreeFiles::move(const std::string& from, const std::string& to) const {
-    return access_->move(from, to);
+    return access_->move({from, CFSGATE_TRY(access_->get(from)), is_locked_}, to);
 }
 
 Status TreeFiles::make_directory(const std::string& path) const {
@@ -112,8 +140,8 @@ Status TreeFiles::make_directory(const std::string& path) const {
 }
 
 Status TreeFiles::remove_file(const std::string& path) const {
-    const Status removed = access_->remove(path);
-    return !removed && removed.error().code == Errno::NotFound ? Status() : removed;
+    const SeenFile file = CFSGATE_TRY(see(path));
+    return file.content ? access_->remove(file) : Status();
 }
 
 Status TreeFiles::move_all(const std::string& from, const std::string& to) const {
@@ -124,9 +152,10 @@ Status TreeFiles::move_all(const std::string& from, const std::string& to) const
     for (const Item& item : *items) {
         const std::string source = from + "/" + item.name;
         const std::string target = to + "/" + item.name;
+        if (!item.is_directory) CFSGATE_TRY(remove_file(target));
         CFSGATE_TRY(item.is_directory ? move_all(source, target) : move(source, target));
     }
-    return access_->remove(from);
+    return access_->remove_directory(from);
 }
 
 Status TreeFiles::remove_all(const std::string& path) const {
@@ -135,9 +164,9 @@ Status TreeFiles::remove_all(const std::string& path) const {
     CFSGATE_TRY(items);
     for (const Item& item : *items) {
         const std::string inside = path + "/" + item.name;
-        CFSGATE_TRY(item.is_directory ? remove_all(inside) : access_->remove(inside));
+        CFSGATE_TRY(item.is_directory ? remove_all(inside) : remove_file(inside));
     }
-    return access_->remove(path);
+    return access_->remove_directory(path);
 }
 
 Status TreeFiles::keep_snapshot(const std::string& name) const {

@@ -1,8 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 // Files of the tree, through the daemon's control socket: without the mount, which may hang.
+//
+// Each change of a file is one step of the daemon's change-set engine. It is atomic, runs under the
+// cluster lock that Proxmox VE uses for the file, and fails unless the file is still as it was read.
+// Runtime files are exempt, because their services rewrite them all the time. An older daemon
+// makes the change without these checks.
 #pragma once
 
+#include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -16,6 +23,13 @@ struct TreeItem {
     bool is_directory = false;
 };
 
+/// A file as a command has read it.
+struct SeenFile {
+    std::string path;
+    std::optional<std::string> content;  ///< none if it was missing
+    bool is_locked = false;              ///< by the command, so the daemon must not wait for that
+};
+
 /// Single requests to the daemon. The simulator implements them in memory.
 class TreeAccess {
 public:
@@ -24,11 +38,13 @@ public:
     /// Sorted by name.
     virtual Result<std::vector<TreeItem>> list(const std::string& directory) = 0;
     virtual Result<std::string> get(const std::string& path) = 0;
-    virtual Status put(const std::string& path, const std::string& content) = 0;
-    virtual Status move(const std::string& from, const std::string& to) = 0;
+    virtual Status put(const SeenFile& file, const std::string& content) = 0;
+    /// `to` must be missing.
+    virtual Status move(const SeenFile& from, const std::string& to) = 0;
+    virtual Status remove(const SeenFile& file) = 0;
     virtual Status make_directory(const std::string& path) = 0;
-    /// A file or an empty directory. Errors: NotFound.
-    virtual Status remove(const std::string& path) = 0;
+    /// It must be empty.
+    virtual Status remove_directory(const std::string& path) = 0;
     /// Errors: Exists.
     virtual Status create_snapshot(const std::string& name) = 0;
 };
@@ -40,6 +56,9 @@ public:
     explicit TreeFiles(std::string control);
     explicit TreeFiles(std::shared_ptr<TreeAccess> access) : access_(std::move(access)) {}
 
+    /// The same files, for a caller that holds the cluster locks of those that it changes.
+    TreeFiles locked() const;
+
     using Item = TreeItem;
     /// Sorted by name. Errors: NotFound, also for a directory whose parent is missing.
     Result<std::vector<Item>> list(const std::string& directory) const;
@@ -50,6 +69,10 @@ public:
 
     /// Makes the directories that it is in, where they are missing.
     Status write(const std::string& path, const std::string& content) const;
+    using Edit = std::function<Result<std::string>(const std::string&)>;
+    /// Writes the result of `edit` for the file's content, if it differs.
+    Status update(const std::string& path, const Edit& edit) const;
+    /// Never replaces a file.
     Status move(const std::string& from, const std::string& to) const;
     Status make_directory(const std::string& path) const;
     /// Does nothing if it is missing.
@@ -65,7 +88,11 @@ public:
     Status make_parents(const std::string& directory) const;
 
 private:
+    Result<SeenFile> see(const std::string& path) const;
+    Status replace(const SeenFile& file, const std::string& content) const;
+
     std::shared_ptr<TreeAccess> access_;
+    bool is_locked_ = false;
 };
 
 }  // namespace cfsgate::clients

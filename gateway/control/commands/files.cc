@@ -3,13 +3,17 @@
 #include <string>
 #include <utility>
 
+#include "gateway/changes/file_locks.h"
 #include "gateway/control/command.h"
 #include "gateway/file_system/activity.h"
 #include "gateway/file_system/await.h"
 #include "gateway/file_system/by_path.h"
 #include "gateway/file_system/file_system.h"
 #include "store/base/base64.h"
+#include "store/model/digest.h"
+#include "store/model/limits.h"
 #include "store/model/path.h"
+#include "store/model/path_rules.h"
 #include "store/store.h"
 
 namespace cfsgate::gateway::daemon {
@@ -31,6 +35,34 @@ Result<std::vector<std::string>> stored_names(const store::ReadView& view, Inode
         return true;
     }));
     return names;
+}
+
+/// None if the file is missing. Errors: Busy unless that is `expected`, in hex or empty.
+Result<std::optional<Digest>> require_file(const ControlContext& context, const std::string& path,
+                                           const std::string& expected) {
+    if (has_trait(path, PathTrait::Fixed)) return fail(Errno::NotPermitted, path + " is read-only");
+    const auto content = context.tree.get(path);
+    if (!content && content.error().code != Errno::NotFound) return tl::unexpected(content.error());
+    const auto digest = content ? std::optional(Sha256::of(*content)) : std::nullopt;
+    if ((digest ? to_hex(*digest) : "") == expected) return digest;
+    return fail(Errno::Busy, path + " has just been changed by another process");
+}
+
+/// A request with `expected` is one step of the change-set engine.
+Status perform_step(ControlContext& context, const requests::FileChange& request,
+                    Operation operation, const std::stop_token& stop) {
+    // Long enough to break the lock of a process that was killed.
+    constexpr std::chrono::seconds kLockWait{limits::kLockSeconds + 30};
+    const std::string path = context.tree.stored_path(request.path);
+    std::visit([&](auto& one) { one.path = path; }, operation);
+    const auto expected = CFSGATE_TRY(require_file(context, path, request.expected.value_or("")));
+    const store::Plan plan{.steps = {{std::move(operation), expected}}};
+    CFSGATE_TRY(context.admit(plan));
+    TreeWriter writer(context, "cfsgate", stop);
+    FileLocks locks(writer);
+    if (!request.locked) CFSGATE_TRY(locks.take(locks_for(plan.steps), kLockWait));
+    const Status done = writer.perform(plan.steps.front());
+    return done ? writer.sync() : fail(done.error().code, path + ": " + done.error().detail);
 }
 
 }  // namespace
@@ -83,7 +115,8 @@ Result<responses::Fetched> respond(ControlContext& context, const requests::Fetc
 
 Status respond(ControlContext& context, const requests::Put& request, const std::stop_token& stop) {
     std::string content = CFSGATE_TRY(decode_base64(request.data));
-    return context.tree.put(request.path, std::move(content), stop);
+    if (!request.expected) return context.tree.put(request.path, std::move(content), stop);
+    return perform_step(context, request, WriteFile{"", std::move(content), 0, true}, stop);
 }
 
 Status respond(ControlContext& context, const requests::Mkdir& request,
@@ -92,11 +125,15 @@ Status respond(ControlContext& context, const requests::Mkdir& request,
 }
 
 Status respond(ControlContext& context, const requests::Mv& request, const std::stop_token& stop) {
-    return context.tree.rename(request.path, request.target, stop);
+    if (!request.expected) return context.tree.rename(request.path, request.target, stop);
+    const std::string target = context.tree.stored_path(request.target);
+    CFSGATE_TRY(require_file(context, target, ""));
+    return perform_step(context, request, Rename{"", target}, stop);
 }
 
 Status respond(ControlContext& context, const requests::Rm& request, const std::stop_token& stop) {
-    return context.tree.remove(request.path, stop);
+    if (!request.expected) return context.tree.remove(request.path, stop);
+    return perform_step(context, request, Delete{}, stop);
 }
 
 /// Everything that any node was told is done before this call is seen here after it.
