@@ -43,11 +43,6 @@ constexpr milliseconds kPublishEvery{20};
 /// of a reload speaks for one node alone.
 constexpr const char* kRunningConfigKey = "totem.config_version";
 
-Votes to_votes(const VoteFacts& facts) {
-    return {facts.expected,     facts.total,   facts.needed,      facts.device,
-            facts.device_flags, facts.shrinks, facts.device_votes};
-}
-
 LineageOptions lineage_options(const store::StoreOptions& store, const ClusterOptions& options) {
     return {.directory = store.directory,
             .is_durable = store.durability == store::Durability::Durable,
@@ -327,11 +322,11 @@ Status Cluster::verify() {
             return fail(Errno::Busy,
                         "this node is out of sync with the cluster; see cfsgate status");
         }
-        if (members.front() != published_.self) {
+        if (members.front() != published_.self.value()) {
             return fail(
                 Errno::NotSupported,
                 "verification must be started on the member with the lowest node ID: node " +
-                    std::to_string(members.front().value()));
+                    std::to_string(members.front()));
         }
     }
     post([this] { node_.verify(); });
@@ -440,7 +435,7 @@ void Cluster::forget_corosync() {
 std::optional<Votes> Cluster::votes() {
     if (!quorum_) return {};
     const auto facts = quorum_->votes();
-    return facts ? std::optional(to_votes(*facts)) : std::nullopt;
+    return facts ? std::optional(*facts) : std::nullopt;
 }
 
 void Cluster::connect_nodes() {

@@ -1,10 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
-// Cluster states that replication reports and that the daemon and its clients act on.
+// What replication reports. The daemon sends these structs unchanged in its status response, so
+// their keys are part of the control socket's protocol (gateway/api/responses.h).
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
+
+#include "store/base/fields.h"
 
 namespace cfsgate::replication {
 
@@ -73,6 +78,7 @@ struct QDeviceFlags {
     bool is_voting() const { return alive && casts_vote; }
 
     friend bool operator==(const QDeviceFlags&, const QDeviceFlags&) = default;
+    CFSGATE_FIELDS(alive, casts_vote, master_wins);
 };
 
 struct Verification {
@@ -81,10 +87,89 @@ struct Verification {
     std::int64_t at = 0;  ///< seconds since 1970
 
     friend bool operator==(const Verification&, const Verification&) = default;
+    CFSGATE_FIELDS(number, equal, at);
 };
 
-/// The part of a node's status that the status response has unchanged.
+struct NodeStatus {
+    std::uint32_t id = 0;
+    std::string name;
+    std::uint32_t votes = 0;
+    std::vector<std::string> addresses;  ///< one for each link, as configured
+    bool online = false;                 ///< its daemon is a member of the values group
+    std::optional<std::string> ip = {};  ///< as announced by the node
+    std::optional<std::int64_t> offline_since = {};
+    /// Not sent. `.members` shows it as online; it stays as it was while this node is out of the group.
+    bool in_last_view = false;
+    // The daemon adds the rest.
+    bool stays_out = false;  ///< it is online, but its state and the cluster's differ
+    std::optional<std::string> version = {};  ///< of its daemon, if that is online and publishes it
+
+    CFSGATE_FIELDS(id, name, votes, addresses, online, offline_since, ip, stays_out, version);
+};
+
+struct LinkState {
+    std::uint32_t node = 0;
+    std::uint32_t link = 0;
+    bool connected = false;
+    /// Down in this reading and the previous one, while another link to the node was up. The links
+    /// of a node that starts do not all connect at the same moment.
+    bool failed = false;
+
+    friend bool operator==(const LinkState&, const LinkState&) = default;
+    CFSGATE_FIELDS(node, link, connected, failed);
+};
+
+/// As this node's corosync counts them.
+struct Votes {
+    std::uint32_t expected = 0;                ///< of all nodes, and of the QDevice
+    std::uint32_t total = 0;                   ///< of this partition
+    std::uint32_t needed = 0;                  ///< for quorum
+    std::optional<std::string> device;         ///< the QDevice's name
+    std::optional<QDeviceFlags> device_flags;  ///< empty if no QDevice is registered
+    bool last_man_standing = false;            ///< corosync lowers `expected` when nodes fail
+    std::uint32_t device_votes = 0;            ///< not sent
+    std::uint32_t own = 0;                     ///< of this node; not sent
+    bool quorate = false;                      ///< not sent
+    /// By corosync.conf, without the QDevice. The daemon adds it.
+    std::optional<std::uint32_t> configured = {};
+
+    CFSGATE_FIELDS(expected, configured, total, needed, device, device_flags, last_man_standing);
+};
+
+/// One group, as this node sees it.
+struct GroupStatus {
+    static constexpr const char* kLastLeave = "last_leave";
+
+    GroupState state = GroupState::Unknown;
+    std::vector<std::uint32_t> members;
+    std::uint64_t leaves = 0;
+    std::optional<std::string> last_leave;  ///< the reason, for display
+    bool newer_protocol = false;  ///< left until upgraded, because a member uses a newer protocol
+    std::uint64_t unsent = 0;
+    std::uint64_t queued = 0;                  ///< until the end of a state sync
+    std::optional<std::string> waits_for;      ///< the members that delay a state sync, for display
+    std::vector<std::uint32_t> plain_members;  ///< cannot read packed messages
+
+    CFSGATE_FIELDS(state, members, leaves, as(last_leave, kLastLeave), newer_protocol, unsent,
+                   queued, waits_for, plain_members);
+};
+
+struct SequencerStatus {
+    std::uint64_t submitted = 0;
+    std::uint64_t completed = 0;
+    std::uint64_t batches = 0;
+    std::uint64_t flushes = 0;
+    std::uint64_t oldest_waiting_ms = 0;
+
+    CFSGATE_FIELDS(submitted, completed, batches, flushes, oldest_waiting_ms);
+};
+
+/// The common base of ClusterStatus and of the response's `cluster` object.
 struct ClusterFacts {
+    // For commands that print a part of a response unchanged.
+    static constexpr const char* kNodes = "nodes";
+    static constexpr const char* kLastVerification = "last_verification";
+
     std::string name;  ///< empty until the node list is known
     std::uint64_t config_version = 0;
     bool reload_rejected = false;
@@ -101,6 +186,21 @@ struct ClusterFacts {
     std::uint64_t held = 0;               ///< own changes that wait to be sent
     std::uint64_t apply_waiting = 0;      ///< ordered, and not applied here yet
     std::uint64_t apply_lag_ms = 0;       ///< age of the oldest of those
+    std::vector<NodeStatus> nodes;
+    std::optional<std::string> why_not_quorate;  ///< for display
+    std::optional<Votes> votes;
+    GroupStatus configuration;
+    GroupStatus values;
+    std::optional<std::uint32_t> last_leader;
+    std::optional<Verification> last_verification;
+
+    // 455f11f has the values group only as `status`, 56b277a only as `values`.
+    CFSGATE_FIELDS(name, config_version, reload_rejected, as(nodes, kNodes), quorate, quorate_since,
+                   why_not_quorate, votes, configuration, as(values, "status"), values,
+                   awaiting_rotation, rotations, last_leader,
+                   as(last_verification, kLastVerification), in_flight, held, apply_waiting,
+                   apply_lag_ms, ack_limit, requires_majority, is_foreign, awaits_sync,
+                   is_other_corosync);
 };
 
 }  // namespace cfsgate::replication

@@ -10,7 +10,7 @@ ConfiguredVotes configured_votes(const ClusterStatus& status) {
     ConfiguredVotes votes;
     for (const NodeStatus& node : status.nodes) {
         votes.all += node.votes;
-        if (node.id == status.self) votes.own = node.votes;
+        if (node.id == status.self.value()) votes.own = node.votes;
     }
     if (votes.all > 0 && status.expected_votes > 0) votes.all = status.expected_votes;
     return votes;

@@ -12,6 +12,7 @@
 #include <utility>
 #include <vector>
 
+#include "replication/cluster_states.h"
 #include "store/store.h"
 
 namespace cfsgate::replication {
@@ -70,15 +71,6 @@ using OrderCompletion = std::function<void(Result<std::vector<NodeId>>)>;
 /// Told of published changes before their callers are answered; must not block, takes no lock that
 /// is held while submitting.
 using ChangeObserver = std::function<void(const std::vector<store::Change>&)>;
-
-/// The counters that `status` shows.
-struct SequencerStatus {
-    std::uint64_t submitted = 0;
-    std::uint64_t completed = 0;
-    std::uint64_t batches = 0;
-    std::uint64_t flushes = 0;
-    std::uint64_t oldest_waiting_ms = 0;
-};
 
 /// Threads: any.
 class Sequencer {

@@ -52,7 +52,8 @@ std::string verification_text(const responses::Cluster& cluster) {
            ", number " + std::to_string(last->number);
 }
 
-std::string changes_text(const responses::Cluster& cluster, const responses::Sequencer& sequencer) {
+std::string changes_text(const responses::Cluster& cluster,
+                         const replication::SequencerStatus& sequencer) {
     return std::to_string(cluster.in_flight) + " in flight, " + std::to_string(cluster.held) +
            " held, oldest " + std::to_string(sequencer.oldest_waiting_ms) + " ms";
 }

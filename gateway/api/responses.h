@@ -86,7 +86,7 @@ struct Status {
     P9Server p9;
     std::optional<IpcServer> ipc;
     std::optional<MetricFiles> metric_files;
-    Sequencer sequencer;
+    replication::SequencerStatus sequencer;
     std::optional<Cluster> cluster;  ///< empty in local mode
     std::optional<std::uint16_t> invite_port;
     Files files;

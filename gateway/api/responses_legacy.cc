@@ -6,10 +6,11 @@
 #include <string>
 #include <string_view>
 
-namespace cfsgate::responses {
+namespace cfsgate {
 namespace {
 
 using nlohmann::json;
+using replication::GroupState;
 
 constexpr const char* kModeKey = "mode";
 constexpr const char* kDeviceStateKey = "device_state";
@@ -44,22 +45,22 @@ bool has_item(const std::string& list, const std::string& item) {
 
 }  // namespace
 
-void write_legacy_text(const Group& group, json& object) {
+void replication::write_legacy_text(const GroupStatus& group, json& object) {
     for (const auto& [state, text] : kModeTexts) {
         if (state == group.state) object[kModeKey] = text;
     }
-    if (group.newer_protocol) object[Group::kLastLeave] = kNewerProtocolText;
+    if (group.newer_protocol) object[GroupStatus::kLastLeave] = kNewerProtocolText;
 }
 
-void read_legacy_text(const json& object, Group& group) {
+void replication::read_legacy_text(const json& object, GroupStatus& group) {
     const auto mode = text_at(object, kModeKey);
     for (const auto& [state, text] : kModeTexts) {
         if (mode == text) group.state = state;
     }
-    group.newer_protocol = text_at(object, Group::kLastLeave) == kNewerProtocolText;
+    group.newer_protocol = text_at(object, GroupStatus::kLastLeave) == kNewerProtocolText;
 }
 
-void write_legacy_text(const Votes& votes, json& object) {
+void replication::write_legacy_text(const Votes& votes, json& object) {
     object[kDeviceStateKey] = nullptr;
     if (!votes.device_flags) return;
     std::string text = "registered";
@@ -69,20 +70,20 @@ void write_legacy_text(const Votes& votes, json& object) {
     object[kDeviceStateKey] = text;
 }
 
-void read_legacy_text(const json& object, Votes& votes) {
+void replication::read_legacy_text(const json& object, Votes& votes) {
     const std::string text = text_at(object, kDeviceStateKey).value_or("");
     if (!has_item(text, "registered")) return;
-    votes.device_flags = DeviceFlags{{.alive = has_item(text, "alive"),
+    votes.device_flags = QDeviceFlags{.alive = has_item(text, "alive"),
                                       .casts_vote = has_item(text, "voting"),
-                                      .master_wins = has_item(text, "master wins")}};
+                                      .master_wins = has_item(text, "master wins")};
 }
 
-void write_legacy_text(const NetworkServer& server, json& object) {
+void responses::write_legacy_text(const NetworkServer& server, json& object) {
     if (!server.on && !server.enabled) object[NetworkServer::kWhy] = kDisabledText;
 }
 
-void read_legacy_text(const json& object, NetworkServer& server) {
+void responses::read_legacy_text(const json& object, NetworkServer& server) {
     server.enabled = text_at(object, NetworkServer::kWhy) != kDisabledText;
 }
 
-}  // namespace cfsgate::responses
+}  // namespace cfsgate

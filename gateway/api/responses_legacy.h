@@ -8,17 +8,22 @@
 #include "gateway/api/responses_frontends.h"
 #include "store/base/json.h"
 
+// write_legacy_text() adds the text to the encoded `object`. read_legacy_text() derives the typed
+// members from it, and runs before the typed keys are read, so that these take precedence. The codec
+// finds both in the namespace of the struct.
+
+namespace cfsgate::replication {
+
+void write_legacy_text(const GroupStatus& group, nlohmann::json& object);
+void write_legacy_text(const Votes& votes, nlohmann::json& object);
+void read_legacy_text(const nlohmann::json& object, GroupStatus& group);
+void read_legacy_text(const nlohmann::json& object, Votes& votes);
+
+}  // namespace cfsgate::replication
+
 namespace cfsgate::responses {
 
-/// Adds the text to the encoded `object`.
-void write_legacy_text(const Group& group, nlohmann::json& object);
-void write_legacy_text(const Votes& votes, nlohmann::json& object);
 void write_legacy_text(const NetworkServer& server, nlohmann::json& object);
-
-/// Derives the typed members from the text. Runs before the typed keys are read, so that these
-/// take precedence.
-void read_legacy_text(const nlohmann::json& object, Group& group);
-void read_legacy_text(const nlohmann::json& object, Votes& votes);
 void read_legacy_text(const nlohmann::json& object, NetworkServer& server);
 
 }  // namespace cfsgate::responses

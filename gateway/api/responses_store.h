@@ -127,16 +127,6 @@ struct Restore {
     CFSGATE_FIELDS(running, done, total);
 };
 
-struct Sequencer {
-    std::uint64_t submitted = 0;
-    std::uint64_t completed = 0;
-    std::uint64_t batches = 0;
-    std::uint64_t flushes = 0;
-    std::uint64_t oldest_waiting_ms = 0;
-
-    CFSGATE_FIELDS(submitted, completed, batches, flushes, oldest_waiting_ms);
-};
-
 struct Certificate {
     std::string path;
     std::int64_t end = 0;

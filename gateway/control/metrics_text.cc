@@ -162,7 +162,7 @@ void add_store(const responses::Status& status, MetricsWriter& out) {
 }
 
 void add_changes(const responses::Status& status, MetricsWriter& out) {
-    const responses::Sequencer& sequencer = status.sequencer;
+    const replication::SequencerStatus& sequencer = status.sequencer;
     out.counter("cfsgate_changes_submitted_total", "Changes submitted by clients.",
                 sequencer.submitted);
     out.counter("cfsgate_changes_completed_total", "Changes completed, successfully or not.",

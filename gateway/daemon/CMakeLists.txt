@@ -80,7 +80,6 @@ add_library(cfsgate_daemon STATIC
   file_system/by_path.cc
   lifecycle/component_list.cc
   membership/cluster_id_maker.cc
-  membership/cluster_report.cc
   membership/corosync_conf.cc
   membership/forced_quorum.cc
   membership/fork_notices.cc

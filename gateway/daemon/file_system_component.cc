@@ -43,15 +43,6 @@ Status name_file_system(store::Store& store, const Logger& log) {
     return store.set_file_system_id(ByteReader(bytes).take<std::uint64_t>());
 }
 
-responses::Sequencer sequencer_part(const replication::Sequencer& sequencer) {
-    const replication::SequencerStatus status = sequencer.status();
-    return {.submitted = status.submitted,
-            .completed = status.completed,
-            .batches = status.batches,
-            .flushes = status.flushes,
-            .oldest_waiting_ms = status.oldest_waiting_ms};
-}
-
 responses::Files files_part(const FileSystemCounters& counters) {
     return {.open = counters.open_files,
             .pinned = counters.pinned_files,
@@ -162,7 +153,7 @@ Status FileSystemComponent::report(responses::Status& status) const {
     status.mode =
         cluster_ == nullptr ? responses::DaemonMode::Local : responses::DaemonMode::Cluster;
     status.quorate = sequencer_->shows_quorum();
-    status.sequencer = sequencer_part(*sequencer_);
+    status.sequencer = sequencer_->status();
     const FileSystemCounters counters = files_->counters();
     status.files = files_part(counters);
     status.operations = operations_part(counters);

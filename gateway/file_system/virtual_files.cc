@@ -96,10 +96,9 @@ std::string VirtualFiles::members_text() const {
     const char* separator = "";
     for (const auto& node : cluster->nodes) {
         text += separator;
-        text += "  " + to_json_string(node.name) +
-                ": { \"id\": " + std::to_string(node.id.value()) +
+        text += "  " + to_json_string(node.name) + ": { \"id\": " + std::to_string(node.id) +
                 ", \"online\": " + (node.in_last_view ? "1" : "0");
-        if (!node.ip.empty()) text += ", \"ip\": " + to_json_string(node.ip);
+        if (node.ip) text += ", \"ip\": " + to_json_string(*node.ip);
         text += "}";
         separator = ",\n";
     }

@@ -114,8 +114,8 @@ bool ClusterIdMaker::is_turn() const {
     // A missing node may have the cluster's only intact store, and would be foreign to a new ID.
     if (status.has_new_stores) return false;
     ClusterView view;
-    for (const auto& node : status.nodes) view.configured.push_back(node.id);
-    view.group = status.configuration.members;
+    for (const auto& node : status.nodes) view.configured.emplace_back(node.id);
+    for (const std::uint32_t id : status.configuration.members) view.group.emplace_back(id);
     view.ring = view.group;
     view.self = status.self;
     view.quorate = status.quorate;

@@ -21,15 +21,9 @@ std::optional<ForcedPeriod> read_period(const std::string& file) {
     const json object =
         json::parse(read_small_file(file, kForcedFileMax).value_or(""), nullptr, false);
     if (!object.is_object()) return {};
-    const auto time = [&](const char* key) {
-        const auto found = object.find(key);
-        return found != object.end() && found->is_number_unsigned() ? found->get<std::uint32_t>()
-                                                                    : 0;
-    };
-    const auto snapshot = object.find("snapshot");
-    return ForcedPeriod{
-        time("since"), time("until"), time("ended"),
-        snapshot != object.end() && snapshot->is_string() ? snapshot->get<std::string>() : ""};
+    auto period = responses::decode<ForcedPeriod>(object);
+    if (period.ended <= 0) period.ended.reset();  // the file has 0 while the period lasts
+    return period;
 }
 
 /// For single questions: changes are not of interest.
@@ -60,7 +54,7 @@ std::optional<ForcedPeriod> ForcedQuorum::last() const {
 std::uint64_t ForcedQuorum::end_of(const ForcedPeriod& period) const {
     const std::uint32_t now = clock_();
     const bool lasts = now >= period.since && now < period.until;
-    return boot_clock_() + (lasts ? period.until - now : 0);
+    return boot_clock_() + (lasts ? static_cast<std::uint64_t>(period.until - now) : 0);
 }
 
 bool ForcedQuorum::is_time_over() const {
@@ -75,10 +69,8 @@ void ForcedQuorum::set(const ForcedPeriod& period) {
         last_ = period;
         end_ = end;
     }
-    const json object{{"since", period.since},
-                      {"until", period.until},
-                      {"ended", period.ended},
-                      {"snapshot", period.snapshot}};
+    json object = responses::encode(period);
+    object["ended"] = period.ended.value_or(0);
     if (const Status written = write_file_atomically(file_, object.dump(), 0600, Flush::Yes);
         !written) {
         log_->error(
@@ -96,7 +88,7 @@ Status ForcedQuorum::begin(std::chrono::minutes time, const std::string& snapsho
     const auto seconds = std::chrono::duration_cast<std::chrono::seconds>(time).count();
     // First of all on disk: a daemon that is killed from here on still ends it.
     const MutexLock beginning(beginning_);
-    set({now, now + static_cast<std::uint32_t>(seconds), 0, snapshot});
+    set({now, now + seconds, {}, snapshot});
     const Status forced = force(votes.total);
     if (!forced) {
         set({now, now, now, snapshot});
@@ -131,14 +123,14 @@ Status ForcedQuorum::force(std::uint32_t votes) const {
 
 Status ForcedQuorum::end() {
     auto period = last();
-    if (!period || period->ended != 0) return end_that_of_another();
+    if (!period || period->ended) return end_that_of_another();
     period->until = clock_();
     set(*period);
     worker_.wake();
     return {};
 }
 
-bool ForcedQuorum::is_over(const replication::VoteFacts& votes) const {
+bool ForcedQuorum::is_over(const replication::Votes& votes) const {
     const auto configured = ring_.configured();
     return votes.expected >= configured.all && votes.own <= configured.own;
 }
@@ -146,7 +138,8 @@ bool ForcedQuorum::is_over(const replication::VoteFacts& votes) const {
 /// No thread here watches over that one, so this waits.
 Status ForcedQuorum::end_that_of_another() const {
     const auto votes = CFSGATE_TRY(ring_.votes());
-    if (votes.shrinks || is_over(votes)) return fail(Errno::NotFound, "quorum is not being forced");
+    if (votes.last_man_standing || is_over(votes))
+        return fail(Errno::NotFound, "quorum is not being forced");
     ring_.reload();
     const auto end = std::chrono::steady_clock::now() + kForForcedQuorum;
     while (!is_over(CFSGATE_TRY(ring_.votes()))) {
@@ -167,7 +160,7 @@ void ForcedQuorum::watch() {
 bool ForcedQuorum::look() {
     const MutexLock beginning(beginning_);
     auto period = last();
-    if (!period || period->ended != 0) return false;
+    if (!period || period->ended) return false;
     const auto votes = ring_.votes();
     const auto configured = ring_.configured();
     if (!votes || configured.all == 0) return true;
@@ -190,7 +183,7 @@ bool ForcedQuorum::look() {
     return true;
 }
 
-Result<replication::VoteFacts> ask_corosync_for_votes() {
+Result<replication::Votes> ask_corosync_for_votes() {
     const auto source = CFSGATE_TRY(connect_to_votes());
     return source->votes();
 }

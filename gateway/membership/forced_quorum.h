@@ -13,6 +13,7 @@
 #include <optional>
 #include <string>
 
+#include "gateway/api/responses.h"
 #include "replication/cluster_status.h"
 #include "replication/corosync/quorum_source.h"
 #include "store/base/clock.h"
@@ -26,20 +27,14 @@ namespace cfsgate::gateway::daemon {
 /// In the state directory.
 inline constexpr const char* kForcedQuorumFile = "forced-quorum";
 
-/// Times are seconds since 1970.
-struct ForcedPeriod {
-    std::uint32_t since = 0;
-    std::uint32_t until = 0;
-    std::uint32_t ended = 0;  ///< 0: it lasts
-    std::string snapshot;     ///< of the tree before
-};
+using ForcedPeriod = responses::ForcedQuorum;
 
 /// Keeps the time, also over restarts of the daemon, and although the clock is set meanwhile. Threads: any.
 class ForcedQuorum {
 public:
     /// corosync, for this class.
     struct Ring {
-        std::function<Result<replication::VoteFacts>()> votes;
+        std::function<Result<replication::Votes>()> votes;
         std::function<Status(std::uint32_t)> expect;
         std::function<Status(std::uint32_t)> weigh;  ///< sets the votes of this node
         std::function<void()> reload;                ///< of its configuration
@@ -63,7 +58,7 @@ private:
     Status force(std::uint32_t votes) const;
     Status end_that_of_another() const;
     /// Whether corosync counts as corosync.conf says.
-    bool is_over(const replication::VoteFacts& votes) const;
+    bool is_over(const replication::Votes& votes) const;
     void watch() CFSGATE_EXCLUDES(mutex_);
     /// Whether it lasts.
     bool look() CFSGATE_EXCLUDES(mutex_);
@@ -86,7 +81,7 @@ private:
 };
 
 /// Corosync's votes, by a connection for this one question. Errors: as QuorumSource.
-Result<replication::VoteFacts> ask_corosync_for_votes();
+Result<replication::Votes> ask_corosync_for_votes();
 /// How many votes corosync is to expect on all nodes of this ring. Errors: Invalid, where that would cost the quorum.
 Status tell_corosync_to_expect(std::uint32_t votes);
 /// How many votes this node has there.

@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "gateway/file_system/await.h"
-#include "gateway/membership/cluster_report.h"
 #include "gateway/membership/corosync_conf.h"
 #include "store/base/clock.h"
 
@@ -15,8 +14,8 @@ constexpr std::chrono::seconds kSyncTimeout{10};
 constexpr std::chrono::milliseconds kSyncPollInterval{5};
 
 /// The votes of another cluster would end a period of forced quorum that is still in effect.
-Result<replication::VoteFacts> votes_of_own_cluster(const replication::ClusterStatus& status) {
-    if (status.is_other_corosync) return fail(Errno::NoAccess, status.why_not_quorate);
+Result<replication::Votes> votes_of_own_cluster(const replication::ClusterStatus& status) {
+    if (status.is_other_corosync) return fail(Errno::NoAccess, status.why_not_quorate.value_or(""));
     return ask_corosync_for_votes();
 }
 
@@ -112,9 +111,25 @@ std::map<std::uint32_t, std::string> Membership::nodes_of_stray_guests() const {
 }
 
 Status Membership::report(responses::Status& status) const {
-    status.cluster =
-        CFSGATE_TRY(describe_cluster(cluster_.cluster_status(), *links_, *forced_quorum_, *forks_));
-    status.cluster->stray_guests = stray_guests_->list(*status.cluster);
+    const replication::ClusterStatus known = cluster_.cluster_status();
+    responses::Cluster& cluster = status.cluster.emplace();
+    static_cast<replication::ClusterFacts&>(cluster) = known;
+    cluster.node_id = known.self.value();
+    if (cluster.votes) cluster.votes->configured = configured_votes(known).all;
+    cluster.nodes_that_may_fail = nodes_that_may_fail(known);
+    cluster.links = links_->links();
+    cluster.corosync_wait_ms = static_cast<std::uint64_t>(links_->unanswered_for().count());
+    for (responses::Node& node : cluster.nodes) {
+        node.stays_out = node.id == cluster.node_id ? cluster.is_foreign
+                                                    : node.online && forks_->stays_out(node.name);
+    }
+    cluster.forks = CFSGATE_TRY(forks_->list(cluster));
+    for (const responses::Fork& fork : cluster.forks) {
+        if (fork.node == cluster.node_id)
+            cluster.lost_tree = {fork.at, fork.winner, fork.paths, "fork-" + fork.id};
+    }
+    cluster.forced_quorum = forced_quorum_->last();
+    cluster.stray_guests = stray_guests_->list(cluster);
     return {};
 }
 

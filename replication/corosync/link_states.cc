@@ -52,7 +52,7 @@ Result<std::vector<LinkStates::Key>> LinkStates::list_keys(std::uint64_t map) {
         const int found =
             std::sscanf(name.data(), "stats.knet.node%u.link%u.connected%n", &node, &link, &end);
         if (found != 2 || end == 0 || name[static_cast<std::size_t>(end)] != '\0') continue;
-        keys.push_back({name.data(), NodeId(node), link});
+        keys.push_back({name.data(), node, link});
     }
     cmap_iter_finalize(map, names);
     if (answer != CS_ERR_NO_SECTIONS) CFSGATE_TRY(check_corosync(answer, "cmap_iter_next"));

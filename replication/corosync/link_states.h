@@ -6,21 +6,10 @@
 #include <string>
 #include <vector>
 
-#include "store/base/ids.h"
+#include "replication/cluster_states.h"
 #include "store/base/result.h"
 
 namespace cfsgate::replication {
-
-struct LinkState {
-    NodeId node;
-    unsigned link = 0;
-    bool connected = false;
-    /// Down in this reading and the previous one, while another link to the node was up. The links
-    /// of a node that starts do not all connect at the same moment.
-    bool failed = false;
-
-    friend bool operator==(const LinkState&, const LinkState&) = default;
-};
 
 /// Threads: one at a time.
 class LinkStates {
@@ -35,7 +24,7 @@ public:
 private:
     struct Key {
         std::string name;  ///< in corosync's map
-        NodeId node;
+        std::uint32_t node = 0;
         unsigned link = 0;
     };
     static Result<std::vector<Key>> list_keys(std::uint64_t map);

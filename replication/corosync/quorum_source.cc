@@ -43,18 +43,18 @@ std::optional<QDeviceFlags> to_device_flags(std::uint32_t flags) {
                         .master_wins = (flags & VOTEQUORUM_INFO_QDEVICE_MASTER_WINS) != 0};
 }
 
-VoteFacts to_facts(const votequorum_info& info) {
-    VoteFacts facts;
+Votes to_facts(const votequorum_info& info) {
+    Votes facts;
     facts.own = info.node_votes;
     facts.expected = info.highest_expected;
     facts.total = info.total_votes;
     facts.needed = info.quorum;
     facts.quorate = (info.flags & VOTEQUORUM_INFO_QUORATE) != 0;
-    facts.shrinks = (info.flags & VOTEQUORUM_INFO_LAST_MAN_STANDING) != 0;
+    facts.last_man_standing = (info.flags & VOTEQUORUM_INFO_LAST_MAN_STANDING) != 0;
     facts.device_flags = to_device_flags(info.flags);
     if (facts.device_flags) {
-        facts.device.assign(info.qdevice_name,
-                            strnlen(info.qdevice_name, sizeof(info.qdevice_name)));
+        const std::size_t length = strnlen(info.qdevice_name, sizeof(info.qdevice_name));
+        if (length > 0) facts.device.emplace(info.qdevice_name, length);
         facts.device_votes = info.qdevice_votes;
     }
     return facts;
@@ -113,7 +113,7 @@ Status QuorumSource::dispatch() {
     return check_corosync(result, "quorum_dispatch");
 }
 
-Result<VoteFacts> QuorumSource::votes() const {
+Result<Votes> QuorumSource::votes() const {
     votequorum_info info{};
     const unsigned int this_node = 0;
     CFSGATE_TRY(check_corosync(votequorum_getinfo(handles_->votequorum, this_node, &info),

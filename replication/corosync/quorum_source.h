@@ -5,8 +5,6 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
-#include <optional>
-#include <string>
 #include <vector>
 
 #include "replication/cluster_states.h"
@@ -14,20 +12,6 @@
 #include "store/base/result.h"
 
 namespace cfsgate::replication {
-
-/// How the votes stand, as this node's corosync counts them.
-struct VoteFacts {
-    std::uint32_t own = 0;       ///< of this node
-    std::uint32_t expected = 0;  ///< of all nodes, and of the quorum device
-    std::uint32_t total = 0;     ///< of this partition
-    std::uint32_t needed = 0;    ///< to be quorate
-    bool quorate = false;
-    bool shrinks =
-        false;  ///< corosync expects fewer votes by itself when nodes fail (last_man_standing)
-    std::string device;  ///< name of the quorum device; empty: none has registered
-    std::optional<QDeviceFlags> device_flags;  ///< empty if no QDevice is registered
-    std::uint32_t device_votes = 0;
-};
 
 /// Follows corosync's quorum by libquorum, and asks libvotequorum for the votes.
 ///
@@ -52,7 +36,7 @@ public:
     int descriptor() const { return descriptor_; }
     /// Calls on_quorum for everything that has arrived; success if that was nothing.
     Status dispatch();
-    Result<VoteFacts> votes() const;
+    Result<Votes> votes() const;
     /// How many votes all nodes of the ring are to expect, until others come or corosync reads its configuration.
     /// Errors: also Invalid, where that would cost the quorum.
     Status expect(std::uint32_t votes) const;

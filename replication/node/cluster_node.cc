@@ -500,17 +500,18 @@ ClusterStatus ClusterNode::describe() const {
     status.last_verification = verification_;
     if (const GroupMachine* const machine = configuration_.machine()) {
         status.self = machine->self().node;
-        if (const auto leader = machine->last_leader()) status.last_leader = leader->node;
+        if (const auto leader = machine->last_leader()) status.last_leader = leader->node.value();
     }
     const std::vector<NodeId> last_members = values_.link().last_members();
     for (const auto& node : corosync_config_.nodes) {
-        const bool is_online = has_any_of(status.values.members, {node.id});
-        auto offline_since = absences_.since(node.id);
+        NodeStatus& entry = status.nodes.emplace_back(
+            NodeStatus{node.id.value(), node.name, node.votes, node.addresses});
+        entry.online = std::ranges::count(status.values.members, entry.id) > 0;
+        entry.in_last_view = has_any_of(last_members, {node.id});
+        if (std::string ip = options_.values->address_of(node.name); !ip.empty()) entry.ip = ip;
+        entry.offline_since = absences_.since(node.id);
         // It has gone since the last tick.
-        if (!is_online && !offline_since) offline_since = options_.clock();
-        status.nodes.push_back({node.id, node.name, node.votes, node.addresses, is_online,
-                                options_.values->address_of(node.name), offline_since,
-                                has_any_of(last_members, {node.id})});
+        if (!entry.online && !entry.offline_since) entry.offline_since = options_.clock();
     }
     describe_counts(status);
     return status;

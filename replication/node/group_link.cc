@@ -351,19 +351,20 @@ std::vector<NodeId> GroupLink::last_members() const {
 
 GroupStatus GroupLink::describe() const {
     GroupStatus status;
+    status.state = GroupState::Disconnected;
     if (machine_ && connected()) {
         status.state = state_of(*machine_);
         status.queued = machine_->queued();
         for (const Member& member : machine_->plain_members()) {
-            status.plain_members.push_back(member.node);
+            status.plain_members.push_back(member.node.value());
         }
     }
-    status.members = members();
+    for (const NodeId member : members()) status.members.push_back(member.value());
     status.leaves = leaves_;
-    status.last_leave = last_leave_;
+    if (!last_leave_.empty()) status.last_leave = last_leave_;
     status.newer_protocol = is_out_for_good();
     status.unsent = unsent();
-    status.waits_for = waits_for();
+    if (std::string awaited = waits_for(); !awaited.empty()) status.waits_for = std::move(awaited);
     return status;
 }
 

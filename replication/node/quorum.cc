@@ -39,7 +39,7 @@ bool Quorum::has_majority() const {
 Basis Quorum::basis() const {
     if (!quorate_) return Basis::None;
     if (!votes_) return has_majority() ? Basis::Majority : Basis::Forced;
-    VoteCount count{votes_of(ring_), 0, votes_->total, votes_->expected, votes_->shrinks};
+    VoteCount count{votes_of(ring_), 0, votes_->total, votes_->expected, votes_->last_man_standing};
     for (const ConfiguredNode& node : nodes_) count.configured_expected += node.votes;
     if (const auto& device = votes_->device_flags) {
         count.configured_expected += votes_->device_votes;

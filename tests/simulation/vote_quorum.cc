@@ -87,7 +87,7 @@ QuorumNotice VoteQuorum::notice(std::size_t node) const {
     notice.votes.total = total_of(ring);
     notice.votes.expected = expected_[node];
     notice.votes.needed = mode_ == QuorumMode::TwoNode ? 1 : (expected_[node] / 2) + 1;
-    notice.votes.shrinks = mode_ == QuorumMode::LastManStanding;
+    notice.votes.last_man_standing = mode_ == QuorumMode::LastManStanding;
     notice.votes.device_votes = device_votes();
     if (mode_ == QuorumMode::Device) notice.votes.device_flags = {true, device_votes_for(ring) > 0};
     return notice;

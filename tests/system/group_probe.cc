@@ -190,7 +190,7 @@ private:
                     (device->casts_vote ? ", voting" : "");
         }
         std::printf("votes expected=%u total=%u needed=%u device=%s (%s)\n", votes->expected,
-                    votes->total, votes->needed, votes->device.c_str(), flags.c_str());
+                    votes->total, votes->needed, votes->device.value_or("").c_str(), flags.c_str());
     }
 
     void print_nodes() {

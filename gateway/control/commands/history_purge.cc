@@ -22,7 +22,8 @@ Status can_order(const replication::ClusterSequencer* cluster) {
     if (cluster == nullptr) return fail(Errno::NotSupported, "this node is not in a cluster");
     const auto status = cluster->cluster_status();
     if (!cluster->quorate()) {
-        return fail(Errno::NoAccess, "this node has no quorum: " + status.why_not_quorate);
+        return fail(Errno::NoAccess,
+                    "this node has no quorum: " + status.why_not_quorate.value_or(""));
     }
     if (status.configuration.state != replication::GroupState::InSync) {
         return fail(Errno::Busy, "this node is out of sync with the cluster; see cfsgate status");
@@ -60,10 +61,10 @@ responses::PurgedNodes describe_members(const ControlContext& context, Members m
     responses::PurgedNodes nodes;
     std::vector<std::string> unmerged;
     for (const auto& node : status.nodes) {
-        const bool member = std::erase(members, node.id) > 0;
-        if (node.id == status.self) continue;
+        const bool member = std::erase(members, NodeId(node.id)) > 0;
+        if (node.id == status.self.value()) continue;
         (member ? nodes.asked : nodes.missed).push_back(node.name);
-        if (member && !context.forks->announced_by(node.id.value(), node.name).empty())
+        if (member && !context.forks->announced_by(node.id, node.name).empty())
             unmerged.push_back(node.name);
     }
     for (const NodeId id : members) {  // what the list does not know

@@ -21,7 +21,7 @@ namespace {
 Result<std::string> known_node_name(const ControlContext& context, NodeId id) {
     if (context.cluster != nullptr) {
         for (const auto& node : context.cluster->cluster_status().nodes) {
-            if (node.id == id) return node.name;
+            if (node.id == id.value()) return node.name;
         }
     }
     if (!context.catch_up_shadow) return fail(Errno::NotFound);

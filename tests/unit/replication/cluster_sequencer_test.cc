@@ -308,7 +308,7 @@ TEST_F(ClusterSequencerTest, ADamagedTreeCostsItsNodeTheMembershipAndNobodyElse)
     StoreNode& other = add_member(1);
     join(other);
     run_until([this] { return group().leaves > 0; }, "the damaged one has left");
-    EXPECT_NE(group().last_leave.find("corrupt"), std::string::npos) << group().last_leave;
+    EXPECT_NE(group().last_leave.value().find("corrupt"), std::string::npos) << *group().last_leave;
     run_until([&] { return other.machine.is_synced(); }, "the other one goes on");
     run_until([&] { return group().state == GroupState::InSync && group().members.size() == 2; },
               "the damaged one is mended, and back");
@@ -337,7 +337,8 @@ TEST_F(ClusterSequencerTest, ANodeThatIsTooFarBehindLeavesAndCatchesUp) {
     const std::string text(100'000, 'x');
     for (int i = 0; i < 20; ++i) other.step(Submit{Operation(WriteFile{"both", text, 0, false})});
     run_until([this] { return group().leaves == 1; }, "it has left");
-    EXPECT_NE(group().last_leave.find("too far behind"), std::string::npos) << group().last_leave;
+    EXPECT_NE(group().last_leave.value().find("too far behind"), std::string::npos)
+        << *group().last_leave;
     EXPECT_EQ(change("refused").error(), Errno::Busy);
 
     disk_is_back = true;
@@ -368,10 +369,10 @@ TEST_F(ClusterSequencerTest, AGhostIsNamedAndThenLeftOut) {
     corosync.tell_quorum(true, {2, 3});
     in_group.insert({NodeId(1), 77});
     tell_view(true);
-    run_until([this] { return !group().waits_for.empty(); }, "the status says who is missing");
-    EXPECT_EQ(group().waits_for.find("node 1 (not in the corosync membership), for "), 0U);
+    run_until([this] { return group().waits_for.has_value(); }, "the status says who is missing");
+    EXPECT_EQ(group().waits_for.value().find("node 1 (not in the corosync membership), for "), 0U);
     EXPECT_TRUE(change("without it").ok());
-    run_until([this] { return group().waits_for.empty(); }, "nobody is missing any more");
+    run_until([this] { return !group().waits_for; }, "nobody is missing any more");
 }
 
 }  // namespace

@@ -49,7 +49,7 @@ TEST_F(ClusterProblemsTest, ReportsOnlyLinksThatHaveFailedToOnlineNodes) {
 TEST_F(ClusterProblemsTest, TellsAStoppedQDeviceFromAnUnreachableServer) {
     conf.qdevice_host = "192.0.2.9";
     EXPECT_TRUE(reports("corosync-qdevice is not running"));
-    responses::DeviceFlags& flags = votes.device_flags.emplace();
+    responses::QDeviceFlags& flags = votes.device_flags.emplace();
     flags.alive = true;
     EXPECT_TRUE(reports("corosync-qnetd runs on 192.0.2.9"));
     flags.casts_vote = true;

@@ -62,8 +62,8 @@ TEST_F(VirtualFilesTest, MembersOfACluster) {
     cluster.name = "testcl";
     cluster.config_version = 3;
     cluster.quorate = true;
-    cluster.nodes = {{NodeId(1), "node1", 1, {"10.0.0.1"}, true, "10.0.0.1"},
-                     {NodeId(2), "node2", 1, {"10.0.0.2"}, false, ""}};
+    cluster.nodes = {{1, "node1", 1, {"10.0.0.1"}, true, "10.0.0.1"},
+                     {2, "node2", 1, {"10.0.0.2"}, false}};
     cluster.nodes[0].in_last_view = true;
     EXPECT_EQ(files.text(VirtualEntry::Members), expected("members-cluster.txt"));
     EXPECT_NE(files.text(VirtualEntry::Version).find("\"clinfo\": 3,\n"), std::string::npos);

@@ -105,11 +105,11 @@ TEST_F(ProvideClusterIdTest, TheLowestNodeGivesTheClusterOne) {
     });
     const std::vector<NodeId> all{NodeId(2), NodeId(3)};
     replication::ClusterStatus status;
-    for (const std::uint32_t id : {1U, 2U, 3U}) status.nodes.emplace_back().id = NodeId(id);
+    for (const std::uint32_t id : {1U, 2U, 3U}) status.nodes.emplace_back().id = id;
     status.self = NodeId(2);
     status.quorate = true;
     status.configuration.state = replication::GroupState::InSync;
-    status.configuration.members = all;
+    status.configuration.members = {2, 3};
     const ClusterIdMaker maker(*store, *sequencer,
                                {.status = [status] { return status; },
                                 .ring = [all] { return Result<std::vector<NodeId>>(all); }},

@@ -18,8 +18,8 @@ class ForcedQuorumTest : public ::testing::Test {
 protected:
     std::unique_ptr<ForcedQuorum> start() {
         ForcedQuorum::Ring ring;
-        ring.votes = [this]() -> Result<replication::VoteFacts> {
-            replication::VoteFacts facts;
+        ring.votes = [this]() -> Result<replication::Votes> {
+            replication::Votes facts;
             facts.own = own;
             facts.total = total + own - 1;
             facts.expected = std::max(expected.load(), facts.total + dead_device);
@@ -47,7 +47,7 @@ protected:
     }
     static void await_end(const ForcedQuorum& quorum) {
         const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(60);
-        while (quorum.last()->ended == 0 && std::chrono::steady_clock::now() < deadline) {
+        while (!quorum.last()->ended && std::chrono::steady_clock::now() < deadline) {
             std::this_thread::sleep_for(std::chrono::milliseconds(5));
         }
     }
@@ -125,7 +125,7 @@ TEST_F(ForcedQuorumTest, ADeadQuorumDeviceCostsNoQuorum) {
     auto quorum = start();
     ASSERT_TRUE(quorum->begin(minutes(10), "before"));
     EXPECT_EQ(own, 2U);
-    EXPECT_EQ(quorum->last()->ended, 0U);
+    EXPECT_FALSE(quorum->last()->ended);
     total = 3;  // the others are back
     quorum.reset();
     quorum = start();
@@ -137,7 +137,7 @@ TEST_F(ForcedQuorumTest, WhatCorosyncRefusesLeavesNothingBehind) {
     refuses = true;
     const auto quorum = start();
     EXPECT_EQ(quorum->begin(minutes(10), "before").error().code, Errno::InputOutput);
-    EXPECT_NE(quorum->last()->ended, 0U);
+    EXPECT_TRUE(quorum->last()->ended);
     refuses = false;
     total = 0;
     EXPECT_EQ(quorum->begin(minutes(10), "before").error().code, Errno::Invalid);

@@ -19,15 +19,15 @@ TEST(LinkStatesTest, TheNamesOfLinksAreAskedForNowAndThen) {
     const std::string third = "stats.knet.node3.link1.connected";
     corosync.set_keys({{second, 1U}, {"stats.knet.node2.link0.rx_total_packets", 7U}});
     LinkStates states;
-    EXPECT_EQ(take(states.read()), (std::vector<LinkState>{{NodeId(2), 0, true}}));
+    EXPECT_EQ(take(states.read()), (std::vector<LinkState>{{2, 0, true}}));
     corosync.set_keys({{second, 0U}, {third, 1U}});
     for (int i = 1; i < LinkStates::kReadingsOfOneList; ++i) {
-        ASSERT_EQ(take(states.read()), (std::vector<LinkState>{{NodeId(2), 0, false}})) << i;
+        ASSERT_EQ(take(states.read()), (std::vector<LinkState>{{2, 0, false}})) << i;
     }
     EXPECT_EQ(take(states.read()).size(), 2U);
     // One that is gone has them asked for at once.
     corosync.set_keys({{third, 0U}});
-    EXPECT_EQ(take(states.read()), (std::vector<LinkState>{{NodeId(3), 1, false}}));
+    EXPECT_EQ(take(states.read()), (std::vector<LinkState>{{3, 1, false}}));
     corosync.set_keys({{second, 1U}, {third, 1U}});
     EXPECT_EQ(take(states.read()).size(), 2U);
 }
