@@ -18,7 +18,7 @@ CODE = ("store", "replication", "gateway", "clients", "tests")
 # What the doors (fuse, nfs) know of the façade.
 FACADE = ["gateway/file_system/file_system.h", "gateway/file_system/continuation.h", "gateway/file_system/file_id.h",
           "gateway/file_system/lock_table.h",
-          "gateway/file_system/removed_files.h"]
+          "gateway/file_system/removed_files.h", "gateway/api/responses_frontends.h"]
 
 # The directories of clients/. Each may include only those before it.
 CLIENT_LAYERS = ["terminal", "host", "cli", "instance", "cluster/formats", "cluster/model",
@@ -68,7 +68,7 @@ OURS = {
     "gateway/file_system/": ["store/base/", "store/model/", "store/store.h",
                              "store/change/apply.h", "store/tree/guests.h",
                              "store/tree/lock_leases.h", "store/tree/change_counters.h",
-                             "store/tree/scan.h",
+                             "store/tree/scan.h", "gateway/api/responses_frontends.h",
                              "replication/cluster_status.h", "replication/sequencer.h",
                              "replication/values/"],
     "gateway/net/": ["store/base/", "store/model/limits.h", "store/model/path.h", *FACADE],
@@ -81,8 +81,10 @@ OURS = {
                      *FACADE],
     "gateway/p9/": ["store/base/", "store/model/limits.h", "gateway/net/", *FACADE],
     "gateway/http/": ["store/base/", "gateway/net/"],
-    "gateway/rrd/": ["store/base/", "replication/values/metric_file.h"],
-    "gateway/api/": ["store/base/", "store/model/conf_mismatch.h", "replication/cluster_states.h"],
+    "gateway/rrd/": ["store/base/", "replication/values/metric_file.h",
+                     "gateway/api/responses_frontends.h"],
+    "gateway/api/": ["store/base/", "store/model/conf_mismatch.h", "store/files/notices.h",
+                     "store/history/reports.h", "replication/cluster_states.h"],
     "gateway/health/": ["store/base/", "gateway/api/"],
     "gateway/queries/": ["store/", "gateway/api/"],
     "gateway/lifecycle/": ["store/base/", "gateway/api/"],

@@ -76,16 +76,6 @@ enum class StartKind : std::uint8_t {
 };
 std::string_view to_string(StartKind kind);
 
-/// How a journal record can be named; ordered.
-struct JournalStatus {
-    Sequence appended;  ///< last record written
-    Sequence synced;    ///< last record known to be on stable storage
-    Sequence in_tree;  ///< last record that tree.mdb has; the start after a kill repeats the others
-    std::uint64_t segments = 0;
-    std::uint64_t bytes = 0;  ///< written since the start
-    Durations flushes = {};   ///< how long the disk took for each of them
-};
-
 /// The past that a store keeps. Threads: any.
 class Past {
 public:

@@ -31,6 +31,10 @@ constexpr bool kIsVector = false;
 template <class T>
 constexpr bool kIsVector<std::vector<T>> = true;
 
+/// An Id or a Counter, which is a plain number in JSON.
+template <class T>
+concept WrappedInteger = std::integral<decltype(std::declval<T>().value())>;
+
 template <class T>
 nlohmann::json encode(const T& value);
 
@@ -52,6 +56,8 @@ template <class T>
 nlohmann::json encode(const T& value) {
     if constexpr (std::is_arithmetic_v<T> || std::same_as<T, std::string>) {
         return value;
+    } else if constexpr (WrappedInteger<T>) {
+        return value.value();
     } else if constexpr (std::is_enum_v<T>) {
         return std::string(identifier(value));
     } else if constexpr (kIsOptional<T>) {
@@ -99,6 +105,10 @@ private:
         } else if constexpr (std::is_integral_v<T>) {
             if (!fits<T>(from)) return false;
             value = from.get<T>();
+        } else if constexpr (WrappedInteger<T>) {
+            auto number = value.value();
+            if (!read(from, key, number)) return false;
+            value = T(number);
         } else if constexpr (std::same_as<T, double>) {
             if (!from.is_number()) return false;
             value = from.get<double>();

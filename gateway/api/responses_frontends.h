@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // The frontends' part of the status response. responses.h describes the conventions.
+// Each front end keeps its own struct, and counts in it.
 #pragma once
 
 #include <cstdint>
@@ -7,8 +8,9 @@
 #include <string>
 #include <vector>
 
-#include "gateway/api/responses_store.h"
+#include "store/base/counter.h"
 #include "store/base/fields.h"
+#include "store/base/histogram.h"
 
 namespace cfsgate::responses {
 
@@ -16,8 +18,8 @@ struct Mount {
     std::string point;
     std::uint32_t fuse_connection = 0;
     std::uint64_t requests = 0;
-    std::uint64_t interrupted = 0;
-    std::uint64_t notifications = 0;
+    std::uint64_t interrupted = 0;    ///< requests answered early because their caller gave up
+    std::uint64_t notifications = 0;  ///< invalidations sent to the kernel
     std::uint64_t held_truncations = 0;
 
     CFSGATE_FIELDS(point, fuse_connection, requests, interrupted, notifications, held_truncations);
@@ -32,13 +34,13 @@ struct NetworkServer {
     std::string error;     ///< why an enabled server is not serving, for display
     std::vector<std::string> addresses;
     std::vector<std::string> listen_errors;  ///< of the places that it does not serve yet
-    std::uint64_t connections = 0;
-    std::uint64_t accepted = 0;
-    std::uint64_t refused = 0;
-    std::uint64_t dropped = 0;
-    std::uint64_t requests = 0;
-    std::uint64_t malformed = 0;
-    std::uint64_t beyond_proof = 0;
+    Counter connections;                     ///< open now
+    Counter accepted;
+    Counter refused;  ///< connections that were not admitted
+    Counter dropped;  ///< closed by the server: limits, timeouts, malformed input
+    Counter requests;
+    Counter malformed;
+    Counter beyond_proof;  ///< credentials that claim more than is verified
 
     bool has_failed() const { return enabled && !on; }
 
@@ -70,10 +72,10 @@ struct StaleMount {
 };
 
 struct NfsServer : NetworkServer {
-    std::uint64_t bad_arguments = 0;
-    std::uint64_t repeats_replayed = 0;
-    std::uint64_t repeats_dropped = 0;
-    std::uint64_t late = 0;
+    Counter bad_arguments;
+    Counter repeats_replayed;  ///< retransmissions that got the first reply again
+    Counter repeats_dropped;   ///< retransmissions of a call that was still in progress
+    Counter late;              ///< answered with "try again later"
     std::vector<StaleMount> stale_mounts;
 
     static void fields(auto& self, auto&& field) {
@@ -99,29 +101,29 @@ struct P9Server : NetworkServer {
 
 struct IpcServer {
     std::string service;
-    std::uint64_t open = 0;         ///< current connections
-    std::uint64_t connections = 0;  ///< since the start
-    std::uint64_t refused = 0;
-    std::uint64_t requests = 0;
-    std::uint64_t broken = 0;
-    std::uint64_t unread = 0;
+    std::uint64_t open = 0;  ///< current connections
+    Counter connections;     ///< since the start
+    Counter refused;         ///< not permitted, or over the limit
+    Counter requests;
+    Counter broken;  ///< connections closed because of what the client wrote
+    Counter unread;  ///< responses discarded because the client did not read
 
     CFSGATE_FIELDS(service, open, connections, refused, requests, broken, unread);
 };
 
 struct ControlSocket {
-    std::uint64_t connections = 0;
-    std::uint64_t refused = 0;
-    std::uint64_t requests = 0;
-    std::uint64_t bad_requests = 0;
+    Counter connections;
+    Counter refused;  ///< not root, or over the limit
+    Counter requests;
+    Counter bad_requests;  ///< not a JSON object, too long, or truncated
 
     CFSGATE_FIELDS(connections, refused, requests, bad_requests);
 };
 
 /// Updates of the RRD files.
 struct MetricFiles {
-    std::uint64_t written = 0;
-    std::uint64_t failed = 0;
+    Counter written;
+    Counter failed;
 
     CFSGATE_FIELDS(written, failed);
 };
@@ -131,14 +133,14 @@ struct Files {
     std::uint64_t pinned = 0;  ///< removed but still open
     std::uint64_t pinned_bytes = 0;
     std::uint64_t timed_out = 0;
-    std::uint64_t ignored_chmods = 0;
+    std::uint64_t ignored_chmods = 0;  ///< by the lenient policy
 
     CFSGATE_FIELDS(open, pinned, pinned_bytes, timed_out, ignored_chmods);
 };
 
 struct OperationCounts {
     std::string name;
-    Histogram done;
+    Durations done;  ///< until the response
     std::uint64_t failed = 0;
 
     CFSGATE_FIELDS(name, done, failed);

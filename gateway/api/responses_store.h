@@ -10,6 +10,9 @@
 #include <vector>
 
 #include "store/base/fields.h"
+#include "store/base/reading.h"
+#include "store/files/notices.h"
+#include "store/history/reports.h"
 
 namespace cfsgate::responses {
 
@@ -24,12 +27,8 @@ constexpr std::string_view identifier(Durability durability) {
     return {};
 }
 
-struct Histogram {
-    std::vector<std::uint64_t> counts;  ///< one for each of kDurationBounds, and one for the rest
-    double seconds = 0;                 ///< the sum
-
-    CFSGATE_FIELDS(counts, seconds);
-};
+using Notice = store::Notice;
+using MassRemoval = store::RemovalBurst;
 
 struct Tree {
     std::uint64_t version = 0;
@@ -48,25 +47,6 @@ struct Tree {
     CFSGATE_FIELDS(version, entries, entries_max, bytes, bytes_max, if_set(checksum));
 };
 
-struct Journal {
-    std::uint64_t appended = 0;
-    std::uint64_t synced = 0;
-    std::uint64_t in_tree = 0;
-    std::uint64_t segments = 0;
-    std::uint64_t bytes = 0;
-    std::optional<Histogram> flushes;
-
-    CFSGATE_FIELDS(appended, synced, in_tree, segments, bytes, flushes);
-};
-
-/// The read transaction that keeps old pages of tree.mdb in use.
-struct OldestReader {
-    std::int64_t age_ms = 0;
-    std::string purpose;
-
-    CFSGATE_FIELDS(age_ms, purpose);
-};
-
 struct Store {
     std::string directory;
     Durability durability = Durability::Unknown;
@@ -76,7 +56,7 @@ struct Store {
     std::optional<std::uint64_t> free_bytes;  ///< in `directory`; empty: unknown
     std::optional<std::uint64_t> capacity_bytes;
     std::optional<OldestReader> oldest_reader;
-    Journal journal;
+    store::JournalStatus journal;
 
     CFSGATE_FIELDS(as(directory, "state"), durability, start, failure, trouble, free_bytes,
                    capacity_bytes, oldest_reader, journal);
@@ -92,31 +72,11 @@ struct ConfigDb {
     CFSGATE_FIELDS(written, failure, edited, unmerged);
 };
 
-/// Data was replaced or set aside, and the administrator has not acknowledged it yet.
-struct Notice {
-    std::string id;
-    std::string kind;
-    std::int64_t time = 0;
-    std::string location;  ///< a path, or "@" and a snapshot name; empty if there is no data
-    std::string message;   ///< for display
-
-    CFSGATE_FIELDS(id, kind, time, location, message);
-};
-
 /// The last successful backup job.
 struct Backup {
     std::int64_t time = 0;
 
     CFSGATE_FIELDS(time);
-};
-
-struct MassRemoval {
-    std::int64_t time = 0;
-    std::uint64_t removed = 0;
-    std::string path;                     ///< the common parent; empty for the root
-    std::optional<std::string> snapshot;  ///< the tree before the removal
-
-    CFSGATE_FIELDS(time, removed, path, snapshot);
 };
 
 struct Restore {

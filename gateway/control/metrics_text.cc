@@ -59,7 +59,7 @@ public:
         family(name, Type::Counter, help);
         sample({}, value);
     }
-    void histogram(Labels labels, const responses::Histogram& durations) {
+    void histogram(Labels labels, const Durations& durations) {
         std::uint64_t count = 0;
         labels.emplace_back("le", "");
         for (std::size_t i = 0; i < durations.counts.size(); ++i) {
@@ -139,9 +139,9 @@ void add_store(const responses::Status& status, MetricsWriter& out) {
     out.gauge("cfsgate_store_trouble", "Whether the last write to the store failed.",
               store.trouble.has_value());
     out.counter("cfsgate_journal_records_total", "Records appended to the journal.",
-                store.journal.appended);
+                store.journal.appended.value());
     out.counter("cfsgate_journal_synced_records_total",
-                "Journal records flushed to stable storage.", store.journal.synced);
+                "Journal records flushed to stable storage.", store.journal.synced.value());
     out.counter("cfsgate_journal_bytes_total", "Bytes written to the journal since startup.",
                 store.journal.bytes);
     out.gauge("cfsgate_journal_segments", "Number of journal segment files.",
@@ -187,11 +187,12 @@ void add_frontends(const responses::Status& status, MetricsWriter& out) {
     out.counter("cfsgate_fuse_requests_total", "FUSE requests received.", status.mount.requests);
     if (status.nfs.on) {
         out.counter("cfsgate_nfs_requests_total", "NFS requests received.", status.nfs.requests);
-        out.gauge("cfsgate_nfs_connections", "Open NFS connections.", status.nfs.connections);
+        out.gauge("cfsgate_nfs_connections", "Open NFS connections.",
+                  status.nfs.connections.value());
     }
     if (status.p9.on) {
         out.counter("cfsgate_9p_requests_total", "9P requests received.", status.p9.requests);
-        out.gauge("cfsgate_9p_connections", "Open 9P connections.", status.p9.connections);
+        out.gauge("cfsgate_9p_connections", "Open 9P connections.", status.p9.connections.value());
     }
     if (status.ipc) {
         out.counter("cfsgate_ipc_requests_total", "IPC requests received from Proxmox VE services.",

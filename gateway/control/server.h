@@ -14,6 +14,7 @@
 #include <string_view>
 #include <thread>
 
+#include "gateway/api/responses_frontends.h"
 #include "store/base/json.h"
 #include "store/base/log.h"
 #include "store/base/result.h"
@@ -33,12 +34,7 @@ struct ControlLimits {
     std::chrono::milliseconds response_time{10000};  ///< for the peer to take a response
 };
 
-struct ControlCounters {
-    std::atomic<std::uint64_t> connections{0};
-    std::atomic<std::uint64_t> refused{0};  ///< not root, or one too many
-    std::atomic<std::uint64_t> requests{0};
-    std::atomic<std::uint64_t> bad_requests{0};  ///< no JSON object, too long, or cut off
-};
+using ControlCounters = responses::ControlSocket;
 
 /// A field of a handler's answer that holds bytes instead of text (json::binary). They follow the
 /// response's line as they are, and the line says their number as "body_bytes".

@@ -9,6 +9,8 @@
 #include <openssl/pem.h>
 #include <openssl/x509.h>
 
+#include "store/tree/file_text.h"
+
 namespace cfsgate::gateway::daemon {
 
 std::optional<std::int64_t> certificate_end(std::string_view pem) {
@@ -25,19 +27,15 @@ std::optional<std::int64_t> certificate_end(std::string_view pem) {
     return ::timegm(&end);
 }
 
-std::vector<CertificateTime> read_certificate_times(const store::ReadView& view,
-                                                    const std::string& node) {
-    std::vector<CertificateTime> times;
+std::vector<responses::Certificate> read_certificate_times(const store::ReadView& view,
+                                                           const std::string& node) {
+    std::vector<responses::Certificate> times;
     for (const std::string& path :
          {std::string("pve-root-ca.pem"), "nodes/" + node + "/pve-ssl.pem",
           "nodes/" + node + "/pveproxy-ssl.pem"}) {
-        const auto number = view.resolve(path);
-        if (!number) continue;
-        const auto inode = view.inode(*number);
-        if (!inode || inode->is_directory()) continue;
-        const auto content = view.content(*inode);
-        if (!content) continue;
-        if (const auto end = certificate_end(*content)) times.push_back({path, *end});
+        const auto pem = store::file_text(view, path);
+        if (!pem || !*pem) continue;
+        if (const auto end = certificate_end(**pem)) times.push_back({path, *end});
     }
     return times;
 }

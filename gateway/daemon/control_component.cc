@@ -122,10 +122,7 @@ Status ControlComponent::report(responses::Status& status) const {
     status.time = now_in_seconds();
     status.internal_errors = contained_exceptions();
     status.invite_port = options_.invite_port;
-    status.control = {.connections = counters_.connections,
-                      .refused = counters_.refused,
-                      .requests = counters_.requests,
-                      .bad_requests = counters_.bad_requests};
+    status.control = counters_;
     return {};
 }
 

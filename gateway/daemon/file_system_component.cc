@@ -5,10 +5,9 @@
 #include <optional>
 #include <string>
 #include <utility>
-#include <vector>
 
-#include "gateway/daemon/histogram_report.h"
 #include "gateway/daemon/start_time.h"
+#include "gateway/file_system/activity.h"
 #include "gateway/file_system/lock_table.h"
 #include "gateway/membership/cluster_id_maker.h"
 #include "replication/lineage/lineage_keeper.h"
@@ -41,30 +40,6 @@ Status name_file_system(store::Store& store, const Logger& log) {
     const Digest digest = Sha256::of(*name);
     const std::string bytes(digest.begin(), digest.end());
     return store.set_file_system_id(ByteReader(bytes).take<std::uint64_t>());
-}
-
-responses::Files files_part(const FileSystemCounters& counters) {
-    return {.open = counters.open_files,
-            .pinned = counters.pinned_files,
-            .pinned_bytes = counters.pinned_bytes,
-            .timed_out = counters.timed_out,
-            .ignored_chmods = counters.ignored_chmods};
-}
-
-std::vector<responses::OperationCounts> operations_part(const FileSystemCounters& counters) {
-    std::vector<responses::OperationCounts> operations;
-    operations.reserve(counters.operations.size());
-    for (const OperationCount& count : counters.operations) {
-        operations.push_back({.name = std::string(count.name),
-                              .done = histogram_part(count.done),
-                              .failed = count.failed});
-    }
-    return operations;
-}
-
-responses::Locks locks_part(const FileSystem& files) {
-    const LockTable::Totals totals = files.locks().totals();
-    return {.held = totals.locks, .waiting = totals.waiting};
 }
 
 }  // namespace
@@ -154,10 +129,9 @@ Status FileSystemComponent::report(responses::Status& status) const {
         cluster_ == nullptr ? responses::DaemonMode::Local : responses::DaemonMode::Cluster;
     status.quorate = sequencer_->shows_quorum();
     status.sequencer = sequencer_->status();
-    const FileSystemCounters counters = files_->counters();
-    status.files = files_part(counters);
-    status.operations = operations_part(counters);
-    status.locks = locks_part(*files_);
+    status.files = files_->counters();
+    status.operations = Activity(*files_).operation_counts();
+    status.locks = files_->locks().totals();
     return {};
 }
 

@@ -20,23 +20,17 @@ void raise_descriptor_limit() {
     ::setrlimit(RLIMIT_NOFILE, &limit);
 }
 
-/// Fills the members that the NFS and 9P servers have in common.
+/// The status of a running NFS or 9P server.
 template <class Server>
-void describe_running(const Server& server, responses::NetworkServer& part) {
+auto describe_running(const Server& server) {
+    auto part = server.counters();
     part.on = true;
     Listening listening = server.listening();
     for (const SocketAddress& address : listening.addresses) {
         part.addresses.push_back(address.to_string());
     }
     part.listen_errors = std::move(listening.errors);
-    const auto& counters = server.counters();
-    part.connections = counters.connections;
-    part.accepted = counters.accepted;
-    part.refused = counters.refused;
-    part.dropped = counters.dropped;
-    part.requests = counters.requests;
-    part.malformed = counters.malformed;
-    part.beyond_proof = counters.beyond_proof;
+    return part;
 }
 
 }  // namespace
@@ -71,17 +65,8 @@ void IpcComponent::stop() {
 
 Status IpcComponent::report(responses::Status& status) const {
     if (!service_) return {};
-    const ipc::Server& server = service_->server();
-    const ipc::ServerCounters& counters = server.counters();
-    status.ipc = responses::IpcServer{.service = service_->name(),
-                                      .open = server.open_connections(),
-                                      .connections = counters.connections,
-                                      .refused = counters.refused,
-                                      .requests = counters.requests,
-                                      .broken = counters.broken,
-                                      .unread = counters.unread};
-    status.metric_files = responses::MetricFiles{.written = metric_files_->written(),
-                                                 .failed = metric_files_->failed()};
+    status.ipc = service_->server().status();
+    status.metric_files = metric_files_->counters();
     return {};
 }
 
@@ -112,15 +97,9 @@ void MountComponent::stop() { handover_.close_mount(); }
 Status MountComponent::report(responses::Status& status) const {
     if (const LoopbackMount* const loopback = handover_.loopback()) {
         status.mount = {.point = handover_.mount_point(), .requests = loopback->requests()};
-        return {};
+    } else {
+        status.mount = handover_.session()->status();
     }
-    const fuse::MountCounters counters = handover_.session()->counters();
-    status.mount = {.point = handover_.mount_point(),
-                    .fuse_connection = handover_.session()->connection(),
-                    .requests = counters.requests,
-                    .interrupted = counters.interrupted,
-                    .notifications = counters.notifications,
-                    .held_truncations = counters.held_truncations};
     return {};
 }
 
@@ -135,19 +114,12 @@ NfsComponent::NfsComponent(FileSystem& files, const Options& options, Logger log
 void NfsComponent::stop() { service_.reset(); }
 
 Status NfsComponent::report(responses::Status& status) const {
-    responses::NfsServer& part = status.nfs;
-    part.enabled = enabled_;
-    const nfs::Server* const server = service_->server();
-    if (server == nullptr) {
-        part.error = service_->why_off();
-        return {};
+    if (const nfs::Server* const server = service_->server()) {
+        status.nfs = describe_running(*server);
+    } else {
+        status.nfs.error = service_->why_off();
     }
-    describe_running(*server, part);
-    const nfs::ServerCounters& counters = server->counters();
-    part.bad_arguments = counters.bad_arguments;
-    part.repeats_replayed = counters.repeats_replayed;
-    part.repeats_dropped = counters.repeats_dropped;
-    part.late = counters.late;
+    status.nfs.enabled = enabled_;
     return {};
 }
 
@@ -178,12 +150,10 @@ P9Component::P9Component(FileSystem& files, const P9Options& options, const Logg
 void P9Component::stop() { service_.reset(); }
 
 Status P9Component::report(responses::Status& status) const {
+    if (const p9::Server* const server = service_->server()) status.p9 = describe_running(*server);
     status.p9.enabled = options_.on;
     status.p9.error = service_->start_error();
-    if (const p9::Server* const server = service_->server()) {
-        describe_running(*server, status.p9);
-        status.p9.socket = options_.socket;
-    }
+    status.p9.socket = options_.socket;
     return {};
 }
 

@@ -5,10 +5,8 @@
 
 #include <optional>
 #include <utility>
-#include <vector>
 
 #include "gateway/daemon/certificate_times.h"
-#include "gateway/daemon/histogram_report.h"
 #include "store/base/last_backup.h"
 #include "store/files/disk_space.h"
 
@@ -26,14 +24,7 @@ Result<responses::Tree> tree_part(const store::Store& store, const Options& opti
                            .checksum = {}};
 }
 
-std::optional<responses::OldestReader> reader_part(const store::Store& store) {
-    const auto reader = store.oldest_reader();
-    if (!reader) return {};
-    return responses::OldestReader{.age_ms = reader->age.count(), .purpose = reader->purpose};
-}
-
 responses::Store store_part(const store::Store& store, const Options& options) {
-    const store::JournalStatus journal = store.journal_status();
     // An idle daemon would not notice replaced files before its next write.
     const Status files = store.check_files();
     std::optional<std::string> failure = store.failure();
@@ -47,13 +38,8 @@ responses::Store store_part(const store::Store& store, const Options& options) {
             .trouble = store.trouble(),
             .free_bytes = space ? std::optional(space->available) : std::nullopt,
             .capacity_bytes = space ? std::optional(space->capacity) : std::nullopt,
-            .oldest_reader = reader_part(store),
-            .journal = {.appended = journal.appended.value(),
-                        .synced = journal.synced.value(),
-                        .in_tree = journal.in_tree.value(),
-                        .segments = journal.segments,
-                        .bytes = journal.bytes,
-                        .flushes = histogram_part(journal.flushes)}};
+            .oldest_reader = store.oldest_reader(),
+            .journal = store.journal_status()};
 }
 
 /// Empty if no scheduled backup has been made.
@@ -61,26 +47,6 @@ std::optional<responses::Backup> backup_part(const std::string& state_directory)
     struct stat info{};
     if (::stat((state_directory + "/" + kLastBackupFile).c_str(), &info) != 0) return {};
     return responses::Backup{.time = info.st_mtime};
-}
-
-std::optional<responses::MassRemoval> mass_removal_part(store::Store& store) {
-    const auto burst = store.past().last_removal_burst();
-    if (!burst) return {};
-    responses::MassRemoval part{
-        .time = burst->time, .removed = burst->removed, .path = burst->path, .snapshot = {}};
-    if (!burst->snapshot.empty()) part.snapshot = burst->snapshot;
-    return part;
-}
-
-std::optional<std::vector<responses::Certificate>> certificates_part(const store::Store& store,
-                                                                     const std::string& node_name) {
-    const auto view = store.read();
-    if (!view) return {};
-    std::vector<responses::Certificate> certificates;
-    for (const CertificateTime& one : read_certificate_times(**view, node_name)) {
-        certificates.push_back({.path = one.path, .end = one.end});
-    }
-    return certificates;
 }
 
 }  // namespace
@@ -108,8 +74,9 @@ Status StoreComponent::report(responses::Status& status) const {
     status.store = store_part(store, options_);
     database_->report(status);
     status.backup = backup_part(options_.state_directory);
-    status.mass_removal = mass_removal_part(store);
-    status.certificates = certificates_part(store, node_name_);
+    status.mass_removal = store.past().last_removal_burst();
+    if (const auto view = store.read())
+        status.certificates = read_certificate_times(**view, node_name_);
     return {};
 }
 

@@ -5,6 +5,7 @@
 #include "gateway/file_system/change_signal.h"
 #include "gateway/file_system/file_system.h"
 #include "gateway/file_system/open_files.h"
+#include "gateway/file_system/operation_times.h"
 
 namespace cfsgate::gateway {
 
@@ -20,6 +21,9 @@ public:
     bool has_writer(InodeNumber file) const { return files_.open_files_->has_writer(file); }
     /// Which operation each calling process is in.
     Origins& origins() const { return *files_.origins_; }
+    std::vector<responses::OperationCounts> operation_counts() const {
+        return files_.times_->read();
+    }
 
 private:
     const FileSystem& files_;

@@ -86,15 +86,10 @@ std::string FileSystem::virtual_text(VirtualEntry entry) const {
     return virtual_files_->text(entry);
 }
 
-FileSystemCounters FileSystem::counters() const {
-    const OpenFiles::Totals totals = open_files_->totals();
-    FileSystemCounters counters;
+responses::Files FileSystem::counters() const {
+    responses::Files counters = open_files_->totals();
     counters.ignored_chmods = access_->ignored_chmods();
     counters.timed_out = deadlines_->expired();
-    counters.open_files = totals.open;
-    counters.pinned_files = totals.pinned;
-    counters.pinned_bytes = totals.pinned_bytes;
-    counters.operations = times_->read();
     return counters;
 }
 

@@ -16,10 +16,10 @@
 #include <utility>
 #include <vector>
 
+#include "gateway/api/responses_frontends.h"
 #include "gateway/file_system/types.h"
 #include "replication/cluster_status.h"
 #include "replication/sequencer.h"
-#include "store/base/histogram.h"
 #include "store/base/log.h"
 #include "store/base/result.h"
 #include "store/store.h"
@@ -109,22 +109,6 @@ struct FileSystemOptions {
     replication::Values* values = nullptr;
     /// The state of the cluster; empty in local mode.
     std::function<std::optional<replication::ClusterStatus>()> cluster;
-};
-
-/// The changes of one kind that callers have asked for.
-struct OperationCount {
-    std::string_view name;
-    Durations done;  ///< until the answer
-    std::uint64_t failed = 0;
-};
-
-struct FileSystemCounters {
-    std::uint64_t ignored_chmods = 0;  ///< lenient policy
-    std::uint64_t timed_out = 0;
-    std::uint64_t open_files = 0;
-    std::uint64_t pinned_files = 0;  ///< removed, and still open
-    std::uint64_t pinned_bytes = 0;
-    std::vector<OperationCount> operations;  ///< each kind of change
 };
 
 // The parts of the façade, each in its own file.
@@ -246,7 +230,7 @@ public:
     Result<FileId> resolve(std::string_view path) const;
     /// Set before the first adapter serves.
     void add_invalidation_sink(InvalidationSink sink);
-    FileSystemCounters counters() const;
+    responses::Files counters() const;
     /// Names this file system in handles; never 0.
     std::uint64_t id() const { return store_.file_system_id(); }
     /// Whether it is, or was, this file system's.

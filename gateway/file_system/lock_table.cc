@@ -352,7 +352,7 @@ void LockTable::release_network(FileId id) {
     for (const Granted& granted : due) granted();
 }
 
-LockTable::Totals LockTable::totals() const {
+responses::Locks LockTable::totals() const {
     MutexLock lock(mutex_);
     return {locks_, waits_.size()};
 }

@@ -13,6 +13,7 @@
 #include <string>
 #include <vector>
 
+#include "gateway/api/responses_frontends.h"
 #include "gateway/file_system/file_id.h"
 #include "store/base/mutex.h"
 
@@ -123,11 +124,7 @@ public:
     /// other locks from the network end.
     void release_network(FileId file) CFSGATE_EXCLUDES(mutex_);
 
-    struct Totals {
-        std::size_t locks = 0;
-        std::size_t waiting = 0;
-    };
-    Totals totals() const CFSGATE_EXCLUDES(mutex_);
+    responses::Locks totals() const CFSGATE_EXCLUDES(mutex_);
     /// All locks of a file, by owner and range. For tests and lists.
     std::vector<LockHolder> holders(FileId file) const CFSGATE_EXCLUDES(mutex_);
     /// Whether a client from the network holds or waits for any lock.

@@ -163,9 +163,9 @@ Result<std::uint32_t> OpenFiles::write(InodeNumber inode, const WriteFile& write
     return static_cast<std::uint32_t>(write.data.size());
 }
 
-OpenFiles::Totals OpenFiles::totals() const {
+responses::Files OpenFiles::totals() const {
     MutexLock lock(mutex_);
-    return {opens_, pinned_, pinned_bytes_};
+    return {.open = opens_, .pinned = pinned_, .pinned_bytes = pinned_bytes_};
 }
 
 }  // namespace cfsgate::gateway

@@ -8,6 +8,7 @@
 #include <optional>
 #include <string>
 
+#include "gateway/api/responses_frontends.h"
 #include "gateway/file_system/types.h"
 #include "store/base/mutex.h"
 #include "store/model/operation.h"
@@ -54,12 +55,7 @@ public:
     Result<std::uint32_t> write(InodeNumber inode, const WriteFile& write, WriteMode mode)
         CFSGATE_EXCLUDES(mutex_);
 
-    struct Totals {
-        std::uint64_t open = 0;
-        std::uint64_t pinned = 0;
-        std::uint64_t pinned_bytes = 0;
-    };
-    Totals totals() const CFSGATE_EXCLUDES(mutex_);
+    responses::Files totals() const CFSGATE_EXCLUDES(mutex_);
 
 private:
     struct Record {

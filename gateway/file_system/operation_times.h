@@ -40,10 +40,10 @@ public:
         };
     }
 
-    std::vector<OperationCount> read() const {
-        std::vector<OperationCount> counts;
+    std::vector<responses::OperationCounts> read() const {
+        std::vector<responses::OperationCounts> counts;
         for (std::size_t i = 0; i < kinds_.size(); ++i) {
-            counts.push_back({kOperationNames[i], kinds_[i].done.read(),
+            counts.push_back({std::string(kOperationNames[i]), kinds_[i].done.read(),
                               kinds_[i].failed.load(std::memory_order_relaxed)});
         }
         return counts;

@@ -116,13 +116,13 @@ public:
 
     std::uint32_t connection() const override { return connection_; }
 
-    MountCounters counters() const override {
-        MountCounters counters;
-        counters.requests = adapter_.requests.load(std::memory_order_relaxed);
-        counters.interrupted = adapter_.interrupts.count();
-        counters.notifications = adapter_.cache.notifications();
-        counters.held_truncations = adapter_.held.count();
-        return counters;
+    responses::Mount status() const override {
+        return {.point = options_.mount_point,
+                .fuse_connection = connection_,
+                .requests = adapter_.requests.load(std::memory_order_relaxed),
+                .interrupted = adapter_.interrupts.count(),
+                .notifications = adapter_.cache.notifications(),
+                .held_truncations = adapter_.held.count()};
     }
 
 private:

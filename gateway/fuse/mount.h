@@ -27,13 +27,6 @@ struct MountDescriptors {
     UniqueFd memory;  ///< mount_memory.h
 };
 
-struct MountCounters {
-    std::uint64_t requests = 0;
-    std::uint64_t interrupted = 0;    ///< requests answered early because their caller gave up
-    std::uint64_t notifications = 0;  ///< invalidations sent to the kernel
-    std::uint64_t held_truncations = 0;
-};
-
 /// The place where the process before has mounted. Errors: NotSupported for a mount of a release that did it otherwise.
 Result<std::string> place_of(const MountDescriptors& from_before);
 /// Tells the process that serves the mount who goes on with it. Errors: as place_of().
@@ -74,7 +67,7 @@ public:
     virtual Result<MountDescriptors> descriptors() const = 0;
     /// The number under /sys/fs/fuse/connections, for cutting a hung mount; 0 if unknown.
     virtual std::uint32_t connection() const = 0;
-    virtual MountCounters counters() const = 0;
+    virtual responses::Mount status() const = 0;
 };
 
 }  // namespace cfsgate::gateway::fuse

@@ -121,9 +121,12 @@ Server::~Server() {
     connections_.clear();
 }
 
-std::size_t Server::open_connections() const {
+responses::IpcServer Server::status() const {
+    responses::IpcServer status = counters_;
+    status.service = options_.service;
     const MutexLock lock(mutex_);
-    return connections_.size();
+    status.open = connections_.size();
+    return status;
 }
 
 void Server::when_listening(std::function<void(int)> use) {

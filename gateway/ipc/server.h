@@ -19,6 +19,7 @@
 #include <thread>
 #include <vector>
 
+#include "gateway/api/responses_frontends.h"
 #include "gateway/ipc/conversation.h"
 #include "gateway/ipc/lane.h"
 #include "store/base/log.h"
@@ -39,14 +40,6 @@ struct ServerOptions {
     std::chrono::seconds greeting_time{10};
 };
 
-struct ServerCounters {
-    std::atomic<std::uint64_t> connections{0};
-    std::atomic<std::uint64_t> refused{0};  ///< not allowed, or one too many of root
-    std::atomic<std::uint64_t> requests{0};
-    std::atomic<std::uint64_t> broken{0};  ///< connections ended for what the client has written
-    std::atomic<std::uint64_t> unread{0};  ///< answers thrown away, since the client did not read
-};
-
 /// Threads: any. Owns "ipc 1" and so on. One of them has the turn: it waits for what clients say, and answers
 /// at once where memory has the answer. So a busy service wakes no second thread. Before anything that may
 /// take longer it takes the connection out of the set that is watched, and gives the turn away. So a
@@ -63,8 +56,7 @@ public:
     Server(const Server&) = delete;
     Server& operator=(const Server&) = delete;
 
-    const ServerCounters& counters() const { return counters_; }
-    std::size_t open_connections() const CFSGATE_EXCLUDES(mutex_);
+    responses::IpcServer status() const CFSGATE_EXCLUDES(mutex_);
     /// Calls it with the socket at which the server listens: now, or as soon as the name is free.
     void when_listening(std::function<void(int)> use) CFSGATE_EXCLUDES(name_mutex_);
 
@@ -97,7 +89,7 @@ private:
     /// Each thread sees what the one before has done to a connection: the kernel sees to that. The thread
     /// sanitizer does not know it, and needs this counter.
     std::atomic<std::uint64_t> hand_overs_{0};
-    ServerCounters counters_;
+    responses::IpcServer counters_;
     std::unique_ptr<LanePool> lanes_;
     UniqueFd listener_;
     UniqueFd poll_;

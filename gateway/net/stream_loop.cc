@@ -40,7 +40,7 @@ StreamLoop::StreamLoop(const char* thread_name, const StreamLimits& limits, Logg
 
 // --- Start and end ---
 
-Status StreamLoop::open(StreamCounters& counters) {
+Status StreamLoop::open(responses::NetworkServer& counters) {
     counters_ = &counters;
     epoll_ = UniqueFd(::epoll_create1(EPOLL_CLOEXEC));
     if (!epoll_.valid()) return fail_posix(errno, "epoll_create1");

@@ -2,7 +2,6 @@
 // The event loop of a door that serves many connections, such as NFS.
 #pragma once
 
-#include <atomic>
 #include <chrono>
 #include <cstdint>
 #include <functional>
@@ -13,6 +12,7 @@
 #include <unordered_map>
 #include <vector>
 
+#include "gateway/api/responses_frontends.h"
 #include "gateway/net/byte_queue.h"
 #include "gateway/net/change_workers.h"
 #include "gateway/net/listeners.h"
@@ -37,13 +37,6 @@ struct StreamLimits {
     std::chrono::seconds record_time{30};     ///< from a record's first byte to its last
     std::chrono::seconds reply_time{60};      ///< without a byte that the client takes
     std::chrono::seconds idle_time{20 * 60};  ///< without a request
-};
-
-struct StreamCounters {
-    std::atomic<std::uint64_t> connections{0};  ///< open now
-    std::atomic<std::uint64_t> accepted{0};
-    std::atomic<std::uint64_t> refused{0};  ///< connections that nobody proved or admitted
-    std::atomic<std::uint64_t> dropped{0};  ///< closed by us: limits, time, malformed
 };
 
 /// Lets a message through every ten seconds.
@@ -116,7 +109,7 @@ public:
 protected:
     // --- Start and end, by the door, on its owner's thread ---
     /// Borrows the counters.
-    Status open(StreamCounters& counters);
+    Status open(responses::NetworkServer& counters);
     /// Another descriptor; `on_input` runs when it is readable.
     Status watch_also(int descriptor, std::function<void()> on_input);
     void start_threads(std::unique_ptr<ChangeWorkers> workers);
@@ -188,7 +181,7 @@ private:
 
     const char* const thread_name_;
     const StreamLimits limits_;
-    StreamCounters* counters_ = nullptr;
+    responses::NetworkServer* counters_ = nullptr;
     std::vector<std::function<void()>> others_;  ///< of watch_also()
     std::unordered_map<std::uint64_t, std::unique_ptr<Stream>> streams_;
     std::vector<std::uint64_t> closed_;  ///< to be erased at the end of the round

@@ -2,7 +2,6 @@
 // The NFSv3 and MOUNT server: one event loop for all connections.
 #pragma once
 
-#include <atomic>
 #include <chrono>
 #include <cstdint>
 #include <memory>
@@ -45,15 +44,7 @@ struct ServerOptions {
     bool paused = false;  ///< clients can connect, but their calls wait until resume()
 };
 
-struct ServerCounters : StreamCounters {
-    std::atomic<std::uint64_t> requests{0};
-    std::atomic<std::uint64_t> malformed{0};  ///< records that are no call
-    std::atomic<std::uint64_t> bad_arguments{0};
-    std::atomic<std::uint64_t> beyond_proof{0};      ///< claims of more than is proven
-    std::atomic<std::uint64_t> repeats_replayed{0};  ///< got the first answer once more
-    std::atomic<std::uint64_t> repeats_dropped{0};   ///< the first one was still in work
-    std::atomic<std::uint64_t> late{0};              ///< answered "try again later"
-};
+using ServerCounters = responses::NfsServer;
 
 /// The connections, and counters about them.
 struct ClientStatus {

@@ -2,7 +2,6 @@
 // The 9P server: one event loop for all connections.
 #pragma once
 
-#include <atomic>
 #include <cstdint>
 #include <memory>
 #include <string>
@@ -43,11 +42,7 @@ struct ServerOptions {
     ServerLimits limits;
 };
 
-struct ServerCounters : StreamCounters {
-    std::atomic<std::uint64_t> requests{0};
-    std::atomic<std::uint64_t> malformed{0};
-    std::atomic<std::uint64_t> beyond_proof{0};  ///< claims of more than is proven
-};
+using ServerCounters = responses::P9Server;
 
 /// Serves from start() on. Threads: any.
 class Server {

@@ -140,7 +140,7 @@ void MetricFiles::create_directories() {
 void MetricFiles::add(std::string_view key, std::string_view value) {
     const MutexLock lock(mutex_);
     if (waiting_.size() >= kWaitingMax) {
-        ++failed_;
+        ++counters_.failed;
         return;
     }
     waiting_.push_back({std::string(key), std::string(value)});
@@ -163,12 +163,12 @@ void MetricFiles::store_next() {
     if (format == replication::MetricFormat::Release9 && !has_directories_) create_directories();
     const auto update = replication::metric_update(sample.key, sample.value, format);
     if (!update) {
-        ++failed_;
+        ++counters_.failed;
     } else if (const Status done = write(*update); done) {
-        ++written_;
+        ++counters_.written;
         said_.clear();
     } else {
-        ++failed_;
+        ++counters_.failed;
         say_once(done.error().detail);
     }
 }

@@ -3,13 +3,13 @@
 // rrdcached where it runs, else by librrd, which is loaded when it is first needed.
 #pragma once
 
-#include <atomic>
 #include <cstdint>
 #include <deque>
 #include <memory>
 #include <string>
 #include <string_view>
 
+#include "gateway/api/responses_frontends.h"
 #include "gateway/rrd/installed_release.h"
 #include "replication/values/metric_file.h"
 #include "store/base/log.h"
@@ -41,8 +41,7 @@ public:
     /// `key` without "rrd/".
     void add(std::string_view key, std::string_view value) CFSGATE_EXCLUDES(mutex_);
 
-    std::uint64_t written() const { return written_.load(); }
-    std::uint64_t failed() const { return failed_.load(); }
+    const responses::MetricFiles& counters() const { return counters_; }
 
 private:
     struct Sample {
@@ -71,8 +70,7 @@ private:
     InstalledRelease release_;          // of the thread
     bool has_directories_ = false;      // of the thread
     bool is_caught_up_ = true;          ///< only for the worker
-    std::atomic<std::uint64_t> written_{0};
-    std::atomic<std::uint64_t> failed_{0};
+    responses::MetricFiles counters_;
     Mutex mutex_;
     std::deque<Sample> waiting_ CFSGATE_GUARDED_BY(mutex_);
     Worker worker_;

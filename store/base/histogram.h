@@ -8,6 +8,9 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <vector>
+
+#include "store/base/fields.h"
 
 namespace cfsgate {
 
@@ -20,14 +23,10 @@ inline constexpr std::array kDurationBounds{0.0001, 0.00025, 0.0005, 0.001, 0.00
 struct Durations {
     /// For each bound what took so long or shorter, and longer than the bound before; the last one is for
     /// everything longer.
-    std::array<std::uint64_t, kDurationBounds.size() + 1> counts{};
+    std::vector<std::uint64_t> counts;
     double seconds = 0;  ///< of all together
 
-    std::uint64_t count() const {
-        std::uint64_t all = 0;
-        for (const std::uint64_t some : counts) all += some;
-        return all;
-    }
+    CFSGATE_FIELDS(counts, seconds);
 };
 
 /// Threads: any. Readers may see a duration's count before its time.
@@ -46,9 +45,7 @@ public:
 
     Durations read() const {
         Durations durations;
-        for (std::size_t i = 0; i < counts_.size(); ++i) {
-            durations.counts[i] = counts_[i].load(std::memory_order_relaxed);
-        }
+        durations.counts.assign(counts_.begin(), counts_.end());
         durations.seconds = static_cast<double>(nanoseconds_.load(std::memory_order_relaxed)) / 1e9;
         return durations;
     }

@@ -3,8 +3,10 @@
 // `cfsgate status` names the oldest one.
 #pragma once
 
-#include <chrono>
+#include <cstdint>
 #include <string>
+
+#include "store/base/fields.h"
 
 namespace cfsgate {
 
@@ -25,9 +27,12 @@ private:
     const char* const before_;
 };
 
+/// The read transaction that keeps old pages of tree.mdb in use.
 struct OldestReader {
-    std::chrono::milliseconds age{0};
+    std::int64_t age_ms = 0;
     std::string purpose;
+
+    CFSGATE_FIELDS(age_ms, purpose);
 };
 
 }  // namespace cfsgate

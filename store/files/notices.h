@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "store/base/fields.h"
 #include "store/base/result.h"
 
 namespace cfsgate::store {
@@ -21,6 +22,7 @@ struct Notice {
     std::string message;  ///< what happened: one sentence without a final period
 
     friend bool operator==(const Notice&, const Notice&) = default;
+    CFSGATE_FIELDS(id, kind, time, location, message);
 };
 
 /// Durable on return; replaces a notice with the same ID. Post before moving the data, so that a

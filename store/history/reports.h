@@ -9,6 +9,8 @@
 #include <string>
 #include <vector>
 
+#include "store/base/fields.h"
+#include "store/base/histogram.h"
 #include "store/base/ids.h"
 #include "store/base/result.h"
 
@@ -49,11 +51,24 @@ struct GuardLimits {
 
 /// Many entries went in a short time.
 struct RemovalBurst {
-    std::uint32_t time = 0;     ///< when it was noticed
-    std::uint64_t removed = 0;  ///< entries, so far
-    std::string path;           ///< they all lay below it; "" is the root
-    Sequence before;            ///< the last journal record before it
-    std::string snapshot;       ///< of the tree before it; empty until it is written
+    std::uint32_t time = 0;               ///< when it was noticed
+    std::uint64_t removed = 0;            ///< entries, so far
+    std::string path;                     ///< they all lay below it; "" is the root
+    Sequence before;                      ///< the last journal record before it
+    std::optional<std::string> snapshot;  ///< of the tree before it; empty until it is written
+
+    CFSGATE_FIELDS(time, removed, path, snapshot);
+};
+
+struct JournalStatus {
+    Sequence appended;  ///< last record written
+    Sequence synced;    ///< last record known to be on stable storage
+    Sequence in_tree;  ///< last record that tree.mdb has; the start after a kill repeats the others
+    std::uint64_t segments = 0;
+    std::uint64_t bytes = 0;           ///< written since the start
+    std::optional<Durations> flushes;  ///< empty only in the status of an older daemon
+
+    CFSGATE_FIELDS(appended, synced, in_tree, segments, bytes, flushes);
 };
 
 /// A text that an adapter has left in the journal with one of its changes.

@@ -337,10 +337,9 @@ Status Environment::renew() {
     const MutexLock checkpoint(checkpoint_mutex_);
     // Once the file is opened anew, nothing can be written to it until those who read now have ended.
     const auto reader = oldest_reader();
-    if (!stuck_ && reader && reader->age > kShortRead) {
+    if (!stuck_ && reader && std::chrono::milliseconds(reader->age_ms) > kShortRead) {
         return fail(Errno::Busy, handle()->file + ": read transaction held for " +
-                                     std::to_string(reader->age.count()) + " ms by " +
-                                     reader->purpose);
+                                     std::to_string(reader->age_ms) + " ms by " + reader->purpose);
     }
     stuck_ = true;
     return open_if_stuck();

@@ -64,8 +64,8 @@ std::optional<OldestReader> Readers::oldest() const {
             readers_.begin(), readers_.end(),
             [](const Reader* one, const Reader* other) { return one->since < other->since; });
         if (oldest == readers_.end()) return {};
-        found.age = std::chrono::duration_cast<std::chrono::milliseconds>(
-            std::chrono::steady_clock::now() - (*oldest)->since);
+        const auto age = std::chrono::steady_clock::now() - (*oldest)->since;
+        found.age_ms = std::chrono::duration_cast<std::chrono::milliseconds>(age).count();
         if ((*oldest)->purpose != nullptr) found.purpose = (*oldest)->purpose;
         thread = (*oldest)->thread;
     }

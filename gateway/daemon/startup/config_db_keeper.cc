@@ -177,10 +177,10 @@ Status ConfigDbKeeper::rewrite(const store::ReadView& tree) {
 void ConfigDbKeeper::note(const Status& result, bool is_edited, Purpose purpose) {
     const auto now = std::chrono::steady_clock::now();
     const MutexLock lock(mutex_);
-    if (is_edited && !condition_.is_edited) {
+    if (is_edited && !condition_.edited) {
         log_->warn("config.db was edited; the edits take effect at the next start");
     }
-    condition_.is_edited = is_edited;
+    condition_.edited = is_edited;
     if (result || result.error().code != Errno::Busy) {
         busy_since_.reset();
     } else if (purpose == Purpose::Routine) {
@@ -194,7 +194,7 @@ void ConfigDbKeeper::note(const Status& result, bool is_edited, Purpose purpose)
     condition_.failure = std::move(failure);
 }
 
-ConfigDbKeeper::Condition ConfigDbKeeper::condition() const {
+responses::ConfigDb ConfigDbKeeper::condition() const {
     const MutexLock lock(mutex_);
     return condition_;
 }

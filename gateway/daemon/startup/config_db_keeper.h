@@ -8,6 +8,7 @@
 #include <optional>
 #include <string>
 
+#include "gateway/api/responses_store.h"
 #include "store/base/log.h"
 #include "store/base/mutex.h"
 #include "store/base/worker.h"
@@ -42,11 +43,8 @@ public:
     /// notes that in the state file. `tree` is the store as it was closed.
     void finish(const store::ReadView& tree) CFSGATE_EXCLUDES(copy_mutex_, mutex_);
 
-    struct Condition {
-        std::optional<std::string> failure;  ///< why the copy is behind
-        bool is_edited = false;
-    };
-    Condition condition() const CFSGATE_EXCLUDES(mutex_);
+    /// Sets only `failure` and `edited`.
+    responses::ConfigDb condition() const CFSGATE_EXCLUDES(mutex_);
 
 private:
     enum class Purpose : std::uint8_t { Routine, Scrub, Stop, Handover };
@@ -75,7 +73,7 @@ private:
     std::uint32_t takeovers_ CFSGATE_GUARDED_BY(copy_mutex_) = 0;
 
     mutable Mutex mutex_;
-    Condition condition_ CFSGATE_GUARDED_BY(mutex_);
+    responses::ConfigDb condition_ CFSGATE_GUARDED_BY(mutex_);
     std::optional<std::chrono::steady_clock::time_point> busy_since_ CFSGATE_GUARDED_BY(mutex_);
     Worker worker_;
 };

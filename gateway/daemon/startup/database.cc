@@ -156,19 +156,12 @@ void Database::report(responses::Status& status) const {
                           .location = {},
                           .message = "Notices cannot be read: " + notices.error().detail}};
     }
-    for (const store::Notice& notice : *notices) {
-        status.notices.push_back(
-            {notice.id, notice.kind, notice.time, notice.location, notice.message});
-    }
+    status.notices = std::move(*notices);
     if (!keeper_) return;
-    responses::ConfigDb part;
+    responses::ConfigDb& part = status.config_db.emplace(keeper_->condition());
     struct stat info{};
     if (::stat(store::config_db_path(directory_).c_str(), &info) == 0) part.written = info.st_mtime;
-    const ConfigDbKeeper::Condition condition = keeper_->condition();
-    part.failure = condition.failure;
-    part.edited = condition.is_edited;
     part.unmerged = merger_->obstacle();
-    status.config_db = std::move(part);
 }
 
 }  // namespace cfsgate::gateway::daemon

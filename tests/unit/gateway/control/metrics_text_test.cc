@@ -65,7 +65,7 @@ TEST(MetricsText, NodesAndLinksHaveNames) {
 }
 
 TEST(MetricsText, AHistogramCountsUpwards) {
-    Durations durations;
+    Durations durations = Histogram().read();
     durations.counts.front() = 3;
     durations.counts.back() = 2;
     durations.seconds = 90.5;

@@ -132,12 +132,12 @@ TEST_F(FileSystemTest, ARemovedFileLivesInItsHandles) {
     EXPECT_EQ(code_of(set_mtime(file.id(), 1)), kOk);
     EXPECT_EQ(take(truncate(file.id(), 1)).size, 1U) << "by its number, while it is open";
     EXPECT_EQ(content(id_of("f")), "other");
-    EXPECT_EQ(files->counters().pinned_files, 1U);
+    EXPECT_EQ(files->counters().pinned, 1U);
     EXPECT_EQ(files->counters().pinned_bytes, 1U);
     const FileId id = file.id();
     created.file.reset();
     EXPECT_EQ(code_of(files->open(root, id, {true, false})), Errno::StaleHandle);
-    EXPECT_EQ(files->counters().open_files, 0U);
+    EXPECT_EQ(files->counters().open, 0U);
 }
 
 TEST_F(FileSystemTest, ARenamedFileIsStillTheSame) {
@@ -172,8 +172,8 @@ TEST_F(FileSystemTest, OpenFilesWhileRemovingInThreads) {
     }
     stop = true;
     reader.join();
-    EXPECT_EQ(files->counters().open_files, 0U);
-    EXPECT_LE(files->counters().pinned_files, 1024U) << "only the latest stay";
+    EXPECT_EQ(files->counters().open, 0U);
+    EXPECT_LE(files->counters().pinned, 1024U) << "only the latest stay";
 }
 
 TEST_F(FileSystemTest, AFileRemovedAMomentAgoOpensForOneWhoJustLookedItUp) {

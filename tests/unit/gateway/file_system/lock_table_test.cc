@@ -146,7 +146,7 @@ TEST_F(LockTableTest, WhoGivesUpWaitingGetsNothing) {
     EXPECT_FALSE(table.cancel(waiting.wait));
     unlock(a);
     EXPECT_EQ(granted, "");
-    EXPECT_EQ(table.totals().locks, 0U);
+    EXPECT_EQ(table.totals().held, 0U);
     try_lock(a, kExclusive);
     const auto other = wait(b, kExclusive);
     unlock(a);
@@ -279,7 +279,7 @@ TEST(LockLimitsTest, EachIsBoundedAndSoAreAll) {
     EXPECT_EQ(lock("b", 0), Granted);
     EXPECT_EQ(lock("b", 2), Granted);
     EXPECT_EQ(lock("b", 4), NoRoom);
-    EXPECT_EQ(table.totals().locks, 5U);
+    EXPECT_EQ(table.totals().held, 5U);
     EXPECT_EQ(table.unlock(FileId(7), owner("a"), {}), Granted);
     EXPECT_EQ(lock("b", 4), Granted);
 
@@ -446,7 +446,7 @@ void run_against_model(std::uint64_t seed) {
         for (std::size_t who = 0; who < kOwners; ++who) table.release(FileId(1), numbered(who));
     }
     for (std::size_t who = 0; who < kOwners; ++who) table.release(FileId(1), numbered(who));
-    EXPECT_EQ(table.totals().locks, 0U);
+    EXPECT_EQ(table.totals().held, 0U);
 }
 
 TEST(LockTableModelTest, RandomOperationsDoWhatTheModelDoes) {

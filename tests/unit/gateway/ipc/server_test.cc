@@ -112,8 +112,8 @@ TEST_F(IpcServerTest, AStockClientAsksAndConnectsAgain) {
         EXPECT_EQ(get_config(client.get()), "dir: local\n");
         EXPECT_EQ(ask(client.get(), 9, ""), "error -44");
     }
-    EXPECT_EQ(server->counters().broken, 0U);
-    EXPECT_EQ(server->counters().requests, 100U);
+    EXPECT_EQ(server->status().broken, 0U);
+    EXPECT_EQ(server->status().requests, 100U);
 }
 
 TEST_F(IpcServerTest, LargeValuesInBothDirections) {
@@ -138,7 +138,7 @@ TEST_F(IpcServerTest, WhoMayConnect) {
     EXPECT_TRUE(in_child(1000, 33, works));
     EXPECT_FALSE(in_child(1000, 1000, works));
     EXPECT_FALSE(in_child(0, 1000, works));
-    EXPECT_EQ(server->counters().refused, 2U);
+    EXPECT_EQ(server->status().refused, 2U);
 }
 
 TEST_F(IpcServerTest, WhoSaysNothingIsEndedAlsoWhileOthersAsk) {
@@ -162,7 +162,7 @@ TEST_F(IpcServerTest, OfTooManyThatSayNothingTheOldestEnd) {
     std::vector<UniqueFd> silent;
     for (int i = 0; i < 20; ++i) silent.push_back(connect_silently());
     test::wait_for([&] { return is_ended(silent.front()); });
-    test::wait_for([&] { return server->open_connections() == 4; });
+    test::wait_for([&] { return server->status().open == 4; });
     EXPECT_FALSE(is_ended(silent.back()));
     EXPECT_EQ(get_config(connect().get()), "dir: local\n");
 }

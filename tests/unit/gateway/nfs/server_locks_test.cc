@@ -72,7 +72,7 @@ protected:
     std::string test_lock(const Lock& what) {
         return nlm(NLMPROC4_TEST, opaque("cookie") + words({what.exclusive}) + alock(what));
     }
-    LockTable::Totals totals() const { return files->locks().totals(); }
+    responses::Locks totals() const { return files->locks().totals(); }
 
     test::TempDirectory kept;
     const Lock a;
@@ -98,7 +98,7 @@ TEST_F(ServerLocksTest, ProcessesOfAHostKeepEachOtherOut) {
 TEST_F(ServerLocksTest, WhatComesTwiceIsAnsweredTheSame) {
     EXPECT_EQ(lock(a), NLM4_GRANTED);
     EXPECT_EQ(lock(a), NLM4_GRANTED);
-    EXPECT_EQ(totals().locks, 1U);
+    EXPECT_EQ(totals().held, 1U);
     Lock waiting = b;
     waiting.block = true;
     EXPECT_EQ(lock(waiting), NLM4_BLOCKED);
@@ -109,7 +109,7 @@ TEST_F(ServerLocksTest, WhatComesTwiceIsAnsweredTheSame) {
     EXPECT_EQ(totals().waiting, 0U);
     EXPECT_EQ(unlock(a), NLM4_GRANTED);
     EXPECT_EQ(unlock(a), NLM4_GRANTED);
-    EXPECT_EQ(totals().locks, 0U);
+    EXPECT_EQ(totals().held, 0U);
 }
 
 TEST_F(ServerLocksTest, WhoAsksAgainGetsWhatItWaitedFor) {
@@ -121,7 +121,7 @@ TEST_F(ServerLocksTest, WhoAsksAgainGetsWhatItWaitedFor) {
     EXPECT_EQ(lock(a), NLM4_DENIED);
     EXPECT_EQ(lock(waiting), NLM4_GRANTED);
     EXPECT_EQ(unlock(waiting), NLM4_GRANTED);
-    EXPECT_EQ(totals().locks, 0U);
+    EXPECT_EQ(totals().held, 0U);
 }
 
 TEST_F(ServerLocksTest, WhoGivesUpWhatIsGrantedHoldsNothing) {
@@ -131,7 +131,7 @@ TEST_F(ServerLocksTest, WhoGivesUpWhatIsGrantedHoldsNothing) {
     lock(waiting);
     unlock(a);
     EXPECT_EQ(cancel(waiting), NLM4_GRANTED);
-    EXPECT_EQ(totals().locks, 0U);
+    EXPECT_EQ(totals().held, 0U);
 }
 
 TEST_F(ServerLocksTest, ACircleIsRefused) {
@@ -194,7 +194,7 @@ TEST_F(ServerLocksTest, WhoMayReadMayLockAndNobodyElse) {
     who = test::nobody();
     EXPECT_EQ(lock(a), NLM4_FAILED);
     EXPECT_EQ(unlock(a), NLM4_GRANTED);
-    EXPECT_EQ(totals().locks, 0U);
+    EXPECT_EQ(totals().held, 0U);
 }
 
 TEST_F(ServerLocksTest, OnlyFilesAreLocked) {
@@ -212,7 +212,7 @@ TEST_F(ServerLocksTest, OnlyFilesAreLocked) {
 TEST_F(ServerLocksTest, ALockEndsWithItsFile) {
     EXPECT_EQ(lock(a), NLM4_GRANTED);
     EXPECT_EQ(status_of(kRemove, opaque(handle("d")) + opaque("f")), NFS3_OK);
-    EXPECT_TRUE(wait_until([&] { return totals().locks == 0; }));
+    EXPECT_TRUE(wait_until([&] { return totals().held == 0; }));
 }
 
 TEST_F(ServerLocksTest, ARestartedHostHoldsNothing) {
@@ -222,21 +222,21 @@ TEST_F(ServerLocksTest, ARestartedHostHoldsNothing) {
     waiting.block = true;
     lock(waiting);
     EXPECT_EQ(nsm(SM_NOTIFY, opaque("other") + words({5})), "");
-    EXPECT_EQ(totals().locks, 1U);
+    EXPECT_EQ(totals().held, 1U);
     EXPECT_EQ(nsm(SM_NOTIFY, opaque("alpha") + words({3})), "");  // the state that it locked with
-    EXPECT_EQ(totals().locks, 1U);
+    EXPECT_EQ(totals().held, 1U);
     EXPECT_EQ(nsm(SM_NOTIFY, opaque("beta.example.org") + words({5})), "");
     EXPECT_EQ(totals().waiting, 0U);
     EXPECT_EQ(nsm(SM_NOTIFY, opaque("alpha") + words({5})), "");
-    EXPECT_EQ(totals().locks, 0U);
+    EXPECT_EQ(totals().held, 0U);
 }
 
 TEST_F(ServerLocksTest, FreeAllFreesAllOfOneHost) {
     lock(a);
     EXPECT_EQ(nlm(NLMPROC4_FREE_ALL, opaque("beta") + words({1})), "");
-    EXPECT_EQ(totals().locks, 1U);
+    EXPECT_EQ(totals().held, 1U);
     EXPECT_EQ(nlm(NLMPROC4_FREE_ALL, opaque("alpha") + words({1})), "");
-    EXPECT_EQ(totals().locks, 0U);
+    EXPECT_EQ(totals().held, 0U);
 }
 
 TEST_F(ServerLocksTest, AnotherUserOfTheSameHostCannotTouchThem) {
@@ -246,13 +246,13 @@ TEST_F(ServerLocksTest, AnotherUserOfTheSameHostCannotTouchThem) {
     const Call call{++xid,     SM_PROGRAM,     SM_V1,
                     SM_NOTIFY, test::nobody(), opaque("alpha") + words({5})};
     client->ask(call);
-    EXPECT_EQ(totals().locks, 1U);
+    EXPECT_EQ(totals().held, 1U);
 }
 
 TEST_F(ServerLocksTest, AfterARestartOnlyWhatWasHeldIsGivenAtFirst) {
     lock(a);
     start();
-    EXPECT_EQ(totals().locks, 0U);
+    EXPECT_EQ(totals().held, 0U);
     EXPECT_EQ(lock(b), NLM4_DENIED_GRACE_PERIOD);
     EXPECT_EQ(test_lock(b), opaque("cookie") + words({NLM4_DENIED_GRACE_PERIOD}));
     Lock claimed = b;
@@ -331,7 +331,7 @@ TEST_F(ServerLocksTest, AFirstLockThatWasCalledOffIsNotTaken) {
         const auto first = locks->announce(words, mode);
         end();
         EXPECT_EQ(locks->lock_first(*first), NLM4_DENIED);
-        EXPECT_EQ(totals().locks, 0U);
+        EXPECT_EQ(totals().held, 0U);
     }
     EXPECT_EQ(locks->lock_first(*locks->announce(words, mode)), NLM4_GRANTED);
     locks->stop();
@@ -346,9 +346,9 @@ TEST_F(ServerLocksTest, SharesAreRefused) {
 
 TEST_F(ServerLocksTest, MessagesDoTheSameAndSayNothing) {
     EXPECT_EQ(nlm(NLMPROC4_LOCK_MSG, lock_arguments(a)), "");
-    EXPECT_TRUE(wait_until([&] { return totals().locks == 1; }));
+    EXPECT_TRUE(wait_until([&] { return totals().held == 1; }));
     EXPECT_EQ(nlm(NLMPROC4_UNLOCK_MSG, opaque("cookie") + alock(a)), "");
-    EXPECT_EQ(totals().locks, 0U);
+    EXPECT_EQ(totals().held, 0U);
     EXPECT_EQ(nlm(NLMPROC4_TEST_MSG, opaque("cookie") + words({1}) + alock(a)), "");
     EXPECT_EQ(nlm(NLMPROC4_GRANTED_RES, opaque("cookie") + words({NLM4_GRANTED})), "");
     EXPECT_EQ(stat(nlm(NLMPROC4_GRANTED, opaque("cookie") + words({1}) + alock(a))), NLM4_DENIED);

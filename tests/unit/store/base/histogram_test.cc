@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "store/base/histogram.h"
 
+#include <numeric>
+
 #include <gtest/gtest.h>
 
 namespace cfsgate {
@@ -20,7 +22,7 @@ TEST(HistogramTest, ADurationCountsAtTheFirstBoundThatIsNotShorter) {
     EXPECT_EQ(read.counts[1], 1U);
     EXPECT_EQ(read.counts[kDurationBounds.size() - 1], 1U);
     EXPECT_EQ(read.counts[kDurationBounds.size()], 1U);
-    EXPECT_EQ(read.count(), 5U);
+    EXPECT_EQ(std::reduce(read.counts.begin(), read.counts.end()), 5U);
     EXPECT_NEAR(read.seconds, 61.000201, 1e-9);
 }
 

@@ -204,7 +204,7 @@ TEST_F(PurgeTest, ItWaitsForALongReaderAndChangesGoOn) {
     put("f", kSecret);
     apply(Delete{"f"});
     auto reader = take(store->read());
-    test::wait_for([&] { return store->oldest_reader()->age > std::chrono::milliseconds(200); });
+    test::wait_for([&] { return store->oldest_reader()->age_ms > 200; });
     auto purge = std::async(std::launch::async, [&] { return store->purge_history("f"); });
     for (int i = 0; i < 200 && !HasFailure(); ++i) {
         apply(CreateFile{"n" + std::to_string(i)});

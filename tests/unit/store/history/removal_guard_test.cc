@@ -25,7 +25,7 @@ protected:
     RemovalBurst burst() const {
         for (int i = 0; i < 2000; ++i) {
             const auto found = store->past().last_removal_burst();
-            if (found && !found->snapshot.empty()) return *found;
+            if (found && found->snapshot) return *found;
             std::this_thread::sleep_for(std::chrono::milliseconds(5));
         }
         ADD_FAILURE() << "no snapshot within ten seconds";
@@ -43,7 +43,7 @@ TEST_F(GuardTest, AHundredEntriesInSeconds) {
     const RemovalBurst found = burst();
     EXPECT_EQ(found.path, "d");
     EXPECT_EQ(found.time, directory.now);
-    EXPECT_EQ(at(found.snapshot), before);
+    EXPECT_EQ(at(found.snapshot.value()), before);
     remove(100, 300);
     EXPECT_EQ(store->past().last_removal_burst()->removed, 300U) << "the same burst goes on";
     EXPECT_EQ(directory.files("named.guard-").size(), 1U);
@@ -62,7 +62,7 @@ TEST_F(GuardTest, NeitherLocksNorReplacedFilesShrinkTheTree) {
     remove(1, 2);
     EXPECT_FALSE(store->past().last_removal_burst());
     remove(2, 30);
-    EXPECT_EQ(at(burst().snapshot), before);
+    EXPECT_EQ(at(burst().snapshot.value()), before);
 }
 
 TEST_F(GuardTest, MoreThanAQuarterOfASmallTree) {
@@ -72,7 +72,7 @@ TEST_F(GuardTest, MoreThanAQuarterOfASmallTree) {
     remove(0, 12);
     EXPECT_FALSE(store->past().last_removal_burst()) << "12 of 48";
     remove(12, 13);
-    EXPECT_EQ(at(burst().snapshot), before);
+    EXPECT_EQ(at(burst().snapshot.value()), before);
 }
 
 TEST_F(GuardTest, ATreeOfFewEntriesIsNotGuarded) {
@@ -115,7 +115,7 @@ TEST_F(GuardTest, ManyNewEntriesThatGoAreALoss) {
     make(150);
     const Listing before = now();
     remove(0, 150);
-    EXPECT_EQ(at(burst().snapshot), before);
+    EXPECT_EQ(at(burst().snapshot.value()), before);
 }
 
 TEST_F(GuardTest, TheNewestFourAreKeptAndNamedOnesWithThem) {
@@ -125,7 +125,7 @@ TEST_F(GuardTest, TheNewestFourAreKeptAndNamedOnesWithThem) {
         make(120);
         directory.now += 3600;
         remove(0, 120);
-        names.push_back(burst().snapshot);
+        names.push_back(burst().snapshot.value());
         ASSERT_EQ(std::count(names.begin(), names.end(), names.back()), 1);
         directory.now += 3600;
     }
@@ -140,7 +140,7 @@ TEST_F(GuardTest, TheNewestIsKeptWhereTheClockWasSetBack) {
         make(120);
         directory.now -= 3600;
         remove(0, 120);
-        EXPECT_TRUE(history().locate(burst().snapshot)) << "round " << round;
+        EXPECT_TRUE(history().locate(burst().snapshot.value())) << "round " << round;
         directory.now -= 3600;
     }
     EXPECT_EQ(directory.files("named.guard-").size(), 4U);
@@ -169,7 +169,7 @@ TEST_F(GuardTest, ATakeoverCounts) {
     take(store->take_over(takeover));
     const RemovalBurst found = burst();
     EXPECT_GE(found.removed, 149U);
-    EXPECT_EQ(at(found.snapshot), before);
+    EXPECT_EQ(at(found.snapshot.value()), before);
 }
 
 TEST_F(GuardTest, OffMeansOff) {

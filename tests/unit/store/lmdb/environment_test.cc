@@ -82,8 +82,7 @@ TEST_F(EnvironmentTest, WhileSomebodyReadsForLongItIsNotRenewed) {
     const auto environment = open();
     write(*environment);
     auto reader = take(Transaction::read(*environment));
-    test::wait_for(
-        [&] { return environment->oldest_reader()->age > std::chrono::milliseconds(200); });
+    test::wait_for([&] { return environment->oldest_reader()->age_ms > 200; });
     EXPECT_EQ(environment->renew().error().code, Errno::Busy);
     EXPECT_FALSE(environment->is_stuck());
     write(*environment);
