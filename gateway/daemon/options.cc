@@ -38,105 +38,251 @@ struct CommandLine {
     bool is_original = false;
 };
 
-po::options_description help_options() {
-    po::options_description options("Help");
-    options.add_options()("help,h", "print this help");
-    return options;
+// --- Kinds of values ---
+// Each function binds an option to a member of Options, whose current value is the default.
+
+/// A text that `set` converts, or refuses with BadValue.
+po::typed_value<std::string>* text(const std::string& form,
+                                   const std::function<void(const std::string&)>& set) {
+    return po::value<std::string>()->value_name(form)->notifier(set);
 }
 
-/// Options of the original, with the same letters.
-po::options_description original_options() {
-    po::options_description options("Mode");
-    options.add_options()("debug,d", po::bool_switch(),
-                          "enable debug logging; /etc/pve/.debug changes this at run time")(
-        "foreground,f", po::bool_switch(), "do not fork; also log to standard error")(
-        "local,l", po::bool_switch(), "run in local mode even if corosync.conf exists");
-    return options;
+BadValue invalid_value(const std::string& given, const std::string& expected) {
+    return {"invalid value '" + given + "': expected " + expected};
 }
 
-/// May also stand in the configuration file, under the same names.
-po::options_description settings() {
-    const Options defaults;
-    const auto path = [](const std::string& value) {
-        return po::value<std::string>()->value_name("PATH")->default_value(value);
+po::value_semantic* texts(std::vector<std::string>& member, const char* form) {
+    return po::value(&member)->value_name(form)->composing();
+}
+
+po::value_semantic* path(std::string& member, const char* form = "PATH") {
+    auto* const value = text(form, [&member](const std::string& given) {
+        if (given.empty()) throw BadValue{"the path is empty"};
+        std::error_code error;
+        auto whole = std::filesystem::absolute(given, error).lexically_normal();
+        if (error) throw BadValue{given + ": " + error.message()};
+        if (!whole.has_filename() && whole.has_relative_path()) whole = whole.parent_path();
+        member = whole.string();
+    });
+    return member.empty() ? value : value->default_value(member);
+}
+
+/// `Number` is an integer or a duration.
+template <class Number>
+po::value_semantic* number(Number& member, const char* form, std::uint64_t least,
+                           std::uint64_t most) {
+    const auto set = [&member, least, most](const std::string& given) {
+        const auto value = parse_number(given);
+        if (!value || *value < least || *value > most) {
+            throw invalid_value(
+                given, "an integer from " + std::to_string(least) + " to " + std::to_string(most));
+        }
+        member = static_cast<Number>(*value);
     };
-    const auto word = [](const char* form, const char* value) {
-        return po::value<std::string>()->value_name(form)->default_value(value);
+    return text(form, set)->default_value(std::to_string(member / Number(1)));
+}
+
+po::value_semantic* on_or_off(bool& member) {
+    const auto set = [&member](const std::string& given) {
+        const auto enabled = parse_boolean(given);
+        if (!enabled) throw invalid_value(given, "on or off");
+        member = *enabled;
     };
-    const auto number = [](const char* form, std::uint64_t value) {
-        return po::value<std::string>()->value_name(form)->default_value(std::to_string(value));
-    };
-    po::options_description options("Settings, also for the configuration file");
-    options.add_options()("mount", path(defaults.mount_point), "mount point")(
-        "mount-type", word("fuse|nfs", "fuse"),
-        "mount through FUSE, or through loopback NFS, which needs no /dev/fuse")(
-        "state", path(defaults.state_directory), "state directory")(
-        "run", path(defaults.run_directory), "directory of the restart flag")(
-        "pid-file", path(defaults.pid_file), "PID file")("control", path(defaults.control),
-                                                         "control socket for cfsgate")(
-        "corosync-conf", path(defaults.corosync_conf),
+    return text(member ? "on|off" : "off|on", set)->default_value(member ? "on" : "off");
+}
+
+/// With `shows_default`, one of the words must stand for the member's default.
+template <class Enum>
+po::typed_value<std::string>* choice(Enum& member, std::vector<std::pair<std::string, Enum>> words,
+                                     bool shows_default = true) {
+    using Word = std::pair<std::string, Enum>;
+    std::string form = words.front().first;
+    std::string expected = form;
+    for (std::size_t i = 1; i < words.size(); ++i) {
+        form += "|" + words[i].first;
+        expected += (i + 1 < words.size() ? ", " : " or ") + words[i].first;
+    }
+    auto* const value = text(form, [&member, words, expected](const std::string& given) {
+        const auto found = std::ranges::find(words, given, &Word::first);
+        if (found == words.end()) throw invalid_value(given, expected);
+        member = found->second;
+    });
+    if (shows_default) value->default_value(std::ranges::find(words, member, &Word::second)->first);
+    return value;
+}
+
+/// Returns the name of the IPC service, or "" for none.
+std::string select_ipc_service(const std::string& value, const std::string& mount_point) {
+    const bool is_auto = ::strcasecmp(value.c_str(), "auto") == 0;
+    const std::optional<bool> enabled =
+        is_auto ? mount_point == default_paths::kMountPoint : parse_boolean(value);
+    if (!enabled) return value;
+    return *enabled ? default_paths::kIpcService : "";
+}
+
+AuditLogUse audit_log_use(const std::string& value) {
+    if (::strcasecmp(value.c_str(), "auto") == 0) return AuditLogUse::Auto;
+    if (const auto enabled = parse_boolean(value))
+        return *enabled ? AuditLogUse::On : AuditLogUse::Off;
+    throw invalid_value(value, "auto, on or off");
+}
+
+// --- The options ---
+// Each is declared once, in the order of --help. to_options() sets them in the same order.
+
+/// The options of pmxcfs, with the same letters.
+void add_modes(po::options_description_easy_init add, Options& to) {
+    add("help,h", "print this help");
+    add("debug,d", po::bool_switch(&to.debug),
+        "enable debug logging; /etc/pve/.debug changes this at run time");
+    add("foreground,f", po::bool_switch(&to.foreground), "do not fork; also log to standard error");
+    add("local,l", po::bool_switch(&to.local), "run in local mode even if corosync.conf exists");
+}
+
+void add_store_settings(po::options_description_easy_init add, Options& to) {
+    using replication::Ack;
+    using store::Durability;
+    add("mount", path(to.mount_point), "mount point");
+    add("mount-type", choice(to.mount_type, {{"fuse", MountType::Fuse}, {"nfs", MountType::Nfs}}),
+        "mount through FUSE, or through loopback NFS, which needs no /dev/fuse");
+    add("state", path(to.state_directory), "state directory");
+    add("run", path(to.run_directory), "directory of the restart flag");
+    add("pid-file", path(to.pid_file), "PID file");
+    add("control", path(to.control), "control socket for cfsgate");
+    add("corosync-conf", path(to.corosync_conf),
         "local corosync configuration file; a new store imports it and joins that cluster, unless "
-        "it has only loopback addresses")("node-name", po::value<std::string>()->value_name("NAME"),
-                                          "name of this node (default: the short host name)")(
-        "durability", word("durable|relaxed", "durable"),
+        "it has only loopback addresses");
+    add("node-name", po::value(&to.node_name)->value_name("NAME"),
+        "name of this node (default: the short host name)");
+    add("durability",
+        choice(to.durability, {{"durable", Durability::Durable}, {"relaxed", Durability::Relaxed}}),
         "durable: flush before close or fsync returns; relaxed: flush in the background, so a "
-        "power failure can lose recent writes")(
-        "ack", word("MODE", "auto"),
+        "power failure can lose recent writes");
+    add("ack",
+        choice(to.ack, {{"auto", Ack::Auto},
+                        {"majority", Ack::Majority},
+                        {"delivery", Ack::Delivery},
+                        {"rotation", Ack::Rotation}})
+            ->value_name("MODE"),
         "when a cluster acknowledges a change. majority: once a majority has flushed it, and never "
         "without one; auto: the same where possible, else as delivery; delivery: once corosync has "
         "ordered it and this node has stored it; rotation: once the other nodes have also received "
-        "it")("chmod", word("strict|lenient", "strict"),
-              "strict: reject a chmod or chown that requests other values; lenient: ignore it")(
-        "history-days", number("DAYS", defaults.history_days),
-        "maximum age of history, 1 to 36500")("history-mib", number("MIB", defaults.history_mib),
-                                              "maximum size of history in MiB, 1 to 1048576")(
-        "history-ignore", po::value<std::vector<std::string>>()->value_name("PATTERN")->composing(),
-        "treat matching paths as runtime state in history; a shell pattern; repeatable")(
-        "audit-log", word("auto|on|off", "auto"),
-        "log each edit to the systemd journal; auto is on if systemd has started the daemon")(
-        "config-db", po::value<std::string>()->value_name("keep|import"),
+        "it");
+    add("chmod",
+        choice(to.chmod_policy,
+               {{"strict", ChmodPolicy::Strict}, {"lenient", ChmodPolicy::Lenient}}),
+        "strict: reject a chmod or chown that requests other values; lenient: ignore it");
+    add("history-days", number(to.history_days, "DAYS", 1, 36500),
+        "maximum age of history, 1 to 36500");
+    add("history-mib", number(to.history_mib, "MIB", 1, 1ULL << 20),
+        "maximum size of history in MiB, 1 to 1048576");
+    add("history-ignore", texts(to.history_ignore, "PATTERN"),
+        "treat matching paths as runtime state in history; a shell pattern; repeatable");
+    const auto audit_log = [&to](const std::string& given) { to.audit_log = audit_log_use(given); };
+    add("audit-log", text("auto|on|off", audit_log)->default_value("auto"),
+        "log each edit to the systemd journal; auto is on if systemd has started the daemon");
+    add("config-db",
+        choice(to.config_db, {{"keep", ConfigDbUse::Keep}, {"import", ConfigDbUse::Import}}, false),
         "keep: maintain config.db as a copy, and at startup apply what was done to the file; "
         "import: read it only if there is no store (default: keep if invoked as "
-        "pmxcfs, otherwise import)")(
-        "config-db-age",
-        number("SECONDS", static_cast<std::uint64_t>(defaults.config_db_age.count())),
-        "no effect: config.db follows configuration changes within 2 s")(
-        "tree-bytes-max", number("BYTES", defaults.tree_bytes_max),
-        "maximum total size of all files, up to 4 GiB")("entries-max",
-                                                        number("COUNT", defaults.entries_max),
-                                                        "maximum number of files and directories")(
-        "deadline", number("SECONDS", static_cast<std::uint64_t>(defaults.deadline.count())),
-        "timeout for a change or sync, 1 to 3600; after a timeout, the outcome is unknown")(
-        "nfs", word("on|off", "on"), "enable the NFSv3 export")(
-        "ipc", word("auto|off|NAME", "auto"),
+        "pmxcfs, otherwise import)");
+    add("config-db-age", number(to.config_db_age, "SECONDS", 1, 31'536'000),
+        "no effect: config.db follows configuration changes within 2 s");
+    add("tree-bytes-max", number(to.tree_bytes_max, "BYTES", 1, 4ULL << 30),
+        "maximum total size of all files, up to 4 GiB");
+    add("entries-max", number(to.entries_max, "COUNT", 1, 16ULL << 20),
+        "maximum number of files and directories");
+    add("deadline", number(to.deadline, "SECONDS", 1, 3600),
+        "timeout for a change or sync, 1 to 3600; after a timeout, the outcome is unknown");
+}
+
+void add_front_end_settings(po::options_description_easy_init add, Options& to) {
+    add("nfs", on_or_off(to.nfs.on), "enable the NFSv3 export");
+    const auto ipc = [&to](const std::string& given) {
+        to.ipc = select_ipc_service(given, to.mount_point);
+    };
+    add("ipc", text("auto|off|NAME", ipc)->default_value("auto"),
         "name of the IPC service for Proxmox VE; auto is pve2 if the mount point is /etc/pve, and "
-        "otherwise off")("rrd-dir", path(defaults.metrics_directory),
-                         "directory of the RRD files for the graphs in Proxmox VE")(
-        "metrics-listen", po::value<std::string>()->value_name("ADDRESS:PORT|PATH"),
-        "serve Prometheus metrics on this TCP address or Unix socket")(
-        "invite-port", number("PORT", defaults.invite_port),
+        "otherwise off");
+    add("rrd-dir", path(to.metrics_directory),
+        "directory of the RRD files for the graphs in Proxmox VE");
+    const auto metrics = [&to](const std::string& given) {
+        if (const auto place = http::check_place(given); !place)
+            throw BadValue{place.error().detail};
+        to.metrics_listen = given;
+    };
+    add("metrics-listen", text("ADDRESS:PORT|PATH", metrics),
+        "serve Prometheus metrics on this TCP address or Unix socket");
+    add("invite-port", number(to.invite_port, "PORT", 1, 65535),
         "TCP port for nodes that join with a token; must be the same on all members, and is open "
-        "only while a token is valid")("nfs-port", number("PORT", defaults.nfs.port),
-                                       "TCP port for NFS and MOUNT; 0 selects a free port")(
-        "nfs-listen", po::value<std::vector<std::string>>()->value_name("ADDRESS")->composing(),
+        "only while a token is valid");
+    add("nfs-port", number(to.nfs.port, "PORT", 0, 65535),
+        "TCP port for NFS and MOUNT; 0 selects a free port");
+    add("nfs-listen", texts(to.nfs.listen, "ADDRESS"),
         "NFS listen address, which must exist; repeatable (default: 127.0.0.1 and ::1, if "
-        "available)")(
-        "nfs-grace", number("SECONDS", static_cast<std::uint64_t>(defaults.nfs.grace.count())),
-        "time after a restart in which NFS clients can reclaim their locks, 0 to 3600")(
-        "nfs-rpcbind", word("off|on", "off"),
-        "register with rpcbind, which remote clients need for locks")(
-        "9p", word("on|off", "on"),
-        "serve 9P on the socket 9p in the directory of the control socket")(
-        "9p-listen", po::value<std::vector<std::string>>()->value_name("ADDRESS:PORT")->composing(),
-        "also serve 9P on this TCP address; repeatable")(
-        "export.allow", po::value<std::vector<std::string>>()->value_name("RULE")->composing(),
+        "available)");
+    add("nfs-grace", number(to.nfs.grace, "SECONDS", 0, 3600),
+        "time after a restart in which NFS clients can reclaim their locks, 0 to 3600");
+    add("nfs-rpcbind", on_or_off(to.nfs.rpcbind),
+        "register with rpcbind, which remote clients need for locks");
+    add("9p", on_or_off(to.p9.on),
+        "serve 9P on the socket 9p in the directory of the control socket");
+    add("9p-listen", texts(to.p9.listen, "ADDRESS:PORT"),
+        "also serve 9P on this TCP address; repeatable");
+    add("export.allow", texts(to.nfs.allow, "RULE"),
         "allow remote NFS and 9P clients; repeatable. RULE is \"NETWORK [ro|rw] "
-        "[squash=root|all|none] [insecure] [private=PATH,...]\"")(
-        "export.uid-mismatch", word("refuse|squash", "refuse"),
-        "how to treat a local client whose credentials do not match its user")(
-        "export.root-from-high-ports", word("off|on", "off"),
+        "[squash=root|all|none] [insecure] [private=PATH,...]\"");
+    add("export.uid-mismatch",
+        choice(to.nfs.policy.beyond,
+               {{"refuse", BeyondProof::Refuse}, {"squash", BeyondProof::Squash}}),
+        "how to treat a local client whose credentials do not match its user");
+    add("export.root-from-high-ports", on_or_off(to.nfs.policy.root_from_high_ports),
         "accept root credentials from unprivileged source ports");
+}
+
+void add_command_line_only(po::options_description_easy_init add, Options& to) {
+    add("version", "print the version");
+    add("config", po::value<std::string>()->value_name("FILE"),
+        "configuration file, which must exist if given (default: /etc/cfsgate/cfsgate.conf)");
+    add("use",
+        choice(to.use, {{"store", DatabaseChoice::Store}, {"config.db", DatabaseChoice::ConfigDb}},
+               false),
+        "select the database if both the store and config.db have changed");
+    add("take-over", po::bool_switch(&to.take_over),
+        "replace the daemon named in --pid-file and keep its mount, on hosts without systemd");
+    add("unmount-dead", po::bool_switch(&to.unmount_dead),
+        "remove the mount of a crashed daemon, then exit; a working mount is kept, and a hung one "
+        "gives exit code 255");
+    add("shadow", path(to.shadow_directory, "DIR"),
+        "serve nothing, and record the history of a running pmxcfs in DIR; stays in the "
+        "foreground");
+    add("refuse-nfs", po::bool_switch(&to.refuse_nfs),
+        "serve nothing, and fail the calls of local NFS mounts that are still in use; runs after "
+        "a failed start that systemd does not retry, while the host shuts down, and after the "
+        "package is removed");
+    add("check-start", po::bool_switch(&to.check_start),
+        "check whether this binary and configuration could replace the running daemon, then exit");
+}
+
+/// Those that are also keys of the configuration file.
+void add_settings(po::options_description& options, Options& to) {
+    add_store_settings(options.add_options(), to);
+    add_front_end_settings(options.add_options(), to);
+}
+
+po::options_description declare_options(Options& to, bool only_of_pmxcfs) {
+    po::options_description options;
+    add_modes(options.add_options(), to);
+    if (only_of_pmxcfs) return options;
+    add_settings(options, to);
+    add_command_line_only(options.add_options(), to);
     return options;
+}
+
+/// For descriptions that only parse or print: nothing sets these members.
+Options& default_options() {
+    static Options defaults;
+    return defaults;
 }
 
 /// A former name of a setting. It is accepted on the command line and in the file, but not shown in help.
@@ -164,195 +310,36 @@ po::parsed_options resolve_aliases(po::parsed_options parsed) {
     return parsed;
 }
 
-po::options_description command_line_only() {
-    po::options_description options("Command line only");
-    options.add_options()("version", "print the version")(
-        "config", po::value<std::string>()->value_name("FILE"),
-        "configuration file, which must exist if given (default: /etc/cfsgate/cfsgate.conf)")(
-        "use", po::value<std::string>()->value_name("store|config.db"),
-        "select the database if both the store and config.db have changed")(
-        "take-over", po::bool_switch(),
-        "replace the daemon named in --pid-file and keep its mount, on hosts without systemd")(
-        "unmount-dead", po::bool_switch(),
-        "remove the mount of a crashed daemon, then exit; a working mount is kept, and a hung one "
-        "gives exit code 255")("shadow", po::value<std::string>()->value_name("DIR"),
-                               "serve nothing, and record the history of a running pmxcfs in DIR; "
-                               "stays in the foreground")(
-        "refuse-nfs", po::bool_switch(),
-        "serve nothing, and fail the calls of local NFS mounts that are still in use; runs after "
-        "a failed start that systemd does not retry, while the host shuts down, and after the "
-        "package is removed")(
-        "check-start", po::bool_switch(),
-        "check whether this binary and configuration could replace the running daemon, then exit");
-    return options;
-}
-
-std::string absolute(const std::string& path, const char* key) {
-    std::error_code error;
-    if (path.empty()) throw BadValue{std::string(key) + ": the path is empty"};
-    auto whole = std::filesystem::absolute(path, error).lexically_normal();
-    if (error) throw BadValue{std::string(key) + ": " + path + ": " + error.message()};
-    if (!whole.has_filename() && whole.has_relative_path()) whole = whole.parent_path();
-    return whole.string();
-}
-
-std::uint64_t number_within(const po::variables_map& values, const char* key, std::uint64_t least,
-                            std::uint64_t most) {
-    const auto& text = values[key].as<std::string>();
-    const auto value = parse_number(text);
-    if (!value || *value < least || *value > most) {
-        throw BadValue{std::string(key) + ": invalid value '" + text +
-                       "': expected an integer from " + std::to_string(least) + " to " +
-                       std::to_string(most)};
-    }
-    return *value;
-}
-
-/// Whether the word is `second` rather than `first`; BadValue for any other.
-bool is_second(const po::variables_map& values, const char* key, const std::string& first,
-               const std::string& second) {
-    const auto& text = values[key].as<std::string>();
-    if (text != first && text != second) {
-        throw BadValue{std::string(key) + ": invalid value '" + text + "': expected " + first +
-                       " or " + second};
-    }
-    return text == second;
-}
-
-replication::Ack ack_mode(const std::string& text) {
-    if (text == "auto") return replication::Ack::Auto;
-    if (text == "majority") return replication::Ack::Majority;
-    if (text == "delivery") return replication::Ack::Delivery;
-    if (text == "rotation") return replication::Ack::Rotation;
-    throw BadValue{"ack: invalid value '" + text +
-                   "': expected auto, majority, delivery or rotation"};
-}
-
-bool is_enabled(const po::variables_map& values, const char* key) {
-    const auto& text = values[key].as<std::string>();
-    if (const auto enabled = parse_boolean(text)) return *enabled;
-    throw BadValue{std::string(key) + ": invalid value '" + text + "': expected on or off"};
-}
-
-/// Returns the name of the IPC service, or "" for none.
-std::string select_ipc_service(const std::string& value, const std::string& mount_point) {
-    const bool is_auto = ::strcasecmp(value.c_str(), "auto") == 0;
-    const std::optional<bool> enabled =
-        is_auto ? mount_point == default_paths::kMountPoint : parse_boolean(value);
-    if (!enabled) return value;
-    return *enabled ? default_paths::kIpcService : "";
-}
-
-AuditLogUse audit_log_use(const std::string& value) {
-    if (::strcasecmp(value.c_str(), "auto") == 0) return AuditLogUse::Auto;
-    if (const auto enabled = parse_boolean(value))
-        return *enabled ? AuditLogUse::On : AuditLogUse::Off;
-    throw BadValue{"audit-log: invalid value '" + value + "': expected auto, on or off"};
-}
-
-/// Tools and procedures of the original expect its database, if the program stands in for it.
-ConfigDbUse config_db_use(const po::variables_map& values, bool is_original) {
-    if (values.count("config-db") == 0) {
-        return is_original ? ConfigDbUse::Keep : ConfigDbUse::Import;
-    }
-    return is_second(values, "config-db", "keep", "import") ? ConfigDbUse::Import
-                                                            : ConfigDbUse::Keep;
-}
-
-/// Callers from the network are judged by the same rules as those of NFS.
-P9Options p9_options(const po::variables_map& values, const Options& others) {
-    P9Options options;
-    options.on = is_enabled(values, "9p");
-    options.socket = std::filesystem::path(others.control).replace_filename("9p");
-    if (values.count("9p-listen") > 0) {
-        options.listen = values["9p-listen"].as<std::vector<std::string>>();
-    }
-    options.allow = others.nfs.allow;
-    options.policy.beyond = others.nfs.beyond_proof;
-    options.policy.root_from_high_ports = others.nfs.root_from_high_ports;
-    if (const auto checked = to_server_options(options); !checked) {
-        throw BadValue{checked.error().detail};
-    }
-    return options;
-}
-
 Options to_options(const po::variables_map& values, const CommandLine& line) {
     Options options;
     options.identity = line.identity;
-    options.local = values["local"].as<bool>();
-    options.foreground = values["foreground"].as<bool>();
-    options.debug = values["debug"].as<bool>();
-    const auto path = [&](const char* key) { return absolute(values[key].as<std::string>(), key); };
-    options.mount_point = path("mount");
-    if (is_second(values, "mount-type", "fuse", "nfs")) options.mount_type = MountType::Nfs;
-    options.state_directory = path("state");
-    options.run_directory = path("run");
-    options.pid_file = path("pid-file");
-    options.control = path("control");
-    options.corosync_conf = path("corosync-conf");
-    if (values.count("node-name") > 0) options.node_name = values["node-name"].as<std::string>();
-    if (is_second(values, "durability", "durable", "relaxed")) {
-        options.durability = store::Durability::Relaxed;
-    }
-    options.ack = ack_mode(values["ack"].as<std::string>());
-    if (is_second(values, "chmod", "strict", "lenient")) {
-        options.chmod_policy = ChmodPolicy::Lenient;
-    }
-    options.history_days =
-        static_cast<std::uint32_t>(number_within(values, "history-days", 1, 36500));
-    options.history_mib = number_within(values, "history-mib", 1, 1ULL << 20);
-    if (values.count("history-ignore") > 0) {
-        for (const auto& pattern : values["history-ignore"].as<std::vector<std::string>>()) {
-            const std::string prefix = options.mount_point + "/";
-            options.history_ignore.push_back(normalized_path(
-                pattern.starts_with(prefix) ? pattern.substr(prefix.size()) : pattern));
+    // The tools and procedures of Proxmox VE expect config.db.
+    if (line.is_original) options.config_db = ConfigDbUse::Keep;
+    const po::options_description declared = declare_options(options, false);
+    for (const auto& option : declared.options()) {
+        const std::string& name = option->long_name();
+        try {
+            if (values.count(name) > 0) option->semantic()->notify(values[name].value());
+        } catch (const BadValue& error) {
+            throw BadValue{name + ": " + error.text};
         }
+    }
+    const std::string prefix = options.mount_point + "/";
+    for (std::string& pattern : options.history_ignore) {
+        pattern =
+            normalized_path(pattern.starts_with(prefix) ? pattern.substr(prefix.size()) : pattern);
     }
     options.history_mib_configured = !values["history-mib"].defaulted();
-    options.audit_log = audit_log_use(values["audit-log"].as<std::string>());
-    options.config_db = config_db_use(values, line.is_original);
-    options.config_db_age =
-        std::chrono::seconds(number_within(values, "config-db-age", 1, 31'536'000));
-    options.tree_bytes_max = number_within(values, "tree-bytes-max", 1, 4ULL << 30);
-    options.entries_max = number_within(values, "entries-max", 1, 16ULL << 20);
-    options.deadline = std::chrono::seconds(number_within(values, "deadline", 1, 3600));
-    options.ipc = select_ipc_service(values["ipc"].as<std::string>(), options.mount_point);
-    options.metrics_directory = absolute(values["rrd-dir"].as<std::string>(), "rrd-dir");
-    if (values.count("metrics-listen") > 0) {
-        options.metrics_listen = values["metrics-listen"].as<std::string>();
-        if (const auto place = http::check_place(options.metrics_listen); !place) {
-            throw BadValue{"metrics-listen: " + place.error().detail};
-        }
-    }
-    options.invite_port =
-        static_cast<std::uint16_t>(number_within(values, "invite-port", 1, 65535));
-    options.nfs.on = is_enabled(values, "nfs");
-    options.nfs.port = static_cast<std::uint16_t>(number_within(values, "nfs-port", 0, 65535));
-    if (values.count("nfs-listen") > 0) {
-        options.nfs.listen = values["nfs-listen"].as<std::vector<std::string>>();
-    }
-    options.nfs.grace = std::chrono::seconds(number_within(values, "nfs-grace", 0, 3600));
-    options.nfs.rpcbind = is_enabled(values, "nfs-rpcbind");
     options.nfs.state_directory = options.state_directory;
-    if (values.count("export.allow") > 0) {
-        options.nfs.allow = values["export.allow"].as<std::vector<std::string>>();
-    }
-    if (is_second(values, "export.uid-mismatch", "refuse", "squash")) {
-        options.nfs.beyond_proof = BeyondProof::Squash;
-    }
-    options.nfs.root_from_high_ports = is_enabled(values, "export.root-from-high-ports");
+    options.p9.socket = std::filesystem::path(options.control).replace_filename("9p");
+    // Remote clients of 9P are subject to the same rules as those of NFS.
+    options.p9.allow = options.nfs.allow;
+    options.p9.policy = options.nfs.policy;
     if (const auto checked = to_server_options(options.nfs, options.deadline); !checked) {
         throw BadValue{checked.error().detail};
     }
-    options.take_over = values.count("take-over") > 0 && values["take-over"].as<bool>();
-    options.p9 = p9_options(values, options);
-    options.unmount_dead = values.count("unmount-dead") > 0 && values["unmount-dead"].as<bool>();
-    options.refuse_nfs = values.count("refuse-nfs") > 0 && values["refuse-nfs"].as<bool>();
-    options.check_start = values.count("check-start") > 0 && values["check-start"].as<bool>();
-    if (values.count("shadow") > 0) options.shadow_directory = path("shadow");
-    if (values.count("use") > 0) {
-        options.use = is_second(values, "use", "store", "config.db") ? DatabaseChoice::ConfigDb
-                                                                     : DatabaseChoice::Store;
+    if (const auto checked = to_server_options(options.p9); !checked) {
+        throw BadValue{checked.error().detail};
     }
     return options;
 }
@@ -360,7 +347,8 @@ Options to_options(const po::variables_map& values, const CommandLine& line) {
 /// The keys of the configuration file: the settings, the two modes that make sense in it, and what only
 /// `cfsgate backup` and `cfsgate backup-job` read.
 po::options_description config_keys() {
-    auto keys = settings();
+    po::options_description keys;
+    add_settings(keys, default_options());
     add_aliases(keys);
     keys.add_options()("debug", po::bool_switch())("local", po::bool_switch());
     for (const char* key : {"directory", "command", "certificate", "keep"}) {
@@ -458,8 +446,7 @@ CommandLine describe(const std::string& program) {
     CommandLine line;
     line.is_original = std::filesystem::path(program).filename() == "pmxcfs";
     line.identity = line.is_original ? "pmxcfs" : "cfsgated";
-    line.visible.add(help_options()).add(original_options());
-    if (!line.is_original) line.visible.add(settings()).add(command_line_only());
+    line.visible.add(declare_options(default_options(), line.is_original));
     return line;
 }
 
@@ -583,9 +570,7 @@ std::variant<Options, EarlyExit> parse_options(const std::vector<std::string>& a
     const CommandLine line = describe(words.front());
     if (line.is_original) spell_help(words);
     try {
-        auto parsed = parse(words, line, default_config);
-        if (auto* const options = std::get_if<Options>(&parsed)) options->arguments = words;
-        return parsed;
+        return parse(words, line, default_config);
     } catch (const BadValue& refused) {
         return EarlyExit{kExitUsage, {}, refused.text};
     } catch (const po::error& error) {

@@ -55,7 +55,6 @@ struct Options {
     ConfigDbUse config_db = ConfigDbUse::Import;
     std::chrono::seconds config_db_age{3600};  ///< of the copy, at most
     bool take_over = false;                    ///< the place of the daemon that runs
-    std::vector<std::string> arguments;        ///< the command line
     bool unmount_dead = false;                 ///< only take away the mount of a daemon that died
     bool refuse_nfs = false;                   ///< only fail the calls of local NFS mounts
     bool check_start = false;                  ///< only say whether a start would succeed

@@ -67,8 +67,7 @@ Result<nfs::ServerOptions> to_server_options(const NfsOptions& options,
     for (const ExportRule& rule : out.rules.all()) {
         out.networks.push_back(rule.network.to_string());
     }
-    out.policy.beyond = options.beyond_proof;
-    out.policy.root_from_high_ports = options.root_from_high_ports;
+    out.policy = options.policy;
     out.deadline = deadline;
     out.paused = true;
     out.generations = options.generations;

@@ -19,8 +19,7 @@ struct NfsOptions {
     std::uint16_t port = 2049;        ///< 0: any that is free
     std::vector<std::string> listen;  ///< none: 127.0.0.1 and ::1, as far as the kernel has them
     std::vector<std::string> allow;   ///< export rules, as written
-    BeyondProof beyond_proof = BeyondProof::Refuse;
-    bool root_from_high_ports = false;
+    CallerPolicy policy;
     std::chrono::seconds grace{45};  ///< for the locks of other hosts, after a restart
     bool rpcbind = false;
     std::string state_directory;
