@@ -18,6 +18,7 @@ add_library(cfsgate_base STATIC
   base/quoting.cc
   base/reading.cc
   base/result.cc
+  base/task_thread.cc
   base/worker.cc)
 target_link_libraries(cfsgate_base
   PUBLIC cfsgate_options spdlog::spdlog Threads::Threads PRIVATE PkgConfig::ISAL)

@@ -12,6 +12,8 @@
 #include <string>
 #include <vector>
 
+#include "store/base/task_thread.h"
+
 namespace cfsgate::gateway::daemon {
 
 /// Threads: any, but for the patterns, which are set before the first line.
@@ -19,12 +21,8 @@ class PatientLog final : public spdlog::sinks::sink {
 public:
     static constexpr std::size_t kLinesMax = 1000;  ///< that wait; more are counted, and dropped
 
-    /// Writes to all of them.
+    /// Writes to all of them. The destructor waits for what was logged, but not for a log that hangs.
     PatientLog(std::vector<spdlog::sink_ptr> sinks, std::chrono::milliseconds patience);
-    /// Waits for what was logged, but not for a log that hangs.
-    ~PatientLog() override;
-    PatientLog(const PatientLog&) = delete;
-    PatientLog& operator=(const PatientLog&) = delete;
 
     void log(const spdlog::details::log_msg& line) override;
     void flush() override {}  // log() has waited
@@ -32,9 +30,10 @@ public:
     void set_formatter(std::unique_ptr<spdlog::formatter> formatter) override;
 
 private:
-    class State;
-
-    std::shared_ptr<State> state_;
+    struct State;
+    const std::shared_ptr<State> state_;
+    const std::chrono::milliseconds patience_;
+    std::unique_ptr<TaskThread> writer_;
 };
 
 }  // namespace cfsgate::gateway::daemon

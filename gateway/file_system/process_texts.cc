@@ -1,27 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "gateway/file_system/process_texts.h"
 
-#include <pthread.h>
-
 #include <algorithm>
 #include <array>
-#include <deque>
-#include <thread>
 #include <utility>
 
 #include "store/base/contain.h"
 #include "store/base/files.h"
-#include "store/base/mutex.h"
 #include "store/base/numbers.h"
 
 namespace cfsgate::gateway {
 namespace {
 
-using Clock = std::chrono::steady_clock;
-
 constexpr int kAncestorsMax = 8;
 constexpr std::size_t kEnvironmentBytesMax = 1UL << 20;
-constexpr std::chrono::seconds kToEnd{1};
 
 std::string read_proc(const std::string& path, std::size_t bytes_max = 4096) {
     auto text = read_small_file(path, bytes_max);
@@ -55,6 +47,28 @@ bool has_login(const std::string& loginuid) {
     return !loginuid.empty() && !loginuid.starts_with(kNone);
 }
 
+ProcessTexts::Texts texts_of(const std::string& proc, pid_t pid) {
+    const auto file = [&proc](pid_t of, const char* name) {
+        return proc + "/" + std::to_string(of) + "/" + name;
+    };
+    ProcessTexts::Texts texts;
+    texts.login = variable_in(read_proc(file(pid, "environ"), kEnvironmentBytesMax), "SUDO_USER");
+    const std::string arguments = read_proc(file(pid, "cmdline"));
+    texts.title = arguments.substr(0, arguments.find('\0'));
+    texts.task = parse_task_title(texts.title);
+    if (has_login(read_proc(file(pid, "loginuid")))) {
+        if (texts.task) texts.task->user.clear();
+        return texts;
+    }
+    // A program that a task has called works for the same user.
+    for (int i = 1; i < kAncestorsMax && !texts.task; ++i) {
+        pid = parent_of_process(read_proc(file(pid, "stat")));
+        if (pid <= 1) break;
+        texts.task = parse_task_title(read_proc(file(pid, "cmdline")));
+    }
+    return texts;
+}
+
 }  // namespace
 
 std::optional<TaskTitle> parse_task_title(std::string_view title) {
@@ -75,120 +89,15 @@ std::optional<TaskTitle> parse_task_title(std::string_view title) {
                      std::string(fields[kType]), std::string(fields[kUser])};
 }
 
-/// Shared with the thread, which may outlive its owner.
-class ProcessTexts::State {
-public:
-    State(std::string proc, std::chrono::milliseconds patience)
-        : proc_(std::move(proc)), patience_(patience) {}
-
-    std::optional<Texts> read(pid_t pid) CFSGATE_EXCLUDES(mutex_) {
-        const auto question = std::make_shared<Question>();
-        question->pid = pid;
-        const auto deadline = Clock::now() + patience_;
-        const MutexLock lock(mutex_);
-        if (hangs_) return {};
-        questions_.push_back(question);
-        changed_.notify_all();
-        while (!question->texts) {
-            if (changed_.wait_until(mutex_, deadline) || question->texts) continue;
-            std::erase(questions_, question);
-            hangs_ = true;
-            return {};
-        }
-        return question->texts;
-    }
-
-    /// The thread's life.
-    void run() CFSGATE_EXCLUDES(mutex_) {
-        while (const auto question = next()) {
-            Texts texts;
-            contain("reading process information", [&] { texts = texts_of(question->pid); });
-            const MutexLock lock(mutex_);
-            question->texts = std::move(texts);
-            changed_.notify_all();
-        }
-    }
-
-    /// False if the thread is still at work.
-    bool stop() CFSGATE_EXCLUDES(mutex_) {
-        const auto deadline = Clock::now() + kToEnd;
-        const MutexLock lock(mutex_);
-        stopping_ = true;
-        changed_.notify_all();
-        while (!ended_ && changed_.wait_until(mutex_, deadline)) continue;
-        return ended_;
-    }
-
-    std::thread thread;
-
-private:
-    struct Question {
-        pid_t pid = 0;
-        std::optional<Texts> texts;
+std::optional<ProcessTexts::Texts> ProcessTexts::read(pid_t pid) {
+    if (reader_.hangs()) return {};
+    const auto texts = std::make_shared<Texts>();
+    const auto task = [proc = proc_, pid, weak = std::weak_ptr(texts)] {
+        const auto wanted = weak.lock();  // null if the caller has given up
+        if (wanted) contain("reading process information", [&] { *wanted = texts_of(proc, pid); });
     };
-
-    std::shared_ptr<Question> next() CFSGATE_EXCLUDES(mutex_) {
-        const MutexLock lock(mutex_);
-        hangs_ = false;
-        while (questions_.empty() && !stopping_) changed_.wait(mutex_);
-        if (stopping_) {
-            ended_ = true;
-            changed_.notify_all();
-            return nullptr;
-        }
-        auto question = std::move(questions_.front());
-        questions_.pop_front();
-        return question;
-    }
-
-    Texts texts_of(pid_t pid) const {
-        const auto file = [this](pid_t of, const char* name) {
-            return proc_ + "/" + std::to_string(of) + "/" + name;
-        };
-        Texts texts;
-        texts.login =
-            variable_in(read_proc(file(pid, "environ"), kEnvironmentBytesMax), "SUDO_USER");
-        const std::string arguments = read_proc(file(pid, "cmdline"));
-        texts.title = arguments.substr(0, arguments.find('\0'));
-        texts.task = parse_task_title(texts.title);
-        if (has_login(read_proc(file(pid, "loginuid")))) {
-            if (texts.task) texts.task->user.clear();
-            return texts;
-        }
-        // A program that a task has called works for the same user.
-        for (int i = 1; i < kAncestorsMax && !texts.task; ++i) {
-            pid = parent_of_process(read_proc(file(pid, "stat")));
-            if (pid <= 1) break;
-            texts.task = parse_task_title(read_proc(file(pid, "cmdline")));
-        }
-        return texts;
-    }
-
-    const std::string proc_;
-    const std::chrono::milliseconds patience_;
-    Mutex mutex_;
-    CondVar changed_;
-    std::deque<std::shared_ptr<Question>> questions_ CFSGATE_GUARDED_BY(mutex_);
-    /// A question was given up, and the reader has not come back since.
-    bool hangs_ CFSGATE_GUARDED_BY(mutex_) = false;
-    bool stopping_ CFSGATE_GUARDED_BY(mutex_) = false;
-    bool ended_ CFSGATE_GUARDED_BY(mutex_) = false;
-};
-
-ProcessTexts::ProcessTexts(std::string proc, std::chrono::milliseconds patience)
-    : state_(std::make_shared<State>(std::move(proc), patience)) {
-    state_->thread = std::thread([state = state_] { state->run(); });
-    ::pthread_setname_np(state_->thread.native_handle(), "callers");
+    if (!reader_.run(task, patience_)) return {};
+    return *texts;
 }
-
-ProcessTexts::~ProcessTexts() {
-    if (state_->stop()) {
-        state_->thread.join();
-    } else {
-        state_->thread.detach();
-    }
-}
-
-std::optional<ProcessTexts::Texts> ProcessTexts::read(pid_t pid) { return state_->read(pid); }
 
 }  // namespace cfsgate::gateway

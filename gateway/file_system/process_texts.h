@@ -8,10 +8,11 @@
 
 #include <chrono>
 #include <cstdint>
-#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
+
+#include "store/base/task_thread.h"
 
 namespace cfsgate::gateway {
 
@@ -33,19 +34,16 @@ public:
         std::optional<TaskTitle> task;  ///< that the process is, or was started by
     };
 
-    ProcessTexts(std::string proc, std::chrono::milliseconds patience);
-    /// A reader that hangs is left to itself; it then touches nothing but its own state.
-    ~ProcessTexts();
-    ProcessTexts(const ProcessTexts&) = delete;
-    ProcessTexts& operator=(const ProcessTexts&) = delete;
+    ProcessTexts(std::string proc, std::chrono::milliseconds patience)
+        : proc_(std::move(proc)), patience_(patience) {}
 
     /// Nothing if that takes too long. Then nobody else waits until the reader is back.
     std::optional<Texts> read(pid_t pid);
 
 private:
-    class State;
-
-    std::shared_ptr<State> state_;
+    const std::string proc_;
+    const std::chrono::milliseconds patience_;
+    TaskThread reader_{"callers", std::chrono::seconds(1)};
 };
 
 }  // namespace cfsgate::gateway

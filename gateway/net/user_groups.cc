@@ -2,15 +2,11 @@
 #include "gateway/net/user_groups.h"
 
 #include <grp.h>
-#include <pthread.h>
 #include <pwd.h>
 
 #include <algorithm>
 #include <cerrno>
-#include <deque>
-#include <optional>
 #include <string>
-#include <thread>
 #include <unordered_map>
 #include <utility>
 
@@ -71,18 +67,13 @@ Result<Groups> system_groups(uid_t uid) {
 }
 
 /// Shared with the thread, which may outlive its owner.
-class UserGroups::State {
+class UserGroups::State : public std::enable_shared_from_this<State> {
 public:
     explicit State(UserGroupsOptions options) : options_(std::move(options)) {}
 
     GroupsPtr find(uid_t uid) const CFSGATE_EXCLUDES(mutex_);
-    Status request(uid_t uid, Callback done) CFSGATE_EXCLUDES(mutex_);
-    /// The thread's life.
-    void run() CFSGATE_EXCLUDES(mutex_);
-    /// False if the thread is still at work.
-    bool stop() CFSGATE_EXCLUDES(mutex_);
-
-    std::thread thread;
+    Status request(uid_t uid, Callback done, TaskThread& thread) CFSGATE_EXCLUDES(mutex_);
+    void stop() CFSGATE_EXCLUDES(mutex_);
 
 private:
     struct Known {
@@ -91,19 +82,16 @@ private:
     };
     using Callbacks = std::vector<Callback>;
 
-    std::optional<uid_t> next() CFSGATE_EXCLUDES(mutex_);
+    void look_up(uid_t uid) CFSGATE_EXCLUDES(mutex_);
     Callbacks keep(uid_t uid, const GroupsPtr& groups) CFSGATE_EXCLUDES(mutex_);
     void make_room() CFSGATE_REQUIRES(mutex_);
 
     const UserGroupsOptions options_;
     mutable Mutex mutex_;
-    CondVar changed_;
     std::unordered_map<uid_t, Known> known_ CFSGATE_GUARDED_BY(mutex_);
-    std::deque<uid_t> queue_ CFSGATE_GUARDED_BY(mutex_);  // no user twice
     std::unordered_map<uid_t, Callbacks> waiting_ CFSGATE_GUARDED_BY(mutex_);
     std::size_t waiting_count_ CFSGATE_GUARDED_BY(mutex_) = 0;
     bool stopping_ CFSGATE_GUARDED_BY(mutex_) = false;
-    bool ended_ CFSGATE_GUARDED_BY(mutex_) = false;
 };
 
 GroupsPtr UserGroups::State::find(uid_t uid) const {
@@ -114,7 +102,7 @@ GroupsPtr UserGroups::State::find(uid_t uid) const {
     return found->second.groups;
 }
 
-Status UserGroups::State::request(uid_t uid, Callback done) {
+Status UserGroups::State::request(uid_t uid, Callback done, TaskThread& thread) {
     const MutexLock lock(mutex_);
     if (stopping_) return fail(Errno::TryAgain, "the user lookup service is stopping");
     if (waiting_count_ >= options_.waiting_max) {
@@ -122,35 +110,20 @@ Status UserGroups::State::request(uid_t uid, Callback done) {
     }
     Callbacks& callbacks = waiting_[uid];
     // If there is one already, the user is in the queue or is being looked up.
-    if (callbacks.empty()) queue_.push_back(uid);
+    if (callbacks.empty()) thread.post([self = shared_from_this(), uid] { self->look_up(uid); });
     callbacks.push_back(std::move(done));
     ++waiting_count_;
-    changed_.notify_all();
     return {};
 }
 
-void UserGroups::State::run() {
-    for (auto uid = next(); uid; uid = next()) {
-        const Result<Groups> found =
-            contain("looking up a user's groups", [&] { return options_.look_up(*uid); });
-        const GroupsPtr groups = found ? std::make_shared<const Groups>(*found) : nullptr;
-        for (const Callback& done : keep(*uid, groups)) {
-            contain("reporting a user's groups", [&] { done(groups); });
-        }
+void UserGroups::State::look_up(uid_t uid) {
+    if (const MutexLock lock(mutex_); stopping_) return;
+    const Result<Groups> found =
+        contain("looking up a user's groups", [&] { return options_.look_up(uid); });
+    const GroupsPtr groups = found ? std::make_shared<const Groups>(*found) : nullptr;
+    for (const Callback& done : keep(uid, groups)) {
+        contain("reporting a user's groups", [&] { done(groups); });
     }
-    const MutexLock lock(mutex_);
-    ended_ = true;
-    changed_.notify_all();
-}
-
-/// The next user to look up, once there is one; none when it is time to end.
-std::optional<uid_t> UserGroups::State::next() {
-    const MutexLock lock(mutex_);
-    while (queue_.empty() && !stopping_) changed_.wait(mutex_);
-    if (stopping_) return {};
-    const uid_t uid = queue_.front();
-    queue_.pop_front();
-    return uid;
 }
 
 /// Callbacks for the answer.
@@ -175,42 +148,27 @@ void UserGroups::State::make_room() {
     }));
 }
 
-bool UserGroups::State::stop() {
+void UserGroups::State::stop() {
     std::unordered_map<uid_t, Callbacks> dropped;  // ends without the lock
-    const auto deadline = std::chrono::steady_clock::now() + options_.stop_max;
     const MutexLock lock(mutex_);
     stopping_ = true;
     dropped.swap(waiting_);
-    changed_.notify_all();
-    while (!ended_) {
-        if (!changed_.wait_until(mutex_, deadline)) break;
-    }
-    return ended_;
 }
 
 UserGroups::UserGroups(UserGroupsOptions options)
-    : state_(std::make_shared<State>(std::move(options))) {
-    state_->thread = std::thread([state = state_] {
-        pthread_setname_np(pthread_self(), "nfs-users");
-        state->run();
-    });
-}
+    : thread_("nfs-users", options.stop_max), state_(std::make_shared<State>(std::move(options))) {}
 
 UserGroups::~UserGroups() { stop(); }
 
 GroupsPtr UserGroups::find(uid_t uid) const { return state_->find(uid); }
 
 Status UserGroups::request(uid_t uid, Callback done) {
-    return state_->request(uid, std::move(done));
+    return state_->request(uid, std::move(done), thread_);
 }
 
 void UserGroups::stop() {
-    if (!state_->thread.joinable()) return;
-    if (state_->stop()) {
-        state_->thread.join();
-    } else {
-        state_->thread.detach();
-    }
+    state_->stop();
+    thread_.stop();
 }
 
 }  // namespace cfsgate::gateway

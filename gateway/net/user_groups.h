@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "store/base/result.h"
+#include "store/base/task_thread.h"
 
 namespace cfsgate::gateway {
 
@@ -56,8 +57,6 @@ public:
 
     explicit UserGroups(UserGroupsOptions options = {});
     ~UserGroups();
-    UserGroups(const UserGroups&) = delete;
-    UserGroups& operator=(const UserGroups&) = delete;
 
     /// The groups, if they are known and not too old; else null: request() them.
     GroupsPtr find(uid_t uid) const;
@@ -74,6 +73,7 @@ public:
 private:
     class State;
 
+    TaskThread thread_;
     std::shared_ptr<State> state_;
 };
 
