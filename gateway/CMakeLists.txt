@@ -48,7 +48,6 @@ add_library(cfsgate_ipc STATIC
   ipc/listener.cc
   ipc/requests.cc
   ipc/server.cc
-  ipc/service.cc
   ipc/shared_file.cc)
 target_link_libraries(cfsgate_ipc PUBLIC cfsgate_gateway)
 

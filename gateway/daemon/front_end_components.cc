@@ -44,28 +44,30 @@ Status IpcComponent::start(const Options& options, gid_t www_data, Logging& logg
         [this](std::string_view key, std::string_view value) { metric_files_->add(key, value); });
     UniqueFd inherited(
         ::fcntl(handover_.descriptors().look_at(kIpcDescriptor), F_DUPFD_CLOEXEC, 0));
-    service_ =
-        CFSGATE_TRY(ipc::Service::start(options.ipc, www_data, core_.files(), core_.store(),
-                                        core_.values(), logging.part("ipc"), std::move(inherited)));
+    requests_ = std::make_unique<ipc::Requests>(core_.files(), core_.store(), core_.values());
+    server_ =
+        CFSGATE_TRY(ipc::Server::start({.service = options.ipc, .readers = www_data}, *requests_,
+                                       logging.part("ipc"), std::move(inherited)));
     return {};
 }
 
 void IpcComponent::store_socket() {
-    if (!service_) return;
-    service_->when_listening(
+    if (!server_) return;
+    server_->when_listening(
         [this](int socket) { handover_.descriptors().keep(kIpcDescriptor, socket); });
 }
 
 void IpcComponent::stop() {
-    service_.reset();
+    server_.reset();
+    requests_.reset();
     handover_.ipc_closed();
     core_.values().observe_metrics({});
     metric_files_.reset();
 }
 
 Status IpcComponent::report(responses::Status& status) const {
-    if (!service_) return {};
-    status.ipc = service_->server().status();
+    if (!server_) return {};
+    status.ipc = server_->status();
     status.metric_files = metric_files_->counters();
     return {};
 }
@@ -145,14 +147,26 @@ Status FormerPortsComponent::report(responses::Status& status) const {
 // --- 9P ---
 
 P9Component::P9Component(FileSystem& files, const P9Options& options, const Logger& log)
-    : options_(options), service_(std::make_unique<P9Service>(files, options, log)) {}
+    : options_(options) {
+    if (!options.on) return;
+    auto started = [&]() -> Result<std::unique_ptr<p9::Server>> {
+        return p9::Server::start(files, CFSGATE_TRY(to_server_options(options)), log);
+    }();
+    if (started) {
+        server_ = std::move(*started);
+        log->info("serving 9P at {}", options.socket);
+        return;
+    }
+    start_error_ = started.error().detail;
+    log->error("9P export unavailable: {}", start_error_);
+}
 
-void P9Component::stop() { service_.reset(); }
+void P9Component::stop() { server_.reset(); }
 
 Status P9Component::report(responses::Status& status) const {
-    if (const p9::Server* const server = service_->server()) status.p9 = describe_running(*server);
+    if (server_) status.p9 = describe_running(*server_);
     status.p9.enabled = options_.on;
-    status.p9.error = service_->start_error();
+    status.p9.error = start_error_;
     status.p9.socket = options_.socket;
     return {};
 }

@@ -13,7 +13,7 @@
 #include "gateway/daemon/logging.h"
 #include "gateway/daemon/options.h"
 #include "gateway/daemon/watchdog.h"
-#include "gateway/ipc/service.h"
+#include "gateway/ipc/server.h"
 #include "gateway/lifecycle/component.h"
 #include "gateway/nfs/service.h"
 #include "gateway/p9/service.h"
@@ -40,7 +40,8 @@ private:
     FileSystemComponent& core_;
     Handover& handover_;
     std::unique_ptr<rrd::MetricFiles> metric_files_;
-    std::unique_ptr<ipc::Service> service_;
+    std::unique_ptr<ipc::Requests> requests_;
+    std::unique_ptr<ipc::Server> server_;
 };
 
 class WatchdogComponent final : public Component {
@@ -98,6 +99,7 @@ private:
     std::vector<std::jthread> refusals_;
 };
 
+/// The daemon works without 9P: if the server cannot start, that is logged and reported.
 class P9Component final : public Component {
 public:
     P9Component(FileSystem& files, const P9Options& options, const Logger& log);
@@ -108,7 +110,8 @@ public:
 
 private:
     const P9Options& options_;
-    std::unique_ptr<P9Service> service_;
+    std::unique_ptr<p9::Server> server_;  ///< null if 9P is disabled or could not start
+    std::string start_error_;
 };
 
 }  // namespace cfsgate::gateway::daemon

@@ -30,9 +30,9 @@ constexpr std::chrono::milliseconds kWhileFinishing{1};
 
 class MountImpl final : public Mount {
 public:
-    MountImpl(FileSystem& files, std::unique_ptr<Connection> to_kernel, MountOptions options,
+    MountImpl(FileSystem& files, std::unique_ptr<Connection> to_kernel, std::string mount_point,
               Logger log)
-        : options_(std::move(options)),
+        : mount_point_(std::move(mount_point)),
           to_kernel_(std::move(to_kernel)),
           adapter_(files, *to_kernel_, std::move(log)) {}
     ~MountImpl() override {
@@ -43,9 +43,7 @@ public:
 
     Status start() {
         fuse_args args = FUSE_ARGS_INIT(0, nullptr);
-        const int bad = fuse_opt_add_arg(&args, "cfsgated") |
-                        (options_.trace ? fuse_opt_add_arg(&args, "-odebug") : 0);
-        if (bad == 0) {
+        if (fuse_opt_add_arg(&args, "cfsgated") == 0) {
             session_ = fuse_session_new(&args, &operations(), sizeof(fuse_lowlevel_ops), &adapter_);
         }
         fuse_opt_free_args(&args);
@@ -56,7 +54,7 @@ public:
         }));
         mounted_ = true;
         loop_ = std::make_unique<RequestLoop>(session_, *to_kernel_);
-        connection_ = find_connection(options_.mount_point);
+        connection_ = find_connection(mount_point_);
         if (to_kernel_->is_taken_over()) adapter_.restore();
         adapter_.files.add_invalidation_sink([this](const std::vector<store::Change>& changes) {
             adapter_.held.changed(changes);
@@ -95,7 +93,7 @@ public:
         mounted_ = false;
         // Nobody answers any more. Forcing ends what still waits, and with it a notification that
         // waits for a page; only then may the notifier's descriptor be closed.
-        ::umount2(options_.mount_point.c_str(), MNT_FORCE | MNT_DETACH);
+        ::umount2(mount_point_.c_str(), MNT_FORCE | MNT_DETACH);
         adapter_.held.stop();
         stop_parts();
     }
@@ -117,7 +115,7 @@ public:
     std::uint32_t connection() const override { return connection_; }
 
     responses::Mount status() const override {
-        return {.point = options_.mount_point,
+        return {.point = mount_point_,
                 .fuse_connection = connection_,
                 .requests = adapter_.requests.load(std::memory_order_relaxed),
                 .interrupted = adapter_.interrupts.count(),
@@ -132,7 +130,7 @@ private:
         adapter_.cache.stop();
     }
 
-    MountOptions options_;
+    std::string mount_point_;
     std::unique_ptr<Connection> to_kernel_;
     MountAdapter adapter_;
     fuse_session* session_ = nullptr;
@@ -182,25 +180,26 @@ pid_t server_of(const MountDescriptors& mount) {
     return memory ? (*memory)->name().served_by.load() : 0;
 }
 
-Result<std::unique_ptr<Mount>> Mount::create(FileSystem& files, MountOptions options, Logger log) {
-    auto to_kernel = CFSGATE_TRY(Connection::mount(options.mount_point));
+Result<std::unique_ptr<Mount>> Mount::create(FileSystem& files, std::string mount_point,
+                                             Logger log) {
+    auto to_kernel = CFSGATE_TRY(Connection::mount(mount_point));
     MountName& name = to_kernel->memory().name();
     name.file_system = files.id();
-    options.mount_point.copy(name.place.data(), name.place.size() - 1);
-    auto mount = std::make_unique<MountImpl>(files, std::move(to_kernel), std::move(options),
+    mount_point.copy(name.place.data(), name.place.size() - 1);
+    auto mount = std::make_unique<MountImpl>(files, std::move(to_kernel), std::move(mount_point),
                                              std::move(log));
     CFSGATE_TRY(mount->start());
     return mount;
 }
 
-Result<std::unique_ptr<Mount>> Mount::take_over(FileSystem& files, MountOptions options,
+Result<std::unique_ptr<Mount>> Mount::take_over(FileSystem& files, std::string mount_point,
                                                 MountDescriptors from_before, Version head,
                                                 Logger log) {
     auto to_kernel = CFSGATE_TRY(Connection::take_over(std::move(from_before), head));
     if (!files.was_id(to_kernel->memory().name().file_system)) {
         return fail(Errno::StaleHandle, "the previous daemon used a different store");
     }
-    auto mount = std::make_unique<MountImpl>(files, std::move(to_kernel), std::move(options),
+    auto mount = std::make_unique<MountImpl>(files, std::move(to_kernel), std::move(mount_point),
                                              std::move(log));
     CFSGATE_TRY(mount->start());
     return mount;

@@ -16,11 +16,6 @@
 
 namespace cfsgate::gateway::fuse {
 
-struct MountOptions {
-    std::string mount_point;
-    bool trace = false;  ///< print each request to stderr (libfuse's debug)
-};
-
 /// Another process needs them to go on with a mount.
 struct MountDescriptors {
     UniqueFd device;  ///< /dev/fuse: the mount is alive as long as anybody has it
@@ -42,12 +37,12 @@ class Mount {
 public:
     /// Mounts on an existing directory. Borrows `files`, which must outlive this object.
     /// Errors: what the system says, with the mount point in the detail.
-    static Result<std::unique_ptr<Mount>> create(FileSystem& files, MountOptions options,
+    static Result<std::unique_ptr<Mount>> create(FileSystem& files, std::string mount_point,
                                                  Logger log);
     /// Goes on with the mount of a process that has ended: whoever uses it has waited meanwhile. `head`: the version that
     /// the tree had when this process opened it. Errors: NotSupported for a mount of a release that did it otherwise;
     /// NotImplemented if only that one can go on with it; StaleHandle if it has shown another file system.
-    static Result<std::unique_ptr<Mount>> take_over(FileSystem& files, MountOptions options,
+    static Result<std::unique_ptr<Mount>> take_over(FileSystem& files, std::string mount_point,
                                                     MountDescriptors from_before, Version head,
                                                     Logger log);
     virtual ~Mount() = default;

@@ -104,7 +104,7 @@ Status Handover::mount_over_fuse(FileSystem& files, Version first, Prober& probe
     }
     CFSGATE_TRY(unmount_former_loopback(options_.mount_point, options_.log));
     mount_point_ = CFSGATE_TRY(prepare_mount_point(options_.mount_point, prober, log));
-    auto created = CFSGATE_TRY(fuse::Mount::create(files, {.mount_point = mount_point_}, log));
+    auto created = CFSGATE_TRY(fuse::Mount::create(files, mount_point_, log));
     {
         const MutexLock lock(stop_mutex_);
         mount_ = std::move(created);

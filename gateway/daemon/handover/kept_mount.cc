@@ -32,9 +32,7 @@ Result<std::unique_ptr<fuse::Mount>> go_on(FileSystem& files, const std::string&
     if (place != before || found == nullptr || !found->is_fuse()) {
         return fail(Errno::NotFound, "it is not mounted at " + place);
     }
-    fuse::MountOptions options;
-    options.mount_point = place;
-    return fuse::Mount::take_over(files, std::move(options), std::move(mount), first, log);
+    return fuse::Mount::take_over(files, place, std::move(mount), first, log);
 }
 
 }  // namespace
