@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "gateway/daemon/start_time.h"
+#include "gateway/daemon/startup/inspection.h"
 #include "gateway/file_system/activity.h"
 #include "gateway/file_system/lock_table.h"
 #include "gateway/membership/cluster_id_maker.h"
@@ -19,13 +20,6 @@
 
 namespace cfsgate::gateway::daemon {
 namespace {
-
-Result<bool> has_corosync_conf(const store::Store& store) {
-    const auto view = CFSGATE_TRY(store.read());
-    const auto found = view->resolve(kCorosyncConfFile);
-    if (!found && found.error().code != Errno::NotFound) return tl::unexpected(found.error());
-    return found.has_value();
-}
 
 /// Derives the ID from the cluster name, so that an NFS file handle is valid on every node.
 Status name_file_system(store::Store& store, const Logger& log) {
@@ -81,7 +75,7 @@ Status FileSystemComponent::start(std::unique_ptr<replication::Sequencer> sequen
 }
 
 Status FileSystemComponent::create_sequencer() {
-    const bool is_configured = CFSGATE_TRY(has_corosync_conf(store()));
+    const bool is_configured = CFSGATE_TRY(is_member_store(store()));
     if (!is_configured || options_.local) {
         if (is_configured || exists(options_.state_directory + "/" + replication::kLineageFileName))
             replication::note_local_changes(store(), options_.state_directory, log_);

@@ -11,7 +11,6 @@
 #include <array>
 #include <cerrno>
 #include <csignal>
-#include <cstdint>
 #include <utility>
 
 #include "store/base/contain.h"
@@ -28,11 +27,6 @@ sigset_t stop_signal_set() {
     sigemptyset(&set);
     for (const int signal : {SIGHUP, SIGINT, SIGTERM, SIGUSR1}) sigaddset(&set, signal);
     return set;
-}
-
-void set_event(const UniqueFd& event) {
-    const std::uint64_t one = 1;
-    [[maybe_unused]] const ssize_t written = ::write(event.get(), &one, sizeof(one));
 }
 
 int milliseconds_until(Clock::time_point deadline) {
@@ -75,7 +69,7 @@ StopSignals::StopSignals(Actions actions, UniqueFd signals, UniqueFd requested, 
 }
 
 bool StopSignals::finish() {
-    set_event(finish_);
+    ::eventfd_write(finish_.get(), 1);
     if (thread_.joinable()) thread_.join();
     return was_signalled_;
 }
@@ -87,7 +81,7 @@ int StopSignals::take_signal() {
     return static_cast<int>(info.ssi_signo);
 }
 
-void StopSignals::begin_end() { set_event(end_event_); }
+void StopSignals::begin_end() { ::eventfd_write(end_event_.get(), 1); }
 
 bool StopSignals::sleep(std::chrono::milliseconds time) const {
     pollfd entry{.fd = requested_event_.get(), .events = POLLIN, .revents = 0};
@@ -104,7 +98,7 @@ void StopSignals::run() {
         const int signal = readable(entries[2]) ? take_signal() : 0;
         if (signal == 0 && !readable(entries[1])) continue;
         requested_ = true;
-        set_event(requested_event_);
+        ::eventfd_write(requested_event_.get(), 1);
         if (signal != 0) contain("starting the shutdown", [&] { actions_.stop(signal); });
         wait_for_end(now);
         return;

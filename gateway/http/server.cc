@@ -32,15 +32,6 @@ Result<UniqueFd> listen_at_place(const std::string& place) {
     return gateway::listen_at(CFSGATE_TRY(SocketAddress::parse(place)), NotYet::Allow);
 }
 
-Result<std::string> name_of(const UniqueFd& socket, const std::string& place) {
-    if (is_path(place)) return place;
-    sockaddr_storage address{};
-    socklen_t size = sizeof(address);
-    auto* const generic = static_cast<sockaddr*>(static_cast<void*>(&address));
-    if (::getsockname(socket.get(), generic, &size) != 0) return fail_posix(errno, "getsockname");
-    return CFSGATE_TRY(SocketAddress::from(address)).to_string();
-}
-
 MHD_Result send_answer(MHD_Connection* connection, Answer answer) {
     MHD_Response* const response = MHD_create_response_from_buffer(
         answer.body.size(), answer.body.data(), MHD_RESPMEM_MUST_COPY);
@@ -169,7 +160,7 @@ Server::Server(Options options, Handler handler)
 Result<std::unique_ptr<Server>> Server::start(Options options, Handler handler) {
     const std::string place = options.place;
     UniqueFd socket = CFSGATE_TRY(listen_at_place(place));
-    options.place = CFSGATE_TRY(name_of(socket, place));
+    if (!is_path(place)) options.place = CFSGATE_TRY(local_address(socket.get())).to_string();
     std::unique_ptr<Server> server(new Server(std::move(options), std::move(handler)));
     unsigned flags = MHD_USE_AUTO | MHD_USE_INTERNAL_POLLING_THREAD;
     if (server->options_.handler_waits) flags |= MHD_USE_THREAD_PER_CONNECTION;
