@@ -6,9 +6,9 @@
 #include <unistd.h>
 
 #include <cerrno>
-#include <cstdio>
 #include <cstdlib>
 
+#include "store/base/temporary_file.h"
 #include "store/base/unique_fd.h"
 
 namespace cfsgate {
@@ -32,12 +32,7 @@ Status fill(int fd, std::string_view content, mode_t mode, Flush flush, const st
 }
 
 Status flush_directory_of(const std::string& path) {
-    const std::size_t slash = path.rfind('/');
-    std::string directory = ".";
-    if (slash == 0)
-        directory = "/";
-    else if (slash != std::string::npos)
-        directory = path.substr(0, slash);
+    const std::string directory = parent_directory(path);
     const UniqueFd fd(::open(directory.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
     if (!fd.valid()) return fail_posix(errno, directory + ": open");
     if (::fsync(fd.get()) != 0) return fail_posix(errno, directory + ": fsync");
@@ -56,14 +51,10 @@ Status write_file_atomically(const std::string& path, std::string_view content, 
     std::string temporary = path + ".XXXXXX";
     const UniqueFd fd(::mkostemp(temporary.data(), O_CLOEXEC));
     if (!fd.valid()) return fail_posix(errno, temporary + ": create");
-    Status filled = fill(fd.get(), content, mode, flush, temporary);
-    if (filled && ::rename(temporary.c_str(), path.c_str()) != 0) {
-        filled = fail_posix(errno, path + ": rename");
-    }
-    if (!filled) {
-        ::unlink(temporary.c_str());
-        return filled;
-    }
+    TemporaryFile file(temporary);
+    CFSGATE_TRY(fill(fd.get(), content, mode, flush, temporary));
+    if (!file.rename_to(path, TemporaryFile::Existing::Replace))
+        return fail_posix(errno, path + ": rename");
     return flush == Flush::Yes ? flush_directory_of(path) : Status{};
 }
 

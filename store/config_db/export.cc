@@ -4,10 +4,9 @@
 #include <unistd.h>
 
 #include <cerrno>
-#include <cstdio>
 #include <cstdlib>
-#include <filesystem>
 
+#include "store/base/temporary_file.h"
 #include "store/base/unique_fd.h"
 #include "store/config_db/config_db.h"
 #include "store/config_db/copy_writer.h"
@@ -53,64 +52,12 @@ Status check_absent(const std::string& file) {
     return {};
 }
 
-/// A new file beside the target; it goes away unless it was published.
-class TemporaryFile {
-public:
-    static Result<TemporaryFile> create_beside(const std::string& target) {
-        std::string path = target + ".tmp-XXXXXX";
-        UniqueFd fd(::mkostemp(path.data(), O_CLOEXEC));
-        if (!fd.valid()) return fail_file(errno, "cannot create " + path);
-        TemporaryFile file(std::move(path), std::move(fd));
-        if (::fchmod(file.fd_.get(), kFileMode) != 0) return fail_file(errno, file.path_);
-        return file;
-    }
-
-    TemporaryFile(TemporaryFile&& other) noexcept
-        : path_(std::exchange(other.path_, {})), fd_(std::move(other.fd_)) {}
-    TemporaryFile& operator=(TemporaryFile&&) = delete;
-    ~TemporaryFile() {
-        if (!path_.empty()) ::unlink(path_.c_str());
-    }
-
-    const std::string& path() const { return path_; }
-
-    Status publish_as(const std::string& target) {
-        if (::fsync(fd_.get()) != 0) return fail_file(errno, "cannot sync " + path_);
-        CFSGATE_TRY(rename_to(target));
-        path_.clear();
-        return sync_directory_of(target);
-    }
-
-private:
-    TemporaryFile(std::string path, UniqueFd fd) : path_(std::move(path)), fd_(std::move(fd)) {}
-
-    /// Never replaces a file that came into being in the meantime.
-    Status rename_to(const std::string& target) {
-        if (::renameat2(AT_FDCWD, path_.c_str(), AT_FDCWD, target.c_str(), RENAME_NOREPLACE) == 0) {
-            return {};
-        }
-        // Not every file system knows the flag; those that do not (NFS) know hard links.
-        const bool is_unknown = errno == EINVAL || errno == ENOSYS;
-        if (!is_unknown || ::link(path_.c_str(), target.c_str()) != 0) {
-            return fail_file(errno, "cannot create " + target);
-        }
-        ::unlink(path_.c_str());
-        return {};
-    }
-
-    static Status sync_directory_of(const std::string& target) {
-        auto directory = std::filesystem::path(target).parent_path().string();
-        if (directory.empty()) directory = ".";
-        const UniqueFd fd(::open(directory.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
-        if (!fd.valid() || ::fsync(fd.get()) != 0) {
-            return fail_file(errno, "cannot sync " + directory);
-        }
-        return {};
-    }
-
-    std::string path_;
-    UniqueFd fd_;
-};
+Status sync_directory_of(const std::string& file) {
+    const std::string directory = parent_directory(file);
+    const UniqueFd fd(::open(directory.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+    if (!fd.valid() || ::fsync(fd.get()) != 0) return fail_file(errno, "cannot sync " + directory);
+    return {};
+}
 
 std::int64_t bit_pattern(std::uint64_t value) { return static_cast<std::int64_t>(value); }
 
@@ -180,9 +127,16 @@ Inode header_row(const TreeHead& head) {
 Status write_config_db(const std::string& file, const TreeHead& head, const RowSource& entries,
                        std::string_view lineage) {
     CFSGATE_TRY(check_absent(file));
-    auto temporary = CFSGATE_TRY(TemporaryFile::create_beside(file));
-    CFSGATE_TRY(fill_database(temporary.path(), head, entries, lineage));
-    return temporary.publish_as(file);
+    std::string path = file + ".tmp-XXXXXX";
+    const UniqueFd fd(::mkostemp(path.data(), O_CLOEXEC));
+    if (!fd.valid()) return fail_file(errno, "cannot create " + path);
+    TemporaryFile temporary(path);
+    if (::fchmod(fd.get(), kFileMode) != 0) return fail_file(errno, path);
+    CFSGATE_TRY(fill_database(path, head, entries, lineage));
+    if (::fsync(fd.get()) != 0) return fail_file(errno, "cannot sync " + path);
+    if (!temporary.rename_to(file, TemporaryFile::Existing::Keep))
+        return fail_file(errno, "cannot create " + file);
+    return sync_directory_of(file);
 }
 
 Status write_config_db(const std::string& file, const ConfigDb& tree) {

@@ -10,13 +10,13 @@
 #include <algorithm>
 #include <array>
 #include <cerrno>
-#include <cstdio>
 #include <cstdlib>
 #include <cstring>
 #include <memory>
 #include <utility>
 
 #include "store/base/files.h"
+#include "store/base/temporary_file.h"
 
 namespace cfsgate::store {
 namespace {
@@ -30,38 +30,18 @@ Result<FileIdentity> identity_of(int directory, const char* name, int flags,
     return FileIdentity{makedev(info.stx_dev_major, info.stx_dev_minor), info.stx_ino};
 }
 
-/// Removes a file that did not get its name.
-class Temporary {
-public:
-    explicit Temporary(std::string path) : path_(std::move(path)) {}
-    ~Temporary() {
-        if (!path_.empty()) ::unlink(path_.c_str());
-    }
-    Temporary(const Temporary&) = delete;
-    Temporary& operator=(const Temporary&) = delete;
-
-    const std::string& path() const { return path_; }
-    Status rename_to(const std::string& path) {
-        if (std::rename(path_.c_str(), path.c_str()) != 0) return fail_posix(errno, path);
-        path_.clear();
-        return {};
-    }
-
-private:
-    std::string path_;
-};
-
 Status make_as(const std::string& temporary_path, const std::string& directory,
                const std::string& name,
                const std::function<Status(int fd, const std::string& path)>& write) {
-    Temporary file(temporary_path);
+    TemporaryFile file(temporary_path);
     {
         // An earlier attempt may have left a file whose flush has failed.
-        const UniqueFd fd = CFSGATE_TRY(create_file(file.path()));
-        CFSGATE_TRY(write(fd.get(), file.path()));
-        CFSGATE_TRY(sync_data(fd.get(), file.path()));
+        const UniqueFd fd = CFSGATE_TRY(create_file(temporary_path));
+        CFSGATE_TRY(write(fd.get(), temporary_path));
+        CFSGATE_TRY(sync_data(fd.get(), temporary_path));
     }
-    CFSGATE_TRY(file.rename_to(directory + "/" + name));
+    const std::string path = directory + "/" + name;
+    if (!file.rename_to(path, TemporaryFile::Existing::Replace)) return fail_posix(errno, path);
     return sync_directory(directory);
 }
 

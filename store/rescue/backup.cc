@@ -8,11 +8,11 @@
 #include <algorithm>
 #include <cerrno>
 #include <charconv>
-#include <cstdio>
 #include <utility>
 
 #include "store/base/build_version.h"
 #include "store/base/bytes.h"
+#include "store/base/temporary_file.h"
 #include "store/files/file_io.h"
 #include "store/model/corosync_conf.h"
 #include "store/model/digest.h"
@@ -131,66 +131,6 @@ Result<std::string> encode_tree(BackupHeader& header, const ReadView& view,
     return out.take();
 }
 
-std::string parent_directory(const std::string& path) {
-    const std::size_t slash = path.rfind('/');
-    if (slash == std::string::npos) return ".";
-    return slash == 0 ? "/" : path.substr(0, slash);
-}
-
-/// A new file under its temporary name; it goes away unless it was published.
-class NewFile {
-public:
-    static Result<std::unique_ptr<NewFile>> create(const BackupTarget& target) {
-        UniqueFd fd =
-            CFSGATE_TRY(open_file(target.temporary, O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW));
-        return std::unique_ptr<NewFile>(new NewFile(target, std::move(fd)));
-    }
-    ~NewFile() {
-        if (!published_) ::unlink(target_.temporary.c_str());
-    }
-    NewFile(const NewFile&) = delete;
-    NewFile& operator=(const NewFile&) = delete;
-
-    Status append(std::string_view bytes) {
-        CFSGATE_TRY(write_all(fd_.get(), bytes, offset_, target_.file));
-        offset_ += bytes.size();
-        return {};
-    }
-    Status publish() {
-        if (::fchmod(fd_.get(), 0600) != 0) return fail_posix(errno, target_.file);
-        CFSGATE_TRY(sync_data(fd_.get(), target_.file));
-        CFSGATE_TRY(rename());
-        published_ = true;
-        return sync_directory(parent_directory(target_.file));
-    }
-
-private:
-    NewFile(const BackupTarget& target, UniqueFd fd) : target_(target), fd_(std::move(fd)) {}
-
-    /// Never takes the place of a file that came into being meanwhile.
-    Status rename() {
-        const char* from = target_.temporary.c_str();
-        const char* to = target_.file.c_str();
-        if (target_.replace) {
-            if (std::rename(from, to) == 0) return {};
-            return fail_posix(errno, target_.file);
-        }
-        if (::renameat2(AT_FDCWD, from, AT_FDCWD, to, RENAME_NOREPLACE) == 0) return {};
-        // Not every file system knows the flag; those that do not (NFS) know hard links.
-        const bool unknown = errno == EINVAL || errno == ENOSYS;
-        if (unknown && ::link(from, to) == 0) {
-            ::unlink(from);
-            return {};
-        }
-        return fail_posix(errno, target_.file);
-    }
-
-    const BackupTarget& target_;
-    UniqueFd fd_;
-    std::uint64_t offset_ = 0;
-    bool published_ = false;
-};
-
 Status check_absent(const BackupTarget& target) {
     struct stat info{};
     if (::lstat(target.file.c_str(), &info) != 0) return {};
@@ -213,14 +153,21 @@ Result<std::string> encode_backup(BackupHeader& header, const ReadView& view) {
 
 Status save_backup(const BackupTarget& target, std::string_view bytes) {
     CFSGATE_TRY(check_absent(target));
-    const auto file = CFSGATE_TRY(NewFile::create(target));
+    const UniqueFd fd =
+        CFSGATE_TRY(open_file(target.temporary, O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW));
+    TemporaryFile file(target.temporary);
     for (std::size_t done = 0; done < bytes.size();) {
         const std::string_view chunk = bytes.substr(done, kBackupChunkBytes);
-        CFSGATE_TRY(file->append(chunk));
+        CFSGATE_TRY(write_all(fd.get(), chunk, done, target.file));
         done += chunk.size();
         if (target.progress) CFSGATE_TRY(target.progress(done, bytes.size()));
     }
-    return file->publish();
+    if (::fchmod(fd.get(), 0600) != 0) return fail_posix(errno, target.file);
+    CFSGATE_TRY(sync_data(fd.get(), target.file));
+    using Existing = TemporaryFile::Existing;
+    if (!file.rename_to(target.file, target.replace ? Existing::Replace : Existing::Keep))
+        return fail_posix(errno, target.file);
+    return sync_directory(parent_directory(target.file));
 }
 
 Result<BackupHeader> write_backup(const BackupTarget& target, BackupHeader header,
