@@ -48,10 +48,7 @@ using RowSink = std::function<Status(const Inode&, std::string_view content)>;
 using RowSource = std::function<Status(const RowSink&)>;
 
 /// Writes a database that must not exist yet, mode 0600, by temporary file and rename, synced.
-/// `entries` is called once, and not after the file is complete. Errors: Exists, NoSpace,
-/// InputOutput; those of `entries`.
-Status write_config_db(const std::string& file, const TreeHead& head, const RowSource& entries,
-                       std::string_view lineage = {});
+/// Errors: Exists, NoSpace, InputOutput.
 Status write_config_db(const std::string& file, const ConfigDb& tree);
 
 }  // namespace cfsgate::store

@@ -100,6 +100,13 @@ Result<sqlite::Database> open_own_copy(const std::string& file) {
     return database;
 }
 
+RowSource rows_of(const std::vector<Entry>& entries) {
+    return [&entries](const RowSink& sink) -> Status {
+        for (const Entry& entry : entries) CFSGATE_TRY(sink(entry.inode, entry.content));
+        return {};
+    };
+}
+
 Status fill_copy_tables(sqlite3* database, const TreeHead& head, const RowSource& entries,
                         std::string_view lineage, const std::string& what) {
     CFSGATE_TRY(sqlite::execute(
@@ -157,11 +164,7 @@ Status CopyWriter::write_rows(const TreeHead& head, const std::vector<Entry>& ch
             sqlite3_reset(statement.get());
         }
     }
-    const auto entries = [&](const RowSink& sink) -> Status {
-        for (const Entry& entry : changed) CFSGATE_TRY(sink(entry.inode, entry.content));
-        return {};
-    };
-    return put_copy_rows(database_.get(), head, entries, what_);
+    return put_copy_rows(database_.get(), head, rows_of(changed), what_);
 }
 
 Status CopyWriter::set_lineage(const TreeHead& head, std::string_view lineage) {

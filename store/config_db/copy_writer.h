@@ -13,6 +13,9 @@
 
 namespace cfsgate::store {
 
+/// Borrows `entries`.
+RowSource rows_of(const std::vector<Entry>& entries);
+
 /// Fills the empty table `tree`, and adds `cfsgate_base` and, with a lineage, `cfsgate_lineage`.
 Status fill_copy_tables(sqlite3* database, const TreeHead& head, const RowSource& entries,
                         std::string_view lineage, const std::string& what);

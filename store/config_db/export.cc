@@ -70,26 +70,25 @@ void bind_content(sqlite3_stmt* insert, std::string_view content) {
     }
 }
 
-Status insert_rows(sqlite3* database, const TreeHead& head, const RowSource& entries,
-                   const std::string& what) {
+Status insert_rows(sqlite3* database, const ConfigDb& tree, const std::string& what) {
     const auto insert = CFSGATE_TRY(sqlite::prepare(database, kInsert, what));
-    CFSGATE_TRY(insert_row(insert.get(), header_row(head), {}, what));
-    return entries([&](const Inode& inode, std::string_view content) -> Status {
-        if (inode.number == kRootInode) return {};
-        return insert_row(insert.get(), inode, content, what);
-    });
+    CFSGATE_TRY(insert_row(insert.get(), header_row(tree.head), {}, what));
+    for (const auto& [inode, content] : tree.entries) {
+        if (inode.number != kRootInode) CFSGATE_TRY(insert_row(insert.get(), inode, content, what));
+    }
+    return {};
 }
 
-Status fill_database(const std::string& file, const TreeHead& head, const RowSource& entries,
-                     std::string_view lineage) {
+Status fill_database(const std::string& file, const ConfigDb& tree) {
     const std::string what = "cannot write " + file;
     const auto database = CFSGATE_TRY(sqlite::open(file, SQLITE_OPEN_READWRITE, what));
     // Nothing to roll back to: a half-written file is never published.
     CFSGATE_TRY(sqlite::execute(database.get(), "PRAGMA journal_mode = OFF", what));
     CFSGATE_TRY(sqlite::execute(database.get(), "BEGIN", what));
     CFSGATE_TRY(create_tree_table(database.get(), what));
-    CFSGATE_TRY(lineage.empty() ? insert_rows(database.get(), head, entries, what)
-                                : fill_copy_tables(database.get(), head, entries, lineage, what));
+    CFSGATE_TRY(tree.lineage.empty() ? insert_rows(database.get(), tree, what)
+                                     : fill_copy_tables(database.get(), tree.head,
+                                                        rows_of(tree.entries), tree.lineage, what));
     return sqlite::execute(database.get(), "COMMIT", what);
 }
 
@@ -124,27 +123,18 @@ Inode header_row(const TreeHead& head) {
     return header;
 }
 
-Status write_config_db(const std::string& file, const TreeHead& head, const RowSource& entries,
-                       std::string_view lineage) {
+Status write_config_db(const std::string& file, const ConfigDb& tree) {
     CFSGATE_TRY(check_absent(file));
     std::string path = file + ".tmp-XXXXXX";
     const UniqueFd fd(::mkostemp(path.data(), O_CLOEXEC));
     if (!fd.valid()) return fail_file(errno, "cannot create " + path);
     TemporaryFile temporary(path);
     if (::fchmod(fd.get(), kFileMode) != 0) return fail_file(errno, path);
-    CFSGATE_TRY(fill_database(path, head, entries, lineage));
+    CFSGATE_TRY(fill_database(path, tree));
     if (::fsync(fd.get()) != 0) return fail_file(errno, "cannot sync " + path);
     if (!temporary.rename_to(file, TemporaryFile::Existing::Keep))
         return fail_file(errno, "cannot create " + file);
     return sync_directory_of(file);
-}
-
-Status write_config_db(const std::string& file, const ConfigDb& tree) {
-    const auto entries = [&](const RowSink& sink) -> Status {
-        for (const Entry& entry : tree.entries) CFSGATE_TRY(sink(entry.inode, entry.content));
-        return {};
-    };
-    return write_config_db(file, tree.head, entries, tree.lineage);
 }
 
 }  // namespace cfsgate::store

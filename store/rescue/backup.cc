@@ -170,14 +170,6 @@ Status save_backup(const BackupTarget& target, std::string_view bytes) {
     return sync_directory(parent_directory(target.file));
 }
 
-Result<BackupHeader> write_backup(const BackupTarget& target, BackupHeader header,
-                                  const ReadView& view) {
-    CFSGATE_TRY(check_absent(target));
-    const std::string bytes = CFSGATE_TRY(encode_backup(header, view));
-    CFSGATE_TRY(save_backup(target, bytes));
-    return header;
-}
-
 Result<Backup> decode_backup(std::string_view bytes, const std::string& path) {
     const auto damaged = [&](const char* what) { return fail(Errno::Corrupt, path + ": " + what); };
     ByteReader start(bytes);

@@ -68,10 +68,6 @@ Result<std::string> encode_backup(BackupHeader& header, const ReadView& view);
 /// Errors: Exists; NoSpace, InputOutput and what the system says.
 Status save_backup(const BackupTarget& target, std::string_view bytes);
 
-/// Both.
-Result<BackupHeader> write_backup(const BackupTarget& target, BackupHeader header,
-                                  const ReadView& view);
-
 /// Checks the whole of it before anything is believed. Errors: Corrupt, which says what is wrong.
 Result<Backup> decode_backup(std::string_view bytes, const std::string& path);
 /// Checks the header and the size first, so that a large unrelated file is not read into memory.

@@ -159,9 +159,8 @@ private:
     Result<json> write_tree(const std::string& file, bool as_database) {
         const auto view = CFSGATE_TRY(store_->read());
         if (as_database) {
-            CFSGATE_TRY(store::write_config_db(file, view->head(), [&](const store::RowSink& sink) {
-                return view->for_each(sink);
-            }));
+            CFSGATE_TRY(store::write_config_db(
+                file, {view->head(), CFSGATE_TRY(store::copy_entries(*view))}));
             CFSGATE_TRY(store::mark_as_known(places_.state, file));
             return json::object();
         }
@@ -169,8 +168,8 @@ private:
         header.time = clock_.now;
         header.file_system = store_->file_system_id();
         header.node = "n1";
-        CFSGATE_TRY(store::write_backup({file, store::temporary_beside(file), true, {}},
-                                        std::move(header), *view));
+        const std::string bytes = CFSGATE_TRY(store::encode_backup(header, *view));
+        CFSGATE_TRY(store::save_backup({file, store::temporary_beside(file), true, {}}, bytes));
         return json::object();
     }
 

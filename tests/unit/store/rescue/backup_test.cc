@@ -38,8 +38,9 @@ protected:
         header.file_system = store->file_system_id();
         header.former = {17};
         header.node = "old";
-        return write_backup({target, temporary_beside(target), replace, {}}, header,
-                            *take(store->read()));
+        const std::string bytes = CFSGATE_TRY(encode_backup(header, *take(store->read())));
+        CFSGATE_TRY(save_backup({target, temporary_beside(target), replace, {}}, bytes));
+        return header;
     }
     RecoverOptions into(const test::StoreDirectory& directory, const std::string& node = "") const {
         RecoverOptions options;
@@ -100,10 +101,10 @@ TEST_F(BackupTest, WhereItFailsNothingIsLeft) {
     BackupTarget stopped{target, temporary_beside(target), false, [](std::uint64_t, std::uint64_t) {
                              return Status(fail(Errno::Interrupted, "stop"));
                          }};
-    EXPECT_FALSE(write_backup(stopped, {}, *take(store->read())));
+    EXPECT_FALSE(save_backup(stopped, "bytes"));
     EXPECT_TRUE(std::filesystem::is_empty(folder.path()));
     stopped = {folder.file("nowhere/backup"), folder.file("nowhere/temporary"), false, {}};
-    const auto failed = write_backup(stopped, {}, *take(store->read()));
+    const auto failed = save_backup(stopped, "bytes");
     ASSERT_FALSE(failed);
     EXPECT_EQ(failed.error().code, Errno::NotFound);
 }
