@@ -134,7 +134,7 @@ int print_recover(const Arguments& arguments, const store::BackupHeader& header,
 Status make_room(const Arguments& arguments, store::RecoverOptions& options) {
     const std::string& state = arguments.state;
     const bool config_db =
-        CFSGATE_TRY(store::look_at_config_db(state)) != store::ConfigDbState::Missing;
+        CFSGATE_TRY(store::survey_config_db(state)).change != store::ConfigDbChange::Missing;
     options.files.push_back(CFSGATE_TRY(store::mark_of_config_db(state)));
     if (arguments.has(kReplace)) {
         options.aside = "store-" + store::folder_time(std::time(nullptr));

@@ -95,12 +95,6 @@ Result<ConfigDb> read_surveyed_config_db(const std::string& directory,
     return tree;
 }
 
-Result<ConfigDbState> look_at_config_db(const std::string& directory) {
-    const ConfigDbChange change = CFSGATE_TRY(survey_config_db(directory)).change;
-    if (change == ConfigDbChange::Missing) return ConfigDbState::Missing;
-    return change == ConfigDbChange::None ? ConfigDbState::Known : ConfigDbState::Unknown;
-}
-
 Result<std::pair<std::string, std::string>> mark_of_config_db(const std::string& directory) {
     const ConfigDbRecord record = CFSGATE_TRY(record_of_present_file(directory, false));
     return std::pair(std::string(kConfigDbRecordName), record.encode());

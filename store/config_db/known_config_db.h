@@ -40,14 +40,6 @@ Result<ConfigDbSurvey> survey_config_db(const std::string& directory);
 Result<ConfigDb> read_surveyed_config_db(const std::string& directory,
                                          const ConfigDbSurvey& survey);
 
-enum class ConfigDbState : std::uint8_t {
-    Missing,
-    Known,    ///< holds nothing that a start must apply
-    Unknown,  ///< edited or replaced
-};
-/// A summary of survey_config_db().
-Result<ConfigDbState> look_at_config_db(const std::string& directory);
-
 /// From now on the present config.db is known; where there is none, none is. It is somebody else's
 /// file, so it is never overwritten. Errors: NoSpace, InputOutput.
 Status remember_config_db(const std::string& directory);

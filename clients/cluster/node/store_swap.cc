@@ -91,8 +91,8 @@ Result<store::MemoryTree> read_own_tree(const Arguments& arguments) {
     if (store::exchange_is_under_way(arguments.state)) CFSGATE_TRY(lock(arguments));
     OfflineTree offline = read_state(arguments);
     if (offline.error.code == kInUse) return fail(Errno::Busy, offline.error.text);
-    const auto database = CFSGATE_TRY(store::look_at_config_db(arguments.state));
-    if (database == store::ConfigDbState::Unknown) {
+    const auto change = CFSGATE_TRY(store::survey_config_db(arguments.state)).change;
+    if (change != store::ConfigDbChange::Missing && change != store::ConfigDbChange::None) {
         return fail(Errno::Invalid, store::config_db_path(arguments.state) +
                                         " has data that the daemon has not imported yet");
     }

@@ -144,7 +144,8 @@ TEST_F(ConfigDbKeeperTest, SomebodyElsesConfigDbStays) {
     end(std::move(keeper));
     EXPECT_EQ(fs::file_size(config_db), 18U);
     EXPECT_FALSE(has_copy());
-    EXPECT_EQ(store::look_at_config_db(directory.path()).value(), store::ConfigDbState::Unknown);
+    EXPECT_NE(store::survey_config_db(directory.path()).value().change,
+              store::ConfigDbChange::None);
 }
 
 TEST_F(ConfigDbKeeperTest, ARenamedCopyOfTheCurrentGenerationIsAReplacement) {

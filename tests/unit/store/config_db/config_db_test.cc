@@ -723,7 +723,7 @@ TEST_F(KnownConfigDbTest, AFileThatCannotBeReadIsKnownByItsSizeAndTime) {
     ASSERT_TRUE(write_copy(1, "one"));
     std::filesystem::create_directory(file_ + "-wal");  // reading it fails
     ASSERT_TRUE(remember_config_db(directory_.path()));
-    EXPECT_EQ(look_at_config_db(directory_.path()).value(), ConfigDbState::Known);
+    EXPECT_EQ(survey_config_db(directory_.path()).value().change, ConfigDbChange::None);
 }
 
 }  // namespace
