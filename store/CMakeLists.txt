@@ -72,7 +72,6 @@ add_library(cfsgate_config_db STATIC
   config_db/record.cc
   config_db/startup_choice.cc
   config_db/shared_index.cc
-  config_db/tree_check.cc
   config_db/wal.cc)
 target_link_libraries(cfsgate_config_db PUBLIC cfsgate_model PRIVATE PkgConfig::SQLITE3)
 

@@ -4,14 +4,16 @@
 #include <limits>
 #include <optional>
 #include <string_view>
+#include <utility>
 
+#include "store/base/quoting.h"
 #include "store/config_db/config_db.h"
 #include "store/config_db/live_database.h"
 #include "store/config_db/sqlite.h"
-#include "store/config_db/tree_check.h"
 #include "store/config_db/tree_table.h"
 #include "store/model/limits.h"
 #include "store/model/name.h"
+#include "store/model/tree_shape.h"
 
 namespace cfsgate::store {
 namespace {
@@ -28,6 +30,54 @@ std::string name_of(Column column) { return kColumnNames[static_cast<std::size_t
 
 constexpr const char* kSelect =
     "SELECT inode, parent, version, writer, mtime, type, name, data FROM tree";
+
+constexpr std::size_t kListedMax = 20;
+constexpr std::size_t kPrintedBytesMax = 80;
+
+/// A row's name in quotes, escaped and shortened.
+std::string quoted_name(std::string_view name) {
+    const char* const end = name.size() > kPrintedBytesMax ? "...'" : "'";
+    return "'" + printable(name.substr(0, kPrintedBytesMax)) + end;
+}
+
+std::string row_name(InodeNumber inode, std::string_view name) {
+    return "inode " + std::to_string(inode.value()) + " " + quoted_name(name);
+}
+
+/// Collects the faults of a database, so that all of them can be repaired at once.
+class Problems {
+public:
+    void add(std::string_view row, std::string_view why) {
+        if (++count_ > kListedMax) return;
+        if (!listed_.empty()) listed_.append("; ");
+        listed_.append(row).append(": ").append(why);
+    }
+
+    /// Errors: Corrupt, with the first faults, if any was added.
+    Status finish(const std::string& file) const {
+        if (count_ == 0) return {};
+        std::string detail = file + ": " + listed_;
+        if (count_ > kListedMax) detail += "; and " + std::to_string(count_ - kListedMax) + " more";
+        return fail(Errno::Corrupt, std::move(detail));
+    }
+
+private:
+    std::string listed_;
+    std::size_t count_ = 0;
+};
+
+/// Adds the faults of `tree` (tree_shape.h), as if its version were `head`.
+void check_tree(const ConfigDb& tree, Version head, Problems& problems) {
+    TreeShape shape;
+    for (const Entry& entry : tree.entries) shape.add(entry.inode);
+    for (const TreeFault& fault : shape.faults(head)) {
+        // The reader has judged each row by itself already.
+        if (fault.kind < TreeFault::Kind::Place && fault.kind != TreeFault::Kind::Number) continue;
+        if (fault.is_inherited) continue;
+        const Inode& inode = shape.inode(fault.entry);
+        problems.add(row_name(inode.number, inode.name), fault.what);
+    }
+}
 
 Status check_table(sqlite3* database, const std::string& file) {
     auto table = CFSGATE_TRY(sqlite::prepare(
@@ -67,7 +117,7 @@ public:
     /// Nothing for a row whose inode is not a number.
     std::optional<Entry> read() {
         if (type_of(kInode) != SQLITE_INTEGER) {
-            row_name_ = "a row named '" + printable(text_of(row_, kName)) + "'";
+            row_name_ = "a row named " + quoted_name(text_of(row_, kName));
             refuse("the inode is not an integer");
             return std::nullopt;
         }
