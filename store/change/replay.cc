@@ -8,11 +8,6 @@
 #include "store/tree/lock_leases.h"
 
 namespace cfsgate::store {
-namespace {
-
-constexpr std::uint64_t kRecordsMax = 1000;  // in one transaction
-
-}  // namespace
 
 Result<InodeNumber> replay_operation(WritableTree& tree, const JournalRecord& record) {
     // The daemon's own start after this. And what was applied once is not judged again: the guest
@@ -48,38 +43,6 @@ Result<std::optional<InodeNumber>> replay_next(WritableTree& tree, std::string_v
     }
     tree.set_journal(sequence);
     return entry;
-}
-
-Result<Replay> Replay::begin(OpenTree open, Commits commits, std::uint64_t bytes_max) {
-    Replay replay(std::move(open), commits, bytes_max);
-    replay.tree_ = CFSGATE_TRY(replay.open_());
-    return replay;
-}
-
-Status Replay::add(std::string_view payload) {
-    const bool much = uncommitted_ >= kRecordsMax || uncommitted_bytes_ >= bytes_max_;
-    if (much && commits_ == Commits::Often) {
-        CFSGATE_TRY(commit());
-        tree_ = CFSGATE_TRY(open_());
-    }
-    CFSGATE_TRY(replay_next(*tree_, payload));
-    ++count_;
-    ++uncommitted_;
-    uncommitted_bytes_ += payload.size();
-    return {};
-}
-
-Status Replay::commit() {
-    CFSGATE_TRY(tree_->commit());
-    uncommitted_ = 0;
-    uncommitted_bytes_ = 0;
-    return {};
-}
-
-Status Replay::finish() {
-    if (uncommitted_ > 0) CFSGATE_TRY(commit());
-    tree_.reset();
-    return {};
 }
 
 }  // namespace cfsgate::store

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "store/history/past_tree.h"
 
+#include "store/change/replay.h"
 #include "store/recovery/rebuild.h"
 
 namespace cfsgate::store {

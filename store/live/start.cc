@@ -9,6 +9,7 @@
 #include <cstdio>
 #include <ctime>
 
+#include "store/change/replay.h"
 #include "store/files/exchange.h"
 #include "store/files/file_io.h"
 #include "store/files/file_sum.h"
@@ -22,6 +23,7 @@ namespace cfsgate::store {
 namespace {
 
 constexpr RecoveryGoal kStartGoal{.loss = Loss::AcceptAfterTrustedTree, .automatic_only = true};
+constexpr std::uint64_t kRecordsPerCommitMax = 1000;
 
 /// One that is being rebuilt.
 std::string new_tree_file(const std::string& directory) {
@@ -195,7 +197,7 @@ Status Start::look_at_trusted_tree() {
         adopt(CFSGATE_TRY(Journal::look_behind(std::move(options), plan.route.upto, log_)));
         tree_is_ahead_ = true;
     }
-    CFSGATE_TRY(replay(survey, plan, Replay::Commits::Once));
+    CFSGATE_TRY(replay(survey, plan, Commits::Once));
     if (!journal) {
         log_->error(
             "journal is corrupt: {}; tree.mdb is intact, so the journal resumes at record {}. The "
@@ -222,7 +224,7 @@ Status Start::make_tree(const std::string& file) {
         if (is_damage(*snapshot.fault)) bad_snapshots_.push_back(snapshot.file);
     }
     if (plan.refusal) return tl::unexpected(explain(plan, survey));
-    CFSGATE_TRY(replay(survey, plan, Replay::Commits::Often));
+    CFSGATE_TRY(replay(survey, plan, Commits::Often));
     return tree_.learn();
 }
 
@@ -255,15 +257,29 @@ Status Start::make_tree_in_memory() {
 }
 
 /// Applies the records that the tree lacks.
-Status Start::replay(const Survey& survey, const RecoveryPlan& plan, Replay::Commits commits) {
-    auto records = CFSGATE_TRY(
-        Replay::begin([this] { return tree_.write(); }, commits, options_.map_bytes / 64));
-    Status done = replay_records(state_.source(), survey.journal, plan.route.upto, records);
-    if (!done && done.error().code == Errno::NotFound) {
-        return tl::unexpected(journal_gap(plan.route.after.value() + records.count() + 1));
-    }
-    replayed_ = records.count();
-    return done;
+Status Start::replay(const Survey& survey, const RecoveryPlan& plan, Commits commits) {
+    auto tree = CFSGATE_TRY(tree_.write());
+    replayed_ = 0;
+    std::uint64_t pending_records = 0;
+    std::uint64_t pending_bytes = 0;
+    const auto apply_one = [&](Sequence, std::string_view payload) -> Status {
+        if (commits == Commits::Often &&
+            (pending_records >= kRecordsPerCommitMax || pending_bytes >= options_.map_bytes / 64)) {
+            CFSGATE_TRY(tree->commit());
+            tree = CFSGATE_TRY(tree_.write());
+            pending_records = pending_bytes = 0;
+        }
+        CFSGATE_TRY(replay_next(*tree, payload));
+        ++replayed_;
+        ++pending_records;
+        pending_bytes += payload.size();
+        return {};
+    };
+    Status done = read_records(options_.directory, state_.store_id(), survey.journal,
+                               tree->journal(), plan.route.upto, apply_one);
+    if (done && pending_records > 0) done = tree->commit();
+    if (done || done.error().code != Errno::NotFound) return done;
+    return tl::unexpected(journal_gap(plan.route.after.value() + replayed_ + 1));
 }
 
 // --- Taking into use ---

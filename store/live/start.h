@@ -13,7 +13,6 @@
 #include "store/base/log.h"
 #include "store/base/result.h"
 #include "store/base/unique_fd.h"
-#include "store/change/replay.h"
 #include "store/files/journal.h"
 #include "store/live/live_state.h"
 #include "store/live/live_tree.h"
@@ -49,6 +48,11 @@ public:
     std::unique_ptr<Journal> take_journal() { return std::move(owned_journal_); }
 
 private:
+    enum class Commits : std::uint8_t {
+        Once,   ///< at the end: until then the tree in the file is unchanged
+        Often,  ///< a transaction does not reuse the pages that it has freed itself
+    };
+
     /// Whether tree.mdb is worth a look, after the state file.
     StartKind judge() const;
     Status look_for_tree();
@@ -63,7 +67,7 @@ private:
     Error explain(const RecoveryPlan& plan, const Survey& survey) const;
     Status make_tree(const std::string& file);
     Status rebuild_tree();
-    Status replay(const Survey& survey, const RecoveryPlan& plan, Replay::Commits commits);
+    Status replay(const Survey& survey, const RecoveryPlan& plan, Commits commits);
     Status write_snapshot(const TreeReader& tree);
     Status begin_journal();
     Status write_journal_on();

@@ -61,14 +61,6 @@ Result<RecoveryPlan> load_planned_base(const PastSource& source, Survey& survey,
     }
 }
 
-Status replay_records(const PastSource& source, const JournalSurvey& journal, Sequence upto,
-                      Replay& replay) {
-    const auto apply_one = [&](Sequence, std::string_view payload) { return replay.add(payload); };
-    CFSGATE_TRY(read_records(source.directory, source.ids.store, journal, replay.tree().journal(),
-                             upto, apply_one));
-    return replay.finish();
-}
-
 Status verify_rebuild(const PastSource& source, Survey survey, Sequence upto) {
     const RecoveryGoal goal{.upto = upto, .automatic_only = true};
     RecoveryPlan plan = plan_recovery(survey, goal);

@@ -5,7 +5,6 @@
 #include <functional>
 
 #include "store/base/result.h"
-#include "store/change/replay.h"
 #include "store/lmdb/environment.h"
 #include "store/recovery/plan.h"
 
@@ -24,11 +23,6 @@ BaseLoader loader_into(const PastSource& source, lmdb::Environment& environment)
 /// again. Returns the last plan; nothing is loaded if it has a refusal. `survey` has no tree.mdb.
 Result<RecoveryPlan> load_planned_base(const PastSource& source, Survey& survey,
                                        const RecoveryGoal& goal, const BaseLoader& load);
-
-/// Applies the records up to `upto` that the tree of `replay` lacks, and commits. Errors: those of
-/// read_records() and Replay::add().
-Status replay_records(const PastSource& source, const JournalSurvey& journal, Sequence upto,
-                      Replay& replay);
 
 /// Verifies the checksums of the base and of every record that a rebuild up to `upto` would use.
 /// Errors: Corrupt if there is no such rebuild; those of reading.

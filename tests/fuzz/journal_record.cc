@@ -12,6 +12,7 @@
 #include "store/files/file_io.h"
 #include "store/rescue/checker.h"
 #include "store/tree/memory_tree.h"
+#include "store/tree/tables.h"
 #include "tests/fuzz/expect.h"
 
 namespace {
