@@ -8,11 +8,11 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include <array>
 #include <cerrno>
 #include <csignal>
 
 #include "store/base/bytes.h"
+#include "store/base/process.h"
 #include "store/files/file_io.h"
 #include "store/model/entry_codec.h"
 #include "store/rescue/checker.h"
@@ -181,27 +181,7 @@ Result<TreeFileProbe> decode(std::string_view bytes, const std::string& path) {
     const int nowhere = ::open("/dev/null", O_WRONLY | O_CLOEXEC);
     if (nowhere >= 0) ::dup2(nowhere, STDERR_FILENO);
     ::alarm(kSecondsMax);
-    std::string bytes = encode(probe_here(path));
-    std::string_view left = bytes;
-    while (!left.empty()) {
-        const ssize_t count = ::write(result, left.data(), left.size());
-        if (count < 0 && errno == EINTR) continue;
-        if (count <= 0) ::_exit(1);
-        left.remove_prefix(static_cast<std::size_t>(count));
-    }
-    ::_exit(0);
-}
-
-Result<std::string> read_to_end(int from) {
-    std::string bytes;
-    std::array<char, 65536> piece{};
-    for (;;) {
-        const ssize_t count = ::read(from, piece.data(), piece.size());
-        if (count < 0 && errno == EINTR) continue;
-        if (count < 0) return fail_posix(errno, "pipe");
-        if (count == 0) return bytes;
-        bytes.append(piece.data(), static_cast<std::size_t>(count));
-    }
+    ::_exit(write_all(result, encode(probe_here(path)), 0, "memory") ? 0 : 1);
 }
 
 }  // namespace
@@ -209,23 +189,17 @@ Result<std::string> read_to_end(int from) {
 Result<TreeFileProbe> probe_tree_file(const std::string& path) {
     struct stat info{};
     if (::stat(path.c_str(), &info) != 0) return fail_posix(errno, path);
-    std::array<int, 2> ends{};
-    if (::pipe2(ends.data(), O_CLOEXEC) != 0) return fail_posix(errno, "pipe");
-    const UniqueFd reading(ends[0]);
-    UniqueFd writing(ends[1]);
+    const UniqueFd result = CFSGATE_TRY(make_memory_file());
     const pid_t child = ::fork();
     if (child < 0) return fail_posix(errno, "fork");
-    if (child == 0) be_the_child(path, writing.get());
-    writing.reset();
-    const auto bytes = read_to_end(reading.get());
+    if (child == 0) be_the_child(path, result.get());
     int status = 0;
     while (::waitpid(child, &status, 0) < 0 && errno == EINTR) {
     }
-    if (!bytes) return tl::unexpected(bytes.error());
     if (!WIFEXITED(status) || WEXITSTATUS(status) != 0) {
         return fail(Errno::Corrupt, path + ": its pages are corrupt and unreadable");
     }
-    return decode(*bytes, path);
+    return decode(read_memory_file(result), path);
 }
 
 }  // namespace cfsgate::store
