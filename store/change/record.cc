@@ -182,9 +182,7 @@ std::string encode_takeover_record(const TakeoverRecord& record,
     }
     out.reserve(bytes);
     out.put(kTakeoverRecord);
-    out.put(record.head.version.value());
-    out.put(record.head.writer.value());
-    out.put(record.head.mtime);
+    put_head(out, record.head);
     out.put(record.time);
     out.put_sized(record.from);
     for (const unsigned char byte : record.index) out.put(std::uint8_t{byte});
@@ -201,9 +199,7 @@ Result<TakeoverRecord> decode_takeover_record(std::string_view bytes) {
         return fail(Errno::BadMessage, "journal record: not a state transfer");
     }
     TakeoverRecord record;
-    record.head.version = Version(in.take<std::uint64_t>());
-    record.head.writer = NodeId(in.take<std::uint32_t>());
-    record.head.mtime = in.take<std::uint32_t>();
+    record.head = take_head(in);
     record.time = in.take<std::uint32_t>();
     record.from = take_sized(in);
     const std::string_view digest = in.take_bytes(record.index.size());

@@ -66,9 +66,7 @@ Status write_snapshot_entries(const std::string& directory, const std::string& n
         file.out().put(kSnapshotFormat);
         file.out().put(header.store_id);
         file.out().put(header.journal.value());
-        file.out().put(header.head.version.value());
-        file.out().put(header.head.writer.value());
-        file.out().put(header.head.mtime);
+        put_head(file.out(), header.head);
         file.out().put(header.entries);
         CFSGATE_TRY(source([&](const Inode& inode, std::string_view content) -> Status {
             put_entry(file.out(), inode, content);
@@ -103,9 +101,7 @@ Result<SnapshotHeader> take_header(ByteReader& in, const std::string& path) {
     SnapshotHeader header;
     header.store_id = in.take<std::uint64_t>();
     header.journal = Sequence(in.take<std::uint64_t>());
-    header.head.version = Version(in.take<std::uint64_t>());
-    header.head.writer = NodeId(in.take<std::uint32_t>());
-    header.head.mtime = in.take<std::uint32_t>();
+    header.head = take_head(in);
     header.entries = in.take<std::uint64_t>();
     if (in.failed()) return fail(Errno::Corrupt, path + ": truncated");
     return header;

@@ -5,6 +5,17 @@
 
 namespace cfsgate::store {
 
+void put_head(ByteWriter& out, const TreeHead& head) {
+    out.put(head.version.value());
+    out.put(head.writer.value());
+    out.put(head.mtime);
+}
+
+TreeHead take_head(ByteReader& in) {
+    return {Version(in.take<std::uint64_t>()), NodeId(in.take<std::uint32_t>()),
+            in.take<std::uint32_t>()};
+}
+
 void put_entry(ByteWriter& out, const Inode& inode, std::string_view content) {
     out.put(inode.number.value());
     out.put(inode.parent.value());

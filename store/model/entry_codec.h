@@ -11,6 +11,10 @@
 
 namespace cfsgate::store {
 
+/// u64 version | u32 writer | u32 mtime
+void put_head(ByteWriter& out, const TreeHead& head);
+TreeHead take_head(ByteReader& in);
+
 void put_entry(ByteWriter& out, const Inode& inode, std::string_view content);
 
 /// Sets `content`, borrowed from the reader's bytes. What does not fit together shows in the reader

@@ -67,9 +67,7 @@ void put_header(ByteWriter& out, const BackupHeader& header) {
     out.put_sized(header.node);
     out.put_sized(header.cluster);
     out.put_sized(program_with_lineage(header));
-    out.put(header.head.version.value());
-    out.put(header.head.writer.value());
-    out.put(header.head.mtime);
+    put_head(out, header.head);
     out.put(header.entries);
     out.put(header.content_bytes);
 }
@@ -91,9 +89,7 @@ BackupHeader take_header(ByteReader& in) {
     header.cluster = take_text(in);
     header.program = take_text(in);
     split_off_lineage(header);
-    header.head.version = Version(in.take<std::uint64_t>());
-    header.head.writer = NodeId(in.take<std::uint32_t>());
-    header.head.mtime = in.take<std::uint32_t>();
+    header.head = take_head(in);
     header.entries = in.take<std::uint64_t>();
     header.content_bytes = in.take<std::uint64_t>();
     return header;

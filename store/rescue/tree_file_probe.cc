@@ -134,9 +134,7 @@ std::string encode(const Result<TreeFileProbe>& probe) {
     }
     out.put(probe->ids.store);
     out.put(probe->ids.file_system);
-    out.put(probe->tree.head().version.value());
-    out.put(probe->tree.head().writer.value());
-    out.put(probe->tree.head().mtime);
+    put_head(out, probe->tree.head());
     out.put(probe->tree.journal().value());
     out.put(static_cast<std::uint64_t>(probe->tree.nodes().size()));
     for (const auto& [number, node] : probe->tree.nodes())
@@ -156,8 +154,7 @@ Result<TreeFileProbe> decode(std::string_view bytes, const std::string& path) {
     TreeFileProbe probe;
     probe.ids.store = in.take<std::uint64_t>();
     probe.ids.file_system = in.take<std::uint64_t>();
-    const TreeHead head{Version(in.take<std::uint64_t>()), NodeId(in.take<std::uint32_t>()),
-                        in.take<std::uint32_t>()};
+    const TreeHead head = take_head(in);
     probe.tree = MemoryTree(head, Sequence(in.take<std::uint64_t>()));
     const auto count = in.take<std::uint64_t>();
     for (std::uint64_t i = 0; i < count && !in.failed(); ++i) {

@@ -7,6 +7,7 @@
 #include "store/base/bytes.h"
 #include "store/base/check.h"
 #include "store/model/digest.h"
+#include "store/model/entry_codec.h"
 #include "store/model/limits.h"
 
 namespace cfsgate::store {
@@ -62,9 +63,7 @@ tl::unexpected<Error> corrupt_inode(InodeNumber number, const char* what) {
 std::string encode_state(const TreeState& state) {
     ByteWriter out;
     out.reserve(kStateBytes);
-    out.put(state.head.version.value());
-    out.put(state.head.writer.value());
-    out.put(state.head.mtime);
+    put_head(out, state.head);
     out.put(state.usage.entries);
     out.put(state.usage.content_bytes);
     out.put(state.journal.value());
@@ -74,9 +73,7 @@ std::string encode_state(const TreeState& state) {
 Result<TreeState> decode_state(std::string_view bytes) {
     ByteReader in(bytes);
     TreeState state;
-    state.head.version = Version(in.take<std::uint64_t>());
-    state.head.writer = NodeId(in.take<std::uint32_t>());
-    state.head.mtime = in.take<std::uint32_t>();
+    state.head = take_head(in);
     state.usage.entries = in.take<std::uint64_t>();
     state.usage.content_bytes = in.take<std::uint64_t>();
     state.journal = Sequence(in.take<std::uint64_t>());
