@@ -24,6 +24,7 @@
 #include "store/base/contain.h"
 #include "store/base/mailbox.h"
 #include "store/model/corosync_conf.h"
+#include "store/tree/file_text.h"
 
 namespace cfsgate::replication {
 namespace {
@@ -491,10 +492,7 @@ void Cluster::publish() {
 
 Result<std::string> stored_corosync_conf(const store::Store& store) {
     const auto view = CFSGATE_TRY(store.read());
-    const auto found = view->resolve(kCorosyncConfFile);
-    if (!found && found.error().code == Errno::NotFound) return std::string();
-    const Inode inode = CFSGATE_TRY(view->inode(CFSGATE_TRY(Result<InodeNumber>(found))));
-    return std::string(inode.is_directory() ? "" : CFSGATE_TRY(view->content(inode)));
+    return CFSGATE_TRY(store::file_text(*view, std::string(kCorosyncConfFile))).value_or("");
 }
 
 std::unique_ptr<ClusterSequencer> make_cluster_sequencer(store::Store& store,

@@ -64,7 +64,7 @@ OURS = {
                           "replication/cluster_status.h"],
     "replication/lineage/": ["store/", "replication/core/", "replication/lineage/"],
     "replication/": ["store/base/", "store/model/", "store/store.h", "store/change/apply.h",
-                     "store/tree/lock_leases.h", "replication/"],
+                     "store/tree/lock_leases.h", "store/tree/file_text.h", "replication/"],
     "gateway/file_system/": ["store/base/", "store/model/", "store/store.h",
                              "store/change/apply.h", "store/tree/guests.h",
                              "store/tree/lock_leases.h", "store/tree/change_counters.h",

@@ -8,8 +8,10 @@
 #include <cerrno>
 #include <cstdio>
 #include <filesystem>
+#include <sstream>
 #include <system_error>
 
+#include "store/base/files.h"
 #include "store/files/file_io.h"
 #include "store/files/layout.h"
 #include "store/files/state_file.h"
@@ -71,21 +73,6 @@ std::optional<Marker> read_marker(const std::string& directory) {
     return marker;
 }
 
-bool exists(const std::string& path) {
-    struct stat info{};
-    return ::lstat(path.c_str(), &info) == 0;
-}
-
-std::vector<std::string> lines_of(std::string_view text) {
-    std::vector<std::string> lines;
-    while (!text.empty()) {
-        const std::size_t end = std::min(text.find('\n'), text.size());
-        lines.emplace_back(text.substr(0, end));
-        text.remove_prefix(std::min(end + 1, text.size()));
-    }
-    return lines;
-}
-
 /// Can be done again from any point where it has stopped.
 class Performer {
 public:
@@ -116,11 +103,11 @@ private:
     Status step() const { return before_step_ ? before_step_() : Status{}; }
 
     Status move_out(const std::string& made, const std::string& aside_name) const {
-        const std::string names = CFSGATE_TRY(read_file(made + "/" + kMoveOut));
+        std::istringstream names(CFSGATE_TRY(read_file(made + "/" + kMoveOut)));
         if (aside_name.empty()) return {};
         const std::string aside = directory_ + "/" + aside_name;
         CFSGATE_TRY(move_file(made + "/" + kAside, aside));
-        for (const std::string& name : lines_of(names)) {
+        for (std::string name; std::getline(names, name);) {
             CFSGATE_TRY(move_file(directory_ + "/" + name, aside + "/" + name));
         }
         CFSGATE_TRY(sync_directory(aside));
