@@ -4,55 +4,14 @@
 #include <algorithm>
 #include <array>
 #include <cstdio>
-#include <optional>
+
+#include "store/base/quoting.h"
 
 namespace cfsgate::replication {
 namespace {
 
 constexpr std::string_view kReplacement = "\xef\xbf\xbd";  // U+FFFD
 constexpr std::size_t kLogRoomLeft = 7;
-
-struct Utf8Character {
-    std::uint32_t code = 0;
-    std::size_t bytes = 0;
-};
-
-/// The character at the front of `text`. None for overlong forms, surrogates and what is above
-/// U+10FFFF.
-std::optional<Utf8Character> take_utf8(std::string_view text) {
-    const auto byte = [&](std::size_t at) { return static_cast<unsigned char>(text[at]); };
-    const unsigned char lead = byte(0);
-    if (lead < 0x80) return Utf8Character{lead, 1};
-    struct Length {
-        unsigned char mask, lead;
-        std::uint32_t lowest;
-    };
-    constexpr std::array<Length, 3> kLengths{
-        {{0xe0, 0xc0, 0x80}, {0xf0, 0xe0, 0x800}, {0xf8, 0xf0, 0x10000}}};
-    for (std::size_t more = 1; more <= kLengths.size(); ++more) {
-        const Length& length = kLengths[more - 1];
-        if ((lead & length.mask) != length.lead) continue;
-        if (text.size() <= more) return {};
-        std::uint32_t code = lead & static_cast<unsigned char>(~length.mask);
-        for (std::size_t i = 1; i <= more; ++i) {
-            if ((byte(i) & 0xc0) != 0x80) return {};
-            code = (code << 6) | (byte(i) & 0x3f);
-        }
-        const bool surrogate = code >= 0xd800 && code <= 0xdfff;
-        if (code < length.lowest || surrogate || code > 0x10ffff) return {};
-        return Utf8Character{code, more + 1};
-    }
-    return {};
-}
-
-bool is_utf8(std::string_view text) {
-    while (!text.empty()) {
-        const auto character = take_utf8(text);
-        if (!character) return false;
-        text.remove_prefix(character->bytes);
-    }
-    return true;
-}
 
 /// "\\u" and four digits.
 std::string unicode_escape(std::uint32_t code) {
@@ -103,10 +62,8 @@ std::string to_json_string(std::string_view text) {
     text = text.substr(0, text.find('\0'));
     std::string out = "\"";
     while (!text.empty()) {
-        const auto character = take_utf8(text);
-        const std::size_t bytes = character ? character->bytes : 1;
-        out += character ? json_character(character->code, text.substr(0, bytes))
-                         : std::string(kReplacement);
+        const auto [bytes, code, valid] = first_character(text);
+        out += valid ? json_character(code, text.substr(0, bytes)) : std::string(kReplacement);
         text.remove_prefix(bytes);
     }
     return out + "\"";
@@ -116,8 +73,8 @@ std::string to_log_text(std::string_view text, std::size_t room, std::size_t byt
     const bool utf8 = is_utf8(text);
     std::string out;
     while (!text.empty() && out.size() + kLogRoomLeft < room) {
-        const auto character =
-            utf8 ? *take_utf8(text) : Utf8Character{static_cast<unsigned char>(text[0]), 1};
+        const auto character = utf8 ? first_character(text)
+                                    : Utf8Character{.code = static_cast<unsigned char>(text[0])};
         const std::string written = log_character(character.code, utf8);
         if (out.size() + written.size() > bytes_max) break;
         out += written;

@@ -2,32 +2,9 @@
 #include "store/base/quoting.h"
 
 #include <array>
-#include <cstddef>
 
 namespace cfsgate {
 namespace {
-
-struct Character {
-    std::size_t bytes = 1;
-    char32_t code = 0;
-    bool valid = false;
-};
-
-/// Decodes the first character of a non-empty text.
-Character first_of(std::string_view text) {
-    const auto byte = [&](std::size_t i) { return static_cast<unsigned char>(text[i]); };
-    if (byte(0) < 0x80) return {1, byte(0), true};
-    const std::size_t bytes = byte(0) >= 0xf0 ? 4 : byte(0) >= 0xe0 ? 3 : 2;
-    if (byte(0) < 0xc2 || byte(0) > 0xf4 || text.size() < bytes) return {};
-    char32_t code = byte(0) & (0x7fU >> bytes);
-    for (std::size_t i = 1; i < bytes; ++i) {
-        if ((byte(i) & 0xc0U) != 0x80) return {};
-        code = code << 6U | (byte(i) & 0x3fU);
-    }
-    constexpr std::array<char32_t, 5> kSmallest{0, 0, 0x80, 0x800, 0x10000};
-    const bool surrogate = code >= 0xd800 && code < 0xe000;
-    return {bytes, code, code >= kSmallest.at(bytes) && code <= 0x10ffff && !surrogate};
-}
 
 bool is_harmless(char32_t code) {
     const bool control = code < 0x20 || (code >= 0x7f && code < 0xa0);
@@ -48,8 +25,7 @@ std::string replace_harmful(std::string_view text, const Escape& escape) {
     std::string clean;
     clean.reserve(text.size());
     while (!text.empty()) {
-        Character character = first_of(text);
-        if (!character.valid) character.bytes = 1;
+        const Utf8Character character = first_character(text);
         const std::string_view bytes = text.substr(0, character.bytes);
         if (character.valid && is_harmless(character.code)) {
             clean += bytes;
@@ -63,6 +39,22 @@ std::string replace_harmful(std::string_view text, const Escape& escape) {
 
 }  // namespace
 
+Utf8Character first_character(std::string_view text) {
+    const auto byte = [&](std::size_t i) { return static_cast<unsigned char>(text[i]); };
+    if (byte(0) < 0x80) return {1, byte(0), true};
+    const std::size_t bytes = byte(0) >= 0xf0 ? 4 : byte(0) >= 0xe0 ? 3 : 2;
+    if (byte(0) < 0xc2 || byte(0) > 0xf4 || text.size() < bytes) return {};
+    char32_t code = byte(0) & (0x7fU >> bytes);
+    for (std::size_t i = 1; i < bytes; ++i) {
+        if ((byte(i) & 0xc0U) != 0x80) return {};
+        code = code << 6U | (byte(i) & 0x3fU);
+    }
+    constexpr std::array<char32_t, 5> kSmallest{0, 0, 0x80, 0x800, 0x10000};
+    const bool surrogate = code >= 0xd800 && code < 0xe000;
+    const bool valid = code >= kSmallest.at(bytes) && code <= 0x10ffff && !surrogate;
+    return {valid ? bytes : 1, code, valid};
+}
+
 std::string printable(std::string_view text) {
     return replace_harmful(text, [](std::string& clean, std::string_view bytes, char32_t) {
         for (const char byte : bytes) {
@@ -73,7 +65,7 @@ std::string printable(std::string_view text) {
 
 bool is_utf8(std::string_view text) {
     while (!text.empty()) {
-        const Character character = first_of(text);
+        const Utf8Character character = first_character(text);
         if (!character.valid) return false;
         text.remove_prefix(character.bytes);
     }

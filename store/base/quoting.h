@@ -2,10 +2,20 @@
 // Makes arbitrary bytes, such as file names, safe for a terminal or a shell.
 #pragma once
 
+#include <cstddef>
 #include <string>
 #include <string_view>
 
 namespace cfsgate {
+
+struct Utf8Character {
+    std::size_t bytes = 1;  ///< 1 if it is invalid
+    char32_t code = 0;
+    bool valid = false;  ///< false also for overlong forms, surrogates and codes above U+10FFFF
+};
+
+/// Decodes the first character of a non-empty text.
+Utf8Character first_character(std::string_view text);
 
 bool is_utf8(std::string_view text);
 
