@@ -12,11 +12,10 @@
 namespace cfsgate::replication {
 
 /// Handlers of arriving events, whose order is the same for all members of a ring. Called by dispatch_one()
-/// alone; they may multicast, join and leave, but must not destroy the connection.
+/// alone; they may multicast and join, but must not destroy the connection.
 struct GroupEvents {
     /// The members from here on. `joined`: some of them are new, which may be this process, or all
-    /// of another partition. `left`: who was there and is not any more. A process that leaves is
-    /// told so by a view that it is not in.
+    /// of another partition. `left`: who was there and is not any more.
     std::function<void(std::vector<Member> members, bool joined, std::vector<Member> left)> on_view;
     /// The bytes live until the call returns. Own messages arrive too, at their place.
     std::function<void(Member from, std::string_view bytes)> on_message;

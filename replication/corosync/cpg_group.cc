@@ -11,22 +11,6 @@
 
 namespace cfsgate::replication {
 
-struct CpgGroup::Handle {
-    Handle() = default;
-    ~Handle() {
-        if (open) cpg_finalize(handle);
-    }
-    Handle(const Handle&) = delete;
-    Handle& operator=(const Handle&) = delete;
-
-    static Result<std::unique_ptr<Handle>> connect(CpgGroup* owner);
-
-    cpg_handle_t handle = 0;
-    bool open = false;
-    cpg_name name{};
-    int descriptor = -1;
-};
-
 namespace {
 
 std::vector<Member> to_members(const cpg_address* list, std::size_t count) {
@@ -52,7 +36,10 @@ void CpgGroup::take(const Event& event) noexcept {
     if (failed_ || !contain("receiving CPG messages", event)) failed_ = true;
 }
 
-Result<std::unique_ptr<CpgGroup::Handle>> CpgGroup::Handle::connect(CpgGroup* owner) {
+Result<std::unique_ptr<CpgGroup>> CpgGroup::connect(std::string_view name, GroupEvents events) {
+    if (name.empty() || name.size() >= CPG_MAX_NAME_LENGTH) {
+        return fail(Errno::NameTooLong, "the group name is empty or too long");
+    }
     cpg_model_v1_data_t callbacks{};
     callbacks.cpg_deliver_fn = [](cpg_handle_t from, const cpg_name*, std::uint32_t node,
                                   std::uint32_t pid, void* bytes, std::size_t size) noexcept {
@@ -73,25 +60,16 @@ Result<std::unique_ptr<CpgGroup::Handle>> CpgGroup::Handle::connect(CpgGroup* ow
     };
     // libcpg wants the address of what the structures of all models begin with.
     void* const model = &callbacks;
-    auto made = std::make_unique<Handle>();
-    CFSGATE_TRY(check_corosync(cpg_model_initialize(&made->handle, CPG_MODEL_V1,
-                                                    static_cast<cpg_model_data_t*>(model), owner),
-                               "cpg_model_initialize"));
-    made->open = true;
-    owner->group_.copy(made->name.value, owner->group_.size());
-    made->name.length = static_cast<std::uint32_t>(owner->group_.size() + 1);
-    CFSGATE_TRY(check_corosync(cpg_fd_get(made->handle, &made->descriptor), "cpg_fd_get"));
-    return made;
-}
-
-Result<std::unique_ptr<CpgGroup>> CpgGroup::connect(std::string_view group, GroupEvents events) {
-    if (group.empty() || group.size() >= CPG_MAX_NAME_LENGTH) {
-        return fail(Errno::NameTooLong, "the group name is empty or too long");
-    }
-    std::unique_ptr<CpgGroup> made(new CpgGroup(group, std::move(events)));
-    made->handle_ = CFSGATE_TRY(Handle::connect(made.get()));
+    std::unique_ptr<CpgGroup> made(new CpgGroup(name, std::move(events)));
+    cpg_handle_t handle = 0;
+    CFSGATE_TRY(
+        check_corosync(cpg_model_initialize(&handle, CPG_MODEL_V1,
+                                            static_cast<cpg_model_data_t*>(model), made.get()),
+                       "cpg_model_initialize"));
+    made->handle_ = handle;
+    CFSGATE_TRY(check_corosync(cpg_fd_get(handle, &made->descriptor_), "cpg_fd_get"));
     unsigned int node = 0;
-    CFSGATE_TRY(check_corosync(cpg_local_get(made->handle_->handle, &node), "cpg_local_get"));
+    CFSGATE_TRY(check_corosync(cpg_local_get(handle, &node), "cpg_local_get"));
     made->self_ = {NodeId(node), static_cast<std::uint32_t>(getpid())};
     return made;
 }
@@ -99,26 +77,19 @@ Result<std::unique_ptr<CpgGroup>> CpgGroup::connect(std::string_view group, Grou
 CpgGroup::CpgGroup(std::string_view group, GroupEvents events)
     : group_(group), events_(std::move(events)) {}
 
-int CpgGroup::descriptor() const { return handle_->descriptor; }
-
-CpgGroup::~CpgGroup() = default;
-
-Status CpgGroup::join() {
-    if (left_) {
-        handle_ = CFSGATE_TRY(Handle::connect(this));
-        left_ = false;
-    }
-    return check_corosync(cpg_join(handle_->handle, &handle_->name), "cpg_join");
+CpgGroup::~CpgGroup() {
+    if (handle_) cpg_finalize(*handle_);
 }
 
-Status CpgGroup::leave() {
-    CFSGATE_TRY(check_corosync(cpg_leave(handle_->handle, &handle_->name), "cpg_leave"));
-    left_ = true;
-    return {};
+Status CpgGroup::join() {
+    cpg_name name{};
+    group_.copy(name.value, group_.size());
+    name.length = static_cast<std::uint32_t>(group_.size() + 1);
+    return check_corosync(cpg_join(handle_.value(), &name), "cpg_join");
 }
 
 Status CpgGroup::dispatch_one() {
-    const cs_error_t result = cpg_dispatch(handle_->handle, CS_DISPATCH_ONE_NONBLOCKING);
+    const cs_error_t result = cpg_dispatch(handle_.value(), CS_DISPATCH_ONE_NONBLOCKING);
     if (failed_) return fail(Errno::InputOutput, "an internal error");
     return check_corosync(result, "cpg_dispatch");
 }
@@ -126,7 +97,7 @@ Status CpgGroup::dispatch_one() {
 Status CpgGroup::multicast(std::string_view bytes) {
     // A large message must be one part: libcpg cuts each part on its own.
     const iovec part{const_cast<char*>(bytes.data()), bytes.size()};
-    return check_corosync(cpg_mcast_joined(handle_->handle, CPG_TYPE_AGREED, &part, 1),
+    return check_corosync(cpg_mcast_joined(handle_.value(), CPG_TYPE_AGREED, &part, 1),
                           "cpg_mcast_joined");
 }
 

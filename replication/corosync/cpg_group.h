@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -30,38 +31,34 @@ namespace cfsgate::replication {
 ///     that it knows of, but not one that it had taken just before. Messages that all members of a
 ///     view must have should stay below the limit;
 ///   - pieces are kept per handle of libcpg. Where one handle leaves and joins again, what it had of
-///     a large message meets the rest of another one: garbage, or writes past the end. So join()
-///     after leave() takes a new handle, with a new descriptor.
+///     a large message meets the rest of another one: garbage, or writes past the end. So a
+///     connection joins once, and leaves only by being destroyed.
 ///
 /// Errors:  TryAgain: nothing was done, or will be delivered; call again later. InputOutput:
 ///          corosync is gone; destroy this and connect() anew. Others: the call itself was wrong.
 /// Threads: one at a time, but that one may send while another one is in dispatch_one(), which takes over 1 MiB of stack.
-/// Waits:   for corosync's answer in connect(), join(), leave() and for large messages: as long as
+/// Waits:   for corosync's answer in connect(), join() and for large messages: as long as
 ///          it takes where corosync is stopped by a signal. multicast() of a small one never waits.
 class CpgGroup final : public GroupConnection {
 public:
     /// The largest message that libcpg does not cut: its IPC buffer of 1 MiB less 1 KiB.
     static constexpr std::size_t kWholeBytesMax = (1U << 20) - 1024;
 
-    /// Connects to this node's corosync; does not join yet. The name on the wire is `group` and its
+    /// Connects to this node's corosync; does not join yet. The name on the wire is `name` and its
     /// terminating NUL. Errors: TryAgain while corosync starts, InputOutput where there is none,
     /// NoAccess where it refuses this user.
-    static Result<std::unique_ptr<CpgGroup>> connect(std::string_view group, GroupEvents events);
+    static Result<std::unique_ptr<CpgGroup>> connect(std::string_view name, GroupEvents events);
 
     ~CpgGroup() override;
 
-    /// Readable when dispatch_one() has something to do, also when corosync is gone. Another one
-    /// after each join() that follows a leave().
-    int descriptor() const override;
+    /// Readable when dispatch_one() has something to do, also when corosync is gone.
+    int descriptor() const override { return descriptor_; }
     /// This node and this process, as they were at connect(): a daemon connects after its last fork.
     Member self() const override { return self_; }
 
     /// The first view arrives by on_view, with `joined`. TryAgain also while corosync has not yet
-    /// told the ring of the end of an earlier handle; Exists if joined already. After leave(): events
-    /// that had not been dispatched are dropped, the last view as well.
+    /// told the ring of the end of an earlier handle; Exists if joined already.
     Status join() override;
-    /// The last view, without this process, arrives by on_view. NotFound if not joined.
-    Status leave();
     /// Calls at most one of the events. Errors: TryAgain: there was nothing. InputOutput also after an
     /// exception in an event: what came of it nobody knows, so the member has to begin anew.
     Status dispatch_one() override;
@@ -72,17 +69,15 @@ public:
     Status multicast(std::string_view bytes) override;
 
 private:
-    struct Handle;
-
     CpgGroup(std::string_view group, GroupEvents events);
     template <class Event>
     void take(const Event& event) noexcept;
 
     std::string group_;
     GroupEvents events_;
-    std::unique_ptr<Handle> handle_;
+    std::optional<std::uint64_t> handle_;  ///< libcpg's
+    int descriptor_ = -1;
     Member self_;
-    bool left_ = false;
     bool failed_ = false;  ///< an event has thrown
 };
 

@@ -15,18 +15,6 @@
 
 namespace cfsgate::replication {
 
-struct NodeList::Handle {
-    Handle() = default;
-    ~Handle() {
-        if (open) cmap_finalize(handle);
-    }
-    Handle(const Handle&) = delete;
-    Handle& operator=(const Handle&) = delete;
-
-    cmap_handle_t handle = 0;
-    bool open = false;
-};
-
 namespace {
 
 constexpr std::string_view kNodePrefix = "nodelist.node.";
@@ -139,15 +127,12 @@ Result<std::optional<ConfiguredNode>> read_node(cmap_handle_t handle, unsigned p
 }  // namespace
 
 Result<std::unique_ptr<NodeList>> NodeList::connect(std::function<void()> on_change) {
-    auto handle = std::make_unique<Handle>();
-    CFSGATE_TRY(check_corosync(cmap_initialize(&handle->handle), "cmap_initialize"));
-    handle->open = true;
-    const cmap_handle_t map = handle->handle;
-    int descriptor = -1;
-    CFSGATE_TRY(check_corosync(cmap_fd_get(map, &descriptor), "cmap_fd_get"));
+    std::unique_ptr<NodeList> made(new NodeList(std::move(on_change)));
+    cmap_handle_t map = 0;
+    CFSGATE_TRY(check_corosync(cmap_initialize(&map), "cmap_initialize"));
+    made->handle_ = map;
+    CFSGATE_TRY(check_corosync(cmap_fd_get(map, &made->descriptor_), "cmap_fd_get"));
 
-    std::unique_ptr<NodeList> made(new NodeList(std::move(handle), std::move(on_change)));
-    made->descriptor_ = descriptor;
     const auto notify = [](cmap_handle_t, cmap_track_handle_t, std::int32_t, const char*,
                            cmap_notify_value, cmap_notify_value,
                            void* list) noexcept { static_cast<NodeList*>(list)->changed_ = true; };
@@ -163,13 +148,12 @@ Result<std::unique_ptr<NodeList>> NodeList::connect(std::function<void()> on_cha
     return made;
 }
 
-NodeList::NodeList(std::unique_ptr<Handle> handle, std::function<void()> on_change)
-    : handle_(std::move(handle)), on_change_(std::move(on_change)) {}
-
-NodeList::~NodeList() = default;
+NodeList::~NodeList() {
+    if (handle_) cmap_finalize(*handle_);
+}
 
 Status NodeList::dispatch() {
-    CFSGATE_TRY(check_corosync(cmap_dispatch(handle_->handle, CS_DISPATCH_ALL), "cmap_dispatch"));
+    CFSGATE_TRY(check_corosync(cmap_dispatch(handle_.value(), CS_DISPATCH_ALL), "cmap_dispatch"));
     if (changed_) {
         changed_ = false;
         on_change_();
@@ -178,7 +162,7 @@ Status NodeList::dispatch() {
 }
 
 Result<ClusterConfig> NodeList::read() const {
-    const cmap_handle_t map = handle_->handle;
+    const cmap_handle_t map = handle_.value();
     const Fields fields = CFSGATE_TRY(list_fields(map));
     ClusterConfig config;
     config.cluster_name = CFSGATE_TRY(read_string(map, "totem.cluster_name"));

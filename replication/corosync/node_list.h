@@ -2,8 +2,10 @@
 // Follows the configuration that corosync runs with.
 #pragma once
 
+#include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 
 #include "replication/core/cluster_config.h"
 #include "store/base/result.h"
@@ -36,11 +38,9 @@ public:
     Result<ClusterConfig> read() const;
 
 private:
-    struct Handle;
+    explicit NodeList(std::function<void()> on_change) : on_change_(std::move(on_change)) {}
 
-    NodeList(std::unique_ptr<Handle> handle, std::function<void()> on_change);
-
-    std::unique_ptr<Handle> handle_;
+    std::optional<std::uint64_t> handle_;  ///< libcmap's
     std::function<void()> on_change_;
     int descriptor_ = -1;
     bool changed_ = false;

@@ -13,28 +13,13 @@
 
 namespace cfsgate::replication {
 
-struct QuorumSource::Handles {
-    Handles() = default;
-    ~Handles() {
-        if (votequorum_open) votequorum_finalize(votequorum);
-        if (quorum_open) quorum_finalize(quorum);
-    }
-    Handles(const Handles&) = delete;
-    Handles& operator=(const Handles&) = delete;
-
-    static QuorumSource& owner_of(quorum_handle_t handle) {
-        const void* context = nullptr;
-        quorum_context_get(handle, &context);
-        return *static_cast<QuorumSource*>(const_cast<void*>(context));
-    }
-
-    quorum_handle_t quorum = 0;
-    bool quorum_open = false;
-    votequorum_handle_t votequorum = 0;
-    bool votequorum_open = false;
-};
-
 namespace {
+
+QuorumSource& source_of(quorum_handle_t handle) {
+    const void* context = nullptr;
+    quorum_context_get(handle, &context);
+    return *static_cast<QuorumSource*>(const_cast<void*>(context));
+}
 
 std::optional<QDeviceFlags> to_device_flags(std::uint32_t flags) {
     if ((flags & VOTEQUORUM_INFO_QDEVICE_REGISTERED) == 0) return {};
@@ -66,11 +51,11 @@ Result<std::unique_ptr<QuorumSource>> QuorumSource::connect(OnQuorum on_quorum) 
     // The library makes its table of handles with the first one, without a lock.
     static Mutex mutex;
     const MutexLock lock(mutex);
-    auto handles = std::make_unique<Handles>();
+    std::unique_ptr<QuorumSource> made(new QuorumSource(std::move(on_quorum)));
     quorum_callbacks_t callbacks{};
     callbacks.quorum_notify_fn = [](quorum_handle_t from, std::uint32_t quorate, std::uint64_t,
                                     std::uint32_t count, std::uint32_t* list) noexcept {
-        QuorumSource& source = Handles::owner_of(from);
+        QuorumSource& source = source_of(from);
         const bool taken = contain("handling a quorum notification", [&] {
             std::vector<NodeId> members;
             for (std::uint32_t i = 0; i < count; ++i) members.emplace_back(list[i]);
@@ -79,33 +64,29 @@ Result<std::unique_ptr<QuorumSource>> QuorumSource::connect(OnQuorum on_quorum) 
         source.failed_ = source.failed_ || !taken;
     };
     std::uint32_t type = 0;
-    CFSGATE_TRY(check_corosync(quorum_initialize(&handles->quorum, &callbacks, &type),
-                               "quorum_initialize"));
-    handles->quorum_open = true;
+    quorum_handle_t quorum = 0;
+    CFSGATE_TRY(check_corosync(quorum_initialize(&quorum, &callbacks, &type), "quorum_initialize"));
+    made->quorum_ = quorum;
     if (type != QUORUM_SET) {
         return fail(Errno::NotSupported, "corosync.conf has no quorum provider");
     }
-    CFSGATE_TRY(check_corosync(votequorum_initialize(&handles->votequorum, nullptr),
-                               "votequorum_initialize"));
-    handles->votequorum_open = true;
-    int descriptor = -1;
-    CFSGATE_TRY(check_corosync(quorum_fd_get(handles->quorum, &descriptor), "quorum_fd_get"));
-
-    std::unique_ptr<QuorumSource> made(new QuorumSource(std::move(handles), std::move(on_quorum)));
-    made->descriptor_ = descriptor;
-    const quorum_handle_t quorum = made->handles_->quorum;
+    votequorum_handle_t votequorum = 0;
+    CFSGATE_TRY(
+        check_corosync(votequorum_initialize(&votequorum, nullptr), "votequorum_initialize"));
+    made->votequorum_ = votequorum;
+    CFSGATE_TRY(check_corosync(quorum_fd_get(quorum, &made->descriptor_), "quorum_fd_get"));
     CFSGATE_TRY(check_corosync(quorum_context_set(quorum, made.get()), "quorum_context_set"));
     CFSGATE_TRY(check_corosync(quorum_trackstart(quorum, CS_TRACK_CHANGES), "quorum_trackstart"));
     return made;
 }
 
-QuorumSource::QuorumSource(std::unique_ptr<Handles> handles, OnQuorum on_quorum)
-    : handles_(std::move(handles)), on_quorum_(std::move(on_quorum)) {}
-
-QuorumSource::~QuorumSource() = default;
+QuorumSource::~QuorumSource() {
+    if (votequorum_) votequorum_finalize(*votequorum_);
+    if (quorum_) quorum_finalize(*quorum_);
+}
 
 Status QuorumSource::dispatch() {
-    const cs_error_t result = quorum_dispatch(handles_->quorum, CS_DISPATCH_ALL);
+    const cs_error_t result = quorum_dispatch(quorum_.value(), CS_DISPATCH_ALL);
     for (Notice& notice : std::exchange(notices_, {})) {
         on_quorum_(notice.quorate, std::move(notice.members));
     }
@@ -116,22 +97,22 @@ Status QuorumSource::dispatch() {
 Result<Votes> QuorumSource::votes() const {
     votequorum_info info{};
     const unsigned int this_node = 0;
-    CFSGATE_TRY(check_corosync(votequorum_getinfo(handles_->votequorum, this_node, &info),
+    CFSGATE_TRY(check_corosync(votequorum_getinfo(votequorum_.value(), this_node, &info),
                                "votequorum_getinfo"));
     return to_facts(info);
 }
 
 Status QuorumSource::expect(std::uint32_t votes) const {
-    return check_corosync(votequorum_setexpected(handles_->votequorum, votes),
+    return check_corosync(votequorum_setexpected(votequorum_.value(), votes),
                           "votequorum_setexpected");
 }
 
 Status QuorumSource::weigh(std::uint32_t votes) const {
     votequorum_info info{};
     const unsigned int this_node = 0;
-    CFSGATE_TRY(check_corosync(votequorum_getinfo(handles_->votequorum, this_node, &info),
+    CFSGATE_TRY(check_corosync(votequorum_getinfo(votequorum_.value(), this_node, &info),
                                "votequorum_getinfo"));
-    return check_corosync(votequorum_setvotes(handles_->votequorum, info.node_id, votes),
+    return check_corosync(votequorum_setvotes(votequorum_.value(), info.node_id, votes),
                           "votequorum_setvotes");
 }
 

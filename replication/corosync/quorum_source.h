@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <vector>
 
 #include "replication/cluster_states.h"
@@ -44,15 +45,15 @@ public:
     Status weigh(std::uint32_t votes) const;
 
 private:
-    struct Handles;
     struct Notice {
         bool quorate = false;
         std::vector<NodeId> members;
     };
 
-    QuorumSource(std::unique_ptr<Handles> handles, OnQuorum on_quorum);
+    explicit QuorumSource(OnQuorum on_quorum) : on_quorum_(std::move(on_quorum)) {}
 
-    std::unique_ptr<Handles> handles_;
+    std::optional<std::uint64_t> quorum_;      ///< libquorum's handle
+    std::optional<std::uint64_t> votequorum_;  ///< libvotequorum's handle
     OnQuorum on_quorum_;
     int descriptor_ = -1;
     std::vector<Notice> notices_;  ///< arrived during a dispatch()

@@ -109,7 +109,7 @@ private:
         quorum_ = std::move(*quorum);
         nodes_ = std::move(*nodes);
         std::printf("connected %u/%u\n", group_->self().node.value(), group_->self().pid);
-        joining_ = true;
+        joining_ = !has_left_;
     }
 
     void join() {
@@ -166,10 +166,10 @@ private:
         } else if (!group_) {
             std::printf("failed not connected\n");
         } else if (verb == "leave") {
-            if (const Status left = group_->leave(); !left) {
-                std::printf("failed %s\n", left.error().detail.c_str());
-            }
+            group_.reset();  // as the daemon leaves
+            has_left_ = true;
         } else if (verb == "join") {
+            has_left_ = false;
             joining_ = true;
         } else if (verb == "votes") {
             print_votes();
@@ -258,6 +258,7 @@ private:
     std::deque<Outgoing> outgoing_;
     std::string input_;
     bool joining_ = false;
+    bool has_left_ = false;
     bool readable_ = false;
     bool ended_ = false;
 };

@@ -135,8 +135,6 @@ def test_views_tell_who_joined_and_who_left(ring):
     since = first.mark()
     second.tell("leave")
     assert first.expect_view([1], since) == (False, [2])
-    # The last that it sees: a view without itself.
-    assert second.expect_view([1]) == (False, [2])
     since = first.mark()
     second.tell("join")
     assert first.expect_view([1, 2], since) == (True, [])
