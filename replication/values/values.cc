@@ -56,7 +56,7 @@ Status Values::set(std::string_view key, std::string_view value) {
     {
         const MutexLock lock(mutex_);
         const bool was_there = tables_.find(node_)->second.contains(key);
-        if (apply(node_, key, value) == Outcome::Refused) {
+        if (!apply(node_, key, value)) {
             return fail(Errno::Invalid, std::string(key) + ": invalid value");
         }
         if (!value.empty()) {
@@ -177,20 +177,17 @@ std::string Values::describe(NodeId node) const {
     return name != nullptr ? *name : "node " + std::to_string(node.value());
 }
 
-Values::Outcome Values::apply(const std::string& node, std::string_view key,
-                              std::string_view value) {
+bool Values::apply(const std::string& node, std::string_view key, std::string_view value) {
     if (key.starts_with(kMetricPrefix)) {
-        if (!is_text(value, kMetricBytesMax)) return Outcome::Refused;
+        if (!is_text(value, kMetricBytesMax)) return false;
         metrics_.insert_or_assign(std::string(key.substr(kMetricPrefix.size())),
                                   Metric{clock_(), without_end(value)});
-        return Outcome::Taken;
+        return true;
     }
     if (key == kAddressKey) {
-        if (!is_text(value, kAddressBytesMax)) return Outcome::Refused;
-        std::string& known = addresses_[node];
-        if (known == without_end(value)) return Outcome::Taken;
-        known = without_end(value);
-        return Outcome::AddressChanged;
+        if (!is_text(value, kAddressBytesMax)) return false;
+        addresses_[node] = without_end(value);
+        return true;
     }
     Table& table = tables_[node];
     const auto found = table.find(key);
@@ -203,22 +200,21 @@ Values::Outcome Values::apply(const std::string& node, std::string_view key,
         found->second.bytes = value;
         found->second.is_orphaned = false;
     }
-    return Outcome::Taken;
+    return true;
 }
 
-bool Values::receive(const ApplyValue& message) {
-    if (message.own) return false;  // done when it was set
+void Values::receive(const ApplyValue& message) {
+    if (message.own) return;  // done when it was set
     const std::string_view body = message.body;
     if (message.subtype == kLogEntry) {
-        if (log_.receive(body)) return false;
+        if (log_.receive(body)) return;
         const MutexLock lock(mutex_);
         ++malformed_;
-        return false;
+        return;
     }
     const std::string_view field = body.substr(0, kKeyFieldBytes);
     const auto end = field.find('\0');
     MetricObserver observer;
-    Outcome outcome = Outcome::Refused;
     std::string_view key;
     std::string_view value;
     {
@@ -226,20 +222,19 @@ bool Values::receive(const ApplyValue& message) {
         if (message.subtype != kSetValue || field.size() < kKeyFieldBytes ||
             end == std::string_view::npos || body.size() > kKeyFieldBytes + kValueBytesMax) {
             ++malformed_;
-            return false;
+            return;
         }
         const std::string* const node = name_of(message.from.node);
-        if (node == nullptr) return false;
+        if (node == nullptr) return;
         key = field.substr(0, end);
         value = body.substr(kKeyFieldBytes);
-        outcome = apply(*node, key, value);
-        if (outcome == Outcome::Refused) ++malformed_;
+        if (!apply(*node, key, value)) {
+            ++malformed_;
+            return;
+        }
         if (key.starts_with(kMetricPrefix)) observer = metric_observer_;
     }
-    if (observer && outcome == Outcome::Taken) {
-        observer(key.substr(kMetricPrefix.size()), without_end(value));
-    }
-    return outcome == Outcome::AddressChanged;
+    if (observer) observer(key.substr(kMetricPrefix.size()), without_end(value));
 }
 
 void Values::merge(const std::map<Member, std::string>& states, Member self) {

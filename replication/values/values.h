@@ -96,8 +96,8 @@ public:
     std::vector<std::string> take_metric_messages() CFSGATE_EXCLUDES(mutex_);
     /// The configured nodes. What others send is ignored while theirs is not among them.
     void set_nodes(std::vector<NodeName> nodes) CFSGATE_EXCLUDES(mutex_);
-    /// Takes in a message of another node. Returns whether an address has changed.
-    bool receive(const ApplyValue& message) CFSGATE_EXCLUDES(mutex_);
+    /// Takes in a message of another node.
+    void receive(const ApplyValue& message) CFSGATE_EXCLUDES(mutex_);
     /// This member's state.
     std::string state() { return log_.state(); }
     /// Merges the members' states, and sends this node's values: who has joined knows none of them, and who was
@@ -119,9 +119,9 @@ public:
     std::uint64_t malformed() const CFSGATE_EXCLUDES(mutex_);
 
 private:
-    enum class Outcome : std::uint8_t { Taken, AddressChanged, Refused };
     const std::string* name_of(NodeId id) const CFSGATE_REQUIRES(mutex_);
-    Outcome apply(const std::string& node, std::string_view key, std::string_view value)
+    /// Returns whether the value is valid.
+    bool apply(const std::string& node, std::string_view key, std::string_view value)
         CFSGATE_REQUIRES(mutex_);
 
     void take_values(NodeId id, const std::map<std::string, std::string>& values)

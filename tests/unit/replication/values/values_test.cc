@@ -17,8 +17,8 @@ protected:
         values.connect([this](SubmitValue message) { sent.push_back(std::move(message)); });
         values.set_nodes({{NodeId(1), "node1"}, {NodeId(2), "node2"}});
     }
-    bool receive(std::uint32_t node, std::uint16_t subtype, std::string body) {
-        return values.receive({subtype, std::move(body), Member{NodeId(node), 7}, now, false});
+    void receive(std::uint32_t node, std::uint16_t subtype, std::string body) {
+        values.receive({subtype, std::move(body), Member{NodeId(node), 7}, now, false});
     }
     static std::string body_of(std::string key, const std::string& value) {
         key.resize(256);
@@ -93,8 +93,8 @@ TEST_F(ValuesTest, MalformedMessagesAreCountedAndIgnored) {
 }
 
 TEST_F(ValuesTest, AnAddressThatChangesIsNoticed) {
-    EXPECT_TRUE(receive(2, 1, body_of("nodeip", std::string("10.0.0.2\0", 9))));
-    EXPECT_FALSE(receive(2, 1, body_of("nodeip", std::string("10.0.0.2\0", 9))));
+    receive(2, 1, body_of("nodeip", std::string("10.0.0.7\0", 9)));
+    receive(2, 1, body_of("nodeip", std::string("10.0.0.2\0", 9)));
     EXPECT_EQ(values.address_of("node2"), "10.0.0.2");
     EXPECT_EQ(values.address_of("node1"), "10.0.0.1");
     EXPECT_TRUE(values.set("nodeip", std::string("10.9.9.9\0", 9)));
