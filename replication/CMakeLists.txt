@@ -15,7 +15,6 @@ add_library(cfsgate_replication_core STATIC
   core/reconciliation.cc
   core/state_steps.cc
   core/state_sync.cc
-  core/value_batches.cc
   core/verify_steps.cc
   core/winner.cc)
 target_link_libraries(cfsgate_replication_core PUBLIC cfsgate_model PRIVATE PkgConfig::ZSTD)

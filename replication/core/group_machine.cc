@@ -9,7 +9,6 @@
 #include "replication/core/epoch_steps.h"
 #include "replication/core/packing.h"
 #include "replication/core/state_steps.h"
-#include "replication/core/value_batches.h"
 #include "replication/core/verify_steps.h"
 #include "store/base/bytes.h"
 #include "store/base/check.h"
@@ -61,8 +60,8 @@ Effects GroupMachine::step(const Event& event, std::uint32_t now) {
     const auto handle = [this, now]<class One>(const One& one) {
         if constexpr (std::is_same_v<One, EpochEvent>) {
             EpochSteps{*this, now}.carry_out(epochs_.on_event(one));
-        } else if constexpr (std::is_same_v<One, SubmitValues>) {
-            ValueBatches{*this}.send(one, now);
+        } else if constexpr (std::is_same_v<One, VerifyDue>) {
+            VerifySteps{*this, now}.request();
         } else {
             on(one, now);
         }
@@ -295,6 +294,12 @@ void GroupMachine::on(const SubmitValue& event, std::uint32_t now) {
     multicast_normal(event.subtype, event.body, now);
 }
 
+void GroupMachine::on(const SubmitValues& event, std::uint32_t now) {
+    CFSGATE_CHECK(kind_ == GroupKind::Values && can_send());
+    if (packs_values_) return send(MessageType::PackedUpdates, pack(event.bodies), now);
+    for (const std::string& body : event.bodies) multicast_normal(kSetValueSubtype, body, now);
+}
+
 // --- State sync ---
 
 void GroupMachine::on_sync(Member from, SyncMessage message, std::uint32_t now) {
@@ -464,8 +469,16 @@ void GroupMachine::on(const UpdatesRead& event, std::uint32_t now) {
 
 /// The sender does not matter: peers do not compare it with the leader.
 void GroupMachine::on_updates(const Member& from, const SyncMessage& message) {
+    if (is_synced() && packs_values_) {
+        const Status unpacked = unpack(message.body, [&](std::string_view body) -> Status {
+            apply(from, {kSetValueSubtype, message.time, 0, std::string(body)});
+            return {};
+        });
+        // An empty body is counted as malformed.
+        if (!unpacked) apply(from, {kSetValueSubtype, message.time, 0, {}});
+        return;
+    }
     if (is_synced()) {
-        if (packs_values_) return ValueBatches{*this}.receive(from, message);
         if (from != self_) return;
         updates_.came_back(message.body.size());
         if (updates_.takes_more()) effects_.push_back(ReadMoreUpdates{round_});
@@ -607,8 +620,6 @@ void GroupMachine::on_go_on(const Member& from, std::uint32_t now) {
     if (kind_ == GroupKind::Values) return merge({std::move(collecting->received)});
     conclude(std::move(*collecting), std::move(decision), now);
 }
-
-void GroupMachine::on(const VerifyDue&, std::uint32_t now) { VerifySteps{*this, now}.request(); }
 
 void GroupMachine::on(const ChecksumComputed& event, std::uint32_t now) {
     VerifySteps{*this, now}.on_own_checksum(event);

@@ -320,7 +320,6 @@ public:
 private:
     struct EpochSteps;
     struct StateSteps;
-    struct ValueBatches;
     struct VerifySteps;
     struct Queued {
         Member from;
@@ -334,13 +333,13 @@ private:
     void on(const TimePassed& event, std::uint32_t now);
     void on(const Submit& event, std::uint32_t now);
     void on(const SubmitValue& event, std::uint32_t now);
+    void on(const SubmitValues& event, std::uint32_t now);
     void on(const StateRead& event, std::uint32_t now);
     void on(const UpdatesRead& event, std::uint32_t now);
     void on(const Committed& event, std::uint32_t now);
     void on(const ChecksumComputed& event, std::uint32_t now);
     void on(const ApplierFailed& event, std::uint32_t now);
     void on(const SendFailed& event, std::uint32_t now);
-    void on(const VerifyDue& event, std::uint32_t now);
     void on(const Restarted& event, std::uint32_t now);
 
     std::uint32_t protocol() const { return kind_ == GroupKind::Configuration ? 1 : 0; }

@@ -32,8 +32,6 @@ public:
     bool contains(const Member& member) const {
         return std::binary_search(members_.begin(), members_.end(), member);
     }
-    /// The smallest node id; 0 in an empty view.
-    NodeId lowest() const { return members_.empty() ? NodeId() : members_.front().node; }
 
 private:
     std::vector<Member> members_;
