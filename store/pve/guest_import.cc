@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "store/base/config_file.h"
+#include "store/base/display.h"
 #include "store/pve/firewall.h"
 #include "store/pve/guest_resources.h"
 #include "store/pve/ha_config.h"
@@ -21,12 +22,6 @@ namespace cfsgate::pve {
 namespace {
 
 constexpr const char* kVnetsFile = "sdn/vnets.cfg";
-
-std::string join_with(const auto& items, std::string_view separator) {
-    std::string text;
-    for (const auto& item : items) text.append(text.empty() ? "" : separator).append(item);
-    return text;
-}
 
 /// with_property() for a text that holds exactly one section.
 std::string set_in_section(const std::string& section, std::string_view key,
@@ -47,7 +42,7 @@ Status check_same_storage(const Storage& own, const Storage& other,
     const auto differences = storage_differences(own, other, content);
     if (differences.empty()) return {};
     return fail(Errno::Exists, "the cluster defines storage '" + own.name + "' differently (" +
-                                   join_with(differences, ", ") + ")");
+                                   joined(differences) + ")");
 }
 
 class ImportPlanner {
@@ -126,7 +121,7 @@ private:
                 vmids.push_back(renamed == new_vmids_.end() ? guest.id : renamed->second);
             }
         }
-        return join_with(vmids, ",");
+        return joined(vmids, ",");
     }
 
     /// Pools are not imported, so a job lists the members instead.

@@ -67,13 +67,6 @@ std::optional<CronJob> parse_cron_job(std::string_view line) {
 
 }  // namespace
 
-const CronJob::Argument* CronJob::find(std::string_view option) const {
-    for (const Argument& argument : arguments) {
-        if (argument.option == option) return &argument;
-    }
-    return nullptr;
-}
-
 CronFile parse_vzdump_cron(std::string_view text) {
     CronFile file;
     for (const std::string_view line : split_lines(text)) {

@@ -19,9 +19,6 @@ struct CronJob {
     std::string_view line;
     std::string_view command;  ///< the word that ends with "vzdump"
     std::vector<Argument> arguments;
-
-    /// Null if the option is missing.
-    const Argument* find(std::string_view option) const;
 };
 
 struct CronFile {
