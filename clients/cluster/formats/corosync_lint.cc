@@ -8,18 +8,15 @@
 #include "clients/cluster/formats/configuration.h"
 #include "clients/cluster/formats/corosync_schema.h"
 #include "store/model/corosync_conf.h"
+#include "store/pve/text.h"
 
 namespace cfsgate::clients {
 namespace {
 
 class ConfLinter {
 public:
-    explicit ConfLinter(std::string_view text) : text_(text) {
-        while (!text.empty()) {
-            lines_.push_back(text.substr(0, text.find('\n')));
-            text.remove_prefix(std::min(text.size(), lines_.back().size() + 1));
-        }
-    }
+    explicit ConfLinter(std::string_view text)
+        : text_(text), lines_(pve::split_fields(text, '\n')) {}
 
     std::vector<Misreading> run(const ConfSection& root) && {
         check_characters();

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "clients/cluster/formats/corosync_output.h"
 
-#include <algorithm>
 #include <cstddef>
+
+#include "store/pve/text.h"
 
 namespace cfsgate::clients {
 namespace {
@@ -30,9 +31,7 @@ std::string error_in_corosync_line(std::string_view line) {
 }  // namespace
 
 std::string corosync_error_in(std::string_view output) {
-    while (!output.empty()) {
-        const std::string_view line = output.substr(0, output.find('\n'));
-        output.remove_prefix(std::min(output.size(), line.size() + 1));
+    for (const std::string_view line : pve::split_fields(output, '\n')) {
         if (std::string error = error_in_corosync_line(line); !error.empty()) return error;
     }
     return "corosync printed no reason; see 'journalctl -t corosync'";

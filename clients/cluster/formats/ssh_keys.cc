@@ -6,21 +6,12 @@
 
 #include "store/base/base64.h"
 #include "store/model/digest.h"
+#include "store/pve/text.h"
 
 namespace cfsgate::clients {
 namespace {
 
 constexpr std::string_view kSshBlanks = " \t\r\n";
-
-/// Each with its line feed, if it has one.
-std::vector<std::string_view> ssh_key_lines(std::string_view text) {
-    std::vector<std::string_view> lines;
-    while (!text.empty()) {
-        lines.push_back(text.substr(0, std::min(text.find('\n'), text.size() - 1) + 1));
-        text.remove_prefix(lines.back().size());
-    }
-    return lines;
-}
 
 void skip_ssh_blanks(std::string_view& line) {
     line.remove_prefix(std::min(line.find_first_not_of(kSshBlanks), line.size()));
@@ -70,7 +61,7 @@ std::optional<SshKeyEntry> parse_ssh_key_line(std::string_view line) {
 
 std::vector<SshKeyEntry> parse_ssh_keys(std::string_view text) {
     std::vector<SshKeyEntry> entries;
-    for (const std::string_view line : ssh_key_lines(text)) {
+    for (const std::string_view line : pve::split_lines(text)) {
         if (auto entry = parse_ssh_key_line(line)) entries.push_back(std::move(*entry));
     }
     return entries;
@@ -93,7 +84,7 @@ std::set<std::string> ssh_keys_named_for(std::string_view text, std::string_view
 
 std::string with_ssh_keys(std::string text, std::string_view additions) {
     std::set<std::string> present = ssh_keys_in(text);
-    for (const std::string_view line : ssh_key_lines(additions)) {
+    for (const std::string_view line : pve::split_lines(additions)) {
         const auto entry = parse_ssh_key_line(line);
         if (!entry || !present.insert(entry->key).second) continue;
         if (!text.empty() && !text.ends_with('\n')) text += '\n';
@@ -105,7 +96,7 @@ std::string with_ssh_keys(std::string text, std::string_view additions) {
 
 std::string without_ssh_key(std::string_view text, const std::string& key) {
     std::string kept;
-    for (const std::string_view line : ssh_key_lines(text)) {
+    for (const std::string_view line : pve::split_lines(text)) {
         const auto entry = parse_ssh_key_line(line);
         if (!entry || entry->key != key) kept += line;
     }

@@ -2,7 +2,6 @@
 #include "clients/cluster/node/api_join_endpoint.h"
 
 #include <algorithm>
-#include <cctype>
 #include <chrono>
 #include <ctime>
 #include <optional>
@@ -15,6 +14,7 @@
 #include "clients/terminal/json_fields.h"
 #include "clients/terminal/question.h"
 #include "store/base/numbers.h"
+#include "store/pve/text.h"
 
 namespace cfsgate::clients {
 namespace {
@@ -43,11 +43,7 @@ Status verify_api_fingerprint(const std::string& host, const std::string& actual
         if (is_confirmed(fact + "\nIs this correct?")) return {};
         return fail(Errno::NoAccess, "the certificate was not confirmed");
     }
-    const bool same = std::equal(actual.begin(), actual.end(), expected.begin(), expected.end(),
-                                 [](unsigned char left, unsigned char right) {
-                                     return std::toupper(left) == std::toupper(right);
-                                 });
-    if (same) return {};
+    if (pve::to_lower(actual) == pve::to_lower(expected)) return {};
     return fail(Errno::NoAccess, fact +
                                      ", which does not match the expected one; the certificate was "
                                      "replaced, or another server responded");

@@ -2,7 +2,6 @@
 #include "clients/cluster/node/ssh.h"
 
 #include <algorithm>
-#include <cctype>
 #include <filesystem>
 #include <future>
 #include <mutex>
@@ -14,6 +13,7 @@
 #include "clients/cluster/model/root_ssh.h"
 #include "clients/terminal/json_fields.h"
 #include "store/base/quoting.h"
+#include "store/pve/text.h"
 
 namespace cfsgate::clients {
 namespace {
@@ -37,11 +37,7 @@ std::string last_line_of(const std::string& text) {
 /// `output` is that of `uname -n`, possibly after a greeting from the shell.
 bool reports_host_name(const std::string& output, const std::string& name) {
     const std::string full_name = last_line_of(output);
-    const std::string reported = full_name.substr(0, full_name.find('.'));
-    return std::equal(reported.begin(), reported.end(), name.begin(), name.end(),
-                      [](unsigned char left, unsigned char right) {
-                          return std::tolower(left) == std::tolower(right);
-                      });
+    return pve::to_lower(full_name.substr(0, full_name.find('.'))) == pve::to_lower(name);
 }
 
 std::string first_address_of(const ListedNode& member) {

@@ -2,7 +2,6 @@
 #include "clients/commands/cluster/pvecm_arguments.h"
 
 #include <algorithm>
-#include <cctype>
 #include <optional>
 #include <set>
 #include <span>
@@ -10,19 +9,13 @@
 
 #include "clients/commands/command_table.h"
 #include "clients/terminal/output.h"
+#include "store/pve/text.h"
 
 namespace cfsgate::clients {
 namespace {
 
-std::string pvecm_lowercase(std::string text) {
-    for (char& letter : text) {
-        letter = static_cast<char>(std::tolower(static_cast<unsigned char>(letter)));
-    }
-    return text;
-}
-
 std::optional<bool> pvecm_boolean(const std::string& word) {
-    const std::string text = pvecm_lowercase(word);
+    const std::string text = pve::to_lower(word);
     if (text.empty() || text == "1" || text == "on" || text == "yes" || text == "true") return true;
     if (text == "0" || text == "off" || text == "no" || text == "false") return false;
     return {};
@@ -115,7 +108,7 @@ private:
 
     Status take_option(const std::string& text) {
         const std::size_t equals = text.find('=');
-        const std::string name = pvecm_lowercase(text.substr(0, equals));
+        const std::string name = pve::to_lower(text.substr(0, equals));
         std::optional<std::string> value;
         if (equals != std::string::npos) value = text.substr(equals + 1);
         const auto exact = std::ranges::find(options_, name, &PvecmOption::name);
