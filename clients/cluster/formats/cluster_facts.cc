@@ -42,6 +42,11 @@ std::set<std::string> online_in_members(std::string_view members) {
     return online;
 }
 
+bool has_member(std::string_view configuration, std::string_view name) {
+    const auto parsed = parse_corosync_conf(configuration);
+    return parsed && find_member(members_of(*parsed), name) != nullptr;
+}
+
 bool lists_member(std::string_view configuration, std::string_view name, std::string_view address) {
     const auto parsed = parse_corosync_conf(configuration);
     if (!parsed) return false;

@@ -25,6 +25,8 @@ std::set<std::uint64_t> vmids_in_vmlist(std::string_view vmlist);
 /// The online nodes in the virtual file `.members`.
 std::set<std::string> online_in_members(std::string_view members);
 
+/// Whether corosync.conf has a node with this name.
+bool has_member(std::string_view configuration, std::string_view name);
 /// Whether corosync.conf has a node with this name and, on any link, this address.
 bool lists_member(std::string_view configuration, std::string_view name, std::string_view address);
 

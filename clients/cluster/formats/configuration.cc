@@ -307,10 +307,7 @@ Result<std::string> with_config_version(std::string_view text, std::uint64_t ver
 }
 
 unsigned link_priority(std::string_view text, unsigned number) {
-    const auto root = parse_corosync_conf(text);
-    const ConfSection* const interface = root ? find_interface(*root, number) : nullptr;
-    return interface == nullptr ? 0
-                                : static_cast<unsigned>(interface->number("knet_link_priority", 0));
+    return static_cast<unsigned>(link_settings(text, number).number("knet_link_priority", 0));
 }
 
 ConfSection link_settings(std::string_view text, unsigned number) {

@@ -4,7 +4,7 @@
 #include <cstdint>
 #include <utility>
 
-#include "clients/cluster/formats/configuration.h"
+#include "clients/cluster/formats/cluster_facts.h"
 #include "clients/terminal/json_fields.h"
 #include "store/base/base64.h"
 #include "store/model/digest.h"
@@ -25,11 +25,6 @@ constexpr const char* kGetAnother =
 Moment expiry_in(const json& object, const char* name) {
     const std::uint64_t time = number_field(object, {name}).value_or(0);
     return std::in_range<Moment>(time) ? static_cast<Moment>(time) : 0;
-}
-
-bool is_on_list(std::string_view configuration, std::string_view node) {
-    const auto conf = parse_corosync_conf(configuration);
-    return conf && find_member(members_of(*conf), node) != nullptr;
 }
 
 }  // namespace
@@ -106,7 +101,7 @@ bool admits(const InvitationRecord& record, std::string_view secret, Moment now,
         difference |= static_cast<unsigned char>(given[i] ^ record.secret_digest[i]);
     }
     if (difference != 0 || now >= record.until + kForJoin) return false;
-    const bool has_begun = !record.is_member && is_on_list(configuration, record.node);
+    const bool has_begun = !record.is_member && has_member(configuration, record.node);
     return now < record.until || has_begun;
 }
 

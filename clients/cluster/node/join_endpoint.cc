@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "clients/cluster/formats/cluster_facts.h"
 #include "gateway/api/responses.h"
 
 namespace cfsgate::clients {
@@ -26,8 +27,7 @@ JoinInfo join_info_of(const responses::Status& status) {
 
 Status check_grant(const JoinGrant& grant, const NewMember& member, const std::string& endpoint) {
     if (grant.authkey.empty()) return fail(Errno::BadMessage, endpoint + " sent an empty authkey");
-    const auto parsed = parse_corosync_conf(grant.configuration);
-    if (parsed && find_member(members_of(*parsed), member.name) != nullptr) return {};
+    if (has_member(grant.configuration, member.name)) return {};
     return fail(Errno::BadMessage,
                 endpoint + " sent a corosync.conf that does not list " + member.name);
 }

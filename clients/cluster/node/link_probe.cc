@@ -6,6 +6,7 @@
 #include <string>
 
 #include "clients/cluster/formats/lists.h"
+#include "clients/cluster/model/cluster_state.h"
 #include "clients/cluster/node/network_probe.h"
 
 namespace cfsgate::clients {
@@ -43,9 +44,8 @@ std::vector<Problem> probe_one_link(JoinEndpoint& endpoint, const std::string& m
 
 std::vector<Problem> probe_links(JoinEndpoint& endpoint, const JoinInfo& info,
                                  const NewMember& wanted) {
-    const auto configuration = parse_corosync_conf(info.configuration.value_or(""));
-    if (!configuration || info.software != MemberSoftware::Cfsgate) return {};
-    const auto members = members_of(*configuration);
+    if (info.software != MemberSoftware::Cfsgate) return {};
+    const auto members = members_in(info.configuration.value_or(""));
     const ListedNode* const member = find_member(members, info.node);
     if (member == nullptr) return {};
     std::vector<Problem> problems;

@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "clients/cluster/formats/lists.h"
+#include "clients/cluster/model/cluster_state.h"
 #include "clients/cluster/model/root_ssh.h"
 #include "clients/terminal/json_fields.h"
 #include "store/base/quoting.h"
@@ -38,10 +39,6 @@ std::string last_line_of(const std::string& text) {
 bool reports_host_name(const std::string& output, const std::string& name) {
     const std::string full_name = last_line_of(output);
     return pve::to_lower(full_name.substr(0, full_name.find('.'))) == pve::to_lower(name);
-}
-
-std::string first_address_of(const ListedNode& member) {
-    return member.addresses.empty() ? member.name : member.addresses.begin()->second;
 }
 
 /// ssh closes the descriptors that it inherits, so it has to open those of this process.
@@ -115,9 +112,7 @@ SshClient::SshClient() : verified_(std::make_shared<VerifiedRoutes>()) {}
 
 SshClient::SshClient(const std::string& local_configuration, const ReadFile& read) : SshClient() {
     for (const std::string& text : {local_configuration, read("corosync.conf")}) {
-        const auto configuration = parse_corosync_conf(text);
-        if (!configuration) continue;
-        for (const ListedNode& member : members_of(*configuration)) {
+        for (const ListedNode& member : members_in(text)) {
             host_keys_.try_emplace(member.name);
             members_[member.name] = member;
             for (const auto& [link, address] : member.addresses) members_[address] = member;
@@ -232,11 +227,11 @@ Result<ProgramOutput> SshClient::run(const std::string& host, const std::vector<
 Result<ProgramOutput> SshClient::run(const ListedNode& member,
                                      const std::vector<std::string>& words,
                                      std::chrono::seconds limit, std::string_view input) const {
-    return run_at(member, first_address_of(member), words, limit, input);
+    return run_at(member, address_of(member), words, limit, input);
 }
 
 Result<ProgramOutput> SshClient::probe(const ListedNode& member, std::chrono::seconds limit) const {
-    return find_route(member, first_address_of(member), limit).result;
+    return find_route(member, address_of(member), limit).result;
 }
 
 Result<ProgramOutput> SshClient::probe_like_proxmox(const ListedNode& member,

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <utility>
 
+#include "clients/cluster/formats/cluster_facts.h"
 #include "clients/cluster/plans/checks.h"
 #include "clients/host/corosync_settings.h"
 #include "store/base/default_paths.h"
@@ -30,11 +31,6 @@ const RingFiles* newest_of(const RingFiles& own, const std::vector<RingFiles>& o
         if (counts && (newest == nullptr || rank(other) > rank(*newest))) newest = &other;
     }
     return newest;
-}
-
-bool has_member(const std::string& configuration, const std::string& name) {
-    const auto parsed = parse_corosync_conf(configuration);
-    return parsed && find_member(members_of(*parsed), name) != nullptr;
 }
 
 /// Whether each member that tells its key has this one too, or had it before an exchange that was cut short.

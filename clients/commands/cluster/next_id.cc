@@ -4,37 +4,30 @@
 #include <set>
 #include <string_view>
 
+#include "clients/cluster/formats/cluster_facts.h"
 #include "clients/cluster/node/tree_files.h"
 #include "clients/commands/cluster/run.h"
 #include "clients/commands/command_table.h"
 #include "clients/instance/control_client.h"
-#include "clients/terminal/json_fields.h"
 #include "clients/terminal/output.h"
 #include "store/base/base64.h"
 #include "store/base/json.h"
-#include "store/base/numbers.h"
 #include "store/model/path_rules.h"
 #include "store/pve/datacenter.h"
 
 namespace cfsgate::clients {
 
-using nlohmann::json;
-
 namespace {
 
 int run_guests_next_id(const Arguments& arguments) {
-    const Answer answer = ask(arguments.control, requests::Get{".vmlist"});
+    const auto answer = ask(arguments.control, requests::Get{".vmlist"});
     if (!answer.response) return report(answer.error);
-    const auto text = decode_base64(text_field(*answer.response, {"data"}));
-    const json list = json::parse(text.value_or(""), nullptr, false);
-    if (!list.is_object())
+    const std::string text = decode_base64(answer.decoded().data).value_or("");
+    if (!nlohmann::json::parse(text, nullptr, false).is_object())
         return refuse(arguments, "cannot parse .vmlist from the daemon", kFailed);
     const auto datacenter = TreeFiles(arguments.control).read("datacenter.cfg");
     if (!datacenter) return refuse(arguments, datacenter.error().detail, kFailed);
-    std::set<std::uint64_t> taken;
-    for (const auto& [id, guest] : field(list, {"ids"}).items()) {
-        if (const auto number = parse_number(id)) taken.insert(*number);
-    }
+    const std::set<std::uint64_t> taken = vmids_in_vmlist(text);
     const pve::VmidRange range = pve::vmid_range(*datacenter);
     const auto used = TreeFiles(arguments.control).read(kUsedGuestIdsFile);
     if (!used) return refuse(arguments, used.error().detail, kFailed);
