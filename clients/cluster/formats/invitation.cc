@@ -6,6 +6,7 @@
 
 #include "clients/cluster/formats/cluster_facts.h"
 #include "clients/terminal/json_fields.h"
+#include "gateway/api/responses.h"
 #include "store/base/base64.h"
 #include "store/model/digest.h"
 #include "store/model/invitations.h"
@@ -30,10 +31,8 @@ Moment expiry_in(const json& object, const char* name) {
 }  // namespace
 
 std::string invitation_text(const Invitation& invitation) {
-    const json object{{"version", kLineVersion},       {"node", invitation.node},
-                      {"cluster", invitation.cluster}, {"members", invitation.members},
-                      {"pin", invitation.pin},         {"secret", invitation.secret},
-                      {"until", invitation.until}};
+    json object = codec::encode(invitation);
+    object["version"] = kLineVersion;
     return std::string(kBegin) + encode_base64(object.dump());
 }
 
@@ -51,15 +50,7 @@ Result<Invitation> read_invitation(std::string_view text) {
             Errno::Invalid,
             std::string("the join token is from an incompatible version of cfsgate") + kGetAnother);
     }
-    Invitation found;
-    found.node = text_field(object, {"node"});
-    found.cluster = text_field(object, {"cluster"});
-    for (const json& member : list_field(object, {"members"})) {
-        if (member.is_string()) found.members.push_back(member.get<std::string>());
-    }
-    found.pin = text_field(object, {"pin"});
-    found.secret = text_field(object, {"secret"});
-    found.until = expiry_in(object, "until");
+    auto found = responses::decode<Invitation>(object);
     if (found.node.empty() || found.cluster.empty() || found.members.empty() || found.pin.empty() ||
         found.secret.empty()) {
         return fail(Errno::Invalid,

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "clients/cluster/formats/certificates.h"
+#include "store/base/fields.h"
 #include "store/base/result.h"
 
 namespace cfsgate::clients {
@@ -21,6 +22,8 @@ struct Invitation {
     std::string pin;                   ///< of the cluster's authority, as certificate_pin() has it
     std::string secret;
     Moment until = 0;
+
+    CFSGATE_FIELDS(node, cluster, members, pin, secret, until);
 };
 std::string invitation_text(const Invitation& invitation);
 /// Whether the text is meant as one.

@@ -7,6 +7,8 @@
 #include <set>
 #include <string>
 
+#include "store/base/fields.h"
+
 namespace cfsgate::clients {
 
 /// The program that changes the node list on a member.
@@ -31,6 +33,9 @@ struct JoinInfo {
     std::string storages;       ///< storage.cfg; empty if it is missing
     std::string datacenter;     ///< datacenter.cfg; the Proxmox VE API reports only `next-id`
     bool has_firewall = false;  ///< the Proxmox VE firewall is known to be enabled in the cluster
+
+    /// The join protocol converts the other members: see encode_info().
+    CFSGATE_FIELDS(node, in_sync, qdevice_votes, suspends_qdevice, has_firewall);
 };
 
 /// The two ends of one corosync link.
@@ -48,6 +53,8 @@ struct LinkReport {
     bool large_pass = false;  ///< packets as large as corosync's were answered
 
     double loss() const { return sent == 0 ? 1 : 1 - static_cast<double>(answered) / sent; }
+
+    CFSGATE_FIELDS(sent, answered, median_ms, worst_ms, large_pass);
 };
 
 /// Whether the node list already had the node when the join was planned.

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "clients/terminal/json_fields.h"
+#include "gateway/api/responses.h"
 #include "store/base/base64.h"
 #include "store/base/numbers.h"
 
@@ -143,11 +144,6 @@ std::string file_in(const json& object, const char* name) {
     return decode_base64(string_in(object, name)).value_or("");
 }
 
-double milliseconds_in(const json& object, const char* name) {
-    const json& value = field(object, {name});
-    return value.is_number() ? value.get<double>() : 0;
-}
-
 }  // namespace
 
 EncodedRequest encode_request(const Request& request) {
@@ -176,29 +172,22 @@ bool is_limited_to(const Request& request, const std::string& node) {
 }
 
 json encode_info(const JoinInfo& info) {
-    return {{"node", info.node},
-            {"in_sync", info.in_sync},
-            {"connected", info.connected},
-            {"qdevice_votes", info.qdevice_votes},
-            {"suspends_qdevice", info.suspends_qdevice},
-            {"configuration", encode_base64(info.configuration.value_or(""))},
-            {"time", static_cast<std::uint64_t>(std::time(nullptr) + info.clock_ahead)},
-            {"vmids", info.vmids},
-            {"storages", encode_base64(info.storages)},
-            {"datacenter", encode_base64(info.datacenter)},
-            {"has_firewall", info.has_firewall}};
+    json object = codec::encode(info);
+    object["connected"] = info.connected;
+    object["configuration"] = encode_base64(info.configuration.value_or(""));
+    object["time"] = static_cast<std::uint64_t>(std::time(nullptr) + info.clock_ahead);
+    object["vmids"] = info.vmids;
+    object["storages"] = encode_base64(info.storages);
+    object["datacenter"] = encode_base64(info.datacenter);
+    return object;
 }
 
 JoinInfo decode_info(const json& object) {
-    JoinInfo info;
+    auto info = responses::decode<JoinInfo>(object);
     info.software = MemberSoftware::Cfsgate;
-    info.node = string_in(object, "node");
-    info.in_sync = is_true(object, {"in_sync"});
     for (const json& node : list_field(object, {"connected"})) {
         if (node.is_string()) info.connected.insert(node.get<std::string>());
     }
-    info.qdevice_votes = is_true(object, {"qdevice_votes"});
-    info.suspends_qdevice = is_true(object, {"suspends_qdevice"});
     if (std::string text = file_in(object, "configuration"); !text.empty()) {
         info.configuration = std::move(text);
     }
@@ -211,26 +200,16 @@ JoinInfo decode_info(const json& object) {
     }
     info.storages = file_in(object, "storages");
     info.datacenter = file_in(object, "datacenter");
-    info.has_firewall = is_true(object, {"has_firewall"});
     return info;
 }
 
 json encode_report(const LinkReport& report) {
-    return {{"ok", true},
-            {"sent", report.sent},
-            {"answered", report.answered},
-            {"median_ms", report.median_ms},
-            {"worst_ms", report.worst_ms},
-            {"large_pass", report.large_pass}};
+    json object = codec::encode(report);
+    object["ok"] = true;
+    return object;
 }
 
-LinkReport decode_report(const json& object) {
-    return {.sent = required_number(object, "sent").value_or(0),
-            .answered = required_number(object, "answered").value_or(0),
-            .median_ms = milliseconds_in(object, "median_ms"),
-            .worst_ms = milliseconds_in(object, "worst_ms"),
-            .large_pass = is_true(object, {"large_pass"})};
-}
+LinkReport decode_report(const json& object) { return responses::decode<LinkReport>(object); }
 
 json encode_grant(const JoinGrant& grant) {
     return {{"configuration", encode_base64(grant.configuration)},

@@ -22,7 +22,6 @@
 
 #include "clients/cluster/node/interruption.h"
 #include "clients/instance/control_client.h"
-#include "clients/terminal/json_fields.h"
 #include "clients/terminal/listing.h"
 #include "clients/terminal/output.h"
 #include "store/base/directories.h"
@@ -32,7 +31,6 @@
 namespace cfsgate::clients {
 namespace {
 
-using nlohmann::json;
 using Clock = std::chrono::steady_clock;
 
 constexpr const char* kLocalLock = "/var/lock/pvecm.lock";  // where the original's tool has it
@@ -47,14 +45,12 @@ constexpr std::chrono::milliseconds kBetweenTries{200};
 
 /// The holder's node, and when the lock ends if nobody renews it.
 std::string holder_of(const std::string& control, const std::string& name) {
-    const Answer history = ask(control, requests::Log{.path = "priv/lock/" + name, .count = 1});
-    const json answer = history.response.value_or(json());
-    const json::array_t& records = list_field(answer, {"records"});
-    const auto renewed = records.empty() ? std::nullopt : number_field(records[0], {"time"});
-    if (!renewed) return "another command that changes the cluster";
-    return "a command on " + text_field(records[0], {"node_name"}) +
+    const requests::Log last{.path = "priv/lock/" + name, .count = 1};
+    const auto records = ask(control, last).decoded().records;
+    if (records.empty()) return "another command that changes the cluster";
+    return "a command on " + records[0].node_name.value_or("") +
            "; if it was killed, its lock expires at " +
-           time_text(static_cast<std::time_t>(*renewed + limits::kLockSeconds));
+           time_text(records[0].time + std::time_t{limits::kLockSeconds});
 }
 
 /// Tries until it is there. `attempt` returns an errno value; `busy` is the one that is waited for. `holder` is asked

@@ -4,7 +4,6 @@
 #include <algorithm>
 
 #include "clients/instance/control_client.h"
-#include "clients/terminal/json_fields.h"
 #include "store/base/base64.h"
 #include "store/model/digest.h"
 #include "store/model/path.h"
@@ -25,14 +24,14 @@ public:
     Result<std::vector<TreeItem>> list(const std::string& directory) override {
         const nlohmann::json response = CFSGATE_TRY(request(requests::Ls{directory}));
         std::vector<TreeItem> items;
-        for (const auto& entry : list_field(response, {"entries"})) {
-            items.push_back(
-                {text_field(entry, {"name"}), text_field(entry, {"kind"}) == "directory"});
+        for (const auto& entry : responses::decode<responses::Listing>(response).entries) {
+            items.push_back({entry.name, entry.kind == "directory"});
         }
         return items;
     }
     Result<std::string> get(const std::string& path) override {
-        return decode_base64(text_field(CFSGATE_TRY(request(requests::Get{path})), {"data"}));
+        const nlohmann::json response = CFSGATE_TRY(request(requests::Get{path}));
+        return decode_base64(responses::decode<responses::Content>(response).data);
     }
     Status put(const SeenFile& file, const std::string& content) override {
         return change(requests::Put{change_of(file), encode_base64(content)});

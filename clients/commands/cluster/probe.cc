@@ -2,6 +2,7 @@
 // The network between two hosts: `join` tries it by itself, and administrators for as long as they want.
 #include <cstdio>
 
+#include "clients/cluster/node/join_protocol.h"
 #include "clients/cluster/node/network_probe.h"
 #include "clients/commands/cluster/run.h"
 #include "clients/commands/command_table.h"
@@ -31,12 +32,7 @@ int run_cluster_probe(const Arguments& arguments) {
     if (!trial) return refuse(arguments, trial.error().detail, kFailed);
     const auto problems = problems_of_network(*trial, "to " + address);
     if (arguments.json) {
-        print_json({{"ok", true},
-                    {"sent", trial->sent},
-                    {"answered", trial->answered},
-                    {"median_ms", trial->median_ms},
-                    {"worst_ms", trial->worst_ms},
-                    {"large_pass", trial->large_pass}});
+        print_json(join_protocol::encode_report(*trial));
         return kOk;
     }
     std::printf("%u of %u packets answered; round-trip time: median %.2f ms, p99 %.2f ms\n",
