@@ -113,11 +113,12 @@ Result<UniqueFd> open_lock(const char* path) {
 }
 
 /// A lock of this host alone. It ends with its holder.
-Result<UniqueFd> lock_file(const char* path, std::chrono::seconds patience) {
+Result<UniqueFd> lock_file(
+    const char* path, std::chrono::seconds patience,
+    const std::string& holder = "another command on this host that changes the cluster") {
     UniqueFd file = CFSGATE_TRY(open_lock(path));
-    CFSGATE_TRY(wait_for(
-        [&] { return ::flock(file.get(), LOCK_EX | LOCK_NB) == 0 ? 0 : errno; }, EWOULDBLOCK, path,
-        [] { return "another command on this host that changes the cluster"; }, patience));
+    CFSGATE_TRY(wait_for([&] { return ::flock(file.get(), LOCK_EX | LOCK_NB) == 0 ? 0 : errno; },
+                         EWOULDBLOCK, path, [&] { return holder; }, patience));
     return file;
 }
 
@@ -170,10 +171,8 @@ Result<std::unique_ptr<HeldLock>> lock_guest(const std::string& path) {
     struct stat directory{};
     if (::lstat(path.substr(0, path.rfind('/')).c_str(), &directory) == 0 &&
         S_ISDIR(directory.st_mode) && directory.st_uid == ::geteuid()) {
-        lock->file = CFSGATE_TRY(open_lock(path.c_str()));
-        CFSGATE_TRY(
-            wait_for([&] { return ::flock(lock->file.get(), LOCK_EX | LOCK_NB) == 0 ? 0 : errno; },
-                     EWOULDBLOCK, path, [&] { return "the Proxmox VE task that holds " + path; }));
+        lock->file = CFSGATE_TRY(
+            lock_file(path.c_str(), kPatience, "the Proxmox VE task that holds " + path));
     }
     return std::unique_ptr<HeldLock>(std::move(lock));
 }
@@ -193,12 +192,14 @@ bool is_command_running(LogScope scope) {
     return file.valid() && ::flock(file.get(), LOCK_SH | LOCK_NB) != 0 && errno == EWOULDBLOCK;
 }
 
-Result<ClusterLock> ClusterLock::take(const std::string& control, const std::string& mount,
-                                      const std::string& name) {
-    ClusterLock lock;
-    if (name == kConfigurationLock) lock.here_ = CFSGATE_TRY(lock_file(kLocalLock, kPatience));
+Result<std::unique_ptr<HeldLock>> ClusterLock::hold(const std::string& control,
+                                                    const std::string& mount,
+                                                    const std::string& name) {
+    if (name.starts_with('/')) return lock_guest(name);
+    auto lock = std::make_unique<ClusterLock>();
+    if (name == kConfigurationLock) lock->here_ = CFSGATE_TRY(lock_file(kLocalLock, kPatience));
     const std::string path = mount + "/priv/lock/" + name;
-    if (lock.here_.valid()) remove_leftover(path, directory_in(lock.here_));
+    if (lock->here_.valid()) remove_leftover(path, directory_in(lock->here_));
     for (const char* const folder : {"/priv", "/priv/lock"}) {
         ::mkdir((mount + folder).c_str(), 0700);  // there already, or the next call says why not
     }
@@ -212,28 +213,15 @@ Result<ClusterLock> ClusterLock::take(const std::string& control, const std::str
             return error;
         },
         EEXIST, path, [&] { return holder_of(control, name); }));
-    lock.everywhere_ = path;
-    if (lock.here_.valid()) CFSGATE_TRY(remember(lock.here_, path));
-    lock.renewal_ = std::make_unique<Worker>();
-    start_unsignalled(*lock.renewal_, [path, worker = lock.renewal_.get()] {
+    lock->everywhere_ = path;
+    if (lock->here_.valid()) CFSGATE_TRY(remember(lock->here_, path));
+    lock->renewal_ = std::make_unique<Worker>();
+    start_unsignalled(*lock->renewal_, [path, worker = lock->renewal_.get()] {
         while (worker->pause(kUntilRenewed)) ::utime(path.c_str(), nullptr);
     });
-    lock.renewal_->wake();
-    return lock;
+    lock->renewal_->wake();
+    return std::unique_ptr<HeldLock>(std::move(lock));
 }
-
-Result<std::unique_ptr<HeldLock>> ClusterLock::hold(const std::string& control,
-                                                    const std::string& mount,
-                                                    const std::string& name) {
-    if (name.starts_with('/')) return lock_guest(name);
-    return std::unique_ptr<HeldLock>(
-        std::make_unique<ClusterLock>(CFSGATE_TRY(take(control, mount, name))));
-}
-
-ClusterLock::ClusterLock(ClusterLock&& other) noexcept
-    : here_(std::move(other.here_)),
-      everywhere_(std::exchange(other.everywhere_, {})),
-      renewal_(std::move(other.renewal_)) {}
 
 ClusterLock::~ClusterLock() {
     renewal_.reset();

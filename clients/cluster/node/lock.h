@@ -35,20 +35,14 @@ public:
     /// Waits for others; says on stderr for whom when it takes long. That of a command that was killed is taken
     /// at once on the same host, and after two minutes on another one. `control`: the socket of the daemon, which
     /// knows the holder. Errors: TimedOut, and what the system says.
-    static Result<ClusterLock> take(const std::string& control, const std::string& mount,
-                                    const std::string& name);
     /// Also accepts the absolute path of a guest's lock file (pve::Lock::local) as `name`.
     static Result<std::unique_ptr<HeldLock>> hold(const std::string& control,
                                                   const std::string& mount,
                                                   const std::string& name);
 
     ~ClusterLock() override;
-    ClusterLock(ClusterLock&& other) noexcept;
-    ClusterLock& operator=(ClusterLock&&) = delete;
 
 private:
-    ClusterLock() = default;
-
     UniqueFd here_;
     std::string everywhere_;  // a directory of the tree; empty: not taken
     std::unique_ptr<Worker> renewal_;
