@@ -121,7 +121,6 @@ add_library(cfsgate_cluster_manager STATIC
   cluster/node/network_probe.cc
   cluster/node/ssh.cc
   cluster/node/ssh_access.cc
-  cluster/node/ssh_join_endpoint.cc
   cluster/node/ssh_node.cc
   cluster/node/store_swap.cc
   cluster/node/system_node.cc

@@ -19,8 +19,6 @@ public:
     SimulatedEndpoint(Process& process, std::string host)
         : process_(process), session_(process.session), host_(std::move(host)) {}
 
-    std::string name() const override { return host_; }
-
     Result<JoinInfo> info() override {
         const Host& member = *CFSGATE_TRY(reach());
         const DaemonStatus status = CFSGATE_TRY(daemon_status_of(session_.world, member));

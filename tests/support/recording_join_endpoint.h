@@ -13,7 +13,6 @@ namespace cfsgate::test {
 /// Records the requests that reach a member, and returns the values in its fields.
 class RecordingJoinEndpoint : public clients::JoinEndpoint {
 public:
-    std::string name() const override { return "node1"; }
     Result<clients::JoinInfo> info() override {
         CFSGATE_TRY(record(clients::join_protocol::GetInfo{}));
         return state;

@@ -10,10 +10,10 @@
 #include <vector>
 
 #include "clients/cluster/node/api_join_endpoint.h"
+#include "clients/cluster/node/command_join_endpoint.h"
 #include "clients/cluster/node/interruption.h"
 #include "clients/cluster/node/link_probe.h"
 #include "clients/cluster/node/member_ssh.h"
-#include "clients/cluster/node/ssh_join_endpoint.h"
 #include "clients/cluster/node/ssh_node.h"
 #include "clients/cluster/node/system_node.h"
 #include "clients/cluster/node/token_join_endpoint.h"

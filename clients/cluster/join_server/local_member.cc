@@ -11,11 +11,11 @@
 namespace cfsgate::clients {
 
 LocalMember::LocalMember(const std::string& node, std::string control)
-    : control_(std::move(control)),
-      commands_(
+    : CommandJoinEndpoint(
           node,
           [](const std::vector<std::string>& words) { return read_program(words, kChangeTimeout); },
-          MemberSoftware::Cfsgate) {}
+          MemberSoftware::Cfsgate),
+      control_(std::move(control)) {}
 
 Result<JoinInfo> LocalMember::info() {
     const StatusAnswer answer = ask_status(control_);

@@ -91,8 +91,6 @@ public:
         return {};
     }
 
-    std::string name() const override { return host_; }
-
     Result<JoinInfo> info() override {
         JoinInfo info;
         info.software = MemberSoftware::Pvecm;

@@ -3,11 +3,13 @@
 #pragma once
 
 #include <functional>
+#include <memory>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "clients/cluster/node/join_endpoint.h"
+#include "clients/cluster/node/ssh.h"
 #include "clients/host/command_process.h"
 
 namespace cfsgate::clients {
@@ -15,7 +17,7 @@ namespace cfsgate::clients {
 /// Shared by the transports that can start programs on a member: SSH, `cfsgate-invite` on its own
 /// host, and the legacy route of `cfsgate-invite`. That route accepts only certain spellings of
 /// these commands; see join_server/legacy_requests.h before changing one.
-class CommandJoinEndpoint final : public JoinEndpoint {
+class CommandJoinEndpoint : public JoinEndpoint {
 public:
     /// Runs a program as root; no shell interprets the words. Fails if the member was not reached,
     /// and that error is passed on unchanged. Must allow two calls at the same time.
@@ -25,7 +27,6 @@ public:
     CommandJoinEndpoint(std::string name, Runner run, MemberSoftware software)
         : name_(std::move(name)), run_(std::move(run)), software_(software) {}
 
-    std::string name() const override { return name_; }
     Result<JoinInfo> info() override;
     Result<LinkReport> probe(const LinkProbe& link) override;
     Result<JoinGrant> add_member(const NewMember& member, Admission admission) override;
@@ -48,5 +49,8 @@ private:
     MemberSoftware software_;
     std::string shell_output_;
 };
+
+/// A member that root reaches over SSH. It may run any version of cfsgate, or pmxcfs.
+std::unique_ptr<JoinEndpoint> make_ssh_join_endpoint(SshClient ssh, std::string host);
 
 }  // namespace cfsgate::clients

@@ -17,7 +17,7 @@ struct Status;
 
 namespace cfsgate::clients {
 
-/// Implementations: SSH (ssh_join_endpoint.h), a join token (token_join_endpoint.h) and the
+/// Implementations: SSH (command_join_endpoint.h), a join token (token_join_endpoint.h) and the
 /// Proxmox VE API (api_join_endpoint.h).
 ///
 /// Errors:  the detail names the member and the cause, and can be shown as it is. After a failure
@@ -31,9 +31,6 @@ public:
     JoinEndpoint& operator=(const JoinEndpoint&) = delete;
     JoinEndpoint(JoinEndpoint&&) = delete;
     JoinEndpoint& operator=(JoinEndpoint&&) = delete;
-
-    /// For messages: the host as it was given, or the cluster's name for a join token.
-    virtual std::string name() const = 0;
 
     /// Changes nothing. Fails only if the member cannot be reached or read; a host that is
     /// standalone or has no quorum is described in the result.

@@ -64,7 +64,6 @@ class RouteJoinEndpoint final : public JoinEndpoint {
 public:
     explicit RouteJoinEndpoint(TokenSession session) : session_(std::move(session)) {}
 
-    std::string name() const override { return session_.server; }
     Result<JoinInfo> info() override {
         return join_protocol::decode_info(CFSGATE_TRY(call(join_protocol::GetInfo{})));
     }
@@ -74,7 +73,7 @@ public:
     Result<JoinGrant> add_member(const NewMember& member, Admission /*admission*/) override {
         JoinGrant grant =
             join_protocol::decode_grant(CFSGATE_TRY(call(join_protocol::AddMember{member})));
-        CFSGATE_TRY(check_grant(grant, member, name()));
+        CFSGATE_TRY(check_grant(grant, member, session_.server));
         return grant;
     }
     Status set_votes(const MemberIdentity& member, std::uint32_t votes) override {
@@ -99,7 +98,6 @@ class TokenJoinEndpoint final : public JoinEndpoint {
 public:
     explicit TokenJoinEndpoint(Invitation invitation) : invitation_(std::move(invitation)) {}
 
-    std::string name() const override { return invitation_.cluster; }
     Result<JoinInfo> info() override {
         return at_any_member([](JoinEndpoint& one) { return one.info(); });
     }
