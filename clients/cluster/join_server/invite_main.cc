@@ -112,7 +112,7 @@ private:
         if (!has_quorum()) return Seen{};
         const Moment now = std::time(nullptr);
         Seen seen{.has_quorum = true, .invitations = {}, .configuration = {}};
-        seen.invitations = CFSGATE_TRY(InvitationFiles(tree_).list(now - kForJoin));
+        seen.invitations = CFSGATE_TRY(list_invitations(tree_, now - kForJoin));
         seen.configuration = CFSGATE_TRY(tree_.read("corosync.conf"));
         return seen;
     }
@@ -175,7 +175,7 @@ Status serve(const std::string& node, const std::string& place) {
         std::fprintf(stderr, "rejected requests without a valid join token: %d\n",
                      member.refused());
     }
-    [[maybe_unused]] const Status removed = InvitationFiles(tree).remove_old(std::time(nullptr));
+    [[maybe_unused]] const Status removed = remove_old_invitations(tree, std::time(nullptr));
     // A program that still runs for somebody comes to its end without this one.
     std::_Exit(0);
 }

@@ -11,24 +11,12 @@
 
 namespace cfsgate::clients {
 
-/// Errors: whatever the daemon says.
-class InvitationFiles {
-public:
-    explicit InvitationFiles(TreeFiles files) : files_(std::move(files)) {}
+/// Removing this file revokes the invitation.
+std::string path_of_invitation(const std::string& node);
 
-    /// Those that hold at that time, sorted by node.
-    Result<std::vector<InvitationRecord>> list(Moment now) const;
-    /// Replaces one for the same node.
-    Status write(const InvitationRecord& record) const;
-    /// Does nothing if there is none.
-    Status remove(const std::string& node) const;
-    /// Removes those whose time is over, also for a join that has begun.
-    Status remove_old(Moment now) const;
-
-private:
-    Result<std::vector<InvitationRecord>> read_all() const;
-
-    TreeFiles files_;
-};
+/// Those that hold at that time, sorted by node. Errors, here and below: whatever the daemon says.
+Result<std::vector<InvitationRecord>> list_invitations(const TreeFiles& tree, Moment now);
+/// Removes those whose time is over, also for a join that has begun.
+Status remove_old_invitations(const TreeFiles& tree, Moment now);
 
 }  // namespace cfsgate::clients

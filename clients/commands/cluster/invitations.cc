@@ -13,11 +13,11 @@ namespace cfsgate::clients {
 namespace {
 
 int run_cluster_invitations(const Arguments& arguments) {
-    const InvitationFiles files{TreeFiles(arguments.control)};
+    const TreeFiles tree(arguments.control);
     const Moment now = std::time(nullptr);
     // Without quorum they stay, and can be read all the same.
-    [[maybe_unused]] const Status removed = files.remove_old(now);
-    const auto records = files.list(now);
+    [[maybe_unused]] const Status removed = remove_old_invitations(tree, now);
+    const auto records = list_invitations(tree, now);
     if (!records) return refuse(arguments, records.error().detail, kFailed);
     if (arguments.json) {
         nlohmann::json list = nlohmann::json::array();

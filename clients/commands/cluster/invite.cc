@@ -95,9 +95,9 @@ Status await_answer(const Invitation& invitation) {
     }
 }
 
-int revoke(const Arguments& arguments, const InvitationFiles& files) {
+int revoke(const Arguments& arguments, const TreeFiles& tree) {
     const std::string& node = arguments.operands[0];
-    const Status removed = files.remove(node);
+    const Status removed = tree.remove_file(path_of_invitation(node));
     if (!removed) return refuse(arguments, removed.error().detail, kFailed);
     if (arguments.json) {
         print_json({{"ok", true}});
@@ -126,25 +126,27 @@ int print_invitation(const Arguments& arguments, const Invitation& invitation) {
 
 int run_cluster_invite(const Arguments& arguments) {
     const auto environment = make_system_environment(arguments);
-    const InvitationFiles files(environment->local().tree());
+    const TreeFiles tree = environment->local().tree();
     if (!is_name(arguments.operands[0]))
         return refuse(arguments, "invalid node name '" + arguments.operands[0] + "'");
-    if (arguments.has(kRevoke)) return revoke(arguments, files);
+    if (arguments.has(kRevoke)) return revoke(arguments, tree);
     const ClusterState state = inspect_cluster(*environment);
     const auto problems = problems_of_change(state);
     if (!problems.empty()) return refuse(arguments, problems.front().text, kFailed);
     const auto invitation = make_invitation(arguments, state, environment->local().tree());
     if (!invitation) return refuse(arguments, invitation.error().detail, kFailed);
     const bool is_member = find_member(state.members(), invitation->node) != nullptr;
-    const Status written = files.write({.node = invitation->node,
-                                        .secret_digest = digest_of_secret(invitation->secret),
-                                        .until = invitation->until,
-                                        .made_on = state.local.name,
-                                        .is_member = is_member});
+    const InvitationRecord record{.node = invitation->node,
+                                  .secret_digest = digest_of_secret(invitation->secret),
+                                  .until = invitation->until,
+                                  .made_on = state.local.name,
+                                  .is_member = is_member};
+    const std::string path = path_of_invitation(record.node);
+    const Status written = tree.write(path, invitation_record_text(record));
     if (!written) return refuse(arguments, written.error().detail, kFailed);
     const Status answered = await_answer(*invitation);
     if (answered) return print_invitation(arguments, *invitation);
-    [[maybe_unused]] const Status removed = files.remove(invitation->node);
+    [[maybe_unused]] const Status removed = tree.remove_file(path);
     return refuse(arguments,
                   "cannot verify the new join token on this node: " + answered.error().detail +
                       "; see the daemon's log",
