@@ -1,14 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "clients/cluster/node/tree_key_files.h"
 
-#include <sys/random.h>
-
 #include <algorithm>
 #include <array>
-#include <cerrno>
 #include <cstdio>
 #include <ctime>
 
+#include "store/base/files.h"
 #include "store/base/numbers.h"
 
 namespace cfsgate::clients {
@@ -16,20 +14,8 @@ namespace {
 
 /// Random, in the form of a UUID of version 4.
 Result<std::string> random_uuid() {
-    std::array<unsigned char, 16> bytes{};
-    if (::getrandom(bytes.data(), bytes.size(), 0) != static_cast<ssize_t>(bytes.size())) {
-        return fail_posix(errno, "random bytes");
-    }
-    bytes[6] = static_cast<unsigned char>((bytes[6] & 0x0f) | 0x40);
-    bytes[8] = static_cast<unsigned char>((bytes[8] & 0x3f) | 0x80);
-    std::string text;
-    for (std::size_t i = 0; i < bytes.size(); ++i) {
-        std::array<char, 3> digits{};
-        std::snprintf(digits.data(), digits.size(), "%02x", bytes[i]);
-        if (i == 4 || i == 6 || i == 8 || i == 10) text += '-';
-        text += digits.data();
-    }
-    return text;
+    constexpr std::size_t kUuidLetters = 36;
+    return read_small_file("/proc/sys/kernel/random/uuid", kUuidLetters);
 }
 
 /// As OpenSSL writes its serial files: whole bytes in capital hex digits, and an end of line.

@@ -1,10 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Lets one new host join, without ssh and passwords. Any member answers it: each one's daemon runs `cfsgate-invite`
 // while an invitation holds.
-#include <sys/random.h>
-
 #include <algorithm>
-#include <cerrno>
 #include <chrono>
 #include <ctime>
 #include <thread>
@@ -35,16 +32,9 @@ constexpr Option kRevoke{.name = "revoke", .help = "revoke the token for NODE"};
 
 /// Terminals take 4095 characters in a line.
 constexpr std::size_t kMembersInLineMax = 16;
+constexpr std::size_t kTokenSecretBytes = 24;
 constexpr std::chrono::seconds kUntilAnswered{20};
 constexpr std::chrono::milliseconds kBetweenQuestions{200};
-
-Result<std::string> make_secret() {
-    std::string bytes(24, '\0');
-    if (::getrandom(bytes.data(), bytes.size(), 0) != static_cast<ssize_t>(bytes.size())) {
-        return fail_posix(errno, "random bytes");
-    }
-    return encode_base64(bytes);
-}
 
 /// The places where those members answer that are there; this one comes first.
 std::vector<std::string> places_in(const responses::Status& status) {
@@ -62,10 +52,10 @@ std::vector<std::string> places_in(const responses::Status& status) {
 }
 
 Result<Invitation> make_invitation(const Arguments& arguments, const ClusterState& state,
-                                   const TreeFiles& tree) {
+                                   LocalNode& local) {
     const StatusAnswer answer = ask_status(arguments.control);
     if (!answer.status) return fail(Errno::InputOutput, answer.error.text);
-    const std::string authority = CFSGATE_TRY(tree.read(tree_keys::kAuthority));
+    const std::string authority = CFSGATE_TRY(local.tree().read(tree_keys::kAuthority));
     if (authority.empty()) {
         return fail(Errno::NotFound, "the cluster has no CA; run 'cfsgate cluster updatecerts'");
     }
@@ -74,7 +64,7 @@ Result<Invitation> make_invitation(const Arguments& arguments, const ClusterStat
     invitation.cluster = cluster_name_of(*state.configuration).value_or("the cluster");
     invitation.members = places_in(*answer.status);
     invitation.pin = CFSGATE_TRY(certificate_pin(authority));
-    invitation.secret = CFSGATE_TRY(make_secret());
+    invitation.secret = encode_base64(CFSGATE_TRY(local.random_bytes(kTokenSecretBytes)));
     invitation.until = std::time(nullptr) + Moment{60} * arguments.number(kMinutes);
     return invitation;
 }
@@ -133,7 +123,7 @@ int run_cluster_invite(const Arguments& arguments) {
     const ClusterState state = inspect_cluster(*environment);
     const auto problems = problems_of_change(state);
     if (!problems.empty()) return refuse(arguments, problems.front().text, kFailed);
-    const auto invitation = make_invitation(arguments, state, environment->local().tree());
+    const auto invitation = make_invitation(arguments, state, environment->local());
     if (!invitation) return refuse(arguments, invitation.error().detail, kFailed);
     const bool is_member = find_member(state.members(), invitation->node) != nullptr;
     const InvitationRecord record{.node = invitation->node,
