@@ -34,26 +34,14 @@ constexpr const char* kClusterCertificate = "Cluster Cert";
 constexpr std::chrono::seconds kForKeys{60};
 
 /// For keys on their way. Nobody else can look into it, and it goes with this object.
-class KeyFolder {
-public:
-    static Result<KeyFolder> make() {
-        std::string path = "/run/cfsgate-witness-XXXXXX";
-        if (::mkdtemp(path.data()) == nullptr) return fail_posix(errno, path);
-        return KeyFolder(std::move(path));
-    }
-    KeyFolder(KeyFolder&& other) noexcept : path_(std::exchange(other.path_, {})) {}
-    KeyFolder& operator=(KeyFolder&&) = delete;
+struct KeyFolder {
+    std::string path;
+
     ~KeyFolder() {
         std::error_code ignored;  // it lies in memory, for root alone
-        if (!path_.empty()) std::filesystem::remove_all(path_, ignored);
+        std::filesystem::remove_all(path, ignored);
     }
-    std::string file(const std::string& name) const { return path_ + "/" + name; }
-    const std::string& path() const { return path_; }
-
-private:
-    explicit KeyFolder(std::string path) : path_(std::move(path)) {}
-
-    std::string path_;
+    std::string file(const std::string& name) const { return path + "/" + name; }
 };
 
 Result<std::string> output_of_tool(const std::vector<std::string>& words) {
@@ -73,8 +61,9 @@ Status write_noise(const std::string& file) {
 
 /// A key for the cluster, and its certificate by the witness's authority. An elliptic one: the line is half as long.
 Status make_keys(const std::string& cluster, Witness& witness) {
-    const KeyFolder folder = CFSGATE_TRY(KeyFolder::make());
-    const std::string& own = folder.path();
+    std::string own = "/run/cfsgate-witness-XXXXXX";
+    if (::mkdtemp(own.data()) == nullptr) return fail_posix(errno, own);
+    const KeyFolder folder{own};
     const std::string there = kWitnessDatabase;
     if (::access((there + "/cert9.db").c_str(), F_OK) != 0) {
         CFSGATE_TRY(output_of_tool({"corosync-qnetd-certutil", "-i"}));
