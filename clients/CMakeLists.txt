@@ -211,7 +211,6 @@ add_library(cfsgate_commands STATIC
   commands/cluster/repair_configuration.cc
   commands/cluster/rotate_ca.cc
   commands/cluster/run.cc
-  commands/cluster/ssh_revocation.cc
   commands/cluster/status.cc
   commands/cluster/updatecerts.cc
   commands/cluster/votes.cc

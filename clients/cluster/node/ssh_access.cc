@@ -116,4 +116,15 @@ std::vector<MemberSshCheck> check_member_ssh(const SshClient& ssh,
     return results;
 }
 
+Result<SshKeyRecords> read_ssh_key_records(const TreeFiles& tree, const ClusterState& state,
+                                           std::vector<std::string> nodes) {
+    for (const ListedNode& member : state.members()) nodes.push_back(member.name);
+    SshKeyRecords records;
+    records.shared_authorized_keys = CFSGATE_TRY(tree.read(kSharedAuthorizedKeys));
+    for (const std::string& node : nodes) {
+        records.root_keys[node] = CFSGATE_TRY(tree.read(root_keys_file(node)));
+    }
+    return records;
+}
+
 }  // namespace cfsgate::clients

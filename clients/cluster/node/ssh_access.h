@@ -8,6 +8,8 @@
 #include "clients/cluster/formats/configuration.h"
 #include "clients/cluster/model/root_ssh.h"
 #include "clients/cluster/node/ssh.h"
+#include "clients/cluster/node/tree_files.h"
+#include "clients/cluster/plans/ssh_revocation.h"
 #include "store/base/result.h"
 
 namespace cfsgate::clients {
@@ -33,5 +35,9 @@ struct MemberSshCheck {
 /// Proxmox VE makes for a migration counts.
 std::vector<MemberSshCheck> check_member_ssh(const SshClient& ssh,
                                              const std::vector<ListedNode>& members);
+
+/// The recorded keys of `nodes` and of all members. Errors: those of the daemon.
+Result<SshKeyRecords> read_ssh_key_records(const TreeFiles& tree, const ClusterState& state,
+                                           std::vector<std::string> nodes);
 
 }  // namespace cfsgate::clients

@@ -3,13 +3,14 @@
 
 #include <optional>
 
+#include "clients/cluster/executor/inspection.h"
 #include "clients/cluster/formats/lists.h"
 #include "clients/cluster/node/guest_files.h"
+#include "clients/cluster/node/ssh_access.h"
 #include "clients/cluster/plans/reference_checks.h"
 #include "clients/commands/cluster/cluster_commands.h"
 #include "clients/commands/cluster/options.h"
 #include "clients/commands/cluster/run.h"
-#include "clients/commands/cluster/ssh_revocation.h"
 #include "clients/commands/command_table.h"
 
 namespace cfsgate::clients {
@@ -42,8 +43,18 @@ int run_cluster_remove(const Arguments& arguments, Environment& environment) {
     return run_change(arguments, environment, [&](ClusterState& state) {
         const auto traces = look_for(environment.local().tree(), nodes, state.local.name);
         if (!traces) return failure_to_read(state, traces.error());
-        return with_ssh_keys_revoked(environment, state, nodes,
-                                     plan_remove(state, nodes, *traces, key));
+        Plan plan = plan_remove(state, nodes, *traces, key);
+        if (plan.steps.empty() && !plan.problems.empty()) return plan;
+        const auto records = read_ssh_key_records(environment.local().tree(), state, nodes);
+        if (!records) {
+            plan.problems.push_back({"",
+                                     "cannot read the nodes' SSH keys: " + records.error().detail,
+                                     "check 'cfsgate status', then run the command again"});
+            return plan;
+        }
+        inspect_hosts(environment, state.others_online(), state);
+        add_ssh_revocation(state, nodes, *records, plan);
+        return plan;
     });
 }
 

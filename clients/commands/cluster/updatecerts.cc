@@ -5,13 +5,13 @@
 #include <utility>
 
 #include "clients/cluster/executor/inspection.h"
+#include "clients/cluster/node/ssh_access.h"
 #include "clients/cluster/node/tree_key_files.h"
 #include "clients/cluster/plans/node_setup.h"
 #include "clients/commands/cluster/cluster_commands.h"
 #include "clients/commands/cluster/options.h"
 #include "clients/commands/cluster/own_names.h"
 #include "clients/commands/cluster/run.h"
-#include "clients/commands/cluster/ssh_revocation.h"
 #include "clients/commands/command_table.h"
 
 namespace cfsgate::clients {
@@ -60,8 +60,11 @@ int run_cluster_updatecerts(const Arguments& arguments, Environment& environment
     if (!ssh) return refuse(arguments, ssh.error().detail, kFailed);
     add_node_setup(state, *ssh, *plan);
     if (arguments.has(kRevokeFormerKeys)) {
-        const Status planned = revoke_former_ssh_keys(environment, state, *plan);
-        if (!planned) return refuse(arguments, planned.error().detail, kFailed);
+        const auto records =
+            read_ssh_key_records(environment.local().tree(), state, {state.local.name});
+        if (!records) return refuse(arguments, records.error().detail, kFailed);
+        inspect_hosts(environment, state.others_online(), state);
+        add_former_ssh_revocation(state, *records, *plan);
     }
     return run_plan(arguments, environment, state, *plan);
 }
