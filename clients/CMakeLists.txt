@@ -48,7 +48,6 @@ add_library(cfsgate_cluster_plans STATIC
   cluster/formats/cluster_facts.cc
   cluster/formats/configuration.cc
   cluster/formats/corosync_lint.cc
-  cluster/formats/corosync_output.cc
   cluster/formats/corosync_schema.cc
   cluster/formats/device_state.cc
   cluster/formats/guests.cc

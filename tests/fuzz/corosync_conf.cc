@@ -5,7 +5,7 @@
 
 #include "clients/cluster/formats/configuration.h"
 #include "clients/cluster/formats/corosync_lint.h"
-#include "clients/cluster/formats/corosync_output.h"
+#include "clients/cluster/formats/program_messages.h"
 #include "clients/cluster/formats/reload_rules.h"
 #include "tests/fuzz/expect.h"
 

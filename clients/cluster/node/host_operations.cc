@@ -6,7 +6,6 @@
 #include <sstream>
 #include <utility>
 
-#include "clients/cluster/formats/corosync_output.h"
 #include "clients/cluster/formats/lists.h"
 #include "clients/cluster/formats/program_messages.h"
 #include "clients/cluster/formats/ssh_keys.h"

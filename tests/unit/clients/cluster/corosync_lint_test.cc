@@ -5,7 +5,7 @@
 #include <gtest/gtest.h>
 
 #include "clients/cluster/formats/configuration.h"
-#include "clients/cluster/formats/corosync_output.h"
+#include "clients/cluster/formats/program_messages.h"
 #include "tests/support/prng.h"
 #include "tests/support/vectors.h"
 
