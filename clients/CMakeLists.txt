@@ -156,7 +156,6 @@ add_library(cfsgate_client_parts STATIC
   mirror/selection.cc
   mirror/service.cc
   mirror/target.cc
-  nfs/commands.cc
   nfs/connection.cc
   nfs/mount_options.cc
   nfs/path.cc
@@ -231,13 +230,8 @@ add_library(cfsgate_commands STATIC
   commands/mount_9p.cc
   commands/mount_nfs.cc
   commands/mv.cc
-  commands/nfs_cat.cc
+  commands/nfs.cc
   commands/nfs_clients.cc
-  commands/nfs_ls.cc
-  commands/nfs_mv.cc
-  commands/nfs_put.cc
-  commands/nfs_rm.cc
-  commands/nfs_stat.cc
   commands/overview.cc
   commands/put.cc
   commands/recover.cc

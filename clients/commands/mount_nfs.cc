@@ -10,11 +10,12 @@
 #include <utility>
 #include <vector>
 
+#include "clients/cli/settings.h"
 #include "clients/commands/command_table.h"
 #include "clients/host/command_process.h"
 #include "clients/host/mount_place.h"
 #include "clients/instance/control_client.h"
-#include "clients/nfs/commands.h"
+#include "clients/nfs/connection.h"
 #include "clients/nfs/mount_options.h"
 #include "store/base/check.h"
 #include "store/base/mount_table.h"

@@ -10,6 +10,7 @@
 
 #include "clients/nfs/rpc_session.h"
 #include "clients/terminal/progress.h"
+#include "store/base/fields.h"
 #include "store/base/result.h"
 
 namespace cfsgate::clients {
@@ -35,6 +36,9 @@ struct NfsAttributes {
     std::uint64_t file_system_id = 0;
     NfsTime mtime;
     NfsTime ctime;
+    CFSGATE_FIELDS(kind, mode, uid, gid, links, size, file_id, file_system_id,
+                   as(mtime.seconds, "mtime"), as(mtime.nanoseconds, "mtime_nanoseconds"),
+                   as(ctime.seconds, "ctime"), as(ctime.nanoseconds, "ctime_nanoseconds"));
 };
 
 struct NfsEntry {

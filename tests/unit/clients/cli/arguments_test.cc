@@ -10,7 +10,6 @@
 
 #include "clients/cli/settings.h"
 #include "clients/commands/command_table.h"
-#include "clients/nfs/commands.h"
 #include "clients/terminal/exit_code.h"
 #include "store/base/instance_file.h"
 #include "tests/support/temp_directory.h"
@@ -58,7 +57,7 @@ protected:
                    .summary = "",
                    .options = {kCount, kName, kQuick, kWeight, kWord}};
     Command nfs{
-        .name = "y", .summary = "", .options = with_nfs_options({}), .common = Common::NfsServer};
+        .name = "y", .summary = "", .options = {kNfsServer, kNfsPort}, .common = Common::NfsServer};
 };
 
 TEST_F(ArgumentsTest, ThePortIsTheConfiguredOneUnlessNamed) {
