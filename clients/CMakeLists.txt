@@ -13,7 +13,6 @@ add_library(cfsgate_client_base STATIC
   host/host_install.cc
   host/host_names.cc
   host/https.cc
-  host/mount_place.cc
   host/openssl_objects.cc
   instance/control_client.cc
   instance/known_path.cc
@@ -227,8 +226,7 @@ add_library(cfsgate_commands STATIC
   commands/metrics.cc
   commands/mirror.cc
   commands/mkdir.cc
-  commands/mount_9p.cc
-  commands/mount_nfs.cc
+  commands/mount.cc
   commands/mv.cc
   commands/nfs.cc
   commands/nfs_clients.cc

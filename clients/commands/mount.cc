@@ -1,23 +1,27 @@
 // SPDX-License-Identifier: Apache-2.0
-// Mounts this host's own export by NFS, and takes such a mount away whatever state it is in.
+// Mounts this host's own export by NFS or 9P, and takes an NFS mount away whatever state it is in.
+// docs/exports.md says why each mount option is there.
 #include <poll.h>
+#include <sys/stat.h>
 #include <sys/utsname.h>
 #include <unistd.h>
 
+#include <cerrno>
 #include <chrono>
 #include <cstdio>
+#include <filesystem>
 #include <string>
-#include <utility>
 #include <vector>
 
 #include "clients/cli/settings.h"
 #include "clients/commands/command_table.h"
 #include "clients/host/command_process.h"
-#include "clients/host/mount_place.h"
 #include "clients/instance/control_client.h"
 #include "clients/nfs/connection.h"
 #include "clients/nfs/mount_options.h"
+#include "gateway/api/mount_options.h"
 #include "store/base/check.h"
+#include "store/base/files.h"
 #include "store/base/mount_table.h"
 
 namespace cfsgate::clients {
@@ -41,7 +45,32 @@ constexpr std::chrono::seconds kUnmountLimit{10};
 constexpr int kForceAttempts = 5;
 constexpr int kForcePauseMilliseconds = 200;
 
-AskError failed(std::string text) { return {kFailed, std::move(text)}; }
+/// The absolute name of a directory where nothing is mounted.
+Result<std::string> free_place(const std::string& directory) {
+    std::string place = CFSGATE_TRY(to_mount_point(directory));
+    // First of all: a directory below a dead mount may hang whoever touches it.
+    const MountTable table = CFSGATE_TRY(read_mount_table());
+    if (const MountEntry* mount = find_mount(table, place)) {
+        return fail(Errno::Busy,
+                    place + ": already mounted from " + mount->source + " (" + mount->type + ")");
+    }
+    struct stat found{};
+    if (::stat(place.c_str(), &found) != 0) return fail_posix(errno, place);
+    if (!S_ISDIR(found.st_mode)) return fail(Errno::NotDirectory, place + ": not a directory");
+    return place;
+}
+
+/// Runs mount(8). `hint` is appended to the message if that fails.
+int run_mount_program(const std::vector<std::string>& command, const std::string& place,
+                      const std::string& hint = "") {
+    const auto code = run_program(command, kMountLimit, Messages::Show);
+    if (!code) return report({kFailed, code.error().detail});
+    if (*code == 0) return kOk;
+    return report(
+        {kFailed, place + ": mount failed (exit code " + std::to_string(*code) + ")" + hint});
+}
+
+// --- NFS ---
 
 Result<std::string> nfs_mount_at(const std::string& directory) {
     std::string place = CFSGATE_TRY(to_mount_point(directory));
@@ -67,7 +96,7 @@ Status probe(const Arguments& arguments) {
 
 int mount(const Arguments& arguments) {
     const auto place = free_place(arguments.operands[0]);
-    if (!place) return report(failed(place.error().detail));
+    if (!place) return report({kFailed, place.error().detail});
     const auto answered = probe(arguments);
     if (!answered) return report({kNotReachable, answered.error().detail});
     utsname kernel{};
@@ -77,12 +106,8 @@ int mount(const Arguments& arguments) {
                            .read_only = arguments.has(kReadOnly),
                            .options = arguments.texts(kExtraOptions),
                            .kernel_release = kernel.release};
-    const auto code = run_program(mount_command(from, *place), kMountLimit, Messages::Show);
-    if (!code) return report(failed(code.error().detail));
-    if (*code == 0) return kOk;
     const std::string hint = has_helper() ? "" : "; install nfs-common, which provides mount.nfs";
-    return report(
-        failed(*place + ": mount failed (exit code " + std::to_string(*code) + ")" + hint));
+    return run_mount_program(mount_command(from, *place), *place, hint);
 }
 
 /// -i and -c: no helper that talks to the server, no look at the directory itself.
@@ -108,7 +133,7 @@ bool force(const std::string& place) {
 /// under way. What is still in use leaves the tree and ends with its last user.
 int unmount(const Arguments& arguments) {
     const auto place = nfs_mount_at(arguments.operands[0]);
-    if (!place) return report(failed(place.error().detail));
+    if (!place) return report({kFailed, place.error().detail});
     const bool answers = probe(arguments).has_value();
     if (answers && umount(*place, {}, Messages::Hide)) return kOk;
     if (!answers && force(*place)) {
@@ -116,7 +141,7 @@ int unmount(const Arguments& arguments) {
         return kOk;
     }
     if (!umount(*place, {"-l"}, Messages::Show)) {
-        return report(failed("cannot unmount " + *place + "; run this as root"));
+        return report({kFailed, "cannot unmount " + *place + "; run this as root"});
     }
     std::printf("%s: busy; detached, and will be unmounted when no longer in use\n",
                 place->c_str());
@@ -125,6 +150,51 @@ int unmount(const Arguments& arguments) {
 
 int run_mount_nfs(const Arguments& arguments) {
     return arguments.has(kUnmount) ? unmount(arguments) : mount(arguments);
+}
+
+// --- 9P ---
+
+constexpr std::size_t kFileSystemsBytesMax = 65536;
+
+/// Whether somebody serves the socket.
+Status look_for_server(const std::string& socket) {
+    const auto probe = connect_socket(socket);
+    if (probe) return {};
+    if (probe.error().code != Errno::NameTooLong) return tl::unexpected(probe.error());
+    return fail(Errno::NameTooLong, socket + ": socket path is too long");
+}
+
+/// The kernel loads most modules by itself when it mounts, but not the one for sockets of older kernels.
+bool kernel_has_9p() {
+    static_cast<void>(
+        run_program({"modprobe", "-a", "9p", "9pnet_fd"}, kMountLimit, Messages::Hide));
+    const auto known = read_small_file("/proc/filesystems", kFileSystemsBytesMax);
+    return !known || known->find("\t9p\n") != std::string::npos;
+}
+
+std::string p9_mount_options(const Arguments& arguments) {
+    std::string options = gateway::default_9p_options();
+    if (arguments.has(kReadOnly)) options += ",ro";
+    for (const std::string& extra : arguments.texts(kExtraOptions)) options += "," + extra;
+    return options;
+}
+
+int run_mount_9p(const Arguments& arguments) {
+    const auto place = free_place(arguments.operands[0]);
+    if (!place) return report({kFailed, place.error().detail});
+    const std::string socket = std::filesystem::path(arguments.control).replace_filename("9p");
+    if (const Status served = look_for_server(socket); !served) {
+        return report({kNotReachable,
+                       served.error().detail +
+                           "; check that cfsgated is running with 9p = on, and run this as root"});
+    }
+    if (!kernel_has_9p()) {
+        return report({kFailed,
+                       "cannot mount: this kernel lacks the modules 9p and 9pnet_fd; install a "
+                       "kernel that includes them, or use 'cfsgate mount-nfs'"});
+    }
+    return run_mount_program(
+        {"mount", "-t", "9p", "-o", p9_mount_options(arguments), socket, *place}, *place);
 }
 
 }  // namespace
@@ -142,6 +212,21 @@ const DeclaredCommand kMountNfsCommand({
     .listed = {Section::Exports, 2},
     .use = {Reach::Export, InShadow::Refused},
     .use_with = {{kUnmount, {Reach::None, InShadow::Refused}}},
+});
+
+const DeclaredCommand kMount9pCommand({
+    .name = "mount-9p",
+    .operands = "DIR",
+    .summary = "Mount this node's 9P export",
+    .description =
+        "Mounts the export on DIR through the daemon's Unix socket. Requires the kernel modules 9p "
+        "and 9pnet_fd.",
+    .examples = {"cfsgate mount-9p --read-only /srv/pve9p"},
+    .options = {kReadOnly, kExtraOptions},
+    .run = run_mount_9p,
+    .common = Common::Places,
+    .listed = {Section::Exports, 3},
+    .use = {Reach::Socket, InShadow::Refused},
 });
 
 }  // namespace cfsgate::clients
