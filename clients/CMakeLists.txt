@@ -171,7 +171,6 @@ add_library(cfsgate_commands STATIC
   commands/backup_file.cc
   commands/backup_job.cc
   commands/backup_source.cc
-  commands/cat.cc
   commands/check.cc
   commands/checkout.cc
   commands/choose.cc
@@ -216,35 +215,27 @@ add_library(cfsgate_commands STATIC
   commands/diff.cc
   commands/doctor.cc
   commands/export.cc
+  commands/files.cc
   commands/git_export.cc
   commands/history.cc
   commands/history_purge.cc
   commands/import.cc
   commands/log.cc
-  commands/ls.cc
   commands/merge.cc
   commands/metrics.cc
   commands/mirror.cc
-  commands/mkdir.cc
   commands/mount.cc
-  commands/mv.cc
   commands/nfs.cc
   commands/nfs_clients.cc
   commands/overview.cc
-  commands/put.cc
   commands/recover.cc
   commands/recover_host_files.cc
   commands/repair.cc
   commands/restore.cc
-  commands/rm.cc
   commands/search.cc
   commands/shadow.cc
-  commands/shadow_status.cc
   commands/show.cc
   commands/snapshot.cc
-  commands/snapshot_create.cc
-  commands/snapshot_delete.cc
-  commands/snapshot_list.cc
   commands/status.cc
   commands/sync.cc
   commands/top.cc
