@@ -227,7 +227,6 @@ add_library(cfsgate_commands STATIC
   commands/mount.cc
   commands/nfs.cc
   commands/nfs_clients.cc
-  commands/overview.cc
   commands/recover.cc
   commands/recover_host_files.cc
   commands/repair.cc

@@ -11,7 +11,6 @@
 #include "clients/cli/help.h"
 #include "clients/commands/cluster/pvecm.h"
 #include "clients/commands/command_table.h"
-#include "clients/commands/overview.h"
 #include "clients/instance/control_client.h"
 #include "clients/instance/selection.h"
 #include "clients/terminal/exit_code.h"

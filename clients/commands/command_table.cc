@@ -2,11 +2,16 @@
 #include "clients/commands/command_table.h"
 
 #include <algorithm>
+#include <array>
 #include <cstddef>
 #include <map>
 #include <set>
+#include <string_view>
 #include <tuple>
 #include <utility>
+
+#include "clients/cli/help.h"
+#include "store/base/help_text.h"
 
 namespace cfsgate::clients {
 namespace {
@@ -45,15 +50,15 @@ std::vector<const Command*>& declared_commands() {
     return commands;
 }
 
-}  // namespace
+/// Commands that the overview lists by name only, to fit on one screen.
+constexpr std::array<std::string_view, 3> kSharedHelpLines{
+    "metrics, sync, verify, values, clusterlog", "ls, cat, put, mkdir, mv, rm",
+    "import, export, git-export"};
 
-DeclaredCommand::DeclaredCommand(Command command) : Command(std::move(command)) {
-    const auto place = [](const Command* one) { return std::tie(one->listed, one->name); };
-    auto& commands = declared_commands();
-    commands.insert(std::ranges::upper_bound(commands, place(this), {}, place), this);
-}
-
-const std::vector<const Command*>& all_commands() { return declared_commands(); }
+struct SectionTitles {
+    std::string_view title;     ///< in `cfsgate --help`; empty for hidden commands
+    std::string_view subtitle;  ///< in the help of a group, such as `cluster --help`
+};
 
 SectionTitles titles_of(const Command& command) {
     switch (command.listed.first) {
@@ -73,12 +78,7 @@ SectionTitles titles_of(const Command& command) {
     return {};
 }
 
-bool is_command_group(std::string_view word) {
-    return std::ranges::any_of(all_commands(), [&](const Command* command) {
-        return command->name.starts_with(std::string(word) + " ");
-    });
-}
-
+/// The summary of a group that `cfsgate --help` shows as one line; empty for any other word.
 std::string_view group_summary(std::string_view word) {
     static const std::map<std::string_view, std::string_view> summaries{
         {"snapshot", "Create, list and delete snapshots"},
@@ -89,6 +89,22 @@ std::string_view group_summary(std::string_view word) {
     };
     const auto found = summaries.find(word);
     return found == summaries.end() ? std::string_view() : found->second;
+}
+
+}  // namespace
+
+DeclaredCommand::DeclaredCommand(Command command) : Command(std::move(command)) {
+    const auto place = [](const Command* one) { return std::tie(one->listed, one->name); };
+    auto& commands = declared_commands();
+    commands.insert(std::ranges::upper_bound(commands, place(this), {}, place), this);
+}
+
+const std::vector<const Command*>& all_commands() { return declared_commands(); }
+
+bool is_command_group(std::string_view word) {
+    return std::ranges::any_of(all_commands(), [&](const Command* command) {
+        return command->name.starts_with(std::string(word) + " ");
+    });
 }
 
 const Command* find_command(std::string_view name) {
@@ -117,6 +133,58 @@ std::vector<std::string> similar_commands(std::string_view name) {
         nearest.push_back(known);
     }
     return nearest;
+}
+
+std::string overview_help() {
+    constexpr std::size_t kSummaryColumn = 18;
+    std::string text = "Usage: cfsgate COMMAND [OPTION...] [ARGUMENT...]\n\n";
+    std::string_view title;
+    std::string previous;
+    for (const Command* command : all_commands()) {
+        const SectionTitles section = titles_of(*command);
+        if (section.title.empty()) break;
+        if (section.title != title) text += std::string(section.title) + ":\n";
+        title = section.title;
+        const std::string group = first_word(command->name);
+        const std::string summary(group_summary(group));
+        const auto* const line =
+            std::ranges::find_if(kSharedHelpLines, [&](std::string_view names) {
+                return (", " + std::string(names) + ",").find(", " + command->name + ",") !=
+                       std::string::npos;
+            });
+        if (line != kSharedHelpLines.end()) {
+            if (line->starts_with(command->name + ",")) text += "  " + std::string(*line) + "\n";
+        } else if (summary.empty()) {
+            text += wrap_help(command->summary, "  " + command->name, kSummaryColumn);
+        } else if (group != previous) {
+            text += wrap_help(summary, "  " + group + " ...", kSummaryColumn);
+        }
+        previous = group;
+    }
+    return text + "\nRun 'cfsgate help COMMAND' for options and examples, or see cfsgate(1).\n";
+}
+
+std::string group_help(const std::string& group) {
+    constexpr std::size_t kSummaryColumn = 26;
+    const std::string summary(group_summary(group));
+    std::string text = summary.empty() ? "" : summary + "\n\n";
+    text += "Usage: cfsgate " + group + " COMMAND [OPTION...] [ARGUMENT...]\n";
+    std::string_view subtitle;
+    for (const Command* command : all_commands()) {
+        const SectionTitles section = titles_of(*command);
+        if (section.title.empty() || first_word(command->name) != group) continue;
+        if (section.subtitle != subtitle) text += "\n" + std::string(section.subtitle) + ":\n";
+        subtitle = section.subtitle;
+        text += wrap_help(command->summary, "  " + command->name, kSummaryColumn);
+    }
+    return text + "\nRun 'cfsgate help " + group + " COMMAND' for options and examples.\n";
+}
+
+std::string help_json() {
+    nlohmann::json commands = nlohmann::json::array();
+    for (const Command* command : all_commands())
+        commands.push_back(command_json(*command, titles_of(*command).title));
+    return commands.dump() + "\n";
 }
 
 }  // namespace cfsgate::clients

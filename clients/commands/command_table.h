@@ -18,20 +18,19 @@ struct DeclaredCommand : Command {
 /// In the order of help; the hidden ones come last.
 const std::vector<const Command*>& all_commands();
 
-struct SectionTitles {
-    std::string_view title;     ///< in `cfsgate --help`; empty for hidden commands
-    std::string_view subtitle;  ///< in the help of a group, such as `cluster --help`
-};
-SectionTitles titles_of(const Command& command);
-
 /// Whether `word` is the first word of a two-word command.
 bool is_command_group(std::string_view word);
-/// The summary of a group that `cfsgate --help` shows as one line; empty for any other word.
-std::string_view group_summary(std::string_view word);
 
 /// Looks a command up by its name or its alias. Null if there is none.
 const Command* find_command(std::string_view name);
 /// The listed commands and groups that an unknown `name` most resembles. Empty if none is close.
 std::vector<std::string> similar_commands(std::string_view name);
+
+/// `cfsgate --help`
+std::string overview_help();
+/// `cfsgate cluster --help`
+std::string group_help(const std::string& group);
+/// `cfsgate --help-json`, the input of scripts/man_pages.py. Not a stable interface.
+std::string help_json();
 
 }  // namespace cfsgate::clients
