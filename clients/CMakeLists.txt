@@ -28,7 +28,6 @@ add_library(cfsgate_client_base STATIC
   terminal/listing.cc
   terminal/moment.cc
   terminal/output.cc
-  terminal/pasted_token.cc
   terminal/progress.cc
   terminal/question.cc
   terminal/read_input.cc

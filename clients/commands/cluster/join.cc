@@ -17,7 +17,7 @@
 #include "clients/commands/cluster/options.h"
 #include "clients/commands/cluster/run.h"
 #include "clients/commands/command_table.h"
-#include "clients/terminal/pasted_token.h"
+#include "clients/terminal/question.h"
 #include "store/pve/storage_config.h"
 
 namespace cfsgate::clients {

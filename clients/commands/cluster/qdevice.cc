@@ -9,7 +9,7 @@
 #include "clients/commands/cluster/options.h"
 #include "clients/commands/cluster/run.h"
 #include "clients/commands/command_table.h"
-#include "clients/terminal/pasted_token.h"
+#include "clients/terminal/question.h"
 
 namespace cfsgate::clients {
 

@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "clients/terminal/pasted_token.h"
-
 #include <array>
 
 #include <gtest/gtest.h>
 
+#include "clients/terminal/question.h"
 #include "tests/support/prng.h"
 
 namespace cfsgate::clients {
