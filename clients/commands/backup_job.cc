@@ -22,6 +22,7 @@
 #include "clients/host/encryption.h"
 #include "clients/terminal/output.h"
 #include "clients/terminal/read_input.h"
+#include "store/base/display.h"
 #include "store/base/files.h"
 #include "store/base/last_backup.h"
 #include "store/base/process.h"
@@ -56,14 +57,6 @@ constexpr Option kKept{.name = "keep",
 constexpr const char* kEnding = ".cfsgate";
 
 bool is_digit(char letter) { return letter >= '0' && letter <= '9'; }
-
-std::string time_name(std::time_t time) {
-    std::tm parts{};
-    ::gmtime_r(&time, &parts);
-    std::array<char, 32> text{};
-    std::strftime(text.data(), text.size(), "%Y%m%dT%H%M%SZ", &parts);
-    return text.data();
-}
 
 /// "20261221T010342Z".
 bool is_time_name(std::string_view text) {

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "gateway/changes/past_trees.h"
 
-#include <array>
 #include <ctime>
 #include <vector>
 
+#include "store/base/display.h"
 #include "store/rescue/backup.h"
 #include "store/store.h"
 
@@ -34,13 +34,6 @@ store::SaveSource save_source(const ChangeContext& context, const store::History
             view ? (*view)->journal() : context.store.journal_status().appended};
 }
 
-std::string time_suffix() {
-    const std::time_t now = std::time(nullptr);
-    std::tm parts{};
-    ::gmtime_r(&now, &parts);
-    std::array<char, 32> text{};
-    std::strftime(text.data(), text.size(), "%Y%m%dT%H%M%SZ", &parts);
-    return text.data();
-}
+std::string time_suffix() { return time_name(std::time(nullptr)); }
 
 }  // namespace cfsgate::gateway::daemon

@@ -26,4 +26,12 @@ std::string time_text(std::time_t seconds) {
     return text.data();
 }
 
+std::string time_name(std::time_t seconds) {
+    std::tm parts{};
+    ::gmtime_r(&seconds, &parts);
+    std::array<char, 32> text{};
+    std::strftime(text.data(), text.size(), "%Y%m%dT%H%M%SZ", &parts);
+    return text.data();
+}
+
 }  // namespace cfsgate

@@ -18,4 +18,7 @@ std::string counted(std::uint64_t count, std::string_view noun);
 /// Local time, such as "2026-01-31 13:45:00".
 std::string time_text(std::time_t seconds);
 
+/// UTC, for names of files and snapshots, such as "20260131T124500Z".
+std::string time_name(std::time_t seconds);
+
 }  // namespace cfsgate

@@ -5,11 +5,11 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <array>
 #include <cerrno>
 #include <ctime>
 #include <utility>
 
+#include "store/base/display.h"
 #include "store/base/reading.h"
 #include "store/files/file_io.h"
 #include "store/files/layout.h"
@@ -28,14 +28,7 @@ constexpr std::size_t kLostTreesKept = 4;  // of each kind
 /// A host can boot with a clock that is wrong by months. After so long somebody has set it.
 constexpr std::uint64_t kClockSettlesSeconds = 24ULL * 3600;
 
-std::string guard_name(std::uint32_t time) {
-    const std::time_t seconds = time;
-    std::tm parts{};
-    ::gmtime_r(&seconds, &parts);
-    std::array<char, 32> text{};
-    std::strftime(text.data(), text.size(), "%Y%m%dT%H%M%SZ", &parts);
-    return kGuardNamePrefix + std::string(text.data());
-}
+std::string guard_name(std::uint32_t time) { return kGuardNamePrefix + time_name(time); }
 
 Result<bool> has_snapshot(const std::string& directory, const std::string& name) {
     for (const SnapshotFile& snapshot : CFSGATE_TRY(list_snapshots(directory))) {
