@@ -17,8 +17,6 @@
 namespace cfsgate::clients::mirror {
 namespace {
 
-constexpr std::size_t kAccountBytesMax = 1UL << 20;
-
 std::optional<std::uint32_t> parse_unsigned(std::string_view text, int base) {
     const auto value = parse_number<std::uint32_t>(text, base);
     // chown() ignores the highest ID.
@@ -58,35 +56,30 @@ Status parse_target(const std::string& value, const std::string& mount, Declarat
     return {};
 }
 
+// NOLINTBEGIN(concurrency-mt-unsafe): a mirror has one thread
 Status parse_owner(const std::string& value, Declaration& to) {
     const std::size_t colon = value.find(':');
     const std::string user = value.substr(0, colon);
-    std::vector<char> buffer(kAccountBytesMax);
-    passwd account{};
-    passwd* found = nullptr;
     if (const auto number = parse_unsigned(user, 10)) {
         to.uid = to.gid = *number;
-    } else if (::getpwnam_r(user.c_str(), &account, buffer.data(), buffer.size(), &found) == 0 &&
-               found != nullptr) {
-        to.uid = account.pw_uid;
-        to.gid = account.pw_gid;
+    } else if (const passwd* const account = ::getpwnam(user.c_str())) {
+        to.uid = account->pw_uid;
+        to.gid = account->pw_gid;
     } else {
         return fail(Errno::Invalid, "no user '" + user + "' on this host; expected USER[:GROUP]");
     }
     if (colon == std::string::npos) return {};
     const std::string name = value.substr(colon + 1);
-    group entry{};
-    group* match = nullptr;
     if (const auto number = parse_unsigned(name, 10)) {
         to.gid = *number;
-    } else if (::getgrnam_r(name.c_str(), &entry, buffer.data(), buffer.size(), &match) == 0 &&
-               match != nullptr) {
-        to.gid = entry.gr_gid;
+    } else if (const group* const entry = ::getgrnam(name.c_str())) {
+        to.gid = entry->gr_gid;
     } else {
         return fail(Errno::Invalid, "no group '" + name + "' on this host; expected USER[:GROUP]");
     }
     return {};
 }
+// NOLINTEND(concurrency-mt-unsafe)
 
 Status parse_mode(const std::string& value, Declaration& to) {
     const auto mode = parse_unsigned(value, 8);

@@ -16,12 +16,8 @@ std::string append_rest(const std::string& directory, std::string_view rest) {
 }  // namespace
 
 std::optional<std::string_view> path_below(std::string_view directory, std::string_view path) {
-    if (directory.empty()) return path;
-    if (!path.starts_with(directory)) return {};
-    path.remove_prefix(directory.size());
-    if (path.empty()) return path;
-    if (path.front() != '/') return {};
-    return path.substr(1);
+    if (!is_within(path, directory)) return {};
+    return directory.empty() ? path : path.substr(std::min(directory.size() + 1, path.size()));
 }
 
 std::optional<std::string> Selection::source_of(std::string_view copy) const {

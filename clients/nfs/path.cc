@@ -6,16 +6,15 @@
 #include <cstdio>
 
 #include "store/model/limits.h"
+#include "store/model/path.h"
 
 namespace cfsgate::clients {
 namespace {
 
 std::vector<std::string> words_of(std::string_view path) {
     std::vector<std::string> words;
-    while (!path.empty()) {
-        const std::string_view word = path.substr(0, path.find('/'));
-        if (!word.empty() && word != ".") words.emplace_back(word);
-        path.remove_prefix(std::min(word.size() + 1, path.size()));
+    for (const std::string_view word : path_components(path)) {
+        if (word != ".") words.emplace_back(word);
     }
     return words;
 }

@@ -9,6 +9,8 @@
 #include <optional>
 #include <vector>
 
+#include "store/pve/text.h"
+
 namespace cfsgate::clients {
 namespace {
 
@@ -16,16 +18,6 @@ constexpr std::ptrdiff_t kEditsMax = 2000;
 constexpr std::size_t kContext = 3;
 
 using Lines = std::vector<std::string_view>;
-
-Lines split_lines(std::string_view text) {
-    Lines lines;
-    while (!text.empty()) {
-        const std::size_t end = std::min(text.find('\n'), text.size() - 1) + 1;
-        lines.push_back(text.substr(0, end));
-        text.remove_prefix(end);
-    }
-    return lines;
-}
 
 struct Edit {
     char mark = ' ';  ///< ' ' in both, '-' or '+'
@@ -171,7 +163,7 @@ std::string unified_diff(std::string_view before, std::string_view after,
     if (is_binary(before) || is_binary(after)) {
         return "Binary files " + name_before + " and " + name_after + " differ\n";
     }
-    const std::vector<Edit> edits = find_edits(split_lines(before), split_lines(after));
+    const std::vector<Edit> edits = find_edits(pve::split_lines(before), pve::split_lines(after));
     std::string text = "--- " + name_before + "\n+++ " + name_after + "\n";
     std::size_t line_before = 0;
     std::size_t line_after = 0;

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "store/pve/datacenter.h"
 
+#include "store/base/config_file.h"
 #include "store/base/numbers.h"
 #include "store/pve/property_string.h"
 #include "store/pve/text.h"
@@ -22,8 +23,7 @@ VmidRange vmid_range(std::string_view text) {
     VmidRange range;
     range.lower = parse_number(datacenter_setting(text, "next-id", "lower")).value_or(range.lower);
     range.upper = parse_number(datacenter_setting(text, "next-id", "upper")).value_or(range.upper);
-    const std::string unique = to_lower(datacenter_setting(text, "next-id", "unique"));
-    range.is_unique = unique == "1" || unique == "on" || unique == "yes" || unique == "true";
+    range.is_unique = parse_boolean(datacenter_setting(text, "next-id", "unique")).value_or(false);
     return range;
 }
 
