@@ -25,13 +25,12 @@ template <class Request>
 int end_trial(const Arguments& arguments, const std::string& outcome) {
     Request request;
     if (arguments.has(kTrialNode)) request.node = arguments.text(kTrialNode);
-    int code = kOk;
-    const auto response = ask_and_report(arguments, request, code);
-    if (!response || arguments.json) return code;
-    const responses::Trial trial = responses::decode<responses::Trial>(*response);
+    const auto answer = ask(arguments.control, request);
+    if (!answer.response || arguments.json) return report(arguments, answer);
+    const responses::Trial trial = answer.decoded();
     for (const std::string& note : trial.notes) print_line(note);
     print_line(outcome + ": " + joined(trial.paths));
-    return code;
+    return kOk;
 }
 
 int run_try(const Arguments& arguments) {
@@ -51,16 +50,15 @@ int run_try(const Arguments& arguments) {
                 {kUsage, "cannot try '" + operand + "': it is not below " + arguments.mount});
         }
     }
-    int code = kOk;
-    const auto trial = ask_and_report(arguments, request, code);
-    if (!trial || arguments.json) return code;
+    const auto answer = ask(arguments.control, request);
+    if (!answer.response || arguments.json) return report(arguments, answer);
     for (const std::string& path : request.paths) {
         if (ask(arguments.control, requests::Ls{.path = path, .count = 0}).response) continue;
         print_line("note: '" + path + "' does not exist yet; the rollback deletes it");
     }
     print_line("Make your changes now. Unless you run 'cfsgate confirm' by " +
-               time_text(std::time(nullptr) + *seconds) + ", these are rolled back: " +
-               joined(responses::decode<responses::Trial>(*trial).paths));
+               time_text(std::time(nullptr) + *seconds) +
+               ", these are rolled back: " + joined(answer.decoded().paths));
     return kOk;
 }
 
