@@ -211,14 +211,13 @@ add_library(cfsgate_commands STATIC
   commands/cluster/votes.cc
   commands/clusterlog.cc
   commands/command_table.cc
+  commands/config_db.cc
   commands/diff.cc
   commands/doctor.cc
-  commands/export.cc
   commands/files.cc
   commands/git_export.cc
   commands/history.cc
   commands/history_purge.cc
-  commands/import.cc
   commands/log.cc
   commands/merge.cc
   commands/metrics.cc

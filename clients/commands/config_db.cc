@@ -1,16 +1,69 @@
 // SPDX-License-Identifier: Apache-2.0
+// Converts between a store and pmxcfs's config.db.
+#include "store/config_db/config_db.h"
+
 #include <cstdio>
 #include <filesystem>
 #include <utility>
 
 #include "clients/commands/command_table.h"
 #include "clients/instance/offline_store.h"
-#include "store/config_db/config_db.h"
+#include "clients/terminal/output.h"
+#include "store/base/directories.h"
 #include "store/config_db/known_config_db.h"
+#include "store/live/create.h"
 #include "store/rescue/backup.h"
 
 namespace cfsgate::clients {
 namespace {
+
+Status import_into(const std::string& directory, const store::ConfigDb& database) {
+    store::StoreOptions options;
+    options.directory = directory;
+    store::StoreContent content;
+    content.head = database.head;
+    content.entries = database.entries;
+    content.lineage = database.lineage;
+    // A config.db that lies in the directory counts as known, or the next start would prefer it.
+    content.files.push_back(CFSGATE_TRY(store::mark_of_config_db(directory)));
+    CFSGATE_TRY(store::create_store(options, content));
+    return {};
+}
+
+/// `done`: what happened to `place`, such as "imported".
+void print_converted(const Arguments& arguments, const std::string& place, const char* done,
+                     const responses::Exported& tree) {
+    if (arguments.json) {
+        print_json({{"ok", true}, {"version", tree.version}, {"entries", tree.entries}});
+        return;
+    }
+    std::printf("%s: %s version %s, %s entries\n", place.c_str(), done,
+                std::to_string(tree.version).c_str(), std::to_string(tree.entries).c_str());
+}
+
+int run_import(const Arguments& arguments) {
+    const std::string& file = arguments.operands[0];
+    const auto database = store::read_config_db(file);
+    if (!database) return report({kFailed, database.error().detail});
+    if (const Status made = make_directory(arguments.state, 0750); !made) {
+        return report({kFailed, made.error().detail});
+    }
+    const OfflineAccess access = lock_state(arguments);
+    if (!access.lock) return report(access.error);
+    if (const auto settled = store::settle_directory(arguments.state, null_logger()); !settled) {
+        return report({kFailed, settled.error().detail});
+    }
+    if (store::Store::exists(arguments.state)) {
+        return report({kFailed, arguments.state +
+                                    ": a store already exists; import into a new directory, or "
+                                    "start the daemon with --use=config.db"});
+    }
+    const Status done = import_into(arguments.state, *database);
+    if (!done) return report({kFailed, done.error().detail});
+    print_converted(arguments, arguments.state, "imported",
+                    {database->head.version.value(), database->entries.size()});
+    return kOk;
+}
 
 Result<responses::Exported> export_tree(const std::string& directory, const std::string& file,
                                         const store::Backup& state) {
@@ -49,16 +102,23 @@ int run_export(const Arguments& arguments) {
     // A disk that hangs must not keep the store's lock.
     if (!is_own) offline.lock.reset();
     const auto written = export_tree(arguments.state, file, state);
-    if (const int code = report(arguments, as_answer(written)); code != kOk) return code;
-    if (!arguments.json) {
-        std::printf("%s: wrote version %s, %s entries\n", file.c_str(),
-                    std::to_string(written->version).c_str(),
-                    std::to_string(written->entries).c_str());
-    }
+    if (!written) return report({kFailed, written.error().detail});
+    print_converted(arguments, file, "wrote", *written);
     return loses ? kLost : kOk;
 }
 
 }  // namespace
+
+const DeclaredCommand kImportCommand({
+    .name = "import",
+    .operands = "FILE",
+    .summary = "Create a store from a pmxcfs config.db",
+    .description = "The daemon must be stopped, and the state directory must not contain a store.",
+    .examples = {"cfsgate import /root/config.db"},
+    .run = run_import,
+    .listed = {Section::Backup, 7},
+    .use = {Reach::Files, InShadow::Refused},
+});
 
 const DeclaredCommand kExportCommand({
     .name = "export",
