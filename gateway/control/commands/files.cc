@@ -10,6 +10,7 @@
 #include "gateway/file_system/by_path.h"
 #include "gateway/file_system/file_system.h"
 #include "store/base/base64.h"
+#include "store/model/corosync_conf.h"
 #include "store/model/digest.h"
 #include "store/model/limits.h"
 #include "store/model/path.h"
@@ -62,7 +63,11 @@ Status perform_step(ControlContext& context, const requests::FileChange& request
     FileLocks locks(writer);
     if (!request.locked) CFSGATE_TRY(locks.take(locks_for(plan.steps), kLockWait));
     const Status done = writer.perform(plan.steps.front());
-    return done ? writer.sync() : fail(done.error().code, path + ": " + done.error().detail);
+    if (!done) return fail(done.error().code, path + ": " + done.error().detail);
+    // A cluster makes this save durable before the reload, which can cost the quorum for a sync.
+    const bool is_durable = context.cluster != nullptr && path == kCorosyncConfFile &&
+                            std::holds_alternative<WriteFile>(plan.steps.front().operation);
+    return is_durable ? Status() : writer.sync();
 }
 
 }  // namespace
