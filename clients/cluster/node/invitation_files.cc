@@ -5,6 +5,7 @@
 
 #include "clients/cluster/node/guest_files.h"
 #include "store/model/invitations.h"
+#include "store/model/path.h"
 
 namespace cfsgate::clients {
 namespace {
@@ -14,6 +15,7 @@ Result<std::vector<InvitationRecord>> read_invitations(const TreeFiles& tree) {
     std::vector<InvitationRecord> records;
     const auto nodes = CFSGATE_TRY(file_names_in(tree, std::string(kInvitationsDirectory)));
     for (const std::string& node : nodes) {
+        if (is_temporary_name(node)) continue;
         const std::string text = CFSGATE_TRY(tree.read(path_of_invitation(node)));
         if (auto record = read_invitation_record(node, text)) records.push_back(std::move(*record));
     }
