@@ -131,7 +131,8 @@ Status TreeFiles::update(const std::string& path, const Edit& edit) const {
 }
 
 Status TreeFiles::move(const std::string& from, const std::string& to) const {
-    return access_->move({from, CFSGATE_TRY(access_->get(from)), is_locked_}, to);
+    const std::string content = CFSGATE_TRY(access_->get(from));
+    return access_->move({from, content, is_locked_}, to);
 }
 
 Status TreeFiles::make_directory(const std::string& path) const {
