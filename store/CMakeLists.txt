@@ -20,6 +20,7 @@ add_library(cfsgate_base STATIC
   base/result.cc
   base/task_thread.cc
   base/temporary_file.cc
+  base/text.cc
   base/worker.cc)
 target_link_libraries(cfsgate_base
   PUBLIC cfsgate_options spdlog::spdlog Threads::Threads PRIVATE PkgConfig::ISAL)

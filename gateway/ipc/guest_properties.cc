@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "gateway/ipc/guest_properties.h"
 
-#include <algorithm>
-
 #include "replication/values/text.h"
+#include "store/base/text.h"
 
 namespace cfsgate::gateway::ipc {
 namespace {
@@ -12,9 +11,8 @@ constexpr std::string_view kBlanks = " \t\v\f\r";
 
 /// Without blanks at both ends; of nothing but blanks the last one stays, as the original has it.
 std::string_view trimmed(std::string_view value) {
-    const auto first = value.find_first_not_of(kBlanks);
-    if (first == std::string_view::npos) return value.substr(value.size() - 1);
-    return value.substr(first, value.find_last_not_of(kBlanks) - first + 1);
+    const std::string_view text = trim(value, kBlanks);
+    return text.empty() ? value.substr(value.size() - 1) : text;
 }
 
 std::optional<std::string_view> value_in(std::string_view line, std::string_view name) {
@@ -33,8 +31,7 @@ std::vector<std::optional<std::string_view>> find_properties(
     std::string_view config, const std::vector<std::string_view>& names) {
     std::vector<std::optional<std::string_view>> found(names.size());
     while (!config.empty() && config.front() != '[') {
-        const std::string_view line = config.substr(0, config.find('\n'));
-        config.remove_prefix(std::min(line.size() + 1, config.size()));
+        const std::string_view line = take_until(config, '\n');
         for (std::size_t i = 0; i < names.size(); ++i) {
             if (const auto value = value_in(line, names[i])) found[i] = value;
         }

@@ -9,6 +9,7 @@
 #include "gateway/file_system/origins.h"
 #include "gateway/ipc/guest_properties.h"
 #include "store/base/bytes.h"
+#include "store/base/text.h"
 #include "store/model/path.h"
 
 namespace cfsgate::gateway::ipc {
@@ -234,9 +235,7 @@ Answer Requests::verify_token(std::string_view body) const {
     bool known = false;
     for (std::string_view rest = tokens ? std::string_view(*tokens) : std::string_view();
          !rest.empty();) {
-        const std::string_view line = rest.substr(0, rest.find('\n'));
-        rest.remove_prefix(std::min(line.size() + 1, rest.size()));
-        known = is_same_token(line, token) || known;
+        known = is_same_token(take_until(rest, '\n'), token) || known;
     }
     return known ? Answer{} : failed(ENOENT);
 }

@@ -15,6 +15,7 @@
 #include "store/base/files.h"
 #include "store/base/process.h"
 #include "store/base/quoting.h"
+#include "store/base/text.h"
 #include "store/model/corosync_conf.h"
 #include "store/model/digest.h"
 
@@ -29,9 +30,8 @@ constexpr std::size_t kFileBytesMax = 1UL << 20;
 std::string digest_of(std::string_view text) {
     std::string rest;
     while (!text.empty()) {
-        const std::string_view line = text.substr(0, text.find('\n'));
+        const std::string_view line = take_until(text, '\n');
         if (line.find("config_version:") == std::string_view::npos) rest.append(line) += '\n';
-        text.remove_prefix(std::min(text.size(), line.size() + 1));
     }
     return to_hex(Sha256::of(rest));
 }

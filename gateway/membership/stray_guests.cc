@@ -2,7 +2,6 @@
 #include "gateway/membership/stray_guests.h"
 
 #include <algorithm>
-#include <charconv>
 #include <optional>
 #include <sstream>
 #include <string_view>
@@ -10,6 +9,7 @@
 
 #include "replication/lineage/fork_file.h"
 #include "store/base/files.h"
+#include "store/base/numbers.h"
 #include "store/files/file_io.h"
 #include "store/pve/guest_config.h"
 #include "store/pve/ha_config.h"
@@ -28,16 +28,6 @@ constexpr std::chrono::seconds kStrayPollInterval{1};
 /// While no guest's configuration changes.
 constexpr std::chrono::seconds kStrayIdleInterval{10};
 
-/// The number at the start of `text`, if `suffix` follows it.
-std::optional<std::uint32_t> number_before(std::string_view text, std::string_view suffix) {
-    std::uint32_t number = 0;
-    const auto [rest, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-    if (error != std::errc() ||
-        !text.substr(static_cast<std::size_t>(rest - text.data())).starts_with(suffix))
-        return {};
-    return number;
-}
-
 bool has_qemu_argument(const std::string& command_line, const std::string& argument) {
     return command_line.find('\0' + argument + '\0') != std::string::npos;
 }
@@ -55,10 +45,10 @@ bool has_run_its_guest(std::uint32_t pid) {
 Status add_running_vms(std::vector<RunningGuest>& running) {
     if (!exists(kQemuRunDirectory)) return {};
     for (const std::string& name : CFSGATE_TRY(store::list_files(kQemuRunDirectory, ""))) {
-        const auto vmid = number_before(name, ".pid");
+        const auto vmid = leading_number<std::uint32_t>(name, 10, ".pid");
         if (!vmid) continue;
         const std::string file = std::string(kQemuRunDirectory) + "/" + name;
-        const auto pid = number_before(read_small_file(file).value_or(""), "");
+        const auto pid = leading_number<std::uint32_t>(read_small_file(file).value_or(""));
         if (!pid) continue;
         const std::string command_line =
             read_small_file("/proc/" + std::to_string(*pid) + "/cmdline").value_or("");
@@ -78,7 +68,8 @@ Status add_running_containers(std::vector<RunningGuest>& running) {
     for (auto at = sockets.find(kPrefix); at != std::string::npos;
          at = sockets.find(kPrefix, at + 1)) {
         const std::string_view rest = std::string_view(sockets).substr(at + kPrefix.size());
-        if (const auto vmid = number_before(rest, "/command\n")) vmids.insert(*vmid);
+        if (const auto vmid = leading_number<std::uint32_t>(rest, 10, "/command\n"))
+            vmids.insert(*vmid);
     }
     for (const std::uint32_t vmid : vmids) running.push_back({vmid, GuestType::Lxc});
     return {};

@@ -4,27 +4,11 @@
 #include <algorithm>
 #include <string>
 
+#include "store/base/text.h"
 #include "store/model/path.h"
 
 namespace cfsgate::gateway {
 namespace {
-
-/// The text before `separator`, taken off the front of `rest` with it.
-std::string_view take_until(std::string_view& rest, std::string_view separator) {
-    const auto end = std::min(rest.find_first_of(separator), rest.size());
-    const auto front = rest.substr(0, end);
-    rest.remove_prefix(std::min(end + 1, rest.size()));
-    return front;
-}
-
-std::vector<std::string_view> split_words(std::string_view text) {
-    std::vector<std::string_view> words;
-    while (!text.empty()) {
-        const auto word = take_until(text, " \t");
-        if (!word.empty()) words.push_back(word);
-    }
-    return words;
-}
 
 tl::unexpected<Error> invalid(const std::string& what) { return fail(Errno::Invalid, what); }
 
@@ -48,7 +32,7 @@ Result<std::string> parse_private_path(std::string_view text) {
 
 Status parse_private_paths(std::string_view list, std::vector<std::string>& paths) {
     if (list.empty()) return invalid("private= requires at least one directory");
-    while (!list.empty()) paths.push_back(CFSGATE_TRY(parse_private_path(take_until(list, ","))));
+    while (!list.empty()) paths.push_back(CFSGATE_TRY(parse_private_path(take_until(list, ','))));
     return {};
 }
 
@@ -79,7 +63,7 @@ Result<Topic> parse_option(std::string_view word, ExportRule& rule) {
         return Topic::Ports;
     }
     std::string_view value = word;
-    const auto key = take_until(value, "=");
+    const auto key = take_until(value, '=');
     if (key == "squash") {
         CFSGATE_TRY(parse_squash(value, rule.squash));
         return Topic::Squash;
@@ -105,7 +89,7 @@ Result<Network> parse_network(std::string_view word) {
 }  // namespace
 
 Result<ExportRule> parse_export_rule(std::string_view text) {
-    const auto words = split_words(text);
+    const auto words = split_words(text, " \t");
     if (words.empty()) return invalid("an export rule must begin with an address or a network");
     ExportRule rule{.network = CFSGATE_TRY(parse_network(words.front())),
                     .restriction = {.read_only = true, .private_paths = {}}};

@@ -3,7 +3,6 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <cstdlib>
 #include <map>
 #include <optional>
@@ -12,6 +11,7 @@
 #include <corosync/cmap.h>
 
 #include "replication/corosync/corosync_error.h"
+#include "store/base/numbers.h"
 
 namespace cfsgate::replication {
 
@@ -62,11 +62,8 @@ std::optional<unsigned> link_of(std::string_view field) {
     constexpr std::string_view before = "ring";
     constexpr std::string_view behind = "_addr";
     if (!field.starts_with(before) || !field.ends_with(behind)) return std::nullopt;
-    field = field.substr(before.size());
-    unsigned link = 0;
-    const auto [end, error] = std::from_chars(field.data(), field.data() + field.size(), link);
-    if (error != std::errc() || std::string_view(end) != behind) return std::nullopt;
-    return link;
+    field.remove_suffix(behind.size());
+    return parse_number<unsigned>(field.substr(before.size()));
 }
 
 /// The fields of each node that corosync has keys for, by its position in the node list.
@@ -75,11 +72,10 @@ using Fields = std::map<unsigned, std::vector<std::string>>;
 /// Adds a key such as `nodelist.node.3.ring0_addr`.
 void add_key(std::string_view key, Fields& fields) {
     key.remove_prefix(std::min(key.size(), kNodePrefix.size()));
-    unsigned position = 0;
-    const auto [end, error] = std::from_chars(key.data(), key.data() + key.size(), position);
-    const auto used = static_cast<std::size_t>(end - key.data());
-    if (error != std::errc() || used >= key.size() || key[used] != '.') return;
-    fields[position].emplace_back(key.substr(used + 1));
+    const std::size_t dot = key.find('.');
+    const auto position = parse_number<unsigned>(key.substr(0, dot));
+    if (position && dot != std::string_view::npos)
+        fields[*position].emplace_back(key.substr(dot + 1));
 }
 
 Result<Fields> list_fields(cmap_handle_t handle) {

@@ -5,6 +5,8 @@
 #include <array>
 #include <cstdint>
 
+#include "store/base/text.h"
+
 namespace cfsgate::replication {
 namespace {
 
@@ -102,8 +104,7 @@ std::vector<std::string> metric_file_layout(MetricKind kind, MetricFormat format
     std::vector<std::string> layout;
     for (std::string_view rest = kColumns.at(index); !rest.empty();) {
         if (is_old && layout.size() == kOldColumns.at(index)) break;
-        std::string name(rest.substr(0, rest.find(' ')));
-        rest.remove_prefix(std::min(name.size() + 1, rest.size()));
+        std::string name(take_until(rest, ' '));
         const bool rate = name.back() == '+';
         if (rate) name.pop_back();
         layout.push_back("DS:" + name + (rate ? ":DERIVE" : ":GAUGE") + ":120:0:U");

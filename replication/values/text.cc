@@ -2,10 +2,9 @@
 #include "replication/values/text.h"
 
 #include <algorithm>
-#include <array>
-#include <cstdio>
 
 #include "store/base/quoting.h"
+#include "store/base/text.h"
 
 namespace cfsgate::replication {
 namespace {
@@ -14,18 +13,10 @@ constexpr std::string_view kReplacement = "\xef\xbf\xbd";  // U+FFFD
 constexpr std::size_t kLogRoomLeft = 7;
 
 /// "\\u" and four digits.
-std::string unicode_escape(std::uint32_t code) {
-    std::array<char, 8> text{};
-    std::snprintf(text.data(), text.size(), "\\u%04x", code & 0xffff);
-    return text.data();
-}
+std::string unicode_escape(std::uint32_t code) { return "\\u" + hex_digits(code, 4); }
 
 /// How the cluster log writes a control character.
-std::string log_control(std::uint32_t code) {
-    std::array<char, 8> text{};
-    std::snprintf(text.data(), text.size(), "#%03u", code & 0xff);
-    return text.data();
-}
+std::string log_control(std::uint32_t code) { return "#" + zero_padded(code & 0xff, 3); }
 
 /// One character inside a JSON string.
 std::string json_character(std::uint32_t code, std::string_view bytes) {

@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "store/base/quoting.h"
+#include "store/base/text.h"
 
 namespace cfsgate {
 namespace {
@@ -102,9 +103,7 @@ bool has_foreign_syntax(std::string_view path) {
 
 /// A misread `state` would create and serve an empty store, so it is checked more strictly.
 Status parse_state_value(std::string_view raw, ConfigEntry& entry) {
-    std::string_view literal = raw.substr(0, raw.find('#'));
-    literal.remove_prefix(std::min(literal.find_first_not_of(" \t\r"), literal.size()));
-    literal = literal.substr(0, literal.find_last_not_of(" \t\r") + 1);
+    const std::string_view literal = trim(raw.substr(0, raw.find('#')), " \t\r");
     const auto value = unquote_value(trim_blanks(raw));
     const bool is_plain = value && *value == literal && !has_foreign_syntax(literal);
     if (const auto used =
@@ -140,8 +139,7 @@ Result<std::vector<ConfigEntry>> parse_config(std::string_view text, const std::
     std::vector<ConfigEntry> entries;
     std::string section;
     for (std::size_t number = 1; !text.empty(); ++number) {
-        const std::string_view line = text.substr(0, text.find('\n'));
-        text.remove_prefix(std::min(line.size() + 1, text.size()));
+        const std::string_view line = take_until(text, '\n');
         const std::string location = file + ":" + std::to_string(number);
         const auto invalid = [&](const std::string& cause) {
             return fail(Errno::Invalid, location + ": " + cause);

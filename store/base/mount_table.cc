@@ -12,22 +12,13 @@
 
 #include "store/base/files.h"
 #include "store/base/numbers.h"
+#include "store/base/text.h"
 #include "store/base/unique_fd.h"
 
 namespace cfsgate {
 namespace {
 
 constexpr std::size_t kMountTableBytesMax = 16UL << 20;
-
-std::vector<std::string_view> split(std::string_view text, char separator) {
-    std::vector<std::string_view> parts;
-    while (!text.empty()) {
-        const std::size_t end = std::min(text.find(separator), text.size());
-        parts.push_back(text.substr(0, end));
-        text.remove_prefix(std::min(end + 1, text.size()));
-    }
-    return parts;
-}
 
 bool is_octal(std::string_view digits) {
     return std::all_of(digits.begin(), digits.end(), [](char c) { return c >= '0' && c <= '7'; });
@@ -51,7 +42,8 @@ std::string unescape(std::string_view field) {
 
 /// id parent major:minor root mount-point options optional... - type source super-options
 std::optional<MountEntry> parse_line(std::string_view line) {
-    const auto fields = split(line, ' ');
+    auto fields = split_fields(line, ' ');
+    if (fields.back().empty()) fields.pop_back();
     const auto dash = std::find(fields.begin(), fields.end(), "-");
     if (dash - fields.begin() < 6 || fields.end() - dash < 3) return {};
     const std::size_t colon = fields[2].find(':');
@@ -71,7 +63,7 @@ std::optional<MountEntry> parse_line(std::string_view line) {
 
 MountTable parse_mount_table(std::string_view mountinfo) {
     MountTable table;
-    for (const std::string_view line : split(mountinfo, '\n')) {
+    for (const std::string_view line : split_fields(mountinfo, '\n')) {
         if (auto entry = parse_line(line)) table.push_back(std::move(*entry));
     }
     return table;

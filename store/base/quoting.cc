@@ -3,6 +3,8 @@
 
 #include <array>
 
+#include "store/base/text.h"
+
 namespace cfsgate {
 namespace {
 
@@ -11,12 +13,6 @@ bool is_harmless(char32_t code) {
     const bool line = code == 0x2028 || code == 0x2029;
     const bool direction = (code >= 0x202a && code <= 0x202e) || (code >= 0x2066 && code <= 0x2069);
     return !control && !line && !direction;
-}
-
-std::string hex(char32_t value, int digits) {
-    std::string text;
-    while (digits-- > 0) text += "0123456789abcdef"[value >> (4 * digits) & 0xfU];
-    return text;
 }
 
 /// Calls `escape` to append the replacement for each unsafe character or invalid byte.
@@ -58,7 +54,7 @@ Utf8Character first_character(std::string_view text) {
 std::string printable(std::string_view text) {
     return replace_harmful(text, [](std::string& clean, std::string_view bytes, char32_t) {
         for (const char byte : bytes) {
-            clean += "\\x" + hex(static_cast<unsigned char>(byte), 2);
+            clean += "\\x" + hex_digits(static_cast<unsigned char>(byte), 2);
         }
     });
 }
@@ -75,7 +71,7 @@ bool is_utf8(std::string_view text) {
 std::string printable_json(std::string_view json) {
     // A raw line feed can only be between values: the serializer escapes those inside strings.
     return replace_harmful(json, [](std::string& to, std::string_view bytes, char32_t code) {
-        to += bytes == "\n" ? "\n" : "\\u" + hex(code, 4);
+        to += bytes == "\n" ? "\n" : "\\u" + hex_digits(code, 4);
     });
 }
 

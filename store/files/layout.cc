@@ -8,6 +8,7 @@
 #include <cerrno>
 #include <cstdio>
 
+#include "store/base/text.h"
 #include "store/files/authoritative_marker.h"
 #include "store/files/file_io.h"
 #include "store/files/segment.h"
@@ -46,15 +47,13 @@ bool is_unfinished(const std::string& name) {
 }  // namespace
 
 std::string saves_file_name(Sequence start) {
-    const std::string digits = std::to_string(start.value());
-    return kSavesPrefix + std::string(kSavesNameDigits - digits.size(), '0') + digits;
+    return kSavesPrefix + zero_padded(start.value(), kSavesNameDigits);
 }
 
 bool is_saves_file_name(std::string_view name) {
     if (!name.starts_with(kSavesPrefix)) return false;
     name.remove_prefix(std::string_view(kSavesPrefix).size());
-    return name.size() == kSavesNameDigits &&
-           name.find_first_not_of("0123456789") == std::string_view::npos;
+    return name.size() == kSavesNameDigits && is_digits(name);
 }
 
 bool may_delete(Deleter who, const std::string& name) {

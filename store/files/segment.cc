@@ -10,6 +10,7 @@
 #include "store/base/bytes.h"
 #include "store/base/crc32c.h"
 #include "store/base/numbers.h"
+#include "store/base/text.h"
 
 namespace cfsgate::store {
 namespace {
@@ -120,9 +121,7 @@ std::size_t end_of_records(SparseBytes& segment, const SegmentHeader& header) {
 }  // namespace
 
 std::string segment_name(std::uint64_t number) {
-    std::string digits = std::to_string(number);
-    digits.insert(0, 12 - std::min<std::size_t>(12, digits.size()), '0');
-    return std::string(kSegmentPrefix) + digits;
+    return std::string(kSegmentPrefix) + zero_padded(number, 12);
 }
 
 std::string segment_path(const std::string& directory, std::uint64_t number) {

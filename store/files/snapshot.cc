@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "store/base/bytes.h"
+#include "store/base/text.h"
 #include "store/files/file_io.h"
 #include "store/model/digest.h"
 #include "store/model/entry_codec.h"
@@ -53,9 +54,7 @@ private:
 }  // namespace
 
 std::string snapshot_name(Sequence journal) {
-    std::string digits = std::to_string(journal.value());
-    digits.insert(0, 20 - std::min<std::size_t>(20, digits.size()), '0');
-    return std::string(kSnapshotPrefix) + digits;
+    return std::string(kSnapshotPrefix) + zero_padded(journal.value(), 20);
 }
 
 Status write_snapshot_entries(const std::string& directory, const std::string& name,

@@ -7,6 +7,7 @@
 #include <tuple>
 
 #include "store/base/numbers.h"
+#include "store/base/text.h"
 #include "store/files/file_io.h"
 #include "store/files/snapshot.h"
 
@@ -15,9 +16,6 @@ namespace {
 
 constexpr std::string_view kInfix = "snapshot.";
 constexpr std::size_t kNameBytesMax = 64;
-
-bool is_letter(char c) { return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z'); }
-bool is_digit(char c) { return c >= '0' && c <= '9'; }
 
 }  // namespace
 
@@ -33,9 +31,8 @@ std::optional<SnapshotFile> parse_snapshot_file_name(const std::string& file) {
     } else if (rest.starts_with(kNamedSnapshotPrefix)) {
         found.kind = SnapshotKind::Named;
         rest.remove_prefix(std::string_view(kNamedSnapshotPrefix).size());
-        found.name = rest.substr(0, rest.find('.'));
+        found.name = take_until(rest, '.');
         if (!is_snapshot_name(found.name)) return {};
-        rest.remove_prefix(std::min(rest.size(), found.name.size() + 1));
     }
     if (!rest.starts_with(kInfix)) return {};
     const auto number = parse_number(rest.substr(kInfix.size()));

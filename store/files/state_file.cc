@@ -10,8 +10,6 @@
 // (exchange.cc).
 #include "store/files/state_file.h"
 
-#include <algorithm>
-#include <cstdio>
 #include <map>
 #include <optional>
 #include <sstream>
@@ -20,28 +18,23 @@
 #include "store/base/crc32c.h"
 #include "store/base/files.h"
 #include "store/base/numbers.h"
+#include "store/base/text.h"
 #include "store/files/file_io.h"
 
 namespace cfsgate::store {
 namespace {
 
-std::string hex(std::uint64_t value) {
-    char text[17];
-    std::snprintf(text, sizeof text, "%016llx", static_cast<unsigned long long>(value));
-    return text;
-}
+std::string hex(std::uint64_t value) { return hex_digits(value, 16); }
 
 constexpr int kHex = 16;
 constexpr int kDecimal = 10;
 
-Result<std::vector<std::uint64_t>> parse_numbers(const std::string& text, int base = kHex) {
+Result<std::vector<std::uint64_t>> parse_numbers(std::string_view text, int base = kHex) {
     std::vector<std::uint64_t> numbers;
-    for (std::size_t at = 0; at < text.size();) {
-        const std::size_t end = std::min(text.find(' ', at), text.size());
-        const auto number = parse_number(std::string_view(text).substr(at, end - at), base);
+    while (!text.empty()) {
+        const auto number = parse_number(take_until(text, ' '), base);
         if (!number) return fail(Errno::Corrupt);
         numbers.push_back(*number);
-        at = end + 1;
     }
     return numbers;
 }
@@ -75,14 +68,12 @@ bool is_whole(const std::string& text) {
     return text.substr(at + 1) == sum_line(std::string_view(text).substr(0, at + 1));
 }
 
-std::map<std::string, std::string> parse_lines(const std::string& text) {
+std::map<std::string, std::string> parse_lines(std::string_view text) {
     std::map<std::string, std::string> fields;
-    for (std::size_t at = 0; at < text.size();) {
-        const std::size_t end = std::min(text.find('\n', at), text.size());
-        const std::string line = text.substr(at, end - at);
+    while (!text.empty()) {
+        const std::string line(take_until(text, '\n'));
         const std::size_t space = line.find(' ');
         if (space != std::string::npos) fields[line.substr(0, space)] = line.substr(space + 1);
-        at = end + 1;
     }
     return fields;
 }

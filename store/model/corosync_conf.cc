@@ -3,12 +3,12 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <iterator>
 #include <map>
 #include <utility>
 
 #include "store/base/numbers.h"
+#include "store/base/text.h"
 
 namespace cfsgate {
 namespace {
@@ -18,22 +18,10 @@ constexpr std::size_t kLineBytesMax = 510;
 constexpr std::size_t kPathBytesMax = 254;
 constexpr std::string_view kBlanks = " \t\xA0";
 
-constexpr std::string_view kWhiteSpace = " \t\r\n\v\f";
 constexpr std::array<std::string_view, 6> kLists{"node",           "interface", "logger_subsys",
                                                  "logging_daemon", "uidgid",    "member"};
 
-std::string_view trimmed(std::string_view text, std::string_view blanks = kBlanks) {
-    text.remove_prefix(std::min(text.find_first_not_of(blanks), text.size()));
-    return text.substr(0, text.find_last_not_of(blanks) + 1);
-}
-
-/// Takes the first line off `text`, with its end.
-std::string_view cut_line(std::string_view& text) {
-    const std::string_view line = text.substr(0, text.find('\n') + 1);  // npos + 1 is 0
-    const std::string_view whole = line.empty() ? text : line;
-    text.remove_prefix(whole.size());
-    return whole;
-}
+std::string_view trimmed(std::string_view text) { return trim(text, kBlanks); }
 
 std::string_view without_end(std::string_view line) {
     if (line.ends_with('\n')) line.remove_suffix(1);
@@ -120,7 +108,7 @@ Status take_line(Builder& builder, std::string_view line, std::size_t number) {
         return wrong(number, "the name is too long");
     };
     if (const auto brace = line.find('{'); brace != std::string_view::npos) {
-        const auto name = trimmed(line.substr(0, brace), " \t\xA0:");
+        const auto name = trim(line.substr(0, brace), " \t\xA0:");
         if (name.empty()) return wrong(number, "missing section name before '{'");
         if (!trimmed(line.substr(brace + 1)).empty()) {
             return wrong(number, "unexpected text after '{'");
@@ -153,13 +141,9 @@ struct Word {
 std::vector<Word> words_of(std::string_view text) {
     std::vector<Word> words;
     for (std::size_t number = 1; !text.empty(); ++number) {
-        std::string_view line = cut_line(text);
-        line = line.substr(0, line.find('#'));
-        while (!(line = trimmed(line, kWhiteSpace)).empty()) {
-            const auto word = line.substr(0, line.find_first_of(kWhiteSpace));
+        const std::string_view line = take_until(text, '\n');
+        for (const auto word : split_words(line.substr(0, line.find('#'))))
             words.push_back({word, number});
-            line.remove_prefix(word.size());
-        }
     }
     return words;
 }
@@ -236,7 +220,7 @@ void append_section(std::string& out, const ConfSection& section, const std::str
 /// Whether both corosync and Proxmox VE would read it back.
 bool can_stand(std::string_view text) {
     return !text.empty() && text == trimmed(text) &&
-           text.find_first_of(kWhiteSpace) == std::string_view::npos &&
+           text.find_first_of(kWhitespace) == std::string_view::npos &&
            text.find_first_of(std::string_view("#{}\0", 4)) == std::string_view::npos;
 }
 
@@ -260,9 +244,8 @@ bool is_within(std::size_t line, const std::vector<ConfLines>& blocks) {
 }
 
 std::vector<std::string> lines_of(std::string_view text) {
-    std::vector<std::string> lines;
-    while (!text.empty()) lines.emplace_back(cut_line(text));
-    return lines;
+    const auto lines = split_lines(text);
+    return {lines.begin(), lines.end()};
 }
 
 bool is_blank(std::string_view line) { return trimmed(without_end(line)).empty(); }
@@ -288,13 +271,9 @@ std::string with_value(const std::string& line, std::string_view value) {
 
 /// The number behind a key at the start of `text`: white space, colon, white space, digits.
 std::optional<std::uint64_t> number_behind(std::string_view text) {
-    text = trimmed(text, kWhiteSpace);
+    text = trim(text);
     if (!text.starts_with(':')) return {};
-    text = trimmed(text.substr(1), kWhiteSpace);
-    std::uint64_t number = 0;
-    const auto read = std::from_chars(text.data(), text.data() + text.size(), number);
-    if (read.ec != std::errc()) return {};
-    return number;
+    return leading_number(trim(text.substr(1)));
 }
 
 }  // namespace
@@ -320,7 +299,7 @@ std::uint64_t ConfSection::number(std::string_view key, std::uint64_t fallback) 
 Result<ConfSection> parse_as_corosync(std::string_view text) {
     Builder builder(true);
     for (std::size_t number = 1; !text.empty(); ++number) {
-        CFSGATE_TRY(take_line(builder, without_end(cut_line(text)), number));
+        CFSGATE_TRY(take_line(builder, without_end(take_until(text, '\n')), number));
     }
     return builder.finish();
 }
@@ -466,7 +445,7 @@ std::optional<std::uint64_t> config_version_of(std::string_view text) {
 std::optional<std::string> cluster_name_of(std::string_view text) {
     constexpr std::string_view kKey = "cluster_name:";
     while (!text.empty()) {
-        const std::string_view line = trimmed(without_end(cut_line(text)));
+        const std::string_view line = trimmed(without_end(take_until(text, '\n')));
         if (!line.starts_with(kKey)) continue;
         const std::string_view value = trimmed(line.substr(kKey.size()));
         if (!value.empty()) return std::string(value);

@@ -5,13 +5,10 @@
 #include <array>
 
 #include "store/base/numbers.h"
+#include "store/base/text.h"
 
 namespace cfsgate {
 namespace {
-
-// The C library's classification depends on the locale; names are bytes.
-bool is_digit(char c) { return c >= '0' && c <= '9'; }
-bool is_letter(char c) { return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z'); }
 
 std::string_view without_leading_slashes(std::string_view path) {
     path.remove_prefix(std::min(path.find_first_not_of('/'), path.size()));
@@ -23,19 +20,9 @@ std::string_view without_trailing_slashes(std::string_view path) {
     return last == std::string_view::npos ? std::string_view() : path.substr(0, last + 1);
 }
 
-/// Takes the text up to the next slash off the front of `rest`, the slash as well.
-std::string_view take_until_slash(std::string_view& rest) {
-    const auto end = std::min(rest.find('/'), rest.size());
-    const auto front = rest.substr(0, end);
-    rest.remove_prefix(std::min(end + 1, rest.size()));
-    return front;
-}
-
 /// A decimal number without sign or leading zero, 1..4294967295.
 std::optional<std::uint32_t> parse_vmid(std::string_view text) {
-    if (text.empty() || text.front() == '0' || !std::all_of(text.begin(), text.end(), is_digit)) {
-        return std::nullopt;
-    }
+    if (!is_digits(text) || text.front() == '0') return std::nullopt;
     return parse_number<std::uint32_t>(text);
 }
 
@@ -50,7 +37,7 @@ std::optional<GuestType> parse_guest_directory(std::string_view name) {
 
 std::string_view take_component(std::string_view& rest) {
     rest = without_leading_slashes(rest);
-    return take_until_slash(rest);
+    return take_until(rest, '/');
 }
 
 SplitPath split_path(std::string_view path) {
@@ -63,13 +50,8 @@ SplitPath split_path(std::string_view path) {
 }
 
 std::vector<std::string_view> path_components(std::string_view path) {
-    std::vector<std::string_view> components;
-    if (path == ".") return components;
-    for (auto component = take_component(path); !component.empty();
-         component = take_component(path)) {
-        components.push_back(component);
-    }
-    return components;
+    if (path == ".") return {};
+    return split_words(path, "/");
 }
 
 std::string join_path(std::string_view directory, std::string_view name) {
@@ -111,8 +93,8 @@ std::string_view guest_directory(GuestType type) {
 
 std::optional<GuestPath> parse_guest_path(std::string_view path) {
     auto [directory, name] = split_path(path);
-    if (take_until_slash(directory) != "nodes") return std::nullopt;
-    const auto node = take_until_slash(directory);
+    if (take_until(directory, '/') != "nodes") return std::nullopt;
+    const auto node = take_until(directory, '/');
     const auto type = parse_guest_directory(directory);
     const auto vmid = parse_guest_file_name(name);
     if (!is_valid_node_name(node) || !type || !vmid) return std::nullopt;
@@ -146,8 +128,7 @@ bool is_temporary_name(std::string_view name) {
     constexpr std::string_view kMark = ".tmp.";
     const auto mark = name.rfind(kMark);
     if (mark == 0 || mark == std::string_view::npos) return false;
-    const std::string_view pid = name.substr(mark + kMark.size());
-    return !pid.empty() && pid.find_first_not_of("0123456789") == std::string_view::npos;
+    return is_digits(name.substr(mark + kMark.size()));
 }
 
 bool is_valid_node_name(std::string_view name) {

@@ -2,70 +2,10 @@
 #include "store/pve/text.h"
 
 #include <algorithm>
-#include <cctype>
 
 #include "store/base/check.h"
 
 namespace cfsgate::pve {
-
-std::vector<std::string_view> split_lines(std::string_view text) {
-    std::vector<std::string_view> lines;
-    while (!text.empty()) {
-        const std::size_t length = std::min(text.find('\n'), text.size() - 1) + 1;
-        lines.push_back(text.substr(0, length));
-        text.remove_prefix(length);
-    }
-    return lines;
-}
-
-std::vector<std::string_view> split_fields(std::string_view text, char separator) {
-    std::vector<std::string_view> fields;
-    for (;;) {
-        const std::size_t end = text.find(separator);
-        fields.push_back(text.substr(0, end));
-        if (end == std::string_view::npos) return fields;
-        text.remove_prefix(end + 1);
-    }
-}
-
-std::vector<std::string_view> split_words(std::string_view text, std::string_view separators) {
-    std::vector<std::string_view> words;
-    for (;;) {
-        const std::size_t begin = text.find_first_not_of(separators);
-        if (begin == std::string_view::npos) return words;
-        text.remove_prefix(begin);
-        words.push_back(text.substr(0, text.find_first_of(separators)));
-        text.remove_prefix(words.back().size());
-    }
-}
-
-std::string_view trim(std::string_view text) {
-    text.remove_prefix(std::min(text.find_first_not_of(kWhitespace), text.size()));
-    return text.substr(0, text.find_last_not_of(kWhitespace) + 1);
-}
-
-std::string to_lower(std::string_view text) {
-    std::string lower(text);
-    for (char& letter : lower) {
-        if (letter >= 'A' && letter <= 'Z') letter = static_cast<char>(letter - 'A' + 'a');
-    }
-    return lower;
-}
-
-bool is_digits(std::string_view text) {
-    return !text.empty() && text.find_first_not_of("0123456789") == std::string_view::npos;
-}
-
-bool has_word(std::string_view text, std::string_view name) {
-    const auto continues_name = [&](std::size_t at) {
-        return at < text.size() &&
-               (std::isalnum(static_cast<unsigned char>(text[at])) != 0 || text[at] == '-');
-    };
-    for (auto at = text.find(name); at != std::string_view::npos; at = text.find(name, at + 1)) {
-        if ((at == 0 || !continues_name(at - 1)) && !continues_name(at + name.size())) return true;
-    }
-    return false;
-}
 
 std::string line_label(std::string_view text, std::string_view part) {
     const auto before = text.substr(0, static_cast<std::size_t>(part.data() - text.data()));

@@ -11,23 +11,17 @@
 #include <string_view>
 #include <vector>
 
+#include "store/base/text.h"
+
 namespace cfsgate::pve {
 
-/// What `\s` matches in Perl.
-inline constexpr std::string_view kWhitespace = " \t\n\r\f\v";
+using cfsgate::is_digits;
+using cfsgate::split_fields;
+using cfsgate::split_lines;
+using cfsgate::split_words;
+using cfsgate::to_lower;
+using cfsgate::trim;
 
-/// Each line includes its newline, if it has one.
-std::vector<std::string_view> split_lines(std::string_view text);
-/// Includes empty fields.
-std::vector<std::string_view> split_fields(std::string_view text, char separator);
-/// Omits empty words.
-std::vector<std::string_view> split_words(std::string_view text,
-                                          std::string_view separators = kWhitespace);
-std::string_view trim(std::string_view text);
-std::string to_lower(std::string_view text);
-bool is_digits(std::string_view text);
-/// Whether `name` occurs in the text other than as part of a longer host name.
-bool has_word(std::string_view text, std::string_view name);
 /// "line 3". `part` is a view into `text`.
 std::string line_label(std::string_view text, std::string_view part);
 

@@ -7,12 +7,13 @@
 
 #include <algorithm>
 #include <cerrno>
-#include <charconv>
 #include <utility>
 
 #include "store/base/build_version.h"
 #include "store/base/bytes.h"
+#include "store/base/numbers.h"
 #include "store/base/temporary_file.h"
+#include "store/base/text.h"
 #include "store/files/file_io.h"
 #include "store/model/corosync_conf.h"
 #include "store/model/digest.h"
@@ -33,14 +34,10 @@ constexpr InodeNumber kHostFilesParent(UINT64_MAX - 1);
 
 /// The header must fit in the first chunk, so an excessive lineage is left out.
 std::string program_with_lineage(const BackupHeader& header) {
-    constexpr std::string_view kDigits = "0123456789abcdef";
     std::string text = header.program;
     if (header.lineage.empty() || header.lineage.size() > kBackupChunkBytes / 4) return text;
     text += kBackupLineageTag;
-    for (const char c : header.lineage) {
-        const auto byte = static_cast<unsigned char>(c);
-        text += {kDigits[byte >> 4U], kDigits[byte & 15U]};
-    }
+    for (const char c : header.lineage) text += hex_digits(static_cast<unsigned char>(c), 2);
     return text;
 }
 
@@ -50,10 +47,9 @@ void split_off_lineage(BackupHeader& header) {
     const std::string digits = header.program.substr(tag + kBackupLineageTag.size());
     header.program.resize(tag);
     for (std::size_t at = 0; at + 1 < digits.size(); at += 2) {
-        unsigned char byte = 0;
-        const char* const end = &digits[at] + 2;
-        if (std::from_chars(&digits[at], end, byte, 16).ptr != end) return header.lineage.clear();
-        header.lineage += static_cast<char>(byte);
+        const auto byte = parse_number<unsigned char>(digits.substr(at, 2), 16);
+        if (!byte) return header.lineage.clear();
+        header.lineage += static_cast<char>(*byte);
     }
 }
 

@@ -2,8 +2,8 @@
 #include "store/rescue/recover.h"
 
 #include <algorithm>
-#include <cctype>
 
+#include "store/base/text.h"
 #include "store/live/create.h"
 #include "store/model/corosync_conf.h"
 #include "store/model/path.h"
@@ -14,20 +14,6 @@ namespace {
 constexpr const char* kNodes = "nodes";
 /// More changes than anybody makes between two backups.
 constexpr std::uint64_t kVersionsAhead = 1'000'000;
-
-bool is_part_of_a_name(char c) {
-    return std::isalnum(static_cast<unsigned char>(c)) != 0 || c == '-' || c == '_';
-}
-
-bool has_word(std::string_view text, std::string_view word) {
-    for (std::size_t at = text.find(word); at != std::string_view::npos;
-         at = text.find(word, at + 1)) {
-        const std::size_t end = at + word.size();
-        const bool begins = at == 0 || !is_part_of_a_name(text[at - 1]);
-        if (begins && (end == text.size() || !is_part_of_a_name(text[end]))) return true;
-    }
-    return false;
-}
 
 /// Former ids stay known, so that clients' handles do.
 std::vector<std::uint64_t> file_systems_of(const BackupHeader& header) {
@@ -88,7 +74,7 @@ Result<std::vector<std::string>> files_that_name(const MemoryTree& tree, const s
     std::vector<std::string> paths;
     if (node.empty()) return paths;
     for (const auto& [number, entry] : tree.nodes()) {
-        if (entry.inode.is_directory() || !has_word(*entry.content, node)) continue;
+        if (entry.inode.is_directory() || !has_word(*entry.content, node, "-_")) continue;
         std::string path = CFSGATE_TRY(tree.path_of(number));
         if (is_private_path(path) || path.starts_with("nodes/")) continue;
         paths.push_back(std::move(path));

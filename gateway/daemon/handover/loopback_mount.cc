@@ -9,7 +9,6 @@
 #include <algorithm>
 #include <array>
 #include <cerrno>
-#include <charconv>
 #include <fstream>
 #include <functional>
 #include <set>
@@ -23,6 +22,7 @@
 #include "gateway/net/listening_socket.h"
 #include "gateway/nfs/refusal.h"
 #include "store/base/contain.h"
+#include "store/base/numbers.h"
 
 namespace cfsgate::gateway::daemon {
 namespace {
@@ -35,27 +35,18 @@ constexpr std::uint16_t kLoopbackPortLast = 659;
 /// The mount table omits it.
 constexpr std::uint16_t kStandardNfsPort = 2049;
 
-/// The number at the start of `text`, or 0.
-template <class Number>
-Number leading_number(std::string_view text, int base) {
-    Number number = 0;
-    std::from_chars(text.data(), text.data() + text.size(), number, base);
-    return number;
-}
-
 SocketAddress loopback_address(std::uint16_t port) { return {IpAddress::v4({127, 0, 0, 1}), port}; }
 
 std::uint16_t server_port_of(const MountEntry& mount) {
     constexpr std::string_view kOption = ",port=";
     const std::size_t at = mount.options.find(kOption);
     if (at == std::string::npos) return kStandardNfsPort;
-    return leading_number<std::uint16_t>(mount.options.substr(at + kOption.size()), 10);
+    return leading_number<std::uint16_t>(mount.options.substr(at + kOption.size())).value_or(0);
 }
 
 bool can_resume(const FileSystem& files, const MountEntry& mount) {
     if (!is_loopback_mount(mount)) return false;
-    const auto id =
-        leading_number<std::uint64_t>(mount.source.substr(kLoopbackHostPrefix.size()), 16);
+    const auto id = leading_number(mount.source.substr(kLoopbackHostPrefix.size()), 16).value_or(0);
     return id == files.id() || files.was_id(id);
 }
 
@@ -105,7 +96,7 @@ std::set<SocketAddress> find_awaited_servers(const ServerFilter& is_wanted) {
         std::string users;
         std::string host;
         std::istringstream(line) >> version >> address >> port_text >> users >> host;
-        const auto port = leading_number<std::uint16_t>(port_text, 16);
+        const auto port = leading_number<std::uint16_t>(port_text, 16).value_or(0);
         if (!is_wanted(host, port)) continue;
         if (address == "7f000001") found.insert(loopback_address(port));
         if (address == std::string(31, '0') + "1") found.insert({*IpAddress::parse("::1"), port});
