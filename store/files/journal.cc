@@ -100,12 +100,6 @@ Result<std::unique_ptr<Journal>> Journal::look(JournalOptions options, Logger lo
     return journal;
 }
 
-Result<std::unique_ptr<Journal>> Journal::open(JournalOptions options, Logger log) {
-    auto journal = CFSGATE_TRY(look(std::move(options), std::move(log)));
-    CFSGATE_TRY(journal->begin_writing());
-    return journal;
-}
-
 Result<std::unique_ptr<Journal>> Journal::look_behind(JournalOptions options, Sequence last,
                                                       Logger log) {
     std::unique_ptr<Journal> journal(new Journal(std::move(options), std::move(log)));

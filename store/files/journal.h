@@ -51,8 +51,6 @@ public:
     Status begin_writing();
     /// Puts what an earlier process may not have flushed on stable storage. A failure is final, as that of sync().
     Status prove_end() CFSGATE_EXCLUDES(mutex_);
-    /// look() and begin_writing().
-    static Result<std::unique_ptr<Journal>> open(JournalOptions options, Logger log);
     /// For a journal that has lost its end: begin_writing() begins a new segment behind record `last`,
     /// which a snapshot must hold by then, and leaves the others as they are, damaged or not. Errors:
     /// Corrupt, where one belongs to another store.
@@ -62,8 +60,6 @@ public:
     /// Makes a segment without records; durable when it returns. For a journal that is not open.
     static Status make_segment(const JournalOptions& options, std::uint64_t number, Sequence first);
 
-    /// The number that the next add() gets.
-    Sequence next_sequence() const { return Sequence(next_); }
     /// Collects a record for the next write().
     Sequence add(std::string payload);
     void discard();

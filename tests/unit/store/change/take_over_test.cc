@@ -13,6 +13,7 @@
 #include "store/history/snapshots.h"
 #include "store/model/limits.h"
 #include "store/tree/change_counters.h"
+#include "tests/support/open_journal.h"
 #include "tests/support/prng.h"
 #include "tests/support/store_directory.h"
 #include "tests/support/vectors.h"
@@ -579,7 +580,7 @@ TEST_F(TakeOverTest, ARecordThatDoesNotGiveTheTreeOfThatTimeStopsTheStart) {
         options.directory = directory.path();
         options.store_id = state.ids.store;
         options.segment_bytes = 64 << 10;
-        const auto journal = take(Journal::open(options, null_logger()));
+        const auto journal = take(test::open_journal(options));
         journal->add(encode_takeover_record(record));
         take(journal->write());
     }

@@ -7,6 +7,7 @@
 
 #include "store/files/journal.h"
 #include "tests/support/failing_disk.h"
+#include "tests/support/open_journal.h"
 #include "tests/support/store_directory.h"
 #include "tests/support/vectors.h"
 
@@ -25,7 +26,7 @@ protected:
         options.directory = directory.path();
         options.store_id = kStore;
         options.segment_bytes = 4096;
-        const auto journal = take(Journal::open(options, null_logger()));
+        const auto journal = take(test::open_journal(options));
         for (const char* payload : {"one", "two"}) journal->add(payload);
         take(journal->write());
         for (const char* payload : {"taken back", "this too"}) journal->add(payload);
@@ -89,7 +90,7 @@ TEST(JournalFaultTest, RecordsThatTheDiskCannotReadAreNotPassedOver) {
     JournalOptions options;
     options.directory = directory.path();
     options.segment_bytes = 16384;
-    const auto journal = take(Journal::open(options, null_logger()));
+    const auto journal = take(test::open_journal(options));
     for (const auto& payload : {std::string("one"), std::string(5000, 'x'), std::string("three")}) {
         journal->add(payload);
     }

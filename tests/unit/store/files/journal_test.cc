@@ -12,6 +12,7 @@
 
 #include "store/change/record.h"
 #include "store/files/file_io.h"
+#include "tests/support/open_journal.h"
 #include "tests/support/store_directory.h"
 #include "tests/support/vectors.h"
 
@@ -28,7 +29,7 @@ protected:
         options.store_id = 77;
         options.segment_bytes = 4096;
     }
-    std::unique_ptr<Journal> open() const { return take(Journal::open(options, null_logger())); }
+    std::unique_ptr<Journal> open() const { return take(test::open_journal(options)); }
     static void append(Journal& journal, const std::string& payload) {
         journal.add(payload);
         take(journal.write());
@@ -54,7 +55,6 @@ protected:
 TEST_F(JournalTest, RecordsComeBackInOrder) {
     {
         const auto journal = open();
-        EXPECT_EQ(journal->next_sequence(), Sequence(1));
         EXPECT_EQ(journal->add("one"), Sequence(1));
         EXPECT_EQ(journal->add(""), Sequence(2));
         EXPECT_EQ(journal->appended(), Sequence(0));
@@ -179,14 +179,14 @@ TEST_F(JournalTest, UndoBehindAFlush) {
 TEST_F(JournalTest, ForeignSegmentsAreRefusedAndLeftAlone) {
     append(*open(), "one");
     options.store_id = 78;
-    const auto journal = Journal::open(options, null_logger());
+    const auto journal = test::open_journal(options);
     ASSERT_FALSE(journal);
     EXPECT_EQ(journal.error().code, Errno::Corrupt);
     EXPECT_NE(journal.error().detail.find("another store"), std::string::npos);
     options.store_id = 77;
     // One that was copied to the wrong place.
     std::filesystem::copy_file(segment(1), segment(2));
-    EXPECT_FALSE(Journal::open(options, null_logger()));
+    EXPECT_FALSE(test::open_journal(options));
     std::filesystem::remove(segment(2));
     EXPECT_EQ(read(*open()), Payloads{"one"});
 }
@@ -196,7 +196,7 @@ TEST_F(JournalTest, AnUnknownFormatIsRefused) {
     std::string bytes = test::read_file(segment(1));
     bytes[0] = 'X';
     test::write_file(segment(1), bytes);
-    const auto journal = Journal::open(options, null_logger());
+    const auto journal = test::open_journal(options);
     ASSERT_FALSE(journal);
     EXPECT_NE(journal.error().detail.find(segment(1)), std::string::npos);
 }
@@ -295,7 +295,7 @@ TEST_F(JournalTest, ADamagedRecordThatHadBeenFlushedIsNoTornWrite) {
         EXPECT_EQ(info.records, record);
         // Of the last one nothing tells.
         EXPECT_EQ(info.damaged, record < 3);
-        const auto journal = Journal::open(options, null_logger());
+        const auto journal = test::open_journal(options);
         EXPECT_EQ(journal.has_value(), !info.damaged);
         if (journal) continue;
         EXPECT_EQ(test::read_file(segment(1)), damaged) << "the evidence is gone";
@@ -305,9 +305,9 @@ TEST_F(JournalTest, ADamagedRecordThatHadBeenFlushedIsNoTornWrite) {
     damaged[64 + 4 * 23 - 1] ^= 1;
     test::write_file(segment(1), damaged);
     options.known.last = Sequence(4);
-    EXPECT_FALSE(Journal::open(options, null_logger()));
+    EXPECT_FALSE(test::open_journal(options));
     options.known.last = Sequence(3);
-    EXPECT_TRUE(Journal::open(options, null_logger()));
+    EXPECT_TRUE(test::open_journal(options));
 }
 
 TEST_F(JournalTest, RecordsThatWereNotFlushedProveNothing) {
@@ -376,13 +376,13 @@ TEST_F(JournalTest, ALastSegmentThatIsMissingEmptyOrCutIsNoEnd) {
         {"cut behind the record", whole.substr(0, 3084)}};
     for (const auto& [how, bytes] : damages) {
         test::write_file(segment(3), bytes);
-        const auto journal = Journal::open(options, null_logger());
+        const auto journal = test::open_journal(options);
         ASSERT_FALSE(journal) << how;
         EXPECT_EQ(journal.error().code, Errno::Corrupt) << how;
         EXPECT_EQ(test::read_file(segment(3)), bytes) << how << ": the evidence is gone";
     }
     std::filesystem::remove(segment(3));
-    EXPECT_FALSE(Journal::open(options, null_logger()));
+    EXPECT_FALSE(test::open_journal(options));
     // One that was made and never announced holds nothing.
     test::write_file(segment(3), whole);
     test::write_file(segment(4), std::string(4096, '\0'));

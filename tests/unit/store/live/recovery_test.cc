@@ -14,6 +14,7 @@
 
 #include "store/files/journal.h"
 #include "store/files/segment.h"
+#include "tests/support/open_journal.h"
 #include "tests/support/wait_for.h"
 #include "tests/unit/store/live/recovery_fixture.h"
 
@@ -116,7 +117,7 @@ TEST(JournalRecoveryTest, ARecordWithTheNumberOfOneThatWasTakenBackIsFlushedByIt
     JournalOptions options;
     options.directory = directory.path();
     options.segment_bytes = 4096;
-    const auto journal = take(Journal::open(options, null_logger()));
+    const auto journal = take(test::open_journal(options));
     journal->add("taken back");
     take(journal->write());
     during_next_flush = [&] {
@@ -136,7 +137,7 @@ TEST(JournalRecoveryTest, OfTwoFlushesAtOnceNoneSucceedsWhereAPageIsLost) {
     JournalOptions options;
     options.directory = directory.path();
     options.segment_bytes = 4096;
-    const auto journal = take(Journal::open(options, null_logger()));
+    const auto journal = take(test::open_journal(options));
     journal->add("lost");
     take(journal->write());
     struct stat segment{};
@@ -162,7 +163,7 @@ TEST(JournalRecoveryTest, ANextSegmentThatCannotBeWrittenLeavesNothing) {
     JournalOptions options;
     options.directory = directory.path();
     options.segment_bytes = 4096;
-    const auto journal = take(Journal::open(options, null_logger()));
+    const auto journal = take(test::open_journal(options));
     flush_error = EIO;
     EXPECT_FALSE(journal->prepare_spare());
     flush_error = 0;
