@@ -144,7 +144,8 @@ const DeclaredCommand kHistoryCommand({
     .summary = "List edits, newest first",
     .description =
         "Prints the version, time, node and author of each edit at or below PATH, with a line for "
-        "each file. An edit is everything that one command, task or editor session did. HA status, "
+        "each file. An edit is everything that one command, task or save in an editor did. HA "
+        "status, "
         "locks and temporary files are omitted. Without PATH, -p hides the contents of "
         "credentials. With --state, it also reads a stopped store. "
         "To erase a secret, see cfsgate help history purge.",

@@ -341,7 +341,10 @@ Result<std::shared_ptr<OpenFile>> FileSystem::open(const Caller& caller, FileId 
     file->opened_size_ = inode->size;
     file->must_bypass_cache_ = open_files_->has_restricted_opener(number) &&
                                is_private_path(CFSGATE_TRY(view->path_of(number)));
-    if (mode.write) file->origin_ = origins_->of(caller);
+    if (mode.write) {
+        const Operation change = WriteFile{CFSGATE_TRY(view->path_of(number)), {}};
+        file->origin_ = origins_->of(caller, &change);
+    }
     if (inode->size <= mode.keep_bytes_max) {
         file->as_opened_ = std::string(CFSGATE_TRY(view->content(*inode)));
         file->as_opened_->resize(inode->size);

@@ -78,8 +78,7 @@ void share_origin(Submission& submission, store::Origin& origin) {
 }
 
 store::Origin Orders::origin_of(const Order& order, const Submission& submission) const {
-    const auto* const rename = std::get_if<Rename>(&submission.operation);
-    return origins_.of(order.caller, rename != nullptr ? rename->target : "");
+    return origins_.of(order.caller, &submission.operation);
 }
 
 Order Orders::accept(Order order, FileSystem::Done<ChangeEffect> late) const {

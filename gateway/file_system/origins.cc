@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <array>
 #include <ctime>
+#include <filesystem>
 #include <sstream>
 #include <utility>
 
@@ -15,6 +16,7 @@
 #include "store/base/numbers.h"
 #include "store/model/digest.h"
 #include "store/model/path.h"
+#include "store/model/path_rules.h"
 
 namespace cfsgate::gateway {
 namespace {
@@ -24,12 +26,8 @@ std::string first_line(std::string text) {
     return text;
 }
 
-/// Programs that do one job and exit. An editor's job is its session.
-constexpr auto kSingleJobPrograms = std::to_array<std::string_view>(
-    {"qm",     "qmrestore", "pct",   "vzdump", "ha-manager", "pveceph", "pvecm",   "pvenode",
-     "pvesh",  "pvesm",     "pvesr", "pveum",  "cp",         "find",    "install", "mkdir",
-     "mv",     "patch",     "rm",    "rmdir",  "rsync",      "sed",     "tar",     "editor",
-     "mcedit", "nano",      "vi",    "vim",    "vim.basic",  "vim.tiny"});
+constexpr std::chrono::seconds kCommandIdle{2};
+constexpr std::size_t kWrittenPathsMax = 10'000;
 /// The kernel cuts a program's name to this length.
 constexpr std::size_t kProgramNameBytes = 15;
 constexpr std::size_t kTitleBytesMax = 64;
@@ -41,18 +39,64 @@ std::uint64_t identity_of(std::string_view text) {
 
 std::uint32_t wall_seconds() { return static_cast<std::uint32_t>(std::time(nullptr)); }
 
+/// From /proc/PID/stat.
+struct ProcessStat {
+    pid_t pid = 0;
+    pid_t parent = 0;
+    pid_t session = 0;
+    bool is_fork = false;  ///< that has not called exec
+    std::int64_t start_ticks = 0;
+};
+
+std::optional<ProcessStat> read_process_stat(const std::string& proc, pid_t pid) {
+    // The fields after the name, which may contain spaces.
+    enum : std::uint8_t { kParent = 1, kSession = 3, kFlags = 6, kStart = 19 };
+    constexpr std::int64_t kForkedWithoutExec = 0x40;  // PF_FORKNOEXEC
+    const auto text = read_small_file(proc + "/" + std::to_string(pid) + "/stat").value_or("");
+    std::istringstream words(text.substr(text.rfind(')') + 1));
+    std::array<std::int64_t, kStart + 1> fields{};
+    std::string state;
+    words >> state;
+    for (std::size_t i = kParent; i < fields.size(); ++i) words >> fields[i];
+    if (!words) return {};
+    return ProcessStat{pid, static_cast<pid_t>(fields[kParent]),
+                       static_cast<pid_t>(fields[kSession]),
+                       (fields[kFlags] & kForkedWithoutExec) != 0, fields[kStart]};
+}
+
+/// Also true if that cannot be told. A script has a name of its own, but its shell's executable.
+bool may_be_shell(const std::string& folder, const std::string& name) {
+    std::error_code unknown;
+    const std::string file = std::filesystem::read_symlink(folder + "/exe", unknown).filename();
+    const std::string shells = read_small_file("/etc/shells").value_or("") + "\n/bash\n/dash\n";
+    // An upgrade appends " (deleted)".
+    return unknown || shells.find("/" + file.substr(0, file.find(' ')) + "\n") != shells.npos ||
+           shells.find("/" + name + "\n") != shells.npos;
+}
+
+/// The process with which the command of this thread began. None for a service.
+std::optional<ProcessStat> command_of(const std::string& proc, pid_t thread) {
+    constexpr std::string_view kKey = "\nTgid:\t";
+    const auto text = read_small_file(proc + "/" + std::to_string(thread) + "/status").value_or("");
+    const std::size_t at = text.find(kKey);
+    if (at == std::string::npos) return {};
+    auto process = read_process_stat(
+        proc, parse_number<pid_t>(first_line(text.substr(at + kKey.size()))).value_or(0));
+    while (process && process->is_fork && process->parent > 1)
+        process = read_process_stat(proc, process->parent);
+    if (!process || process->parent != 1) return process;
+    const auto init = read_process_stat(proc, 1);
+    return init && init->session == process->session ? process : std::nullopt;
+}
+
 /// The PID and the start time identify a process, also to the daemon that follows this one.
-store::OperationMark mark_of_process(pid_t pid, const std::string& boot, const std::string& stat) {
-    constexpr int kFieldsBeforeStart = 19;  // after the name, which may contain spaces
-    std::istringstream fields(stat.substr(stat.rfind(')') + 1));
-    std::string skipped;
-    for (int i = 0; i < kFieldsBeforeStart; ++i) fields >> skipped;
-    std::int64_t ticks = 0;
+store::OperationMark mark_of_process(const std::optional<ProcessStat>& stat,
+                                     const std::string& boot) {
     timespec uptime{};
-    if (!(fields >> ticks) || ::clock_gettime(CLOCK_BOOTTIME, &uptime) != 0) return {};
-    const std::uint64_t process =
-        identity_of(boot + " " + std::to_string(pid) + " " + std::to_string(ticks));
-    const std::int64_t age = uptime.tv_sec - ticks / ::sysconf(_SC_CLK_TCK) + 1;
+    if (!stat || ::clock_gettime(CLOCK_BOOTTIME, &uptime) != 0) return {};
+    const std::uint64_t process = identity_of(boot + " " + std::to_string(stat->pid) + " " +
+                                              std::to_string(stat->start_ticks));
+    const std::int64_t age = uptime.tv_sec - stat->start_ticks / ::sysconf(_SC_CLK_TCK) + 1;
     return {store::OperationMark::Extent::Save, process, process,
             static_cast<std::uint32_t>(std::max<std::int64_t>(wall_seconds() - age, 0))};
 }
@@ -106,9 +150,9 @@ Origins::Process Origins::look_at(pid_t pid) {
     process.name_file = UniqueFd(::open((folder + "/comm").c_str(), O_RDONLY | O_CLOEXEC));
     process.origin.program = process.name = name_now(process);
     store::OperationMark& mark = process.origin.mark;
-    mark = mark_of_process(pid, boot_, read_small_file(folder + "/stat").value_or(""));
-    if (mark.is_known() && std::ranges::count(kSingleJobPrograms, process.name) > 0)
-        mark.extent = store::OperationMark::Extent::Operation;
+    const auto command = may_be_shell(folder, process.name) ? std::nullopt : command_of(proc_, pid);
+    process.is_command = command.has_value();
+    mark = mark_of_process(command ? command : read_process_stat(proc_, pid), boot_);
     // The kernel keeps this number over sudo and su, where a login has set it.
     constexpr std::string_view kNotSet = "4294967295";
     const std::string login = first_line(read_small_file(folder + "/loginuid").value_or(""));
@@ -150,43 +194,61 @@ void Origins::note_version_request(pid_t pid) {
     has_announcements_ = !announcements_.empty();
 }
 
-void Origins::mark_call(pid_t pid, std::string_view saved, store::Origin& origin) {
+void Origins::continue_command(const Operation& change, store::OperationMark& mark) {
+    const auto now = std::chrono::steady_clock::now();
+    std::erase_if(commands_, [&](const auto& one) { return now - one.second.last > kCommandIdle; });
+    CommandRun& run = commands_.try_emplace(mark.process, CommandRun{mark, now, {}}).first->second;
+    const auto* const rename = std::get_if<Rename>(&change);
+    // The file that gets new content. An editor begins a save by renaming it to its backup.
+    const bool arrives = rename != nullptr && classify_path(rename->target) != PathClass::Runtime;
+    const std::string path = normalized_path(
+        arrives ? rename->target : std::visit([](const auto& one) { return one.path; }, change));
+    const bool writes = arrives || std::holds_alternative<WriteFile>(change);
+    if ((writes || rename != nullptr || std::holds_alternative<CreateFile>(change)) &&
+        run.written.contains(path)) {
+        run = {mark, now, {}};
+    }
+    if (writes && run.written.size() < kWrittenPathsMax) run.written.insert(path);
+    run.last = now;
+    mark = run.mark;
+}
+
+void Origins::mark_call(const Process& process, const Operation* change, store::Origin& origin) {
     store::OperationMark& mark = origin.mark;
     if (mark.extent != store::OperationMark::Extent::Save) return;
     const std::uint32_t started = std::exchange(mark.began, wall_seconds());
     mark.operation = next_operation_++;
-    const auto guest = has_announcements_ ? parse_guest_path(saved) : std::nullopt;
-    if (!guest) return;
+    if (change == nullptr || !changes_configuration(*change)) return;
     const MutexLock lock(mutex_);
-    const auto found = announcements_.find(pid);
-    if (found == announcements_.end()) return;
+    if (process.is_command) continue_command(*change, mark);
+    const auto* const rename = std::get_if<Rename>(change);
+    const auto guest = rename != nullptr ? parse_guest_path(rename->target) : std::nullopt;
+    const auto found = announcements_.find(process.pid);
+    if (!guest || found == announcements_.end()) return;
     const Announcement& request = found->second;
     if (request.vmid != guest->vmid || request.time < started) return;
-    origin.user = request.user;
+    // A command always logs root@pam, whoever has run it.
+    if (!process.is_command) origin.user = request.user;
     mark = {store::OperationMark::Extent::Operation, mark.process, request.operation, request.time};
 }
 
-store::Origin Origins::of(const Caller& caller, std::string_view saved) {
+store::Origin Origins::of(const Caller& caller, const Operation* change) {
     store::Origin origin;
-    const auto finish = [&] {
-        origin.door = caller.door;
-        origin.uid = caller.uid;
-        origin.host = caller.host;
-        mark_call(caller.pid, saved, origin);
-        return origin;
-    };
-    if (caller.pid <= 0) return finish();
-    // Another name: it has executed another program, or has become a task. None: it has ended, and the
-    // number is another process's.
-    const auto known = this->known(caller.pid);
-    if (known && !known->name.empty() && name_now(*known) == known->name) {
-        origin = known->origin;
-        return finish();
+    if (caller.pid > 0) {
+        // Another name: it has executed another program, or has become a task. None: it has ended,
+        // and the number is another process's.
+        auto process = known(caller.pid);
+        if (!process || process->name.empty() || name_now(*process) != process->name) {
+            process = std::make_shared<const Process>(look_at(caller.pid));
+            if (process->is_whole) remember(process);
+        }
+        origin = process->origin;
+        mark_call(*process, change, origin);
     }
-    const auto process = std::make_shared<const Process>(look_at(caller.pid));
-    origin = process->origin;
-    if (process->is_whole) remember(process);
-    return finish();
+    origin.door = caller.door;
+    origin.uid = caller.uid;
+    origin.host = caller.host;
+    return origin;
 }
 
 }  // namespace cfsgate::gateway

@@ -3,9 +3,11 @@
 // these hosts nearly everything runs as root. So the program is told, the user who had logged in, and the user
 // for whom a task of the management stack runs.
 //
-// It also marks which changes form one operation. A task, or a command that exits when it is done, is
-// one operation. Of any other process, such as a shell or a service, only each call and each open file
-// is known to be one.
+// It also marks which changes form one operation. A task is one, and so is a request that an API
+// worker has announced. A *command* is a process with its threads and with its forks that have not
+// called exec. Its changes share a mark until it idles or writes a file again, so each save of an
+// editor has its own. Shells and services do unrelated things in quick succession, so only each of
+// their calls and open files is known to be one operation.
 #pragma once
 
 #include <sys/types.h>
@@ -16,6 +18,7 @@
 #include <list>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <string_view>
 
@@ -23,6 +26,7 @@
 #include "gateway/file_system/types.h"
 #include "store/base/mutex.h"
 #include "store/base/unique_fd.h"
+#include "store/model/operation.h"
 #include "store/model/origin.h"
 
 namespace cfsgate::gateway {
@@ -37,8 +41,9 @@ public:
     explicit Origins(std::string proc = "/proc", std::chrono::milliseconds patience = kPatience);
 
     /// Fields stay empty for a process that has ended, or is in a PID namespace that this one does not see.
-    /// `saved`: the target, if the change is a rename.
-    store::Origin of(const Caller& caller, std::string_view saved = {}) CFSGATE_EXCLUDES(mutex_);
+    /// `change`: what it asks for. Opening a file for writing is a WriteFile.
+    store::Origin of(const Caller& caller, const Operation* change = nullptr)
+        CFSGATE_EXCLUDES(mutex_);
 
     /// An API worker logs "update VM ID:" with the web user before it changes a guest. The saves of
     /// that guest are then this user's operation, until the worker may have begun another request.
@@ -56,6 +61,7 @@ private:
         std::string name;  ///< as that file had it
         store::Origin origin;
         bool is_whole = true;  ///< nothing was given up
+        bool is_command = false;
     };
 
     struct Announcement {
@@ -65,8 +71,16 @@ private:
         std::uint32_t time = 0;
     };
 
-    void mark_call(pid_t pid, std::string_view saved, store::Origin& origin)
+    struct CommandRun {
+        store::OperationMark mark;
+        std::chrono::steady_clock::time_point last;
+        std::set<std::string> written;
+    };
+
+    void mark_call(const Process& process, const Operation* change, store::Origin& origin)
         CFSGATE_EXCLUDES(mutex_);
+    void continue_command(const Operation& change, store::OperationMark& mark)
+        CFSGATE_REQUIRES(mutex_);
     static std::string name_now(const Process& process);
     std::shared_ptr<const Process> known(pid_t pid) CFSGATE_EXCLUDES(mutex_);
     void remember(std::shared_ptr<const Process> process) CFSGATE_EXCLUDES(mutex_);
@@ -79,6 +93,7 @@ private:
     /// The last one first.
     std::list<std::shared_ptr<const Process>> processes_ CFSGATE_GUARDED_BY(mutex_);
     std::map<pid_t, Announcement> announcements_ CFSGATE_GUARDED_BY(mutex_);
+    std::map<std::uint64_t, CommandRun> commands_ CFSGATE_GUARDED_BY(mutex_);  ///< by process
     std::atomic<bool> has_announcements_{false};
     /// Starts at a value that no earlier daemon has used.
     std::atomic<std::uint64_t> next_operation_;

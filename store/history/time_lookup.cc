@@ -23,7 +23,7 @@ bool TimeLookup::is_plausible(std::uint32_t time) const {
 }
 
 void TimeLookup::add(Sequence sequence, std::uint32_t time, Record record) {
-    const bool is_change = record == Record::Change;
+    const bool is_change = record != Record::Runtime;
     if (time_ >= now_) {
         // Every record was written by now, whatever its timestamp says.
         open_ = sequence;
@@ -33,6 +33,7 @@ void TimeLookup::add(Sequence sequence, std::uint32_t time, Record record) {
         if (is_change && !doubtful_) doubtful_ = open_;
         open_ = sequence;
     } else if (time > time_) {
+        if (record == Record::Transfer && open_ && !passed_) before_transfer_ = open_;
         passed_ = true;
         if (is_change) close();
     } else if (is_change || (open_ ? !passed_ : matches_.empty() && !passed_)) {
@@ -62,6 +63,13 @@ Result<Sequence> TimeLookup::finish() {
                     "journal record " + std::to_string(unreadable_->value()) +
                         " cannot be read, so the state at that time is unknown; list the available "
                         "versions with cfsgate log or cfsgate snapshot list");
+    }
+    if (before_transfer_) {
+        return fail(Errno::NotFound,
+                    "this node may have been offline at that time, and received the changes later "
+                    "in a state transfer; use a node that was online, or select this node's last "
+                    "state before the transfer with the position #" +
+                        std::to_string(before_transfer_->value()));
     }
     if (matches_.empty()) {
         return fail(Errno::NotFound, "that time is before the start of this node's history");

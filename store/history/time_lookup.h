@@ -13,19 +13,20 @@ namespace cfsgate::store {
 
 /// Sees every record in order. A state matches if the last change before it is not later than the
 /// wanted time and the next change is. Runtime state never makes a result ambiguous. A timestamp in
-/// the future, or from before cfsgate existed, is known to be wrong and says nothing.
+/// the future, or from before cfsgate existed, is known to be wrong and says nothing. Between a state
+/// transfer and the record before it, the cluster had states that this node has never seen.
 class TimeLookup {
 public:
     /// `start` is the oldest state, and `start_matches` whether it can have existed at `time`.
     TimeLookup(std::uint32_t time, std::uint32_t now, Sequence start, bool start_matches);
 
-    enum class Record : std::uint8_t { Change, Runtime };
+    enum class Record : std::uint8_t { Change, Runtime, Transfer };
     void add(Sequence sequence, std::uint32_t time, Record record);
     /// Records from `first` on are missing, up to the next one that is added.
     void add_gap(Sequence first);
 
-    /// Errors: NotFound if the time precedes the history; Invalid if several states match, naming
-    /// them; Corrupt if the state may lie in a gap.
+    /// Errors: NotFound if the time precedes the history, or a transfer has skipped it; Invalid if
+    /// several states match, naming them; Corrupt if the state may lie in a gap.
     Result<Sequence> finish();
 
 private:
@@ -41,6 +42,7 @@ private:
     std::optional<Sequence> doubtful_;
     std::optional<Sequence> gap_;  ///< directly after `open_`
     std::optional<Sequence> unreadable_;
+    std::optional<Sequence> before_transfer_;
     std::vector<Sequence> matches_;
 };
 

@@ -19,6 +19,7 @@ TimeLookup::Record kind_of_record(const HistoryRecord& record) {
     const auto is_runtime = [](const std::string& path) {
         return classify_path(path) == PathClass::Runtime;
     };
+    if (record.removed + record.put > 0) return TimeLookup::Record::Transfer;
     const bool renames = record.kind == HistoryRecord::Kind::Rename;
     return is_runtime(record.path) && (!renames || is_runtime(record.target))
                ? TimeLookup::Record::Runtime
@@ -41,18 +42,17 @@ Result<std::pair<Sequence, std::optional<std::uint32_t>>> start_of_journal(
 /// Adds the saves up to the record `upto`. Returns the last record that they cover.
 Result<Sequence> add_saves(const SaveLog& log, Sequence upto, TimeLookup& lookup) {
     Sequence covered = log.parts().front().header.start.sequence;
-    const SaveFilter each{.save =
-                              [&](const Save& save) {
-                                  if (save.sequence > upto) return false;
-                                  if (save.kind == SaveKind::Jump &&
-                                      save.from.sequence.value() + 1 < save.sequence.value()) {
-                                      lookup.add_gap(Sequence(save.from.sequence.value() + 1));
-                                  }
-                                  lookup.add(save.sequence, save.stamp.time,
-                                             TimeLookup::Record::Change);
-                                  return false;
-                              },
-                          .with_content = false};
+    const auto add = [&](const Save& save) {
+        if (save.sequence > upto) return false;
+        const bool jumps = save.kind == SaveKind::Jump;
+        if (jumps) lookup.add(save.from.sequence, save.from.time, TimeLookup::Record::Runtime);
+        if (jumps && save.from.sequence.value() + 1 < save.sequence.value())
+            lookup.add_gap(Sequence(save.from.sequence.value() + 1));
+        lookup.add(save.sequence, save.stamp.time,
+                   jumps ? TimeLookup::Record::Transfer : TimeLookup::Record::Change);
+        return false;
+    };
+    const SaveFilter each{.save = add, .with_content = false};
     for (const SavesPart& part : log.parts()) {
         if (part.header.start.sequence >= upto) break;
         if (part.header.start.sequence > covered) lookup.add_gap(Sequence(covered.value() + 1));

@@ -46,7 +46,7 @@ GuestLines split_pending(std::string_view text) {
     bool is_pending = false;
     for (const std::string_view untrimmed : split_lines(text)) {
         const std::string_view line = trim(untrimmed);
-        if (line.starts_with('[')) is_pending = line == "[PENDING]" || line == "[pve:pending]";
+        if (line.starts_with('[')) is_pending = line == "[PENDING]";
         if (line.empty() || (is_pending && line.starts_with('['))) continue;
         (is_pending ? lines.pending : lines.others).push_back(line);
     }

@@ -21,7 +21,8 @@ inline constexpr std::string_view kSuspendedLock = "suspended";
 inline constexpr std::string_view kMigrateLock = "migrate";
 inline constexpr std::string_view kDestroyedLock = "destroyed";
 
-/// The lines of a configuration that are not empty, without their newlines.
+/// The lines of a configuration that are not empty, without their newlines. Only a VM collects its
+/// pending changes in several saves, so those of a container count as other lines.
 struct GuestLines {
     std::vector<std::string_view> pending;
     std::vector<std::string_view> others;

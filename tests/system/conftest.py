@@ -24,6 +24,10 @@ failures = {"waited": 0, "otherwise": 0}
 
 def pytest_configure(config):
     guest_tests.configure(config)
+    # A test makes unrelated changes in quick succession, as a shell does. Under another name, the
+    # daemon would take them for one command, and so for one edit.
+    with open("/proc/self/comm", "w", encoding="ascii") as name:
+        name.write("dash")
 
 
 def pytest_collection_modifyitems(config, items):

@@ -13,8 +13,9 @@ namespace {
 
 /// Bounds the contents of one page.
 constexpr std::uint64_t kPageBytes = 4ULL << 20;
-/// With more saves than this in memory, the newest edit is taken to be complete.
+/// With more saves than this in memory, the newest edit is returned as a partial one.
 constexpr std::uint64_t kHeldSavesBytes = 12ULL << 20;
+constexpr std::uint64_t kThoroughSavesBytes = 256ULL << 20;
 /// How far the saves of an edit are sought outside the requested times.
 constexpr std::int64_t kEditSecondsMax = 24LL * 3600;
 
@@ -47,10 +48,14 @@ Result<EditSearch> EditSearch::open(const SaveSource& source, const EditQuery& q
                       query);
 }
 
+EditSearch& EditSearch::thorough() {
+    is_thorough_ = true;
+    return *this;
+}
+
 Status EditSearch::read_more() {
     std::vector<Save> saves = CFSGATE_TRY(reader_.read_older());
     if (saves.empty()) return {};
-    for (const Save& save : saves) bytes_ += weight_of(save);
     std::vector<std::size_t> held;
     for (const SaveGroup& group : groups_)
         held.insert(held.end(), group.saves.begin(), group.saves.end());
@@ -58,6 +63,9 @@ Status EditSearch::read_more() {
     saves.reserve(saves.size() + held.size());
     for (const std::size_t index : held) saves.push_back(std::move(saves_[index]));
     saves_ = std::move(saves);
+    fold_writes(saves_);
+    bytes_ = 0;
+    for (const Save& save : saves_) bytes_ += weight_of(save);
     groups_ = group_saves(saves_);
     return {};
 }
@@ -66,14 +74,14 @@ Result<std::optional<Edit>> EditSearch::next_edit() {
     const auto is_complete = [this](std::int64_t earliest) {
         return reader_.is_at_end() || (reader_.reached() && reader_.reached()->time < earliest);
     };
+    const std::uint64_t held_max = is_thorough_ ? kThoroughSavesBytes : kHeldSavesBytes;
     while (groups_.empty() || saves_[groups_.back().saves.back()].sequence > query_.after) {
         if (groups_.empty() &&
             (reader_.is_at_end() ||
              (reader_.reached() && reader_.reached()->sequence <= query_.after))) {
             break;
         }
-        if (groups_.empty() ||
-            (!is_complete(groups_.back().earliest) && bytes_ <= kHeldSavesBytes)) {
+        if (groups_.empty() || (!is_complete(groups_.back().earliest) && bytes_ <= held_max)) {
             CFSGATE_TRY(read_more());
             continue;
         }
@@ -81,11 +89,8 @@ Result<std::optional<Edit>> EditSearch::next_edit() {
         groups_.pop_back();
         for (const std::size_t index : group.saves) bytes_ -= weight_of(saves_[index]);
         Edit edit = make_edit(saves_, group);
-        // Its first save is the oldest that was read, so there are probably more.
-        const std::uint64_t operation = edit.origin.mark.operation;
-        if (!is_complete(group.began) && group.saves.front() == 0 && operation != 0)
-            partial_operations_.insert(operation);
-        edit.is_partial = partial_operations_.contains(operation);
+        has_overflowed_ = has_overflowed_ || !is_complete(group.earliest);
+        edit.is_partial = has_overflowed_;
         if (!edit.files.empty() && edit.sequence < query_.before && edit.time >= query_.since &&
             edit.time <= query_.until) {
             return std::optional(std::move(edit));
@@ -130,7 +135,8 @@ Result<FoundEdits> find_edits(const SaveSource& source, const EditQuery& query, 
 }
 
 Result<Edit> find_last_edit(const SaveSource& source, const EditQuery& query) {
-    FoundEdits found = CFSGATE_TRY(find_edits(source, query, 1));
+    EditSearch search = CFSGATE_TRY(EditSearch::open(source, query));
+    FoundEdits found = CFSGATE_TRY(search.thorough().next(1));
     CFSGATE_TRY(require_no_gap(found));
     if (!found.edits.empty()) return std::move(found.edits.front());
     const std::string subject =
@@ -153,7 +159,7 @@ Result<Edit> find_whole_edit(const SaveSource& source, Sequence record, const st
     EditSearch search =
         CFSGATE_TRY(EditSearch::open(source, {.after = Sequence(record.value() - 1)}, record));
     for (bool more = true; more;) {
-        FoundEdits found = CFSGATE_TRY(search.next(1));
+        FoundEdits found = CFSGATE_TRY(search.thorough().next(1));
         CFSGATE_TRY(require_no_gap(found));
         for (Edit& edit : found.edits) {
             if ((path.empty() && edit.sequence == record) ||

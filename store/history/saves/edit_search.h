@@ -4,7 +4,6 @@
 
 #include <cstdint>
 #include <optional>
-#include <set>
 #include <string>
 #include <vector>
 
@@ -45,6 +44,8 @@ public:
 
     /// Returns fewer edits if their contents are large, and more so as not to split one record.
     Result<FoundEdits> next(std::size_t most);
+    /// For a search whose result is acted on: it holds far more before an edit becomes partial.
+    EditSearch& thorough();
     /// A new search with this query would find the same as next().
     const EditQuery& remaining() const { return query_; }
 
@@ -60,7 +61,8 @@ private:
     std::vector<Save> saves_;        ///< oldest first
     std::vector<SaveGroup> groups_;  ///< of those saves that were not returned yet
     std::uint64_t bytes_ = 0;        ///< the weight of these
-    std::set<std::uint64_t> partial_operations_;
+    bool is_thorough_ = false;
+    bool has_overflowed_ = false;  ///< any further edit may be the rest of a partial one
 };
 
 /// One page of a new search.

@@ -32,7 +32,7 @@ public:
         file.sequence = save.sequence;
         file.version = save.version;
         file.time = save.stamp.time;
-        file.saves += 1;
+        if (file.saves == 0 || save.kind != SaveKind::Partial) file.saves += 1;
         file.is_in_place = file.is_in_place && save.hints.writer_pid == 0;
         const std::string_view lock = guest_lock_in(save.path, save.after);
         if (!lock.empty() && lock != guest_lock_in(save.path, save.before)) file.guest_lock = lock;
@@ -122,12 +122,13 @@ Edit make_edit(const std::vector<Save>& saves, const SaveGroup& group) {
               .version = last.version,
               .time = last.stamp.time,
               .first_time = author->stamp.time,
-              .transferred = last.kind == SaveKind::Transferred,
-              .other_beginnings = group.other_beginnings};
+              .transferred = last.kind == SaveKind::Transferred};
     FileEdits files;
+    Sequence record;
     for (const std::size_t index : group.saves) {
         const Save& save = saves[index];
         files.add(save);
+        if (std::exchange(record, save.sequence) != save.sequence) ++edit.records;
         // The process that starts a task reserves the guest first, but only the task has the user.
         if (save.stamp.node == author->stamp.node && save.origin.mark.is_task() &&
             !author->origin.mark.is_task()) {
@@ -135,6 +136,11 @@ Edit make_edit(const std::vector<Save>& saves, const SaveGroup& group) {
         }
     }
     edit.files = files.finish();
+    std::set<std::string_view> paths;
+    for (const FileEdit& file : edit.files) paths.insert({file.path, file.moved_from});
+    for (const OtherBeginning& other : group.other_beginnings) {
+        if (paths.erase(other.path) > 0) edit.other_beginnings.push_back(other);
+    }
     edit.node = author->stamp.node;
     edit.origin = author->origin;
     return edit;

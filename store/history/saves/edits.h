@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// An edit is the net effect of one operation, such as a command, a task or an editor session.
+// An edit is the net effect of one operation, such as a command, a task or an editor's save.
 #pragma once
 
 #include <cstdint>
@@ -49,8 +49,10 @@ struct Edit {
     NodeId node = {};
     Origin origin = {};
     bool transferred = false;  ///< it arrived in a state transfer, and may stand for many edits
-    bool is_partial = false;   ///< the operation is too large to be one edit
+    bool is_partial = false;   ///< a limit on memory may have cut off its beginning
+    /// Only those of its files.
     std::vector<OtherBeginning> other_beginnings = {};
+    std::size_t records = 0;  ///< the journal records of its saves, without folded writes
 
     /// Whether its boundaries come from Proxmox VE's usual sequences instead of a record.
     bool is_inferred() const { return !origin.mark.is_known() && origin.door != Door::Command; }

@@ -77,6 +77,38 @@ bool are_two_requests(const OperationMark& one, const OperationMark& other) {
            one.operation != other.operation;
 }
 
+/// Proxmox VE and cfsgate replace a whole file at once.
+bool is_known_complete(const Save& save) {
+    return save.hints.writer_pid != 0 || save.origin.door == Door::Command;
+}
+
+/// Whether the state between two saves of a file may be the middle of one way to save it.
+bool is_passing_state(const Save& previous, const Save& save) {
+    if (is_known_complete(previous) || is_known_complete(save) || !save.after ||
+        save.after->is_directory() || previous.kind == SaveKind::Transferred) {
+        return false;
+    }
+    // A file or a guest that is moved back was not being replaced.
+    const bool is_back =
+        !save.before && previous.before && previous.before->inode == save.after->inode;
+    if (is_back || (!save.before && parse_guest_path(save.other_path))) return false;
+    const std::int64_t seconds = seconds_between(previous, save);
+    if (!save.before || is_blank(save.before)) return seconds < kNextStepSeconds;
+    return save.kind == SaveKind::Partial && save.after->size > save.before->size &&
+           seconds <= kNextCallSeconds;
+}
+
+/// Whether `save` is a further write through the open file that made `previous`.
+bool is_next_write(const Save& previous, const Save& save) {
+    if (save.kind != SaveKind::Partial || previous.kind == SaveKind::Transferred ||
+        !is_in_place(previous) || !may_be_one_writer(previous, save)) {
+        return false;
+    }
+    if (is_marked(save)) return previous.origin.mark.operation == save.origin.mark.operation;
+    return previous.after->size % kStdioBufferBytes == 0 &&
+           seconds_between(previous, save) <= kNextCallSeconds;
+}
+
 pve::GuestLines guest_lines(const std::optional<SavedEntry>& entry) {
     return pve::split_pending(entry ? entry->text() : "");
 }
@@ -107,6 +139,12 @@ private:
         bool holds_lock = false;
     };
 
+    /// Changes of one file with only passing states between them.
+    struct Run {
+        std::size_t first = 0;
+        std::size_t last = 0;
+    };
+
     void place(const Save& save) {
         follow_mark(save);
         follow_file(save);
@@ -115,6 +153,7 @@ private:
         follow_file_lock(save);
         follow_partner(save);
         follow_deleted_contents(save);
+        follow_passing_state(save);
     }
 
     void follow_mark(const Save& save) {
@@ -204,6 +243,19 @@ private:
         return false;
     }
 
+    /// The other beginning is the last state that was not a passing one.
+    void follow_passing_state(const Save& save) {
+        if (is_same_content(save.before, save.after)) return;
+        const auto [found, is_first] = runs_.try_emplace(save.path, Run{at_, at_});
+        Run& run = found->second;
+        if (!is_first && is_passing_state(saves_[run.last], save)) {
+            possible_joins_.emplace_back(run.first, at_);
+        } else {
+            run.first = at_;
+        }
+        run.last = at_;
+    }
+
     /// A key and its certificate are replaced one after the other, without a lock.
     void follow_partner(const Save& save) {
         const auto partner = partner_of(save.path);
@@ -247,8 +299,11 @@ private:
         if (setter.stamp.node != save.stamp.node) return false;
         if (is_guest && !save.after && !save.other_path.empty()) return lock == pve::kMigrateLock;
         if (is_marked(save) && is_marked(setter)) {
-            return pve::is_handed_over(lock) && is_guest && save.origin.mark.is_task() &&
-                   !setter.origin.mark.is_task();
+            // The process that reserves a guest may save it again before it starts the task.
+            return pve::is_handed_over(lock) && !setter.origin.mark.is_task() &&
+                   (save.origin.mark.is_task()
+                        ? is_guest
+                        : save.hints.writer_pid != 0 && may_be_one_writer(setter, save));
         }
         if (!is_guest) return lock == pve::kDestroyedLock && is_deletion(save);
         if (is_replacement(save)) return pve::is_handed_over(lock) || is_same_saver(setter, save);
@@ -337,14 +392,10 @@ private:
     std::vector<SaveGroup> collect() {
         std::map<std::size_t, SaveGroup> groups;
         for (std::size_t index = 0; index < saves_.size(); ++index) {
-            const Save& save = saves_[index];
             SaveGroup& group =
-                groups.try_emplace(leader_of(index), SaveGroup{{}, INT64_MAX, INT64_MAX})
-                    .first->second;
+                groups.try_emplace(leader_of(index), SaveGroup{{}, INT64_MAX}).first->second;
             group.saves.push_back(index);
             group.earliest = std::min(group.earliest, earliest_[index]);
-            if (save.origin.mark.extent == MarkExtent::Operation)
-                group.began = std::min<std::int64_t>(group.began, save.origin.mark.began);
         }
         for (const auto& [index, version] : doubts_)
             groups.at(leader_of(index)).other_beginnings.push_back({saves_[index].path, version});
@@ -367,6 +418,7 @@ private:
     std::unordered_map<std::string_view, std::size_t> latest_;
     /// Files that only their creator has written so far.
     std::unordered_map<std::string_view, std::size_t> created_;
+    std::unordered_map<std::string_view, Run> runs_;
     std::map<std::string, std::size_t> unpaired_;
     std::map<Writer, std::size_t> operations_;
     std::map<Writer, InferredTask> tasks_;
@@ -380,6 +432,29 @@ private:
 
 std::vector<SaveGroup> group_saves(const std::vector<Save>& saves) {
     return SaveGrouper(saves).run();
+}
+
+void fold_writes(std::vector<Save>& saves) {
+    std::vector<bool> is_folded(saves.size());
+    // For each path, the last save that stays and the one after it.
+    std::unordered_map<std::string, std::pair<std::size_t, std::size_t>> latest;
+    for (std::size_t index = 0; index < saves.size(); ++index) {
+        Save& save = saves[index];
+        auto& [kept, middle] = latest.try_emplace(save.path, index, index).first->second;
+        if (kept != middle && is_next_write(saves[kept], saves[middle]) &&
+            is_next_write(saves[middle], save) && is_next_write(saves[kept], save)) {
+            is_folded[middle] = true;
+            save.before = saves[kept].after;
+        } else {
+            kept = middle;
+        }
+        middle = index;
+    }
+    std::vector<Save> rest;
+    for (std::size_t index = 0; index < saves.size(); ++index) {
+        if (!is_folded[index]) rest.push_back(std::move(saves[index]));
+    }
+    saves = std::move(rest);
 }
 
 std::string_view guest_lock_in(const std::string& path, const std::optional<SavedEntry>& entry) {

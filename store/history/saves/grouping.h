@@ -5,7 +5,8 @@
 // the journal: a lock, a temporary file, or a pending change that the next save applies. A save
 // without a mark (from pmxcfs, NFS or an earlier release) is placed by the sequences that Proxmox VE
 // and the editors are recorded to write. Where those allow two readings, the group names the other
-// one, and `undo` asks. docs/internals/history.md lists the rules.
+// one, and `undo` asks. So it does if the state before a group may have been a passing one.
+// docs/internals/history.md lists the rules.
 #pragma once
 
 #include <cstddef>
@@ -27,14 +28,16 @@ struct SaveGroup {
     std::vector<std::size_t> saves;  ///< their indexes, ascending
     /// No save before this time can belong to the group.
     std::int64_t earliest = 0;
-    /// The operation itself is known to have been running since this time.
-    std::int64_t began = 0;
     std::vector<OtherBeginning> other_beginnings = {};
 };
 
 /// `saves` are oldest first, with content and without jumps. Each is in one group. The groups are
 /// ordered by their last save.
 std::vector<SaveGroup> group_saves(const std::vector<Save>& saves);
+
+/// Removes the writes in the middle of each run that group_saves() is certain to join. The groups keep
+/// their first and last states, and no longer need memory for each write.
+void fold_writes(std::vector<Save>& saves);
 
 /// For how many seconds after the save that left `entry` at `path` the next one is likely to follow,
 /// if the operation has not ended.

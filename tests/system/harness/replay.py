@@ -87,6 +87,8 @@ class Player:
                 if name not in connections:
                     process = recording.processes[name]
                     fork(start(process["parent"]), name)
+                    if recording.processes.get(process["parent"], {}).get("name") == "init":
+                        _request(connections[name], {"call": "daemonize"})
                     _request(connections[name], {"call": "set_title", **process})
                 return connections[name]
 

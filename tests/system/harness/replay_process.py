@@ -2,6 +2,7 @@
 """A process of a replay: makes each call that arrives on its socket, and sends back the result.
 
 The socket is standard input. The first argument is the mount; the second reserves room for titles.
+After an exec, the third has the call and the open files.
 """
 import ctypes
 import errno
@@ -69,7 +70,7 @@ def make_call(call, mount, descriptors):
             os.utime(path(), (0, int(time.time()) if call["mtime"] == "now" else call["mtime"]))
         case "rename":
             rename(path(), path("target"), RENAME_FLAGS[call.get("flags", "0")])
-        case "exec" | "set_title":
+        case "set_title":
             set_title(call["name"], call["title"])
         case "host_lock" | "host_unlock":
             pass  # these files are outside the mount
@@ -86,8 +87,21 @@ def outcome_of(call, mount, descriptors):
     return {} if result is None else {"result": result}
 
 
+def execute(connection, call, descriptors):
+    """The daemon tells a command from its forks by a real exec."""
+    os.dup2(connection.fileno(), 0)
+    for descriptor in descriptors.values():
+        os.set_inheritable(descriptor, True)
+    os.execv(sys.executable, [sys.executable, "-ESB", __file__, *sys.argv[1:3],
+                              pickle.dumps((call, descriptors)).hex()])
+
+
 def serve(connection, mount):
     descriptors = {}
+    if len(sys.argv) > 3:
+        call, descriptors = pickle.loads(bytes.fromhex(sys.argv[3]))
+        set_title(call["name"], call["title"])
+        connection.send(pickle.dumps({}))
     while True:
         message, sockets, _, _ = socket.recv_fds(connection, MESSAGE_BYTES_MAX, 1)
         if not message:
@@ -100,6 +114,12 @@ def serve(connection, mount):
                 connection = socket.socket(fileno=sockets[0])
                 continue
             os.close(sockets[0])
+        elif call["call"] == "exec":
+            execute(connection, call, descriptors)
+        elif call["call"] == "daemonize":
+            if os.fork() != 0:
+                os._exit(0)
+            os.setsid()
         else:
             outcome = outcome_of(call, mount, descriptors)
         connection.send(pickle.dumps(outcome))

@@ -119,6 +119,18 @@ TEST_P(EditsTest, ASlowWriterIsOneEditWithAnotherReading) {
     EXPECT_EQ(edit.other_beginnings[0].version.value(), edit.version.value() - 1);
 }
 
+TEST_P(EditsTest, AStateThatLastedOnlyAMomentIsAnotherReading) {
+    for (const std::uint32_t seconds : {29U, 30U}) {
+        save("f", "old");
+        const Version whole = version();
+        change(Delete{"f"}, 60);
+        change(CreateFile{"f"}, seconds);
+        change(WriteFile{"f", "new"});
+        const auto others = last_edit("f").other_beginnings;
+        EXPECT_EQ(others.empty() ? Version() : others[0].version, seconds < 30 ? whole : Version());
+    }
+}
+
 TEST_P(EditsTest, AHandEditDuringABackupIsItsOwnEdit) {
     save(kGuest, "cores: 1\n");
     mark();

@@ -56,6 +56,13 @@ TEST(TimeLookup, NamesTheCandidatesOfAnAmbiguousTime) {
     EXPECT_NE(at_noon({{-60}, {kYear}, {60}}).find("state at #1, #2;"), std::string::npos);
 }
 
+TEST(TimeLookup, RefusesATimeThatAStateTransferHasSkipped) {
+    const Stamped transfer{60, TimeLookup::Record::Transfer};
+    EXPECT_TRUE(at_noon({{-9}, beat(-5), transfer}).ends_with("with the position #2"));
+    EXPECT_EQ(at_noon({{-9}, beat(5), transfer}), "1");
+    EXPECT_EQ(at_noon({{-9}, {0, TimeLookup::Record::Transfer}, {5}}), "2");
+}
+
 TEST(TimeLookup, RefusesATimeInAGap) {
     for (const std::int64_t after_gap : {-5, 5}) {
         TimeLookup lookup(kNoon, kNoon + 86400, Sequence(), true);
