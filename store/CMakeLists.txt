@@ -85,6 +85,7 @@ add_library(cfsgate_store STATIC
   change/whole_tree.cc
   changeset/diff.cc
   changeset/effects.cc
+  changeset/entries.cc
   changeset/listing.cc
   changeset/merge.cc
   changeset/order.cc

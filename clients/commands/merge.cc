@@ -128,7 +128,7 @@ const DeclaredCommand kMergeCommand({
     .examples = {"cfsgate merge --dry-run", "cfsgate merge --take storage.cfg --keep nodes/n1",
                  "cfsgate merge --discard"},
     .options = {kTakeFromFork, kKeepInCluster, kDiscardFork, kMergeCredentials, kRejoin,
-                kForceChange, kWithoutAsking, kDryRun},
+                kAllowChange, kForceChange, kPreviewedPlan, kWithoutAsking, kDryRun},
     .run = run_merge,
     .listed = {Section::Backup, 6},
     .use = {Reach::Socket, InShadow::Refused},

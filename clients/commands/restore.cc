@@ -173,7 +173,7 @@ const DeclaredCommand kRestoreCommand({
     .examples = {"cfsgate restore storage.cfg@17", "cfsgate restore --all --at 2h --dry-run",
                  "cfsgate restore --from /root/pve.backup storage.cfg"},
     .options = {kWholeTree, kAt, kVersion, kFromSource, kBackupKey, kForeignBackup, kCredentials,
-                kMoveGuests, kForceChange, kWithoutAsking, kDryRun},
+                kMoveGuests, kAllowChange, kForceChange, kPreviewedPlan, kWithoutAsking, kDryRun},
     .run = run_restore,
     .listed = {Section::History, 5},
     .use = {Reach::Socket, InShadow::Allowed},

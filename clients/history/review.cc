@@ -134,6 +134,11 @@ int run_reviewed(const Arguments& arguments, const ReviewedCommand& command) {
     const Answer planned = command.ask({});
     if (!planned.response) return report(planned.error);
     const Preview preview = command.read(*planned.response);
+    if (arguments.has(kPreviewedPlan) && preview.changes.plan != arguments.text(kPreviewedPlan)) {
+        return report({kFailed,
+                       "a file or the state of a guest has changed since the preview; "
+                       "nothing was changed; preview it again"});
+    }
     const std::optional<std::string>& refusal = preview.changes.refusal;
     if (refusal && !arguments.json && !arguments.has(kDryRun))
         print_line("This plan is refused, and none of it is applied:");

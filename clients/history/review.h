@@ -14,8 +14,15 @@
 namespace cfsgate::clients {
 
 inline constexpr Option kForceChange{
-    .name = "force",
-    .help = "also make changes that can harm a guest, such as one that is running"};
+    .name = "force", .help = "override all refusals, also those that protect a running guest"};
+inline constexpr Option kAllowChange{.name = "allow",
+                                     .value = "CHECK",
+                                     .help = "override the refusals with this name",
+                                     .repeats = true};
+inline constexpr Option kPreviewedPlan{
+    .name = "plan",
+    .value = "DIGEST",
+    .help = "refuse unless the plan is the one that --dry-run --json has returned"};
 inline constexpr Option kWithoutAsking{.name = "yes,y",
                                        .help = "do not ask for confirmation on a terminal"};
 
@@ -42,6 +49,7 @@ template <class Request>
 void set_review_fields(Request& request, const Arguments& arguments,
                        const responses::Changes* preview) {
     request.force = arguments.has(kForceChange);
+    request.allow = arguments.texts(kAllowChange);
     request.dry_run = preview == nullptr;
     if (preview == nullptr) return;
     request.plan = preview->plan;

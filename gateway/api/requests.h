@@ -289,9 +289,10 @@ struct Restore {
     std::optional<std::uint32_t> guest = {};  ///< undoes its last edit instead
     std::optional<std::uint64_t> edit_version = {};  ///< undoes this edit instead
     std::optional<std::string> plan = {};            ///< refuses unless a dry run has returned this
+    std::vector<std::string> allow = {};             ///< the names of the refusals to override
 
     CFSGATE_FIELDS(path, all, at, time, dry_run, move_guests, credentials, force, file, purged,
-                   guests, reviewed, undo, edit, guest, edit_version, plan);
+                   guests, reviewed, undo, edit, guest, edit_version, plan, allow);
 };
 struct Merge {
     using Response = std::optional<responses::Merged>;  ///< empty with `rejoin`
@@ -307,9 +308,10 @@ struct Merge {
     std::vector<std::string> guests = {};  ///< with `reviewed`, as for Restore
     bool reviewed = false;
     std::optional<std::string> plan = {};
+    std::vector<std::string> allow = {};
 
     CFSGATE_FIELDS(fork, dry_run, discard, rejoin, credentials, force, take, keep, guests, reviewed,
-                   plan);
+                   plan, allow);
 };
 struct SnapshotCreate {
     using Response = responses::CreatedSnapshot;

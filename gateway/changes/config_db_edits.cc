@@ -34,7 +34,7 @@ public:
     /// Paths that have also changed in `now` are left out, and listed as left.
     store::Plan plan(const store::PathListing& now) const {
         store::PathListing source = now;
-        store::Proposal proposal{.is_verbatim = true};
+        store::Proposal proposal{.may_revive_logins = true, .is_verbatim = true};
         std::vector<store::LeftPath> conflicts;
         const std::map<std::string, std::string> moves = moves_in(now);
         std::set<std::string> moved;
@@ -115,7 +115,10 @@ Result<MergedEdits> merge_config_db_edits(ChangeContext& context, const store::C
         store::Plan plan = edited.plan(now);
         // pmxcfs would drop the edits, because the running members have a later version. A daemon
         // that has just started does not know which guests run, so each one may.
-        merged.refusals = is_in_cluster ? plan.refusals : std::vector<std::string>();
+        merged.refusals.clear();
+        for (const store::PlanRefusal& refusal : plan.refusals) {
+            if (is_in_cluster) merged.refusals.push_back(refusal.text);
+        }
         return Result<store::Plan>(merged.refusals.empty() ? std::move(plan) : store::Plan());
     };
     const ChangeOrder order{.command = "config.db merge",

@@ -3,6 +3,8 @@
 
 #include <algorithm>
 #include <atomic>
+#include <ctime>
+#include <set>
 #include <utility>
 
 #include "gateway/changes/file_locks.h"
@@ -15,13 +17,20 @@ namespace cfsgate::gateway::daemon {
 namespace {
 
 std::optional<std::string> refusal_of(const store::Plan& plan, const ChangeOrder& order) {
-    if (plan.refusals.empty() || order.force) return {};
     std::string text;
-    for (const std::string& refusal : plan.refusals) text += refusal + "; ";
+    std::set<std::string_view> names;
+    for (const store::PlanRefusal& refusal : plan.refusals) {
+        if (order.force || std::ranges::count(order.allow, refusal.name()) > 0) continue;
+        text += refusal.text + "; ";
+        names.insert(refusal.name());
+    }
+    if (names.empty()) return {};
     text += "nothing was changed; ";
     if (std::ranges::any_of(plan.guests, &store::GuestChange::may_be_running))
         text += "if a guest has just stopped or moved, repeat this in 10 seconds; ";
-    return text + order.advice + "to proceed anyway, add --force";
+    text += order.advice + "to proceed anyway, add";
+    for (const std::string_view name : names) text += " --allow " + std::string(name);
+    return text + " or --force";
 }
 
 Status require_as_previewed(const store::Plan& plan, const ChangeOrder& order) {
@@ -33,13 +42,15 @@ Status require_as_previewed(const store::Plan& plan, const ChangeOrder& order) {
         if (order.reviewed_guests && std::ranges::count(*order.reviewed_guests, guest.key()) == 0)
             return changed("guest " + std::to_string(guest.vmid));
     }
-    if (order.previewed && *order.previewed != plan.digest()) return changed("a file");
+    if (order.previewed && *order.previewed != plan.digest())
+        return changed("a file or the state of a guest");
     return {};
 }
 
 Result<ChangeOutcome> plan_once(const ChangeContext& context, const ChangeOrder& order,
                                 const Planner& planner) {
-    const store::ClusterFacts facts = context.facts ? context.facts() : store::ClusterFacts();
+    store::ClusterFacts facts = context.facts ? context.facts() : store::ClusterFacts();
+    facts.time = std::time(nullptr);
     const auto view = CFSGATE_TRY(context.store.read());
     const store::PathListing now = CFSGATE_TRY(store::list_tree(*view));
     ChangeOutcome outcome{CFSGATE_TRY(planner(now, facts))};
@@ -107,6 +118,11 @@ private:
 
 Result<ChangeOutcome> execute(ChangeContext& context, const ChangeOrder& order,
                               const std::stop_token& stop) {
+    for (const std::string& name : order.allow) {
+        if (std::ranges::count(store::PlanRefusal::kNames, name) > 0) continue;
+        return fail(Errno::Invalid, "invalid value '" + name +
+                                        "' for --allow: expected the name that a refusal gives");
+    }
     std::optional<RunningOrder> running;
     if (!order.dry_run && !running.emplace(context.progress.running).is_alone()) {
         return fail(Errno::Busy,
@@ -118,7 +134,7 @@ Result<ChangeOutcome> execute(ChangeContext& context, const ChangeOrder& order,
     if (order.dry_run) return outcome;
     if (const Status admitted = context.admit ? context.admit(outcome.plan) : Status(); !admitted)
         return fail(admitted.error().code, "nothing was changed: " + admitted.error().detail);
-    if (order.task) writer.set_task(order.task());
+    if (order.task) writer.set_task(order.task(outcome.plan));
     context.progress.done = 0;
     context.progress.total = outcome.plan.steps.size();
     context.progress.ever = true;

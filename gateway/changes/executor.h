@@ -25,11 +25,11 @@ struct ChangeOrder {
     std::string command;  ///< for messages and the history: "undo"
     /// Loads what the planner needs. Called with `past_mutex` held, and again after waiting for a lock.
     std::function<Result<Planner>()> source;
-    std::function<std::string()> task =
-        {};  ///< for the history, asked after planning; may be empty
+    std::function<std::string(const store::Plan&)> task = {};  ///< for the history; may be empty
     bool dry_run = false;
-    bool force = false;          ///< overrides the plan's refusals
-    bool keeps_present = false;  ///< saves the current state as a snapshot first
+    bool force = false;                   ///< overrides the plan's refusals
+    std::vector<std::string> allow = {};  ///< overrides those with these names
+    bool keeps_present = false;           ///< saves the current state as a snapshot first
     bool takes_locks = true;
     /// Proxmox VE aborts an operation that holds a lock for 60 seconds.
     std::chrono::seconds lock_wait{65};

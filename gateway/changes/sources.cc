@@ -2,17 +2,16 @@
 #include "gateway/changes/sources.h"
 
 #include <algorithm>
-#include <map>
 #include <memory>
-#include <ranges>
-#include <set>
 #include <string_view>
 #include <utility>
 
+#include "gateway/changes/guest_traces.h"
 #include "store/base/numbers.h"
 #include "store/changeset/undo.h"
 #include "store/model/path.h"
 #include "store/model/path_rules.h"
+#include "store/pve/text.h"
 
 namespace cfsgate::gateway::daemon {
 namespace {
@@ -41,35 +40,6 @@ Status require_restorable(const store::PathListing& now, const store::PathListin
     return fail(Errno::NotFound, path + ": did not exist at that time");
 }
 
-/// For the guests among `paths` that are gone, as far as the history tells.
-Result<std::map<std::uint32_t, std::string>> find_last_nodes(const ChangeContext& context,
-                                                             const store::PathListing& now,
-                                                             const std::set<std::string>& paths) {
-    constexpr std::size_t kEditsPerPage = 256;
-    const auto present = store::guest_paths_in(now);
-    std::set<std::uint32_t> missing;
-    for (const std::string& path : paths) {
-        const auto guest = parse_guest_path(path);
-        if (guest && !present.contains(guest->vmid)) missing.insert(guest->vmid);
-    }
-    std::map<std::uint32_t, std::string> nodes;
-    if (missing.empty()) return nodes;
-    const auto history = CFSGATE_TRY(store::History::open(context.state_directory));
-    const store::SaveSource source = save_source(context, history);
-    auto search = CFSGATE_TRY(store::EditSearch::open(source, {.path = "nodes"}));
-    for (bool more = true; more && !missing.empty();) {
-        const store::FoundEdits found = CFSGATE_TRY(search.next(kEditsPerPage));
-        for (const store::Edit& edit : found.edits) {
-            for (const store::FileEdit& file : edit.files | std::views::reverse) {
-                const auto guest = parse_guest_path(file.path);
-                if (guest && missing.erase(guest->vmid) > 0) nodes[guest->vmid] = guest->node;
-            }
-        }
-        more = found.more;
-    }
-    return nodes;
-}
-
 Result<store::Plan> plan_restore(const ChangeContext& context, const RestoreScope& scope,
                                  const store::PastState& tree, const store::PathListing& now,
                                  const store::ClusterFacts& facts) {
@@ -85,8 +55,11 @@ Result<store::Plan> plan_restore(const ChangeContext& context, const RestoreScop
         proposal.paths.merge(store::paths_within(now, then, path));
         if (!path.empty()) proposal.named.insert(path);
     }
-    if (!proposal.move_guests)
-        proposal.last_nodes = CFSGATE_TRY(find_last_nodes(context, now, proposal.paths));
+    const auto since = scope.is_from_file ? std::nullopt : std::optional(tree.point().sequence);
+    // A snapshot stays usable if the history after it is lost. The identities are then unknown.
+    auto traces = trace_guests(context, now, then, since, proposal.paths);
+    if (traces || (traces.error().code != Errno::NotFound && traces.error().code != Errno::Corrupt))
+        proposal.traces = CFSGATE_TRY(std::move(traces));
     store::Plan plan = store::make_plan(now, then, proposal, facts);
     // Skipping the only file that was asked for is no success.
     if (!scope.removes_absent && !plan.changes_content() && plan.left.size() == 1 &&
@@ -95,6 +68,15 @@ Result<store::Plan> plan_restore(const ChangeContext& context, const RestoreScop
                     "cannot restore " + plan.left.front().path + ": " + plan.left.front().why);
     }
     return plan;
+}
+
+/// The time in a tree is that of a file if its last change has set an mtime. It is only displayed, so
+/// it has to do if the record cannot be read.
+Result<std::uint32_t> time_of(const ChangeContext& context, const store::HistoryPoint& point) {
+    const auto history = CFSGATE_TRY(store::History::open(context.state_directory));
+    const auto last = history.find({.from = Sequence(point.sequence.value() + 1), .most = 1});
+    const bool is_found = last && !last->empty() && last->front().sequence == point.sequence;
+    return is_found ? last->front().stamp.time : point.time;
 }
 
 Result<store::Edit> edit_with_version(const store::History& history,
@@ -108,12 +90,15 @@ Result<store::Edit> last_whole_edit(const store::SaveSource& source,
     return store::find_whole_edit(source, last.sequence, last.path);
 }
 
-/// None unless `edit` is an undo whose own edit the history still has.
+/// None unless `edit` is an undo that was interrupted, and whose own edit the history still has.
 std::optional<store::Edit> edit_undone_by(const store::Edit& edit, const store::History& history,
                                           const store::SaveSource& source) {
-    const std::string_view task = edit.origin.mark.task;
-    if (!task.starts_with(kUndoTaskPrefix)) return {};
-    const auto version = parse_number(task.substr(kUndoTaskPrefix.size()));
+    const auto words = pve::split_words(edit.origin.mark.task);
+    if (!edit.origin.mark.task.starts_with(kUndoTaskPrefix) || words.size() != 3 ||
+        edit.records >= parse_number(words[2]).value_or(0)) {
+        return {};
+    }
+    const auto version = parse_number(words[1]);
     auto undone = edit_with_version(history, source, Version(version.value_or(0)));
     return undone ? std::optional(std::move(*undone)) : std::nullopt;
 }
@@ -125,6 +110,7 @@ ChangeSource restore_source(const ChangeContext& context, RestoreScope scope,
     return [&context, scope = std::move(scope), &position]() -> Result<Planner> {
         const auto tree = std::make_shared<const store::PastState>(CFSGATE_TRY(scope.tree()));
         position = tree->point();
+        if (!scope.is_from_file) position.time = CFSGATE_TRY(time_of(context, position));
         return Planner([&context, scope, tree](const store::PathListing& now,
                                                const store::ClusterFacts& facts) {
             return plan_restore(context, scope, *tree, now, facts);
@@ -143,7 +129,6 @@ ChangeSource undo_source(const ChangeContext& context, UndoChoice choice, store:
         return Planner([choice, edit, earlier, &undone](
                            const store::PathListing& now,
                            const store::ClusterFacts& facts) -> Result<store::Plan> {
-            // After a complete undo, nothing is left to plan.
             auto rest =
                 earlier ? store::plan_undo(now, *earlier, true, facts) : fail(Errno::Invalid);
             undone = rest ? *earlier : edit;
@@ -159,8 +144,12 @@ ChangeSource undo_source(const ChangeContext& context, UndoChoice choice, store:
     };
 }
 
-std::string undo_task(const store::Edit& undone) {
-    return std::string(kUndoTaskPrefix) + std::to_string(undone.version.value());
+std::string undo_task(const store::Edit& undone, const store::Plan& plan) {
+    const auto steps = std::ranges::count_if(plan.steps, [](const store::Step& step) {
+        return !std::holds_alternative<SetMtime>(step.operation);
+    });
+    return std::string(kUndoTaskPrefix) + std::to_string(undone.version.value()) + " " +
+           std::to_string(steps);
 }
 
 }  // namespace cfsgate::gateway::daemon

@@ -22,6 +22,7 @@ struct RestoreScope {
     std::vector<std::string> paths;
     store::Proposal options = {};  ///< without paths
     bool removes_absent = false;   ///< a path that the tree lacks is deleted instead of refused
+    bool is_from_file = false;     ///< so the tree has no place in this node's history
 };
 ChangeSource restore_source(const ChangeContext& context, RestoreScope scope,
                             store::HistoryPoint& position);
@@ -33,7 +34,7 @@ struct UndoChoice {
 };
 /// If the last edit is an undo that was interrupted, it finishes that one.
 ChangeSource undo_source(const ChangeContext& context, UndoChoice choice, store::Edit& undone);
-/// What the history records as the task of an undo.
-std::string undo_task(const store::Edit& undone);
+/// What the history records as the task of an undo: "undo VERSION STEPS".
+std::string undo_task(const store::Edit& undone, const store::Plan& plan);
 
 }  // namespace cfsgate::gateway::daemon

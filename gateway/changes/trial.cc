@@ -68,6 +68,12 @@ Result<std::vector<std::string>> with_companions(const store::Store& store,
     }
     std::vector<std::string> all = paths;
     for (const std::string& path : paths) {
+        if (is_within(normalized_path(path), "sdn") &&
+            !is_within(normalized_path(path), "sdn/firewall")) {
+            return fail(Errno::Invalid,
+                        "cannot try '" + path + "': a rollback cannot revert a " +
+                            "network that SDN has applied; only sdn/firewall can be tried");
+        }
         for (std::string& other : companions_in_trial(normalized_path(path), nodes))
             all.push_back(std::move(other));
     }
@@ -245,28 +251,35 @@ Result<TrialNotice> Trial::decide(Ending ending, const std::string& node) {
 Status Trial::roll_back(TrialNotice& notice, bool is_own) {
     const store::Position start =
         is_own ? store::Position(notice.record.snapshot) : store::Position(notice.version);
-    if (!is_own && notice.version == Version())
-        return fail(Errno::NotFound, "only the node that started this trial can roll it back");
+    const auto load = [&]() -> Result<store::PastState> {
+        auto tree = is_own || notice.version != Version() ? tree_at(context_, start)
+                                                          : fail(Errno::NotFound);
+        if (tree || is_own || tree.error().code != Errno::NotFound) return tree;
+        return fail(Errno::NotFound,
+                    "this node's history lacks the start of the trial; roll it back on another "
+                    "node, or end it with cfsgate confirm and restore the files");
+    };
     store::HistoryPoint position;
     // It is retried, so that a confirmation never waits behind another process's lock.
-    const ChangeOrder order{
-        .command = "rollback",
-        .source = restore_source(
-            context_,
-            {.tree = [&] { return tree_at(context_, start); },
-             .paths = notice.record.paths,
-             .options = {.credentials = true, .restores_times = true, .is_unattended = true},
-             .removes_absent = true},
-            position),
-        .force = true,
-        .lock_wait = {}};
+    const ChangeOrder order{.command = "rollback",
+                            .source = restore_source(context_,
+                                                     {.tree = load,
+                                                      .paths = notice.record.paths,
+                                                      .options = {.credentials = true,
+                                                                  .may_revive_logins = true,
+                                                                  .restores_times = true,
+                                                                  .is_unattended = true},
+                                                      .removes_absent = true},
+                                                     position),
+                            .force = true,
+                            .lock_wait = {}};
     const store::Plan plan = CFSGATE_TRY(execute(context_, order, stop_.get_token())).plan;
     notice.state = NoticeState::RolledBack;
     notice.record.deadline = seconds_since_1970();
     for (const store::LeftPath& left : plan.left)
         notice.notes.push_back("skipped: " + left.path + " (" + left.why + ")");
-    for (const std::string& refusal : plan.refusals)
-        notice.notes.push_back("done despite a warning: " + refusal);
+    for (const store::PlanRefusal& refusal : plan.refusals)
+        notice.notes.push_back("done despite a warning: " + refusal.text);
     notice.notes.insert(notice.notes.end(), plan.effects.begin(), plan.effects.end());
     log_->warn("trial rolled back: {}", listed_paths(notice.record));
     for (const std::string& note : notice.notes) log_->warn("trial rollback: {}", note);

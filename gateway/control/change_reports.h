@@ -14,6 +14,7 @@ template <class Request>
 void insist_on_preview(const Request& request, ChangeOrder& order) {
     order.dry_run = request.dry_run;
     order.force = request.force;
+    order.allow = request.allow;
     order.previewed = request.plan;
     if (request.reviewed) order.reviewed_guests = request.guests;
 }

@@ -4,6 +4,7 @@ add_library(cfsgate_daemon STATIC
   changes/executor.cc
   changes/file_locks.cc
   changes/guest_activity.cc
+  changes/guest_traces.cc
   changes/past_trees.cc
   changes/sources.cc
   changes/tree_writer.cc

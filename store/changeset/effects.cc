@@ -26,6 +26,7 @@
 namespace cfsgate::store {
 namespace {
 
+using RefusedBy = PlanRefusal::Check;
 using GuestPaths = std::map<std::uint32_t, std::string>;
 
 std::string comma_list(const std::vector<std::string>& items) {
@@ -157,6 +158,14 @@ private:
         plan_.effects.push_back("guest " + std::to_string(vmid) + ": " + text);
     }
 
+    bool is_other_guest(std::uint32_t vmid, const pve::Guest& one, const pve::Guest& other) {
+        const auto identity =
+            pve::identity_of_guests(one, other, proposal_.trace_of(vmid).identity);
+        if (identity == pve::Identity::Unknown && unidentified_.insert(vmid).second)
+            add_effect(vmid, "history does not show whether another guest had its VMID then");
+        return identity == pve::Identity::Other;
+    }
+
     // --- A guest's own file ---
 
     void check_guest(std::uint32_t vmid) {
@@ -166,7 +175,8 @@ private:
         const std::string& path = (is ? guests_now_ : guests_after_).at(vmid);
         GuestChange change{vmid, std::string(parse_guest_path(path).value().node),
                            lock_of(path).local, kind_of_change(is, will_be)};
-        change.has_volumes = !pve::owned_volumes(is ? *is : *will_be).empty();
+        change.has_volumes = (is && !pve::owned_volumes(*is).empty()) ||
+                             (will_be && !pve::owned_volumes(*will_be).empty());
         if (is && will_be) {
             change.settings = pve::differing_settings(*is, *will_be);
             change.needs_other_storage =
@@ -204,8 +214,9 @@ private:
         const auto stray = facts_.stray_guests.find(change.vmid);
         const std::string& node = is_recreated ? change.node : change.new_node;
         if (stray == facts_.stray_guests.end() || node.empty() || node == stray->second) return;
-        plan_.refusals.push_back("this would put guest " + std::to_string(change.vmid) + " on " +
-                                 node + ", although it runs on " + stray->second);
+        plan_.refuse(RefusedBy::InUse, "this would put guest " + std::to_string(change.vmid) +
+                                           " on " + node + ", although it runs on " +
+                                           stray->second);
     }
 
     /// Whether it returns to the node where it still runs, and has not been started on the other one.
@@ -221,12 +232,21 @@ private:
     void check_danger(const GuestChange& change, const pve::Guest& is,
                       const std::optional<pve::Guest>& will_be) {
         const auto refuse = [&](const std::string& action, const std::string& detail = {}) {
-            plan_.refusals.push_back(
-                "this would " + action + " guest " + is.id +
-                (change.in_use.empty() ? "" : " (" + comma_list(change.in_use) + ")") + detail);
+            plan_.refuse(RefusedBy::InUse,
+                         "this would " + action + " guest " + is.id +
+                             (change.in_use.empty() ? "" : " (" + comma_list(change.in_use) + ")") +
+                             detail);
         };
-        if (will_be && !pve::may_be_same_guest(is, *will_be))
-            return refuse("replace", " with another guest that had its VMID");
+        const auto overwritten_by = proposal_.trace_of(change.vmid).overwritten_by;
+        if (will_be && is_other_guest(change.vmid, is, *will_be)) {
+            plan_.refuse(RefusedBy::OtherGuest, "this would replace guest " + is.id +
+                                                    " with another guest that had its VMID");
+        } else if (will_be && overwritten_by && change.has_volumes) {
+            plan_.refuse(RefusedBy::Storage,
+                         "edit " + std::to_string(overwritten_by->value()) +
+                             " has replaced the disks of guest " + is.id +
+                             " from a backup or snapshot; choose a later version");
+        }
         if (change.in_use.empty()) return;
         if (!will_be) return refuse("delete");
         if (!change.new_node.empty()) return refuse("move");
@@ -294,9 +314,10 @@ private:
     void check_owner(std::uint32_t vmid, const std::string& path) {
         const auto was = guest_in(source_, guests_then_, vmid);
         const auto will_be = guest_in(after_, guests_after_, vmid);
-        if (!was || !will_be || pve::may_be_same_guest(*was, *will_be)) return;
-        plan_.refusals.push_back("this would give guest " + std::to_string(vmid) + " what " + path +
-                                 " had for another guest with its VMID");
+        if (!was || !will_be || !is_other_guest(vmid, *was, *will_be)) return;
+        plan_.refuse(RefusedBy::OtherGuest, "this would give guest " + std::to_string(vmid) +
+                                                " what " + path +
+                                                " had for another guest with its VMID");
     }
 
     void check_ha_states(const std::map<std::uint32_t, pve::HaState>& wanted) {
@@ -315,8 +336,8 @@ private:
                 add_effect(vmid, "HA keeps it stopped");
             } else {
                 add_effect(vmid, "HA shuts it down");
-                plan_.refusals.push_back("this would make HA shut down guest " +
-                                         std::to_string(vmid) + " (" + running + ")");
+                plan_.refuse(RefusedBy::InUse, "this would make HA shut down guest " +
+                                                   std::to_string(vmid) + " (" + running + ")");
             }
         }
     }
@@ -332,8 +353,9 @@ private:
     void check_storages() {
         for (const StorageUse& use : storage_uses(now_, after_)) {
             if (use.is_taken) {
-                plan_.refusals.push_back("this would take storage " + use.storage + " from guest " +
-                                         std::to_string(use.vmid) + ", which has volumes on it");
+                plan_.refuse(RefusedBy::Storage, "this would take storage " + use.storage +
+                                                     " from guest " + std::to_string(use.vmid) +
+                                                     ", which has volumes on it");
             }
             if (use.is_redefined)
                 add_effect(use.vmid, "its storage " + use.storage + " is defined differently");
@@ -363,6 +385,7 @@ private:
     const GuestPaths guests_after_;
     const GuestPaths guests_then_;
     const std::map<std::uint32_t, pve::HaState> ha_now_;
+    std::set<std::uint32_t> unidentified_;
 };
 
 }  // namespace
@@ -380,7 +403,8 @@ std::map<std::string, std::uint32_t> storages_taken(const ChangeSet& changes) {
     return taken;
 }
 
-std::set<std::uint32_t> vanished_guests(const PathListing& source, const ChangeSet& changes) {
+std::set<std::uint32_t> vanished_guests(const PathListing& source, const ChangeSet& changes,
+                                        const Proposal& proposal) {
     const PathListing after = changes.tree_after();
     const GuestPaths guests_then = guest_paths_in(source);
     const GuestPaths guests_after = guest_paths_in(after);
@@ -389,7 +413,8 @@ std::set<std::uint32_t> vanished_guests(const PathListing& source, const ChangeS
         const std::uint32_t vmid = entry.first;
         const auto will_be = guest_in(after, guests_after, vmid);
         if (!will_be ||
-            !pve::may_be_same_guest(guest_in(source, guests_then, vmid).value(), *will_be))
+            pve::identity_of_guests(guest_in(source, guests_then, vmid).value(), *will_be,
+                                    proposal.trace_of(vmid).identity) == pve::Identity::Other)
             vanished.insert(vmid);
     }
     return vanished;

@@ -25,7 +25,8 @@ void name_effects(const ChangeSet& changes, const PathListing& source, const Pro
 std::map<std::string, std::uint32_t> storages_taken(const ChangeSet& changes);
 
 /// The guests of `source` that do not exist afterwards, or whose VMID another guest has then.
-std::set<std::uint32_t> vanished_guests(const PathListing& source, const ChangeSet& changes);
+std::set<std::uint32_t> vanished_guests(const PathListing& source, const ChangeSet& changes,
+                                        const Proposal& proposal);
 
 /// The files that have entries for guests.
 inline constexpr std::array kReferringFiles{pve::kUserFile, pve::kJobsFile, pve::kCronFile,

@@ -8,10 +8,9 @@
 #include <utility>
 
 #include "store/changeset/effects.h"
+#include "store/changeset/entries.h"
 #include "store/model/path.h"
 #include "store/model/path_rules.h"
-#include "store/pve/second_factors.h"
-#include "store/pve/user_config.h"
 
 namespace cfsgate::store {
 namespace {
@@ -65,11 +64,10 @@ public:
             paths_[path] = {path, "deleted", "present", MergeAction::Apply,
                             is_other ? "the fork's guest replaces it" : "the guest moves"};
             if (!is_other) continue;
-            merge.plan.refusals.push_back("this would delete the cluster's guest " +
-                                          std::to_string(vmid) +
-                                          ", because each side has created one with that VMID");
+            merge.plan.refuse(PlanRefusal::Check::OtherGuest,
+                              "this would delete the cluster's guest " + std::to_string(vmid) +
+                                  ", because each side has created one with that VMID");
         }
-        if (is_applied(pve::kUserFile) && is_taken(pve::kUserFile)) name_users(merge.plan);
         for (auto& entry : paths_) merge.paths.push_back(std::move(entry.second));
         return merge;
     }
@@ -99,7 +97,12 @@ private:
     Proposal proposal() const {
         Proposal wanted{
             .paths = applied(), .credentials = choices_.credentials, .move_guests = true};
+        // What the cluster has not changed, it has not revoked.
+        wanted.may_revive_logins = true;
         for (const std::string& path : applied()) {
+            if (std::ranges::count(kLoginFiles, path) > 0 &&
+                paths_.at(path).in_cluster != "unchanged")
+                wanted.may_revive_logins = false;
             // State that only the fork has changed is not rewound.
             if (has_trait(path, PathTrait::OnlyByName)
                     ? is_named(path)
@@ -159,21 +162,6 @@ private:
     }
     void refuse_unless_named(const std::string& path, const std::string& why) {
         if (!is_named(path)) refuse(path, why + "; it is taken only by name");
-    }
-
-    /// The fork's file also discards what the cluster has done to users meanwhile.
-    void name_users(Plan& plan) const {
-        const auto name_missing = [&](const PathListing& from, const PathListing& in,
-                                      const char* effect) {
-            const auto others = pve::enabled_users(content_at(in, pve::kUserFile));
-            for (const auto& user : pve::enabled_users(content_at(from, pve::kUserFile))) {
-                if (std::ranges::count(others, user.name, &pve::EnabledUser::name) == 0)
-                    plan.effects.push_back("user " + user.name + effect);
-            }
-        };
-        name_missing(cluster_, fork_, " loses access");
-        name_missing(fork_, cluster_,
-                     " is enabled in the fork's user.cfg, but not in the cluster's");
     }
 
     /// The cluster would keep a guest whose disks may be gone.

@@ -6,6 +6,7 @@
 
 #include "store/base/bytes.h"
 #include "store/changeset/effects.h"
+#include "store/changeset/entries.h"
 #include "store/changeset/order.h"
 #include "store/changeset/review.h"
 #include "store/model/digest.h"
@@ -40,6 +41,7 @@ std::string Plan::digest() const {
         if (const auto* const write = std::get_if<WriteFile>(&step.operation))
             sum.update(write->data);
     }
+    for (const PlanRefusal& refusal : refusals) sum.update(refusal.text);
     return to_hex(sum.finish());
 }
 
@@ -53,6 +55,7 @@ Plan make_plan(const PathListing& now, const PathListing& source, const Proposal
     Plan plan;
     const ChangeSet changes = review_proposal(now, source, proposal, facts, plan);
     name_effects(changes, source, proposal, facts, plan);
+    check_entries(changes, source, proposal, facts, plan);
     plan.steps = order_changes(changes);
     return plan;
 }

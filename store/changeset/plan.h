@@ -5,7 +5,8 @@
 // has three stages:
 //
 // 1. review.h decides which paths change and which are left alone.
-// 2. effects.h names what that does to guests, and what needs --force.
+// 2. effects.h names what that does to guests, entries.h what it does to logins and references, and
+//    both say what is refused.
 // 3. order.h turns it into steps.
 //
 // Each step is atomic and leaves a tree that Proxmox VE can use: no file is partly written, no guest
@@ -14,6 +15,7 @@
 // a command that was killed can be repeated. gateway/changes/executor.h performs the steps.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -21,11 +23,21 @@
 #include <set>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "store/changeset/listing.h"
+#include "store/pve/guest_comparison.h"
 
 namespace cfsgate::store {
+
+/// What history shows of a VMID between the source and the present.
+struct GuestTrace {
+    pve::Identity identity = pve::Identity::Unknown;
+    std::string last_node = {};  ///< a deleted guest comes back there
+    /// The last edit that replaced its disks, by restoring a backup or rolling back a snapshot.
+    std::optional<Version> overwritten_by = {};
+};
 
 struct Proposal {
     /// Each of them is to get the state that it has in the source.
@@ -40,8 +52,10 @@ struct Proposal {
     /// Guests go to the nodes on which the source has them. Only the administrator can know that they
     /// do not run where they are.
     bool move_guests = false;
-    /// The node on which each deleted guest was last. It comes back there.
-    std::map<std::uint32_t, std::string> last_nodes = {};
+    std::map<std::uint32_t, GuestTrace> traces = {};
+    /// Logins that work again are only named, because the source is known not to predate a revocation
+    /// that is to stay.
+    bool may_revive_logins = false;
     bool restores_times = false;
     /// Nobody can answer a refusal, so a storage stays as it is if a guest's disks need that.
     bool is_unattended = false;
@@ -56,6 +70,10 @@ struct Proposal {
     /// Guests whose file was the source's until that time, and has only been rewound since. One that
     /// has been running since before has the source's hardware.
     std::map<std::uint32_t, std::uint32_t> rewound_at = {};
+
+    GuestTrace trace_of(std::uint32_t vmid) const {
+        return traces.contains(vmid) ? traces.at(vmid) : GuestTrace();
+    }
 };
 
 struct GuestActivity {
@@ -72,6 +90,7 @@ struct ClusterFacts {
     std::function<GuestActivity(std::uint32_t vmid)> activity = {};
     /// Guests that run on a node that lacks their configuration, with that node.
     std::map<std::uint32_t, std::string> stray_guests = {};
+    std::int64_t time = 0;  ///< now, in seconds since 1970
 };
 
 struct GuestChange {
@@ -106,16 +125,31 @@ struct LeftPath {
     std::string why;
 };
 
+struct PlanRefusal {
+    enum class Check : std::uint8_t { InUse, OtherGuest, Storage, Task, Logins, Sdn, State };
+    /// For --allow, in the order of the checks.
+    static constexpr auto kNames = std::to_array<std::string_view>(
+        {"guest-in-use", "other-guest", "storage", "task", "logins", "sdn", "state"});
+
+    Check check = Check::InUse;
+    std::string text;
+
+    std::string_view name() const { return kNames.at(static_cast<std::size_t>(check)); }
+};
+
 struct Plan {
     std::vector<Step> steps = {};
     std::vector<LeftPath> left = {};  ///< proposed paths that do not get the source's state
     std::vector<GuestChange> guests = {};
     /// Sentences on consequences that the lists of steps and guests do not show.
     std::vector<std::string> effects = {};
-    std::vector<std::string> refusals = {};  ///< why it needs --force
+    std::vector<PlanRefusal> refusals = {};  ///< why it needs --allow or --force
 
-    /// Equal for two plans that replace the same contents with the same.
+    /// Equal for two plans that replace the same contents with the same, and have the same refusals.
     std::string digest() const;
+    void refuse(PlanRefusal::Check check, std::string text) {
+        refusals.push_back({check, std::move(text)});
+    }
     /// Whether it does more than set times.
     bool changes_content() const;
 };

@@ -9,6 +9,7 @@
 
 #include "store/changeset/diff.h"
 #include "store/changeset/effects.h"
+#include "store/changeset/entries.h"
 #include "store/model/corosync_conf.h"
 #include "store/model/limits.h"
 #include "store/model/name.h"
@@ -142,22 +143,21 @@ private:
     }
 
     void place_deleted_guest(std::uint32_t vmid, const std::string& was) {
-        const auto& nodes =
-            facts_.stray_guests.contains(vmid) ? facts_.stray_guests : proposal_.last_nodes;
-        if (!proposal_.may_extend || proposal_.move_guests || !is_changed(was) ||
-            !nodes.contains(vmid)) {
+        const std::string node = facts_.stray_guests.contains(vmid)
+                                     ? facts_.stray_guests.at(vmid)
+                                     : proposal_.trace_of(vmid).last_node;
+        if (!proposal_.may_extend || proposal_.move_guests || !is_changed(was) || node.empty())
             return;
-        }
         const auto names = path_components(was);
-        const std::string directory = "nodes/" + nodes.at(vmid) + "/" + std::string(names[2]);
+        const std::string directory = "nodes/" + node + "/" + std::string(names[2]);
         const std::string path = directory + "/" + std::string(names[3]);
         if (path == was || !is_listed_directory(changes_.after(directory))) return;
         if (is_named(was)) named_.insert(path);
         changes_.targets.erase(was);
         propose(path, entry_at(source_, was));
-        plan_.effects.push_back(
-            "guest " + std::to_string(vmid) + " was last on node " + nodes.at(vmid) +
-            " and comes back there; --move-guests puts it on " + std::string(names[1]));
+        plan_.effects.push_back("guest " + std::to_string(vmid) + " was last on node " + node +
+                                " and comes back there; --move-guests puts it on " +
+                                std::string(names[1]));
     }
 
     void move_guest(const std::string& was, const std::string& is, const std::string& where) {
@@ -224,6 +224,8 @@ private:
             }
         }
         if (is_changed(pve::kStorageFile)) add_storage_credentials();
+        add_section_passwords(kRealmFile, "priv/realm/");
+        add_section_passwords("status.cfg", "priv/metricserver/");
         if (is_changed(pve::kUserFile)) add_if_missing(kSecondFactorFile);
         for (const std::string& path : changed_paths()) {
             const auto guest = parse_guest_path(path);
@@ -238,6 +240,15 @@ private:
              pve::parse_storages(changes_.content_after(pve::kStorageFile))) {
             if (present.contains(name)) continue;
             for (const std::string& path : storage.credential_files()) add_if_missing(path);
+        }
+    }
+
+    void add_section_passwords(const char* path, const std::string& directory) {
+        const pve::SectionConfig present = pve::parse_section_config(content_at(now_, path));
+        for (const auto& section :
+             pve::parse_section_config(changes_.content_after(path)).sections) {
+            if (present.find(section.name) == nullptr)
+                add_if_missing(directory + std::string(section.name) + ".pw");
         }
     }
 
@@ -274,7 +285,9 @@ private:
     void drop_guest_lock(const std::string& path, const ListedEntry& wanted) {
         const std::string lock(pve::guest_lock(wanted.content));
         if (lock == pve::kSuspendedLock) return;
-        if (!lock.empty() && !pve::is_complete_under(lock)) {
+        // A container's backup keeps a temporary snapshot.
+        const bool has_snapshot = wanted.content.find("\n[vzdump]") != std::string_view::npos;
+        if (!lock.empty() && (!pve::is_complete_under(lock) || has_snapshot)) {
             return leave(path, "that version is from the middle of an operation (lock: " + lock +
                                    "); choose one before or after it");
         }
@@ -311,7 +324,7 @@ private:
 
     /// Their rules, permissions and jobs would apply to the next guest with that VMID.
     void forget_vanished_guests() {
-        for (const std::uint32_t vmid : vanished_guests(source_, changes_)) {
+        for (const std::uint32_t vmid : vanished_guests(source_, changes_, proposal_)) {
             const std::string id = std::to_string(vmid);
             const bool is_reused = guests_now_.contains(vmid);
             leave(pve::firewall_file_of(id),

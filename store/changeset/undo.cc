@@ -2,6 +2,7 @@
 #include "store/changeset/undo.h"
 
 #include <algorithm>
+#include <array>
 #include <set>
 #include <string>
 #include <utility>
@@ -12,9 +13,19 @@
 #include "store/model/path_rules.h"
 #include "store/pve/guest_progress.h"
 #include "store/pve/ha_config.h"
+#include "store/pve/text.h"
 
 namespace cfsgate::store {
 namespace {
+
+/// The types of tasks that are known to change nothing outside /etc/pve, apart from the volumes and
+/// HA states that are checked for every edit.
+constexpr auto kHarmlessTasks =
+    std::to_array<std::string_view>({"qmconfig", "hastart", "hastop", "auth-realm-sync"});
+/// The same, if the guest has no volumes.
+constexpr auto kTasksOnVolumes = std::to_array<std::string_view>(
+    {"qmcreate", "qmclone", "qmdestroy", "qmtemplate", "qmsnapshot", "qmdelsnapshot"});
+constexpr std::size_t kAdvisedFilesMax = 5;
 
 const std::string& earlier_path(const FileEdit& file) {
     return file.moved_from.empty() ? file.path : file.moved_from;
@@ -47,6 +58,11 @@ public:
     UndoPlanner(const PathListing& now, const Edit& edit) : now_(now), edit_(edit), source_(now) {
         proposal_.move_guests = true;
         proposal_.restores_times = true;
+        proposal_.may_revive_logins = true;
+        for (const FileEdit& file : edit.files) {
+            if (const auto vmid = guest_of(file.path))
+                proposal_.traces[*vmid].identity = pve::Identity::Same;
+        }
         if (!edit.transferred && std::ranges::all_of(edit.files, &FileEdit::is_in_place))
             proposal_.hand_edit_time = edit.first_time;
         if (std::ranges::any_of(edit.files,
@@ -68,11 +84,13 @@ public:
                           "used VMIDs, which never go back");
         }
         for (const GuestChange& guest : plan.guests) check_storage_operation(guest, plan);
+        check_task(plan);
         if (std::ranges::all_of(edit_.files, [](const FileEdit& file) {
                 return !file.is_in_place && classify_path(file.path) == PathClass::State;
             })) {
-            plan.refusals.push_back(edit_.files.front().path +
-                                    " records the running system, which an undo does not change");
+            plan.refuse(PlanRefusal::Check::State,
+                        edit_.files.front().path +
+                            " records the running system, which an undo does not change");
         }
         return plan;
     }
@@ -85,8 +103,8 @@ private:
     Status check_boundaries(bool is_chosen) const {
         if (edit_.is_partial) {
             return refuse(Errno::Invalid,
-                          "it is only a part of a very large operation; restore the version before "
-                          "that with cfsgate restore");
+                          "too much was written around it to find its beginning; choose a version "
+                          "from cfsgate history and restore it");
         }
         if (edit_.transferred) {
             return refuse(
@@ -96,8 +114,13 @@ private:
                     restore_command(edit_.files.front()));
         }
         if (edit_.other_beginnings.empty() || is_chosen) return {};
-        std::string text = "its beginning was not recorded; choose one. As history shows it: ";
-        text += "cfsgate undo --edit " + std::to_string(edit_.version.value());
+        std::string text =
+            "it may be only part of a save, or more than one; choose one beginning. ";
+        text += "As history shows it: cfsgate undo --edit " + std::to_string(edit_.version.value());
+        for (const OtherBeginning& other : edit_.other_beginnings) {
+            const auto file = std::ranges::find(edit_.files, other.path, &FileEdit::path);
+            if (file != edit_.files.end() && !file->before) text += " (deletes " + other.path + ")";
+        }
         for (const OtherBeginning& other : edit_.other_beginnings)
             text += "; if it began at another save: " + restore_command(other.path, other.version);
         return refuse(Errno::Invalid, text);
@@ -169,6 +192,11 @@ private:
         if (const auto guest = parse_guest_path(file.path))
             advice = "see cfsgate history --guest " + std::to_string(guest->vmid);
         if (file.before) advice += ", or overwrite them with " + restore_command(file);
+        std::size_t advised = 0;
+        for (const FileEdit& other : edit_.files) {
+            if (other.path == file.path || !other.before || ++advised > kAdvisedFilesMax) continue;
+            advice += "; for " + earlier_path(other) + " alone: " + restore_command(other);
+        }
         return refuse(Errno::Busy, file.path + " has changed since; " + advice);
     }
 
@@ -178,26 +206,45 @@ private:
             return parse_guest_path(one.path) && guest_of(one.path) == guest.vmid;
         });
         if (file == edit_.files.end() || !guest.has_volumes) return;
-        const bool is_of_proxmox = edit_.origin.mark.is_task() || !file->guest_lock.empty() ||
-                                   (!file->is_in_place && guest.kind == GuestChange::Kind::Disks &&
-                                    edit_.origin.door != Door::Command);
-        if (!is_of_proxmox) return;
+        const bool is_operation = edit_.origin.mark.is_task() || !file->guest_lock.empty();
+        const bool is_request = !file->is_in_place && edit_.origin.door != Door::Command;
+        if (!is_operation && !(is_request && guest.needs_other_storage)) return;
         const std::string name = "guest " + std::to_string(guest.vmid);
         const std::string tool =
             parse_guest_path(file->path).value().type == GuestType::Qemu ? "qm" : "pct";
+        std::string why;
         if (guest.kind == GuestChange::Kind::Recreated) {
-            plan.refusals.push_back("the disks of " + name +
-                                    " were deleted with it; restore it from a backup");
+            why = "the disks of " + name + " were deleted with it; restore it from a backup";
         } else if (guest.kind == GuestChange::Kind::Deleted) {
-            plan.refusals.push_back("the disks of " + name + " would stay behind; use " + tool +
-                                    " destroy " + std::to_string(guest.vmid));
+            why = "the disks of " + name + " would stay behind; use " + tool + " destroy " +
+                  std::to_string(guest.vmid);
         } else if (file->guest_lock == "rollback") {
-            plan.refusals.push_back("the disks of " + name + " were rolled back too, and stay so");
+            why = "the disks of " + name + " were rolled back too, and stay so";
         } else if (guest.needs_other_storage) {
-            plan.refusals.push_back("the edit changed the " + std::string(to_string(guest.kind)) +
-                                    " of " + name + " on the storage, which only " + tool +
-                                    " can revert");
+            why = name + " had other " +
+                  (guest.kind == GuestChange::Kind::Snapshots ? "snapshots" : "volumes or sizes") +
+                  " before it, and undo does not change the storage; revert it with " + tool;
+        } else if (edit_.is_inferred()) {
+            why = "it locked " + name + " (" + file->guest_lock + ") for a task that was not " +
+                  "recorded and may have changed its disks; revert the settings with " + tool;
         }
+        if (!why.empty()) plan.refuse(PlanRefusal::Check::Storage, why);
+    }
+
+    void check_task(Plan& plan) const {
+        constexpr std::size_t kTypeField = 5;
+        const auto fields = pve::split_fields(edit_.origin.mark.task, ':');
+        if (!edit_.origin.mark.is_task() || fields.size() <= kTypeField) return;
+        const std::string type(fields[kTypeField]);
+        if (std::ranges::count(kHarmlessTasks, type) > 0 ||
+            (std::ranges::count(kTasksOnVolumes, type) > 0 &&
+             std::ranges::none_of(plan.guests, &GuestChange::has_volumes))) {
+            return;
+        }
+        plan.refuse(PlanRefusal::Check::Task,
+                    "the task " + type +
+                        " may have changed more than /etc/pve, and undo reverses " +
+                        "only files; revert it with Proxmox VE");
     }
 
     const PathListing& now_;

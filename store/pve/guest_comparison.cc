@@ -7,7 +7,9 @@
 #include <map>
 
 #include "store/base/numbers.h"
+#include "store/pve/guest_progress.h"
 #include "store/pve/guest_resources.h"
+#include "store/pve/property_string.h"
 #include "store/pve/text.h"
 
 namespace cfsgate::pve {
@@ -25,9 +27,9 @@ std::vector<Resource> current_disks(const Guest& guest) {
     current.configuration.resize(
         std::min(("\n" + guest.configuration).find("\n["), guest.configuration.size()));
     std::vector<Resource> disks = resources_of(current);
-    std::erase_if(disks, [](const Resource& resource) {
-        return resource.content == "iso" ||
-               (!resource.is_disk() && resource.kind != Resource::Kind::HostPath);
+    const std::vector<std::string> volumes = owned_volumes(current);
+    std::erase_if(disks, [&](const Resource& resource) {
+        return !std::ranges::binary_search(volumes, resource.name);
     });
     return disks;
 }
@@ -71,6 +73,25 @@ std::map<std::string, std::string_view> volume_sizes(const Guest& guest) {
     return sizes;
 }
 
+Identity compare_property(const Guest& one, const Guest& other, std::string_view key,
+                          std::string_view property) {
+    const auto value_in = [&](const Guest& guest) {
+        const auto values = current_settings(guest)[key];
+        const auto parsed = parse_property_string(values.empty() ? "" : values.back());
+        return parsed ? to_lower(parsed->value(property)) : std::string();
+    };
+    if (value_in(one).empty() || value_in(other).empty()) return Identity::Unknown;
+    return value_in(one) == value_in(other) ? Identity::Same : Identity::Other;
+}
+
+bool has_same_sizes(const Guest& one, const Guest& other) {
+    auto others = volume_sizes(other);
+    return std::ranges::all_of(volume_sizes(one), [&](const auto& volume) {
+        const std::string_view size = others[volume.first];
+        return size.empty() || volume.second.empty() || size == volume.second;
+    });
+}
+
 /// Each number with the line that it is in, if that is a permission, or else with that line's key.
 std::multiset<std::pair<std::uint32_t, std::string_view>> numbers_in(std::string_view text) {
     std::multiset<std::pair<std::uint32_t, std::string_view>> numbers;
@@ -90,25 +111,27 @@ std::multiset<std::pair<std::uint32_t, std::string_view>> numbers_in(std::string
 }  // namespace
 
 bool has_same_disks(const Guest& one, const Guest& other) {
-    return disk_slots(one) == disk_slots(other) && has_same_volumes(one, other);
+    return disk_slots(one) == disk_slots(other) && has_same_sizes(one, other);
 }
 
 bool has_same_volumes(const Guest& one, const Guest& other) {
-    return std::ranges::equal(
-        volume_sizes(one), volume_sizes(other), [](const auto& left, const auto& right) {
-            return left.first == right.first &&
-                   (left.second.empty() || right.second.empty() || left.second == right.second);
-        });
+    return owned_volumes(one) == owned_volumes(other) && has_same_sizes(one, other);
 }
 
 bool has_same_snapshots(const Guest& one, const Guest& other) {
     return snapshot_names(one) == snapshot_names(other);
 }
 
-bool may_be_same_guest(const Guest& one, const Guest& other) {
-    const auto first = current_settings(one)["meta"];
-    const auto second = current_settings(other)["meta"];
-    return first.empty() || second.empty() || first == second;
+Identity identity_of_guests(const Guest& one, const Guest& other, Identity recorded) {
+    if (one.folder != other.folder) return Identity::Other;
+    if (without_guest_lock(one.configuration) == without_guest_lock(other.configuration))
+        return Identity::Same;
+    for (const Identity found : {compare_property(one, other, "meta", "uid"), recorded,
+                                 compare_property(one, other, "smbios1", "uuid")}) {
+        if (found != Identity::Unknown) return found;
+    }
+    const bool is_younger = compare_property(one, other, "meta", "ctime") == Identity::Other;
+    return is_younger ? Identity::Other : Identity::Unknown;
 }
 
 std::vector<std::string> differing_settings(const Guest& one, const Guest& other) {

@@ -12,13 +12,18 @@
 
 namespace cfsgate::pve {
 
-/// Those of the current configuration, including unused ones.
+/// The volumes of the current configuration, including unused ones. A bind mount or a device of the
+/// host is no volume.
 bool has_same_disks(const Guest& one, const Guest& other);
-/// Whether the storage holds the same for both: attached or not, and of the same size where stated.
+/// Whether the storage holds the same for both: attached, pending or neither, and of the same size where stated.
 bool has_same_volumes(const Guest& one, const Guest& other);
 bool has_same_snapshots(const Guest& one, const Guest& other);
-/// False if their creation records show that the VMID was used twice.
-bool may_be_same_guest(const Guest& one, const Guest& other);
+
+enum class Identity : std::uint8_t { Unknown, Same, Other };
+/// Whether two configurations with one VMID are those of one guest. Proxmox VE's `uid` decides, and
+/// without one what history has `recorded`. Clones share the rest of `meta`, so that can only tell
+/// two guests apart.
+Identity identity_of_guests(const Guest& one, const Guest& other, Identity recorded);
 
 /// The keys that differ in the current configuration, without `lock`.
 std::vector<std::string> differing_settings(const Guest& one, const Guest& other);

@@ -189,4 +189,13 @@ Result<EditedFile> edit_json_references(Syntax syntax, std::string_view text,
     return result;
 }
 
+bool has_ipam_subnet(std::string_view database, std::string_view id) {
+    const auto parts = split_fields(id, '-');
+    if (parts.size() != 3) return false;
+    const std::string network = std::string(parts[1]) + "/" + std::string(parts[2]);
+    const auto entry =
+        nlohmann::json::json_pointer("/zones") / std::string(parts[0]) / "subnets" / network;
+    return nlohmann::json::parse(database, nullptr, false).contains(entry);
+}
+
 }  // namespace cfsgate::pve

@@ -13,4 +13,7 @@ namespace cfsgate::pve {
 Result<EditedFile> edit_json_references(Syntax syntax, std::string_view text,
                                         const ReferenceEdit& edit);
 
+/// Whether the database of Proxmox VE's own IPAM has the subnet "ZONE-ADDRESS-LENGTH".
+bool has_ipam_subnet(std::string_view database, std::string_view id);
+
 }  // namespace cfsgate::pve

@@ -2,6 +2,8 @@
 #include "store/pve/second_factors.h"
 
 #include "store/base/json.h"
+#include "store/base/numbers.h"
+#include "store/pve/section_config.h"
 #include "store/pve/text.h"
 
 namespace cfsgate::pve {
@@ -42,6 +44,35 @@ std::set<std::string> users_with_passwords(std::string_view password_config) {
         if (fields.size() > 2) users.insert(std::string(fields[0]) + "@pve");
     }
     return users;
+}
+
+std::set<std::string> working_logins(const LoginFiles& files, std::int64_t time) {
+    std::set<std::string> with_secret = users_with_passwords(files.passwords);
+    for (const std::string_view line : split_lines(files.tokens))
+        with_secret.emplace(line.substr(0, line.find(' ')));
+    std::set<std::string> valid;
+    for (const std::string_view line : split_lines(files.users)) {
+        // "user:NAME:ENABLED:EXPIRES:" or "token:USER!NAME:EXPIRES:"
+        auto fields = split_fields(trim(line), ':');
+        fields.resize(4);
+        const bool is_user = fields[0] == "user";
+        if (is_user ? fields[2].empty() || fields[2] == "0" : fields[0] != "token") continue;
+        const auto expires = parse_number<std::int64_t>(fields[is_user ? 3 : 2]).value_or(0);
+        if (expires == 0 || expires >= time) valid.emplace(fields[1]);
+    }
+    const SectionConfig realms = parse_section_config(files.realms);
+    std::set<std::string> logins;
+    for (const std::string& name : valid) {
+        const std::string realm = name.substr(name.rfind('@') + 1);
+        const bool is_token = realm.find('!') != std::string::npos;
+        if (is_token && !valid.contains(name.substr(0, name.rfind('!')))) continue;
+        if (is_token || realm == "pve" ? with_secret.contains(name)
+                                       : realm == "pam" || realms.find(realm) != nullptr) {
+            logins.insert(name);
+        }
+    }
+    logins.erase("root@pam");
+    return logins;
 }
 
 }  // namespace cfsgate::pve

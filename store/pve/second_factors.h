@@ -2,6 +2,7 @@
 // Which users can log in, and which of them need a second factor.
 #pragma once
 
+#include <cstdint>
 #include <set>
 #include <string>
 #include <string_view>
@@ -22,5 +23,15 @@ std::set<std::string> users_with_factors(std::string_view factor_config);
 
 /// From priv/shadow.cfg, whose lines are "NAME:HASH:". The names get their realm, as in "kim@pve".
 std::set<std::string> users_with_passwords(std::string_view password_config);
+
+struct LoginFiles {
+    std::string_view users;      ///< user.cfg
+    std::string_view realms;     ///< domains.cfg
+    std::string_view passwords;  ///< priv/shadow.cfg
+    std::string_view tokens;     ///< priv/token.cfg
+};
+/// The users and API tokens that these files admit at `time`, except root@pam, who needs no entry.
+/// The password of another realm than `pve` is taken to be valid.
+std::set<std::string> working_logins(const LoginFiles& files, std::int64_t time);
 
 }  // namespace cfsgate::pve

@@ -57,8 +57,8 @@ function planParts(plan, changes) {
 }
 
 // Runs the command, because it also takes the guests' locks, which the daemon cannot.
-async function perform(call, force) {
-  const done = await runForJson({ ...call, options: { ...call.options, force } });
+async function perform(call, plan, force) {
+  const done = await runForJson({ ...call, options: { ...call.options, plan, force } });
   if (!done.ok) throw new Error(done.error);
   return make(
     "p",
@@ -77,10 +77,11 @@ function openDialog(call, prepare) {
   const title = make("h2", { id: "dialog-title" }, t(`${call.command}.title`));
   const dialog = make("dialog", { "aria-labelledby": title.id, onclose: () => dialog.remove() }, title, body, footer);
   const force = make("input", { type: "checkbox", onchange: () => (button.disabled = !force.checked) });
+  let previewed; // the digest of the plan that is shown
   const confirm = async () => {
     footer.replaceChildren(close);
     close.textContent = t("restore.close");
-    await fillWith(body, () => perform(call, force.checked));
+    await fillWith(body, () => perform(call, previewed, force.checked));
     dialog.addEventListener("close", () => navigate(location.hash));
     if (dialog.isConnected) return close.focus();
     document.body.append(dialog); // it was closed meanwhile, and the result must not be lost
@@ -91,6 +92,7 @@ function openDialog(call, prepare) {
   dialog.showModal();
   fillWith(body, async () => {
     const { plan, sentence, changes } = await prepare();
+    previewed = plan.plan;
     const parts = [make("p", {}, sentence), planParts(plan, changes)];
     if (call.command === "restore") parts.push(make("p", { class: "soft" }, t("restore.rules")));
     button.disabled = Boolean(plan.refusal);

@@ -58,9 +58,13 @@ ChangeOrder restore_order(const ControlContext& context, const requests::Restore
         .move_guests = request.move_guests,
         .restores_times = !request.file};
     return {.command = "restore",
-            .source = restore_source(
-                context, {[&] { return tree_to_restore(context, request); }, {path}, options},
-                position),
+            .source = restore_source(context,
+                                     {[&] { return tree_to_restore(context, request); },
+                                      {path},
+                                      options,
+                                      false,
+                                      request.file.has_value()},
+                                     position),
             .keeps_present = request.all,
             .advice = request.all ? "leave that out with a narrower path, or " : ""};
 }
@@ -72,7 +76,7 @@ ChangeOrder undo_order(const ControlContext& context, const requests::Restore& r
     if (request.edit) choice.expected = Sequence(*request.edit);
     return {.command = "undo",
             .source = undo_source(context, std::move(choice), undone),
-            .task = [&undone] { return undo_task(undone); }};
+            .task = [&undone](const store::Plan& plan) { return undo_task(undone, plan); }};
 }
 
 }  // namespace

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // The requests that write and delete snapshots.
 #include "gateway/changes/past_trees.h"
+#include "gateway/changes/trial.h"
 #include "gateway/control/command.h"
 #include "gateway/membership/fork_notices.h"
 #include "replication/lineage/fork_file.h"
@@ -23,6 +24,11 @@ Result<responses::CreatedSnapshot> respond(ControlContext& context,
 
 Status respond(ControlContext& context, const requests::SnapshotDelete& request,
                const std::stop_token&) {
+    if (const auto trial = context.trial->status(); trial && trial->snapshot == request.name) {
+        return fail(Errno::Busy,
+                    "the pending trial needs this snapshot for its rollback; run "
+                    "cfsgate confirm or cfsgate try --rollback");
+    }
     CFSGATE_TRY(context.store.past().delete_snapshot(request.name));
     for (const replication::Fork& fork :
          CFSGATE_TRY(replication::list_forks(context.state_directory))) {

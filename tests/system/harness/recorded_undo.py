@@ -7,10 +7,10 @@ from harness import recordings, replay
 # The operations that files alone cannot reverse, with a part of the reason.
 REFUSED = {
     "qm-create": "would stay behind; use qm destroy 100",
-    "web-guest-add-disk": "changed the disks of guest 100 on the storage",
-    "qm-snapshot": "changed the snapshots of guest 100 on the storage",
+    "web-guest-add-disk": "guest 100 had other volumes or sizes before it",
+    "qm-snapshot": "guest 100 had other snapshots before it",
     "web-guest-rollback": "disks of guest 100 were rolled back too",
-    "web-guest-delete-snapshot": "changed the snapshots of guest 100 on the storage",
+    "web-guest-delete-snapshot": "guest 100 had other snapshots before it",
     "qm-clone": "would stay behind; use qm destroy 101",
     "qm-destroy": "disks of guest 101 were deleted with it",
     "qm-migrate-online": "on n2: qm migrate 100 n1 --online",
@@ -18,6 +18,8 @@ REFUSED = {
     "pct-create": "would stay behind; use pct destroy 200",
     "web-sdn-apply": "records the running system",
 }
+# Without its mark, nothing shows that the task of this guest without volumes was a backup.
+REFUSED_IF_MARKED = {"vzdump-vm": "the task vzdump may have changed more"}
 # These write only HA status, or leave every file as it was.
 WITHOUT_EDIT = {"qm-start", "vzdump-container", "boot", "ha-heartbeats"}
 
@@ -55,8 +57,9 @@ def check_undo(recording, entries, run, *options):
         assert entries[0]["inferred"] and done.returncode == 1, recording.name
         done = run("undo", "--edit", str(entries[0]["version"]), *options)
     said = output_of(done)
-    if recording.name in REFUSED:
-        assert REFUSED[recording.name] in said, f"{recording.name}: {said}"
+    refused = REFUSED if entries[0]["inferred"] else REFUSED | REFUSED_IF_MARKED
+    if recording.name in refused:
+        assert refused[recording.name] in said, f"{recording.name}: {said}"
         assert done.returncode == 1 or "would refuse" in said, f"{recording.name}: {said}"
         return False
     assert done.returncode == 0 and "--force" not in said, f"{recording.name}: {said}"

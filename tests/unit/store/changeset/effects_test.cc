@@ -2,6 +2,7 @@
 // What a plan does to guests and users, and when it needs --force.
 #include "store/changeset/effects.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "store/changeset/merge.h"
@@ -11,6 +12,12 @@ namespace cfsgate::store {
 namespace {
 
 constexpr const char* kWeb = "nodes/n1/qemu-server/100.conf";
+
+Lines reasons(const Plan& plan) {
+    Lines texts;
+    for (const PlanRefusal& refusal : plan.refusals) texts.push_back(refusal.text);
+    return texts;
+}
 
 class EffectsTest : public PlanTest {
 protected:
@@ -36,21 +43,21 @@ protected:
 };
 
 TEST_F(EffectsTest, TheHardwareOfARunningGuestNeedsForce) {
-    EXPECT_EQ(reverting(kWeb, "memory: 32\n", "memory: 48\n").refusals, Lines{});
+    EXPECT_EQ(reasons(reverting(kWeb, "memory: 32\n", "memory: 48\n")), Lines{});
     run_guests_since(1000);
     const Plan hardware = reverting(kWeb, "memory: 32\nname: a\n", "memory: 48\nname: b\n");
     ASSERT_EQ(hardware.refusals.size(), 1U);
     EXPECT_TRUE(
-        hardware.refusals[0].starts_with("this would change memory of guest 100 (running)"));
+        hardware.refusals[0].text.starts_with("this would change memory of guest 100 (running)"));
     EXPECT_EQ(hardware.guests.at(0).settings, (Lines{"memory", "name"}));
-    EXPECT_EQ(reverting(kWeb, "tags: a\n", "onboot: 1\n[PENDING]\nmemory: 48\n").refusals, Lines{});
+    EXPECT_EQ(reasons(reverting(kWeb, "tags: a\n", "onboot: 1\n[PENDING]\nmemory: 48\n")), Lines{});
 }
 
 TEST_F(EffectsTest, AHandEditThatTheGuestHasNeverSeenNeedsNone) {
     run_guests_since(1000);
-    EXPECT_EQ(reverting(kWeb, "memory: 32\n", "memory: 3\n", {.hand_edit_time = 1001}).refusals,
+    EXPECT_EQ(reasons(reverting(kWeb, "memory: 32\n", "memory: 3\n", {.hand_edit_time = 1001})),
               Lines{});
-    EXPECT_NE(reverting(kWeb, "memory: 32\n", "memory: 3\n", {.hand_edit_time = 999}).refusals,
+    EXPECT_NE(reasons(reverting(kWeb, "memory: 32\n", "memory: 3\n", {.hand_edit_time = 999})),
               Lines{});
 }
 
@@ -61,9 +68,9 @@ TEST_F(EffectsTest, AReportFromBeforeAMoveDoesNotShowThatAGuestIsStopped) {
     facts.activity = [](std::uint32_t) {
         return GuestActivity{GuestActivity::State::Stopped, 0, 1000};
     };
-    EXPECT_EQ(plan("", then, {.move_guests = true, .move_time = 1000}).refusals,
+    EXPECT_EQ(reasons(plan("", then, {.move_guests = true, .move_time = 1000})),
               Lines{"this would move guest 100 (possibly running)"});
-    EXPECT_EQ(plan("", then, {.move_guests = true, .move_time = 990}).refusals, Lines{});
+    EXPECT_EQ(reasons(plan("", then, {.move_guests = true, .move_time = 990})), Lines{});
 }
 
 TEST_F(EffectsTest, ADeletedGuestComesBackOnItsLastNode) {
@@ -73,12 +80,13 @@ TEST_F(EffectsTest, ADeletedGuestComesBackOnItsLastNode) {
     const Sequence then = last();
     apply(Delete{kWeb});
     apply(Delete{"firewall/100.fw"});
-    EXPECT_EQ(plan(kWeb, then, {.last_nodes = {{100, "n2"}}}).guests.at(0).node, "n2");
-    EXPECT_EQ(plan(kWeb, then, {.last_nodes = {{100, "removed"}}}).guests.at(0).node, "n1");
+    EXPECT_EQ(plan(kWeb, then, {.traces = {{100, {.last_node = "n2"}}}}).guests.at(0).node, "n2");
+    EXPECT_EQ(plan(kWeb, then, {.traces = {{100, {.last_node = "removed"}}}}).guests.at(0).node,
+              "n1");
     facts.stray_guests = {{100, "n2"}};
-    EXPECT_EQ(plan(kWeb, then, {.move_guests = true}).refusals,
+    EXPECT_EQ(reasons(plan(kWeb, then, {.move_guests = true})),
               Lines{"this would put guest 100 on n1, although it runs on n2"});
-    perform(plan(kWeb, then, {.last_nodes = {{100, "n1"}}}));
+    perform(plan(kWeb, then, {.traces = {{100, {.last_node = "n1"}}}}));
     EXPECT_EQ(text(moved), "memory: 32\n");
     EXPECT_EQ(text("firewall/100.fw"), "[OPTIONS]\n");
 }
@@ -90,7 +98,7 @@ TEST_F(EffectsTest, AStrayGuestMovesOnlyToTheNodeWhereItRuns) {
     const auto refusals = [&](const std::string& runs_on, GuestActivity activity) {
         facts.stray_guests = {{100, runs_on}};
         facts.activity = [activity](std::uint32_t) { return activity; };
-        return plan("", then, {.move_guests = true, .move_time = 1000}).refusals;
+        return reasons(plan("", then, {.move_guests = true, .move_time = 1000}));
     };
     EXPECT_EQ(refusals("n3", {GuestActivity::State::Stopped, 0, 1100}),
               Lines{"this would put guest 100 on n1, although it runs on n3"});
@@ -114,14 +122,15 @@ TEST_F(EffectsTest, AResizeConcernsTheStorageAndADetachDoesNot) {
 TEST_F(EffectsTest, NoOperationIsRevivedOrInterrupted) {
     perform(reverting(kWeb, "lock: backup\nmemory: 32\n", "memory: 1\n"));
     EXPECT_EQ(text(kWeb), "memory: 32\n");
-    EXPECT_EQ(left_by(reverting(kWeb, "lock: create\n", "memory: 1\n")), Lines{kWeb});
+    for (const char* midway : {"lock: create\n", "lock: backup\n\n[vzdump]\n"})
+        EXPECT_EQ(left_by(reverting(kWeb, midway, "memory: 1\n")), Lines{kWeb});
     EXPECT_FALSE(reverting(kWeb, "memory: 1\n", "lock: backup\nmemory: 1\n").changes_content());
-    EXPECT_EQ(reverting(kWeb, "name: a\n", "lock: backup\nname: b\n").refusals,
+    EXPECT_EQ(reasons(reverting(kWeb, "name: a\n", "lock: backup\nname: b\n")),
               Lines{"this would change guest 100 (locked)"});
 }
 
 TEST_F(EffectsTest, AReusedVmidIsAnotherGuest) {
-    EXPECT_EQ(reverting(kWeb, "meta: ctime=1\n", "meta: ctime=2\n").refusals,
+    EXPECT_EQ(reasons(reverting(kWeb, "meta: ctime=1\n", "meta: ctime=2\n")),
               Lines{"this would replace guest 100 with another guest that had its VMID"});
 }
 
@@ -140,7 +149,7 @@ TEST_F(EffectsTest, WhatHaWillDoIsNamed) {
     const char* const resources = "ha/resources.cfg";
     EXPECT_EQ(reverting(resources, "vm: 100\n", "").effects, Lines{"guest 100: HA starts it"});
     run_guests_since(1000);
-    EXPECT_EQ(reverting(resources, "vm: 100\n\tstate stopped\n", "vm: 100\n").refusals,
+    EXPECT_EQ(reasons(reverting(resources, "vm: 100\n\tstate stopped\n", "vm: 100\n")),
               Lines{"this would make HA shut down guest 100 (running)"});
     EXPECT_EQ(
         reverting("ha/rules.cfg", "node-affinity: a\n\tnodes n2\n\tresources vm:100\n", "").effects,
@@ -152,7 +161,7 @@ TEST_F(EffectsTest, AStorageStaysWithItsGuestsAndReturnsWithItsPassword) {
     put(kWeb, "scsi0: nas:100/vm-100-disk-0.raw\n");
     for (const std::string& before :
          {std::string(), storage + "\tnodes n2\n", std::string("cifs: nas\n\tcontent backup\n")}) {
-        EXPECT_EQ(reverting("storage.cfg", before, storage).refusals,
+        EXPECT_EQ(reasons(reverting("storage.cfg", before, storage)),
                   Lines{"this would take storage nas from guest 100, which has volumes on it"});
     }
     put("priv/storage/nas.pw", "secret");
@@ -168,7 +177,7 @@ TEST_F(EffectsTest, NoStorageIsTakenFromAGuestThatComesBackWithIt) {
     const Sequence then = last();
     apply(Delete{kWeb});
     apply(Delete{"storage.cfg"});
-    EXPECT_EQ(plan("", then, {}).refusals, Lines{});
+    EXPECT_EQ(reasons(plan("", then, {})), Lines{});
 }
 
 TEST_F(EffectsTest, AnUnattendedChangeKeepsAStorageThatHasDisks) {
@@ -181,7 +190,7 @@ TEST_F(EffectsTest, AnUnattendedChangeKeepsAStorageThatHasDisks) {
         put("storage.cfg", nas + "\ndir: unused\n\tpath /b\n");
         put("priv/storage/nas.pw", before);
         const Plan rollback = plan("", then, {.credentials = true, .is_unattended = true});
-        EXPECT_EQ(rollback.refusals, Lines{});
+        EXPECT_EQ(reasons(rollback), Lines{});
         EXPECT_EQ(rollback.effects,
                   Lines{"storage nas is not rolled back, because guest 100 has volumes on it"});
         perform(rollback);
@@ -237,10 +246,11 @@ TEST_F(EffectsTest, AUserWhoseHashIsGoneIsNamed) {
     put("priv/shadow.cfg", "kim:$5$a$b:\n");
     const Sequence then = last();
     put("user.cfg", "");
-    EXPECT_EQ(plan("user.cfg", then).effects, Lines{});
+    const std::string named =
+        "user kim@pve comes back without a password; set one with pveum passwd";
+    EXPECT_EQ(std::ranges::count(plan("user.cfg", then).effects, named), 0);
     put("priv/shadow.cfg", "");
-    EXPECT_EQ(plan("user.cfg", then).effects,
-              Lines{"user kim@pve comes back without a password; set one with pveum passwd"});
+    EXPECT_EQ(std::ranges::count(plan("user.cfg", then).effects, named), 1);
 }
 
 TEST_F(EffectsTest, AGuestThatReturnsWithoutItsStorageIsNamed) {
@@ -266,8 +276,10 @@ TEST_F(EffectsTest, AMergeThatTakesTheUsersNamesThoseWhoDiffer) {
         merge_fork(test::take(list_tree(*cluster_view)), test::take(list_tree(*fork_view)),
                    {{"user.cfg", kUnknownAncestor}}, {.take = {"user.cfg"}, .keep = {}}, facts);
     EXPECT_EQ(merge.plan.effects,
-              (Lines{"user new@pam loses access",
-                     "user old@pam is enabled in the fork's user.cfg, but not in the cluster's"}));
+              (Lines{"user.cfg: removes user new@pam", "user.cfg: adds user old@pam",
+                     "login old@pam becomes valid"}));
+    EXPECT_EQ(reasons(merge.plan),
+              Lines{"this would enable logins that may have been revoked: old@pam"});
 }
 
 TEST_F(EffectsTest, ACertificateOutsideTheRestoredDirectoryIsWrittenBeforeItsKey) {

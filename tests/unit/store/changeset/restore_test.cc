@@ -88,7 +88,7 @@ TEST_F(RestorePlanTest, AGuestStaysWhereItIsAndGetsTheConfigurationOfThen) {
     const Sequence then = last();
     apply(Rename{k100On1, k100On2}, 9);
     put(k100On2, "memory: 2", 9);
-    const Plan all = plan("", then);
+    const Plan all = plan("", then, {.traces = {{100, {pve::Identity::Same}}}});
     EXPECT_EQ(left_by(all), Lines{});
     EXPECT_EQ(
         all.effects,
