@@ -10,9 +10,9 @@ packages_to_run="fuse3 mount"
 # scripts/package.
 packages_to_package="dpkg-dev file git gzip python3"
 # The default tier: its frameworks, the checks, and the tools whose behaviour on the mount it tests.
-packages_to_test="ansible-core btrfs-progs clang-format-22 corosync corosync-qdevice corosync-qnetd curl e2fsprogs git
-    groff-base iproute2 libgmock-dev libgtest-dev libqb-dev nano openssl procps
-    python3 python3-pytest rrdcached rrdtool rsync sqlite3 strace sudo tzdata util-linux vim"
+packages_to_test="ansible-core btrfs-progs clang-format-22 corosync corosync-qdevice corosync-qnetd curl e2fsprogs ed git
+    groff-base iproute2 libgmock-dev libgtest-dev libqb-dev nano openssl patch procps
+    python3 python3-pytest rrdcached rrdtool rsync sqlite3 strace sudo tzdata unzip util-linux vim"
 # Every other tier: the browser, SSH, guest kernels and real hosts.
 packages_for_further_tiers="chromium chromium-driver dropbear-bin mmdebstrap nfs-common openssh-client patchelf
     prometheus systemd-container user-mode-linux"
