@@ -28,8 +28,8 @@ struct OperationMark {
     /// How much `operation` is known to cover. The values are stored.
     enum class Extent : std::uint8_t {
         Unknown = 0,    ///< the other members are not set
-        Save = 1,       ///< one call, or one open file, of a process that may do unrelated things
-        Operation = 2,  ///< a whole command, task, request or editor session
+        Save = 1,       ///< one call, open file or command; a later save may still continue it
+        Operation = 2,  ///< a whole task, request or cfsgate command
     };
 
     Extent extent = Extent::Unknown;
