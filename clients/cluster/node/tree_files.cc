@@ -164,7 +164,13 @@ Status TreeFiles::remove_all(const std::string& path) const {
     CFSGATE_TRY(items);
     for (const Item& item : *items) {
         const std::string inside = path + "/" + item.name;
-        CFSGATE_TRY(item.is_directory ? remove_all(inside) : remove_file(inside));
+        if (item.is_directory) {
+            CFSGATE_TRY(remove_all(inside));
+            continue;
+        }
+        // remove_file() would list the directory again for every guest.
+        std::string content = CFSGATE_TRY(access_->get(inside));
+        CFSGATE_TRY(access_->remove({inside, std::move(content), is_locked_}));
     }
     return access_->remove_directory(path);
 }
