@@ -64,28 +64,26 @@ wcc_data after_failure(const ExportAdapterPtr& adapter, const ServedAsPtr& as, F
     return to_wcc(around, adapter->file_system);
 }
 
-/// A failure of those whose result holds the state of one entry; `wcc` picks its place.
-template <class Res, class Pick>
-std::function<std::string(nfsstat3)> failure_about(const ExportAdapterPtr& adapter,
-                                                   const Request& request, FileId id, Pick pick) {
-    return [adapter, as = request.as, xid = request.xid, id, pick](nfsstat3 status) {
-        Res result{};
-        result.status = status;
-        pick(result) = after_failure(adapter, as, id);
-        return whole_reply(xid, result);
-    };
+/// A status and one wcc_data: every result of SETATTR, REMOVE and RMDIR, and also a failure of WRITE,
+/// CREATE, MKDIR and COMMIT (RFC 1813, 3.3).
+std::string wcc_reply(std::uint32_t xid, nfsstat3 status, const wcc_data& wcc) {
+    SETATTR3res result{};
+    result.status = status;
+    auto& body = result.SETATTR3res_u;
+    (status == NFS3_OK ? body.resok.obj_wcc : body.resfail.obj_wcc) = wcc;
+    return whole_reply(xid, result);
 }
 
-/// Before anything is begun.
-template <class Res>
-Reply refuse(const Request& request, nfsstat3 status) {
-    Res result{};
-    result.status = status;
-    return reply_with(request.xid, status, result);
-}
-template <class Res>
-Reply refuse(const Request& request, const Error& error) {
-    return refuse<Res>(request, to_nfsstat3(error.code));
+/// The parts of a change to the file or directory `id`, with both results as in wcc_reply().
+Parts parts_about(const ExportAdapterPtr& adapter, const Request& request, FileId id) {
+    Parts parts;
+    parts.success = [adapter, xid = request.xid](const ChangeEffect& effect) {
+        return wcc_reply(xid, NFS3_OK, to_wcc(effect.directory, adapter->file_system));
+    };
+    parts.failure = [adapter, as = request.as, xid = request.xid, id](nfsstat3 status) {
+        return wcc_reply(xid, status, after_failure(adapter, as, id));
+    };
+    return parts;
 }
 
 /// If the client holds the file by a silly name and it has been removed, `change` applies the
@@ -106,12 +104,11 @@ Order or_in_memory(const ExportAdapterPtr& adapter, Order order, FileId id,
 }
 
 /// CREATE, MKDIR: their results are alike.
-template <class Res, class Pick>
 std::function<std::string(const ChangeEffect&)> made(const ExportAdapterPtr& adapter,
-                                                     const Request& request, Pick ok_of) {
-    return [adapter, xid = request.xid, ok_of](const ChangeEffect& effect) {
-        Res result{};
-        auto& ok = ok_of(result);
+                                                     const Request& request) {
+    return [adapter, xid = request.xid](const ChangeEffect& effect) {
+        CREATE3res result{};
+        CREATE3resok& ok = result.CREATE3res_u.resok;
         std::string handle;
         if (effect.entry) {
             handle = adapter->handle_of(effect.entry->id);
@@ -137,7 +134,7 @@ Answer nfs3_setattr(const ExportAdapterPtr& adapter, const Request& request) {
         const nfstime3& ctime = (*arguments)->guard.sattrguard3_u.obj_ctime;
         wanted.guard = NewAttributes::Guard{ctime.seconds, ctime.nseconds};
     }
-    Parts parts;
+    Parts parts = parts_about(adapter, request, *id);
     parts.harmless_to_repeat = !wanted.guard;
     parts.start = [adapter, id = *id, wanted](Order order) {
         NewAttributes now = wanted;
@@ -159,14 +156,6 @@ Answer nfs3_setattr(const ExportAdapterPtr& adapter, const Request& request) {
             });
         adapter->files.set_attributes(std::move(order), id, now);
     };
-    parts.success = [adapter, xid = request.xid](const ChangeEffect& effect) {
-        SETATTR3res result{};
-        result.SETATTR3res_u.resok.obj_wcc = to_wcc(effect.directory, adapter->file_system);
-        return whole_reply(xid, result);
-    };
-    parts.failure = failure_about<SETATTR3res>(
-        adapter, request, *id,
-        [](SETATTR3res& result) -> wcc_data& { return result.SETATTR3res_u.resfail.obj_wcc; });
     parts.annotate = [id = *id](const ChangeEffect&, ReplyNote& note) { note.file = id; };
     return to_deferred(adapter, request, std::move(parts));
 }
@@ -179,7 +168,7 @@ Answer nfs3_write(const ExportAdapterPtr& adapter, const Request& request) {
     const auto id = adapter->id_of(wanted.file);
     if (!id) return refuse<WRITE3res>(request, id.error());
     auto data = std::make_shared<std::string>(wanted.data.data_val, wanted.count);
-    Parts parts;
+    Parts parts = parts_about(adapter, request, *id);
     parts.harmless_to_repeat = true;
     parts.start = [adapter, id = *id, offset = wanted.offset, data](Order order) {
         if (is_padded_append(adapter->files, order.caller, id, offset, *data))
@@ -204,9 +193,6 @@ Answer nfs3_write(const ExportAdapterPtr& adapter, const Request& request) {
         std::copy(adapter->write_verifier.begin(), adapter->write_verifier.end(), ok.verf);
         return whole_reply(xid, result);
     };
-    parts.failure = failure_about<WRITE3res>(
-        adapter, request, *id,
-        [](WRITE3res& result) -> wcc_data& { return result.WRITE3res_u.resfail.file_wcc; });
     return to_deferred(adapter, request, std::move(parts));
 }
 
@@ -263,7 +249,7 @@ Answer nfs3_create(const ExportAdapterPtr& adapter, const Request& request) {
     const std::string name = (*arguments)->where.name;
     if (is_invalid_name(name)) return refuse<CREATE3res>(request, NFS3ERR_ACCES);
     CreateVerifier verifier;
-    Parts parts;
+    Parts parts = parts_about(adapter, request, *id);
     parts.harmless_to_repeat = how.mode != GUARDED;
     if (how.mode == EXCLUSIVE) {
         verifier.assign(how.createhow3_u.verf, NFS3_CREATEVERFSIZE);
@@ -283,18 +269,13 @@ Answer nfs3_create(const ExportAdapterPtr& adapter, const Request& request) {
         note.file = effect.entry->id;
         adapter->creates.add(note, adapter->files.now());
     };
-    const auto usual = made<CREATE3res>(adapter, request, [](CREATE3res& result) -> CREATE3resok& {
-        return result.CREATE3res_u.resok;
-    });
+    const auto usual = made(adapter, request);
     // If the file was there before or has got its attributes, the change was one of the file.
     parts.success = [directory = *id, usual](ChangeEffect effect) {
         if (!effect.directory.after || effect.directory.after->id != directory)
             effect.directory = {};
         return usual(effect);
     };
-    parts.failure = failure_about<CREATE3res>(
-        adapter, request, *id,
-        [](CREATE3res& result) -> wcc_data& { return result.CREATE3res_u.resfail.dir_wcc; });
     return to_deferred(adapter, request, std::move(parts));
 }
 
@@ -304,38 +285,28 @@ Answer nfs3_mkdir(const ExportAdapterPtr& adapter, const Request& request) {
     const auto id = adapter->id_of((*arguments)->where.dir);
     if (!id) return refuse<MKDIR3res>(request, id.error());
     if (is_invalid_name((*arguments)->where.name)) return refuse<MKDIR3res>(request, NFS3ERR_ACCES);
-    Parts parts;
+    Parts parts = parts_about(adapter, request, *id);
     parts.start = [adapter, id = *id, name = std::string((*arguments)->where.name)](Order order) {
         adapter->files.make_directory(std::move(order), id, name);
     };
-    parts.success = made<MKDIR3res>(adapter, request, [](MKDIR3res& result) -> MKDIR3resok& {
-        return result.MKDIR3res_u.resok;
-    });
-    parts.failure = failure_about<MKDIR3res>(
-        adapter, request, *id,
-        [](MKDIR3res& result) -> wcc_data& { return result.MKDIR3res_u.resfail.dir_wcc; });
+    parts.success = made(adapter, request);
     return to_deferred(adapter, request, std::move(parts));
 }
 
 namespace {
 
 /// REMOVE, RMDIR: alike but for their names.
-template <class Res, class Ok, class Fail>
-DeferredCall remove(const ExportAdapterPtr& adapter, const Request& request, FileId directory,
-                    std::string name, FileKind kind, Ok ok_of, Fail fail_of) {
-    Parts parts;
-    parts.start = [adapter, directory, name = std::move(name), kind](Order order) {
+Answer remove(const ExportAdapterPtr& adapter, const Request& request, const diropargs3& object,
+              FileKind kind) {
+    const auto id = adapter->id_of(object.dir);
+    if (!id) return refuse<REMOVE3res>(request, id.error());
+    Parts parts = parts_about(adapter, request, *id);
+    parts.start = [adapter, directory = *id, name = std::string(object.name), kind](Order order) {
         const auto held = kind == FileKind::File ? file_of_silly_name(name) : std::nullopt;
         if (held && adapter->silly_renames.release(order.caller, *held))
             return order.done(ChangeEffect{});
         adapter->files.remove(std::move(order), directory, name, kind);
     };
-    parts.success = [adapter, xid = request.xid, ok_of](const ChangeEffect& effect) {
-        Res result{};
-        ok_of(result) = to_wcc(effect.directory, adapter->file_system);
-        return whole_reply(xid, result);
-    };
-    parts.failure = failure_about<Res>(adapter, request, directory, fail_of);
     return to_deferred(adapter, request, std::move(parts));
 }
 
@@ -344,23 +315,13 @@ DeferredCall remove(const ExportAdapterPtr& adapter, const Request& request, Fil
 Answer nfs3_remove(const ExportAdapterPtr& adapter, const Request& request) {
     const auto arguments = Decoded<REMOVE3args>::whole(request.arguments);
     if (!arguments) return BadArguments{};
-    const auto id = adapter->id_of((*arguments)->object.dir);
-    if (!id) return refuse<REMOVE3res>(request, id.error());
-    return remove<REMOVE3res>(
-        adapter, request, *id, (*arguments)->object.name, FileKind::File,
-        [](REMOVE3res& result) -> wcc_data& { return result.REMOVE3res_u.resok.dir_wcc; },
-        [](REMOVE3res& result) -> wcc_data& { return result.REMOVE3res_u.resfail.dir_wcc; });
+    return remove(adapter, request, (*arguments)->object, FileKind::File);
 }
 
 Answer nfs3_rmdir(const ExportAdapterPtr& adapter, const Request& request) {
     const auto arguments = Decoded<RMDIR3args>::whole(request.arguments);
     if (!arguments) return BadArguments{};
-    const auto id = adapter->id_of((*arguments)->object.dir);
-    if (!id) return refuse<RMDIR3res>(request, id.error());
-    return remove<RMDIR3res>(
-        adapter, request, *id, (*arguments)->object.name, FileKind::Directory,
-        [](RMDIR3res& result) -> wcc_data& { return result.RMDIR3res_u.resok.dir_wcc; },
-        [](RMDIR3res& result) -> wcc_data& { return result.RMDIR3res_u.resfail.dir_wcc; });
+    return remove(adapter, request, (*arguments)->object, FileKind::Directory);
 }
 
 Answer nfs3_rename(const ExportAdapterPtr& adapter, const Request& request) {
@@ -433,15 +394,12 @@ Answer nfs3_commit(const ExportAdapterPtr& adapter, const Request& request) {
     const auto id = adapter->id_of((*arguments)->file);
     if (!id) return refuse<COMMIT3res>(request, id.error());
     const auto reply = [adapter, as = request.as, xid = request.xid, id = *id](nfsstat3 status) {
+        const wcc_data wcc = after_failure(adapter, as, id);
+        if (status != NFS3_OK) return wcc_reply(xid, status, wcc);
         COMMIT3res result{};
-        result.status = status;
-        wcc_data& wcc = status == NFS3_OK ? result.COMMIT3res_u.resok.file_wcc
-                                          : result.COMMIT3res_u.resfail.file_wcc;
-        wcc = after_failure(adapter, as, id);
-        if (status == NFS3_OK) {
-            std::copy(adapter->write_verifier.begin(), adapter->write_verifier.end(),
-                      result.COMMIT3res_u.resok.verf);
-        }
+        COMMIT3resok& ok = result.COMMIT3res_u.resok;
+        ok.file_wcc = wcc;
+        std::copy(adapter->write_verifier.begin(), adapter->write_verifier.end(), ok.verf);
         return whole_reply(xid, result);
     };
     const auto allowed = adapter->attributes(request, *id);

@@ -12,14 +12,6 @@ namespace {
 
 constexpr std::uint32_t kListingBytesPreferred = 64U << 10;
 
-/// For a union whose failure holds nothing, or only zeros.
-template <class Result>
-Reply failed(const Request& request, Errno code) {
-    Result result{};
-    result.status = to_nfsstat3(code);
-    return reply_with(request.xid, result.status, result);
-}
-
 nfs_fh3 borrowed_handle(std::string& bytes) {
     nfs_fh3 handle{};
     handle.data.data_val = bytes.data();
@@ -53,7 +45,7 @@ Answer nfs3_getattr(const ExportAdapterPtr& adapter, const Request& request) {
         adapter->virtual_texts.renew(request.client, id);
         return adapter->attributes(request, id);
     }();
-    if (!attributes) return failed<GETATTR3res>(request, attributes.error().code);
+    if (!attributes) return refuse<GETATTR3res>(request, attributes.error());
     GETATTR3res result{};
     result.GETATTR3res_u.resok.obj_attributes = to_fattr3(*attributes, adapter->file_system);
     return reply_with(request.xid, NFS3_OK, result);
@@ -66,7 +58,7 @@ Answer nfs3_lookup(const ExportAdapterPtr& adapter, const Request& request) {
         const FileId id = CFSGATE_TRY(adapter->id_of((*arguments)->what.dir));
         return adapter->attributes(request, id);
     }();
-    if (!directory) return failed<LOOKUP3res>(request, directory.error().code);
+    if (!directory) return refuse<LOOKUP3res>(request, directory.error());
     const auto found = find(*adapter, request, *directory, (*arguments)->what.name);
     LOOKUP3res result{};
     const post_op_attr about_directory = to_post_op(*directory, adapter->file_system);
@@ -87,7 +79,7 @@ Answer nfs3_access(const ExportAdapterPtr& adapter, const Request& request) {
     const auto arguments = Decoded<ACCESS3args>::whole(request.arguments);
     if (!arguments) return BadArguments{};
     const auto id = adapter->id_of((*arguments)->object);
-    if (!id) return failed<ACCESS3res>(request, id.error().code);
+    if (!id) return refuse<ACCESS3res>(request, id.error());
     const auto attributes = adapter->attributes(request, *id);
     auto granted = adapter->files.granted(request.caller(), *id);
     if (!granted && granted.error().code == Errno::StaleHandle) {
@@ -95,8 +87,7 @@ Answer nfs3_access(const ExportAdapterPtr& adapter, const Request& request) {
                       .granted(request.caller(), *id, adapter->usable_if_removed(*id));
     }
     if (!attributes || !granted) {
-        return failed<ACCESS3res>(request,
-                                  attributes ? granted.error().code : attributes.error().code);
+        return refuse<ACCESS3res>(request, attributes ? granted.error() : attributes.error());
     }
     const bool directory = attributes->kind == FileKind::Directory;
     unsigned int allowed = 0;
@@ -115,9 +106,9 @@ Answer nfs3_readlink(const ExportAdapterPtr& adapter, const Request& request) {
     const auto arguments = Decoded<READLINK3args>::whole(request.arguments);
     if (!arguments) return BadArguments{};
     const auto id = adapter->id_of((*arguments)->symlink);
-    if (!id) return failed<READLINK3res>(request, id.error().code);
+    if (!id) return refuse<READLINK3res>(request, id.error());
     const auto attributes = adapter->attributes(request, *id);
-    if (!attributes) return failed<READLINK3res>(request, attributes.error().code);
+    if (!attributes) return refuse<READLINK3res>(request, attributes.error());
     auto target = adapter->files.readlink(*id);
     READLINK3res result{};
     if (!target) {
@@ -166,7 +157,7 @@ Answer nfs3_read(const ExportAdapterPtr& adapter, const Request& request) {
     if (!arguments) return BadArguments{};
     const READ3args& wanted = **arguments;
     const auto id = adapter->id_of(wanted.file);
-    if (!id) return failed<READ3res>(request, id.error().code);
+    if (!id) return refuse<READ3res>(request, id.error());
     const std::size_t count = std::min(wanted.count, kTransferBytesMax);
     auto result = read(*adapter, request, *id, wanted.offset, count);
     if (!result) {
@@ -192,7 +183,7 @@ Answer nfs3_fsstat(const ExportAdapterPtr& adapter, const Request& request) {
     if (!arguments) return BadArguments{};
     const auto id = adapter->id_of((*arguments)->fsroot);
     const auto attributes = id ? adapter->attributes(request, *id) : tl::unexpected(id.error());
-    if (!attributes) return failed<FSSTAT3res>(request, attributes.error().code);
+    if (!attributes) return refuse<FSSTAT3res>(request, attributes.error());
     const FileSystemStatistics statistics = adapter->files.statfs();
     FSSTAT3res result{};
     FSSTAT3resok& ok = result.FSSTAT3res_u.resok;
@@ -209,7 +200,7 @@ Answer nfs3_fsinfo(const ExportAdapterPtr& adapter, const Request& request) {
     if (!arguments) return BadArguments{};
     const auto id = adapter->id_of((*arguments)->fsroot);
     const auto attributes = id ? adapter->attributes(request, *id) : tl::unexpected(id.error());
-    if (!attributes) return failed<FSINFO3res>(request, attributes.error().code);
+    if (!attributes) return refuse<FSINFO3res>(request, attributes.error());
     FSINFO3res result{};
     FSINFO3resok& ok = result.FSINFO3res_u.resok;
     ok.obj_attributes = to_post_op(*attributes, adapter->file_system);
@@ -227,7 +218,7 @@ Answer nfs3_pathconf(const ExportAdapterPtr& adapter, const Request& request) {
     if (!arguments) return BadArguments{};
     const auto id = adapter->id_of((*arguments)->object);
     const auto attributes = id ? adapter->attributes(request, *id) : tl::unexpected(id.error());
-    if (!attributes) return failed<PATHCONF3res>(request, attributes.error().code);
+    if (!attributes) return refuse<PATHCONF3res>(request, attributes.error());
     PATHCONF3res result{};
     PATHCONF3resok& ok = result.PATHCONF3res_u.resok;
     ok.obj_attributes = to_post_op(*attributes, adapter->file_system);

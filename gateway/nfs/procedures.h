@@ -6,6 +6,18 @@
 
 namespace cfsgate::gateway::nfs {
 
+/// A failure without attributes.
+template <class Res>
+Reply refuse(const Request& request, nfsstat3 status) {
+    Res result{};
+    result.status = status;
+    return reply_with(request.xid, status, result);
+}
+template <class Res>
+Reply refuse(const Request& request, const Error& error) {
+    return refuse<Res>(request, to_nfsstat3(error.code));
+}
+
 // --- Reading (nfs3_reading.cc): answered at once ---
 Answer nfs3_getattr(const ExportAdapterPtr& adapter, const Request& request);
 Answer nfs3_lookup(const ExportAdapterPtr& adapter, const Request& request);
