@@ -147,6 +147,12 @@ std::string_view nfs3_status_name(std::uint32_t status);
 
 // --- For the procedures ---
 
+/// A procedure without arguments or results, such as NULL.
+inline Answer do_nothing(const ExportAdapterPtr&, const Request& request) {
+    if (!request.arguments.empty()) return BadArguments{};
+    return Reply{accepted_reply(request.xid), {}, NFS3_OK};
+}
+
 /// The reply of a value.
 template <class T>
 std::string whole_reply(std::uint32_t xid, const T& value) {

@@ -34,11 +34,6 @@ std::string mount_key(const Request& request, std::string_view path) {
     return std::string(request.address) + " " + std::string(path);
 }
 
-Answer mount_null(const ExportAdapterPtr&, const Request& request) {
-    if (!request.arguments.empty()) return BadArguments{};
-    return Reply{accepted_reply(request.xid), {}, MNT3_OK};
-}
-
 Answer mount_mnt(const ExportAdapterPtr& adapter, const Request& request) {
     const auto arguments = Decoded<MountPath>::whole(request.arguments);
     if (!arguments) return BadArguments{};
@@ -109,7 +104,7 @@ Answer mount_export(const ExportAdapterPtr& adapter, const Request& request) {
 }
 
 constexpr std::array<Answer (*)(const ExportAdapterPtr&, const Request&), 6> kMountProcedures{
-    mount_null, mount_mnt, mount_dump, mount_umnt, mount_umntall, mount_export,
+    do_nothing, mount_mnt, mount_dump, mount_umnt, mount_umntall, mount_export,
 };
 
 }  // namespace

@@ -7,11 +7,6 @@
 namespace cfsgate::gateway::nfs {
 namespace {
 
-Answer nfs3_null(const ExportAdapterPtr&, const Request& request) {
-    if (!request.arguments.empty()) return BadArguments{};
-    return Reply{accepted_reply(request.xid), {}, NFS3_OK};
-}
-
 struct FileProcedure {
     std::string_view name;
     Answer (*call)(const ExportAdapterPtr&, const Request&);
@@ -19,7 +14,7 @@ struct FileProcedure {
 
 /// By number (RFC 1813, 3).
 constexpr std::array<FileProcedure, 22> kFileProcedures{{
-    {"NULL", nfs3_null},     {"GETATTR", nfs3_getattr}, {"SETATTR", nfs3_setattr},
+    {"NULL", do_nothing},    {"GETATTR", nfs3_getattr}, {"SETATTR", nfs3_setattr},
     {"LOOKUP", nfs3_lookup}, {"ACCESS", nfs3_access},   {"READLINK", nfs3_readlink},
     {"READ", nfs3_read},     {"WRITE", nfs3_write},     {"CREATE", nfs3_create},
     {"MKDIR", nfs3_mkdir},   {"SYMLINK", nfs3_symlink}, {"MKNOD", nfs3_mknod},

@@ -79,11 +79,6 @@ Return to_return(const Request& request, const nlm4_lock& lock, std::uint32_t re
 
 // --- Procedures; `result` is 0, or the procedure that a message is answered with ---
 
-Answer nlm_null(const ExportAdapterPtr&, const Request& request, std::uint32_t) {
-    if (!request.arguments.empty()) return BadArguments{};
-    return Reply{accepted_reply(request.xid), {}, NFS3_OK};
-}
-
 /// The process, for a lock of this host's programs; for another host's, the number that it sends.
 void put_holder(const LockHolder& holder, std::string& bytes, nlm4_holder& out) {
     out.exclusive = holder.type == LockType::Exclusive ? TRUE : FALSE;
@@ -228,7 +223,7 @@ struct LockProcedure {
 };
 
 constexpr std::array<LockProcedure, 24> kLockProcedures{{
-    {nlm_null},
+    {},
     {nlm_test},
     {nlm_lock},
     {nlm_cancel},
@@ -257,6 +252,7 @@ constexpr std::array<LockProcedure, 24> kLockProcedures{{
 }  // namespace
 
 Answer call_nlm4(const ExportAdapterPtr& adapter, const Request& request) {
+    if (request.procedure == 0) return do_nothing(adapter, request);
     if (request.procedure >= kLockProcedures.size()) return UnknownProcedure{};
     const LockProcedure& procedure = kLockProcedures[request.procedure];
     if (procedure.call == nullptr) return UnknownProcedure{};

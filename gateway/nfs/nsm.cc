@@ -9,32 +9,19 @@
 namespace cfsgate::gateway::nfs {
 namespace {
 
-template <class Arguments>
-bool decodes(const Request& request) {
-    return Decoded<Arguments>::whole(request.arguments).has_value();
-}
-
-Reply done(const Request& request) { return {accepted_reply(request.xid), {}, NFS3_OK}; }
-
 /// "Would you monitor this host?" and "Do": no.
 template <class Arguments>
 Answer sm_refuse(const ExportAdapterPtr& adapter, const Request& request) {
-    if (!decodes<Arguments>(request)) return BadArguments{};
+    if (!Decoded<Arguments>::whole(request.arguments)) return BadArguments{};
     const sm_stat_res result{STAT_FAIL, adapter->locks->state()};
     return reply_with(request.xid, NFS3_OK, result);
 }
 
 template <class Arguments>
 Answer sm_say_state(const ExportAdapterPtr& adapter, const Request& request) {
-    if (!decodes<Arguments>(request)) return BadArguments{};
+    if (!Decoded<Arguments>::whole(request.arguments)) return BadArguments{};
     const sm_stat result{adapter->locks->state()};
     return reply_with(request.xid, NFS3_OK, result);
-}
-
-/// NULL; and SIMU_CRASH, which is for this host's own lock manager, and that knows when it starts.
-Answer sm_nothing(const ExportAdapterPtr&, const Request& request) {
-    if (!request.arguments.empty()) return BadArguments{};
-    return done(request);
 }
 
 Answer sm_notify(const ExportAdapterPtr& adapter, const Request& request) {
@@ -42,16 +29,17 @@ Answer sm_notify(const ExportAdapterPtr& adapter, const Request& request) {
     if (!arguments) return BadArguments{};
     adapter->locks->restarted(request.from->lock_client((*arguments)->mon_name),
                               (*arguments)->state);
-    return done(request);
+    return Reply{accepted_reply(request.xid), {}, NFS3_OK};
 }
 
+/// SIMU_CRASH does nothing: it is for this host's own lock manager, which knows when it starts.
 constexpr std::array<Answer (*)(const ExportAdapterPtr&, const Request&), 7> kMonitorProcedures{
-    sm_nothing,
+    do_nothing,
     sm_refuse<sm_name>,
     sm_refuse<sm_mon>,
     sm_say_state<sm_mon_id>,
     sm_say_state<sm_my_id>,
-    sm_nothing,
+    do_nothing,
     sm_notify,
 };
 
