@@ -67,9 +67,10 @@ std::variant<RpcCall, RpcRefusal> parse_call(std::string_view record) {
     return out;
 }
 
-Result<AuthSys> parse_auth_sys(std::string_view body) {
+Result<Claim> parse_auth_sys(std::string_view body) {
     const auto decoded = CFSGATE_TRY(Decoded<rpc2_authsys>::whole(body));
-    AuthSys out;
+    Claim out;
+    out.given = true;
     out.machine = decoded->machinename;
     out.uid = decoded->uid;
     out.gid = decoded->gid;

@@ -7,8 +7,8 @@
 #include <string>
 #include <string_view>
 #include <variant>
-#include <vector>
 
+#include "gateway/net/caller.h"
 #include "gateway/nfs/xdr.h"
 
 namespace cfsgate::gateway::nfs {
@@ -32,13 +32,7 @@ struct RpcRefusal {
 std::variant<RpcCall, RpcRefusal> parse_call(std::string_view record);
 
 /// Reads the claims of AUTH_SYS. Errors: BadMessage.
-struct AuthSys {
-    std::string machine;
-    std::uint32_t uid = 0;
-    std::uint32_t gid = 0;
-    std::vector<gid_t> gids;
-};
-Result<AuthSys> parse_auth_sys(std::string_view body);
+Result<Claim> parse_auth_sys(std::string_view body);
 
 /// The header of a successful reply; the results follow it.
 std::string accepted_reply(std::uint32_t xid);

@@ -141,11 +141,7 @@ KnownCredential Server::Loop::judge_credential(Connection& connection,
             made.refusal = RPC2_AUTH_BADCRED;
             return made;
         }
-        claim.given = true;
-        claim.uid = claimed->uid;
-        claim.gid = claimed->gid;
-        claim.gids = std::move(claimed->gids);
-        claim.machine = std::move(claimed->machine);
+        claim = std::move(*claimed);
         key.put(std::uint32_t{claim.uid});
         key.put(std::uint32_t{claim.gid});
         for (const gid_t gid : claim.gids) key.put(std::uint32_t{gid});

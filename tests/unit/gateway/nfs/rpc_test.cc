@@ -133,7 +133,7 @@ std::string auth_sys(const std::string& machine, const std::vector<std::uint32_t
 }
 
 TEST(RpcTest, WhatAuthSysClaims) {
-    const AuthSys claim = parse_auth_sys(auth_sys("host", {1, 2, 0xffffffff})).value();
+    const Claim claim = parse_auth_sys(auth_sys("host", {1, 2, 0xffffffff})).value();
     EXPECT_EQ(claim.machine, "host");
     EXPECT_EQ(claim.uid, 1000U);
     EXPECT_EQ(claim.gid, 100U);
