@@ -7,6 +7,9 @@
 
 namespace cfsgate::gateway::nfs {
 
+/// The header of a record that consists of one fragment of `size` bytes.
+std::string record_mark(std::size_t size);
+
 void append_record(ByteQueue& out, Reply reply);
 
 }  // namespace cfsgate::gateway::nfs

@@ -9,8 +9,8 @@
 #include <list>
 
 #include "gateway/nfs/record_reader.h"
+#include "gateway/nfs/record_writer.h"
 #include "gateway/nfs/rpc.h"
-#include "gateway/nfs/xdr_writer.h"
 
 namespace cfsgate::gateway::nfs {
 namespace {
@@ -33,9 +33,7 @@ bool refuse_pending_calls(RefusedClient& client) {
         const auto* const call = std::get_if<RpcCall>(&parsed);
         if (call == nullptr) return false;
         const std::string reply = error_reply(call->xid, RPC2_SYSTEM_ERR);
-        std::string bytes;
-        XdrWriter(bytes).put(kLastFragment | static_cast<std::uint32_t>(reply.size()));
-        bytes += reply;
+        const std::string bytes = record_mark(reply.size()) + reply;
         const ssize_t sent = ::send(client.socket.get(), bytes.data(), bytes.size(), MSG_NOSIGNAL);
         if (sent != static_cast<ssize_t>(bytes.size())) return false;
     }

@@ -7,12 +7,14 @@
 #include <sys/un.h>
 
 #include <algorithm>
+#include <array>
 #include <cerrno>
 #include <cstring>
 
 #include <rpc/rpc.h>
 
 #include "gateway/nfs/record_reader.h"
+#include "gateway/nfs/record_writer.h"
 #include "gateway/nfs/xdr.h"
 #include "gateway/nfs/xdr_writer.h"
 
@@ -126,28 +128,19 @@ Status RpcStream::send_all(std::string_view bytes, Deadline deadline) {
     return {};
 }
 
-Result<std::string> RpcStream::receive(std::size_t size, Deadline deadline) {
-    std::string bytes(size, '\0');
-    std::size_t have = 0;
-    while (have < size) {
-        CFSGATE_TRY(wait_for(fd_.get(), POLLIN, deadline));
-        const ssize_t got = ::recv(fd_.get(), bytes.data() + have, size - have, 0);
-        if (got == 0) return fail(Errno::InputOutput, "the connection was closed");
-        if (got > 0) have += static_cast<std::size_t>(got);
-        if (got < 0 && errno != EAGAIN && errno != EINTR) return fail_posix(errno, "recv");
-    }
-    return bytes;
-}
-
 Result<std::string> RpcStream::receive_record(Deadline deadline) {
-    std::string record;
+    RecordReader reader({.bytes = kReplyBytesMax, .fragments = SIZE_MAX});
+    std::array<char, 4096> buffer{};
     while (true) {
-        const std::uint32_t mark = first_word(CFSGATE_TRY(receive(4, deadline)));
-        const std::size_t size = mark & ~kLastFragment;
-        if (size > kReplyBytesMax - record.size())
-            return fail(Errno::BadMessage, "RPC reply is too long");
-        record += CFSGATE_TRY(receive(size, deadline));
-        if ((mark & kLastFragment) != 0) return record;
+        CFSGATE_TRY(wait_for(fd_.get(), POLLIN, deadline));
+        const ssize_t got = ::recv(fd_.get(), buffer.data(), buffer.size(), 0);
+        if (got == 0) return fail(Errno::InputOutput, "the connection was closed");
+        if (got < 0 && (errno == EAGAIN || errno == EINTR)) continue;
+        if (got < 0) return fail_posix(errno, "recv");
+        std::string_view input(buffer.data(), static_cast<std::size_t>(got));
+        const auto record = reader.next(input);
+        if (!record) return fail(Errno::BadMessage, "RPC reply is too long");
+        if (*record) return std::string(**record);
     }
 }
 
@@ -156,17 +149,13 @@ Result<std::string> RpcStream::call(const RpcProcedure& procedure, std::string_v
     const std::uint32_t xid = xid_++;
     std::string message;
     XdrWriter out(message);
-    out.put(std::uint32_t{0});  // the mark, when the size is known
     for (const std::uint32_t word :
          {xid, std::uint32_t{RPC2_CALL}, std::uint32_t{RPC2_VERSION}, procedure.program,
           procedure.version, procedure.procedure, 0U, 0U, 0U, 0U}) {  // AUTH_NONE, twice
         out.put(word);
     }
     message.append(arguments);
-    std::string mark;
-    XdrWriter(mark).put(static_cast<std::uint32_t>(message.size() - 4) | kLastFragment);
-    message.replace(0, 4, mark);
-    CFSGATE_TRY(send_all(message, deadline));
+    CFSGATE_TRY(send_all(record_mark(message.size()) + message, deadline));
     const std::string record = CFSGATE_TRY(receive_record(deadline));
     std::string_view rest = record;
     const auto reply = CFSGATE_TRY(Decoded<rpc2_reply>::front(rest));

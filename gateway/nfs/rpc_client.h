@@ -21,7 +21,7 @@ struct RpcProcedure {
     std::uint32_t procedure = 0;
 };
 
-/// One connection. Threads: one at a time.
+/// One connection, with one call in flight at a time. Threads: one at a time.
 class RpcStream {
 public:
     using Deadline = std::chrono::steady_clock::time_point;
@@ -40,7 +40,6 @@ public:
 private:
     explicit RpcStream(UniqueFd fd) : fd_(std::move(fd)) {}
     Status send_all(std::string_view bytes, Deadline deadline);
-    Result<std::string> receive(std::size_t size, Deadline deadline);
     Result<std::string> receive_record(Deadline deadline);
 
     UniqueFd fd_;
