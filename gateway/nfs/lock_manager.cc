@@ -96,6 +96,17 @@ std::string granted_arguments(std::uint64_t id, const LockWords& words) {
     return bytes ? *bytes : std::string();
 }
 
+nlm4_stats to_lock_status(LockOutcome outcome, nlm4_stats on_conflict) {
+    switch (outcome) {
+        case LockOutcome::Granted: return NLM4_GRANTED;
+        case LockOutcome::Conflict:
+        case LockOutcome::Waiting: return on_conflict;
+        case LockOutcome::Deadlock: return NLM4_DEADLCK;
+        case LockOutcome::NoRoom: return NLM4_DENIED_NOLOCKS;
+    }
+    return NLM4_FAILED;
+}
+
 }  // namespace
 
 LockRange LockWords::range() const {
@@ -295,14 +306,7 @@ nlm4_stats LockManager::lock(const LockWords& words, const LockMode& mode) {
     }
     if (gives_up_waiting) cancel(words);
     if (mode.block && !mode.reclaim) return wait(words);
-    switch (table_.try_lock(to_request(words))) {
-        case LockOutcome::Granted: return NLM4_GRANTED;
-        case LockOutcome::Conflict:
-        case LockOutcome::Waiting: return NLM4_DENIED;
-        case LockOutcome::Deadlock: return NLM4_DEADLCK;
-        case LockOutcome::NoRoom: return NLM4_DENIED_NOLOCKS;
-    }
-    return NLM4_FAILED;
+    return to_lock_status(table_.try_lock(to_request(words)), NLM4_DENIED);
 }
 
 LockManager::FirstLockPtr LockManager::announce(const LockWords& words, const LockMode& mode) {
@@ -362,14 +366,7 @@ nlm4_stats LockManager::wait(const LockWords& words) {
         }
         return NLM4_DENIED;
     }
-    switch (made.outcome) {
-        case LockOutcome::Granted: return NLM4_GRANTED;
-        case LockOutcome::Conflict:
-        case LockOutcome::Waiting: return NLM4_BLOCKED;
-        case LockOutcome::Deadlock: return NLM4_DEADLCK;
-        case LockOutcome::NoRoom: return NLM4_DENIED_NOLOCKS;
-    }
-    return NLM4_FAILED;
+    return to_lock_status(made.outcome, NLM4_BLOCKED);
 }
 
 LockManager::BlockedMap::iterator LockManager::find_blocked(const LockWords& words) {
@@ -414,7 +411,7 @@ nlm4_stats LockManager::unlock(const LockWords& words) {
     return outcome == LockOutcome::Granted ? NLM4_GRANTED : NLM4_DENIED_NOLOCKS;
 }
 
-void LockManager::release(const LockClient& client) {
+void LockManager::free_all(const LockClient& client) {
     const std::string key = client.key();
     {
         MutexLock lock(mutex_);
@@ -427,8 +424,6 @@ void LockManager::release(const LockClient& client) {
     }
     table_.release_client(key);
 }
-
-void LockManager::free_all(const LockClient& client) { release(client); }
 
 void LockManager::restarted(const LockClient& client, std::int32_t client_state) {
     const auto host = [](const std::string& name) { return name.substr(0, name.find('.')); };
@@ -450,7 +445,7 @@ void LockManager::restarted(const LockClient& client, std::int32_t client_state)
     for (const LockClient& one : gone) {
         log_->info("NFS client restarted: releasing the locks of {} at {}", one.name,
                    one.address.to_string());
-        release(one);
+        free_all(one);
     }
 }
 

@@ -134,7 +134,6 @@ private:
     void on_granted(std::uint64_t id) CFSGATE_EXCLUDES(mutex_);
     void hand_over(std::uint64_t id) CFSGATE_EXCLUDES(mutex_);
     void hand_over_result(std::uint64_t id, std::uint32_t stat) CFSGATE_EXCLUDES(mutex_);
-    void release(const LockClient& client) CFSGATE_EXCLUDES(mutex_);
 
     void load() CFSGATE_EXCLUDES(mutex_);
     Status save() CFSGATE_EXCLUDES(mutex_);
