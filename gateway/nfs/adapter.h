@@ -117,7 +117,7 @@ struct ExportAdapter {
     /// The mounts that clients tell of, by host and path; for DUMP.
     std::map<std::string, MountedPath> mounted;
 
-    /// Errors: as decode_handle().
+    /// Errors: as decode_handle(); StaleHandle for a handle of another file system.
     Result<FileId> id_of(const nfs_fh3& handle) const;
     std::string handle_of(FileId id) const;
     /// For a virtual file, the attributes of its kept text.

@@ -46,10 +46,4 @@ Result<FileHandle> decode_handle(std::string_view bytes) {
     return FileHandle{of, id};
 }
 
-Result<FileId> decode_handle(std::string_view bytes, std::uint64_t file_system) {
-    const FileHandle handle = CFSGATE_TRY(decode_handle(bytes));
-    if (handle.file_system == file_system) return handle.id;
-    return fail(Errno::StaleHandle, "file handle: belongs to another file system");
-}
-
 }  // namespace cfsgate::gateway::nfs

@@ -26,7 +26,5 @@ struct FileHandle {
 };
 /// Errors: BadMessage for bytes that were never a handle.
 Result<FileHandle> decode_handle(std::string_view bytes);
-/// Errors: also StaleHandle for one of another file system.
-Result<FileId> decode_handle(std::string_view bytes, std::uint64_t file_system);
 
 }  // namespace cfsgate::gateway::nfs

@@ -11,10 +11,10 @@ namespace {
 
 constexpr std::uint64_t kFileSystem = 0x1122334455667788;
 
-Errno code_of(const std::string& bytes, std::uint64_t file_system = kFileSystem) {
-    const auto id = decode_handle(bytes, file_system);
-    EXPECT_FALSE(id.has_value()) << id->value();
-    return id ? Errno::TryAgain : id.error().code;
+Errno code_of(const std::string& bytes) {
+    const auto handle = decode_handle(bytes);
+    EXPECT_FALSE(handle.has_value()) << handle->id.value();
+    return handle ? Errno::TryAgain : handle.error().code;
 }
 
 /// The handle with the checksum that belongs to its bytes.
@@ -29,7 +29,9 @@ TEST(FileHandleTest, RoundTrip) {
                                    kVirtualIdBase, kVirtualIdBase + 1023, UINT64_MAX}) {
         const std::string handle = encode_handle(kFileSystem, FileId(id));
         EXPECT_EQ(handle.size(), kHandleBytes);
-        EXPECT_EQ(decode_handle(handle, kFileSystem).value(), FileId(id));
+        const FileHandle decoded = decode_handle(handle).value();
+        EXPECT_EQ(decoded.id, FileId(id));
+        EXPECT_EQ(decoded.file_system, kFileSystem);
     }
 }
 
@@ -60,12 +62,6 @@ TEST(FileHandleTest, EveryPrefixAndEveryLongerHandleIsRefused) {
     EXPECT_EQ(code_of(handle + '\0'), Errno::BadMessage);
     EXPECT_EQ(code_of(handle + handle), Errno::BadMessage);
     EXPECT_EQ(code_of(handle + std::string(40, 'x')), Errno::BadMessage);
-}
-
-TEST(FileHandleTest, OfAnotherFileSystemItIsStale) {
-    EXPECT_EQ(code_of(encode_handle(kFileSystem + 1, FileId(7))), Errno::StaleHandle);
-    EXPECT_EQ(code_of(encode_handle(kFileSystem, FileId(7)), kFileSystem ^ (1ULL << 63)),
-              Errno::StaleHandle);
 }
 
 TEST(FileHandleTest, AnotherFormatIsRefusedEvenWithARightChecksum) {
