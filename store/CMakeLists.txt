@@ -2,6 +2,7 @@
 add_library(cfsgate_base STATIC
   base/base64.cc
   base/check.cc
+  base/chores.cc
   base/config_file.cc
   base/contain.cc
   base/crc32c.cc

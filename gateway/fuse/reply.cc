@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "gateway/fuse/reply.h"
 
-#include <pthread.h>
-
 #include "gateway/fuse/pending_signals.h"
 
 namespace cfsgate::gateway::fuse {
@@ -12,20 +10,6 @@ constexpr std::chrono::milliseconds kGrace{500};
 constexpr std::chrono::milliseconds kSignalCheckInterval{100};
 
 }  // namespace
-
-Interrupts::Interrupts() {
-    thread_ = std::thread([this] { run(); });
-    ::pthread_setname_np(thread_.native_handle(), "fuse-interrupts");
-}
-
-void Interrupts::stop() {
-    {
-        MutexLock lock(mutex_);
-        stopping_ = true;
-        changed_.notify_one();
-    }
-    if (thread_.joinable()) thread_.join();
-}
 
 /// Requests whose reply is gone. libfuse may use their memory for a later one, which then takes the
 /// place here; so this only bounds the table.
@@ -56,38 +40,18 @@ void Interrupts::interrupted(fuse_req_t request) {
     MutexLock lock(mutex_);
     const auto found = watched_.find(request);
     if (found == watched_.end()) return;
-    interrupted_.emplace(std::chrono::steady_clock::now() + kGrace,
-                         Interrupted{fuse_req_ctx(request)->pid, found->second});
-    changed_.notify_one();
+    const pid_t caller = fuse_req_ctx(request)->pid;
+    checks_.post([this, caller, watched = found->second] { check(caller, watched); }, kGrace);
 }
 
-void Interrupts::check(const Interrupted& request) {
-    const ReplyPtr reply = request.reply.lock();
+void Interrupts::check(pid_t caller, const std::weak_ptr<Reply>& watched) {
+    const ReplyPtr reply = watched.lock();
     if (!reply || reply->answered()) return;
-    if (has_stop_signal(request.caller)) {
+    if (has_stop_signal(caller)) {
         if (reply->give_up()) count_.fetch_add(1, std::memory_order_relaxed);
         return;
     }
-    MutexLock lock(mutex_);
-    interrupted_.emplace(std::chrono::steady_clock::now() + kSignalCheckInterval, request);
-}
-
-void Interrupts::run() {
-    for (;;) {
-        Interrupted due;
-        {
-            MutexLock lock(mutex_);
-            while (interrupted_.empty() && !stopping_) changed_.wait(mutex_);
-            if (stopping_) return;
-            const auto next = interrupted_.begin()->first;
-            if (std::chrono::steady_clock::now() < next) {
-                changed_.wait_until(mutex_, next);
-                continue;
-            }
-            due = std::move(interrupted_.extract(interrupted_.begin()).mapped());
-        }
-        contain("checking a caller's pending signals", [&] { check(due); });
-    }
+    checks_.post([this, caller, watched] { check(caller, watched); }, kSignalCheckInterval);
 }
 
 }  // namespace cfsgate::gateway::fuse

@@ -7,15 +7,14 @@
 #include <cerrno>
 #include <chrono>
 #include <functional>
-#include <map>
 #include <memory>
-#include <thread>
 #include <unordered_map>
 #include <utility>
 
 #include <fuse3/fuse_lowlevel.h>
 
 #include "gateway/file_system/file_system.h"
+#include "store/base/chores.h"
 #include "store/base/contain.h"
 #include "store/base/mutex.h"
 
@@ -80,9 +79,7 @@ using ReplyPtr = std::shared_ptr<Reply>;
 /// Owns the thread "fuse-interrupts", which does all reading of /proc. Threads: any.
 class Interrupts {
 public:
-    Interrupts();
-    ~Interrupts() { stop(); }
-    void stop() CFSGATE_EXCLUDES(mutex_);
+    void stop() { checks_.stop(); }
 
     /// The request's reply, answered early if its caller gives up; `given_up` is called right before that.
     ReplyPtr watch(fuse_req_t request, std::function<void()> given_up = {})
@@ -90,26 +87,18 @@ public:
     std::uint64_t count() const { return count_.load(std::memory_order_relaxed); }
 
 private:
-    struct Interrupted {
-        pid_t caller = 0;  ///< a thread ID
-        std::weak_ptr<Reply> reply;
-    };
     static void on_interrupt(fuse_req_t request, void* self) noexcept;
     void interrupted(fuse_req_t request) CFSGATE_EXCLUDES(mutex_);
-    void check(const Interrupted& request) CFSGATE_EXCLUDES(mutex_);
-    void run() CFSGATE_EXCLUDES(mutex_);
+    /// `caller`: a thread ID.
+    void check(pid_t caller, const std::weak_ptr<Reply>& watched);
     void sweep() CFSGATE_REQUIRES(mutex_);
 
     Mutex mutex_;
-    CondVar changed_;
     std::unordered_map<fuse_req_t, std::weak_ptr<Reply>> watched_ CFSGATE_GUARDED_BY(mutex_);
     std::size_t sweep_at_ CFSGATE_GUARDED_BY(mutex_) = 256;
-    /// By the time of the next check.
-    std::multimap<std::chrono::steady_clock::time_point, Interrupted> interrupted_
-        CFSGATE_GUARDED_BY(mutex_);
-    bool stopping_ CFSGATE_GUARDED_BY(mutex_) = false;
     std::atomic<std::uint64_t> count_{0};
-    std::thread thread_;
+    Chores checks_{"fuse-interrupts",
+                   "checking a caller's pending signals"};  ///< last, so it stops first
 };
 
 }  // namespace cfsgate::gateway::fuse

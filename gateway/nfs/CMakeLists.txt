@@ -66,7 +66,6 @@ target_link_libraries(cfsgate_net PUBLIC cfsgate_gateway cfsgate_nfs_base)
 # The server: transport, procedures, duplicate requests.
 add_library(cfsgate_nfs STATIC
   nfs/adapter.cc
-  nfs/chores.cc
   nfs/connection.cc
   nfs/file_handle.cc
   nfs/handle_generations.cc

@@ -15,11 +15,11 @@
 
 #include "gateway/file_system/file_system.h"
 #include "gateway/file_system/lock_table.h"
-#include "gateway/nfs/chores.h"
 #include "gateway/nfs/lock_clients.h"
 #include "gateway/nfs/lock_manager_options.h"
 #include "gateway/nfs/rpc_client.h"
 #include "gateway/nfs/xdr_types.h"
+#include "store/base/chores.h"
 #include "store/base/log.h"
 #include "store/base/mutex.h"
 
@@ -160,7 +160,7 @@ private:
     std::int32_t state_ CFSGATE_GUARDED_BY(mutex_) = 1;
     std::chrono::steady_clock::time_point grace_end_ CFSGATE_GUARDED_BY(mutex_);
     bool registered_ = false;  ///< on the chores' thread, and after it
-    Chores chores_;
+    Chores chores_{"nlm-callbacks", "calling a client's lock manager"};
 };
 
 }  // namespace cfsgate::gateway::nfs

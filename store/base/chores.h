@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// Work that waits for other hosts, on a thread of its own.
+// Delayed work on a thread of its own.
 #pragma once
 
 #include <chrono>
@@ -9,13 +9,14 @@
 
 #include "store/base/mutex.h"
 
-namespace cfsgate::gateway::nfs {
+namespace cfsgate {
 
-/// One after the other, each when it is due. A chore has a deadline of its own, of a few seconds.
-/// Owns the thread "nlm-callbacks". Threads: any.
+/// Runs chores one at a time, each when it is due. A chore must not block for more than a few seconds.
+/// Threads: any.
 class Chores {
 public:
-    Chores();
+    /// `name`: the thread's, at most 15 characters. `what`: for the log, if a chore throws.
+    Chores(const char* name, const char* what);
     ~Chores() { stop(); }
     Chores(const Chores&) = delete;
     Chores& operator=(const Chores&) = delete;
@@ -26,7 +27,7 @@ public:
     void stop() CFSGATE_EXCLUDES(mutex_);
 
 private:
-    void run() CFSGATE_EXCLUDES(mutex_);
+    void run(const char* what) CFSGATE_EXCLUDES(mutex_);
 
     Mutex mutex_;
     CondVar changed_;
@@ -36,4 +37,4 @@ private:
     std::thread thread_;
 };
 
-}  // namespace cfsgate::gateway::nfs
+}  // namespace cfsgate

@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "gateway/nfs/chores.h"
+#include "store/base/chores.h"
 
 #include <pthread.h>
 
 #include "store/base/contain.h"
 
-namespace cfsgate::gateway::nfs {
+namespace cfsgate {
 
-Chores::Chores() {
-    thread_ = std::thread([this] { run(); });
-    ::pthread_setname_np(thread_.native_handle(), "nlm-callbacks");
+Chores::Chores(const char* name, const char* what) {
+    thread_ = std::thread([this, what] { run(what); });
+    ::pthread_setname_np(thread_.native_handle(), name);
 }
 
 void Chores::stop() {
@@ -29,7 +29,7 @@ void Chores::post(std::function<void()> chore, std::chrono::milliseconds in) {
     changed_.notify_one();
 }
 
-void Chores::run() {
+void Chores::run(const char* what) {
     while (true) {
         std::function<void()> chore;
         {
@@ -45,8 +45,8 @@ void Chores::run() {
             chore = std::move(first->second);
             due_.erase(first);
         }
-        contain("calling a client's lock manager", chore);
+        contain(what, chore);
     }
 }
 
-}  // namespace cfsgate::gateway::nfs
+}  // namespace cfsgate
