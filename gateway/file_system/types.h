@@ -2,6 +2,7 @@
 // The questions of doors to the façade, and its answers: plain values.
 #pragma once
 
+#include <sys/stat.h>
 #include <sys/types.h>
 
 #include <cstdint>
@@ -50,6 +51,12 @@ struct Caller {
 };
 
 enum class FileKind : std::uint8_t { Directory, File, Symlink };
+
+/// The file type bits of st_mode.
+constexpr mode_t type_bits(FileKind kind) {
+    if (kind == FileKind::Directory) return S_IFDIR;
+    return kind == FileKind::Symlink ? S_IFLNK : S_IFREG;
+}
 
 struct Attributes {
     FileId id;

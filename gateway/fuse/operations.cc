@@ -254,9 +254,7 @@ public:
         } else {
             struct stat info{};
             info.st_ino = entry.id.value();
-            info.st_mode = entry.kind == FileKind::Directory ? S_IFDIR
-                           : entry.kind == FileKind::Symlink ? S_IFLNK
-                                                             : S_IFREG;
+            info.st_mode = type_bits(entry.kind);
             needed = fuse_add_direntry(request_, at, room, name.c_str(), &info, next);
         }
         if (needed > room) return false;

@@ -40,10 +40,7 @@ Caller caller_of(fuse_req_t request) {
 struct stat to_stat(const Attributes& attributes) {
     struct stat out{};
     out.st_ino = attributes.id.value();
-    const mode_t kind = attributes.kind == FileKind::Directory ? S_IFDIR
-                        : attributes.kind == FileKind::Symlink ? S_IFLNK
-                                                               : S_IFREG;
-    out.st_mode = kind | attributes.mode;
+    out.st_mode = type_bits(attributes.kind) | attributes.mode;
     out.st_nlink = attributes.nlink;
     out.st_gid = attributes.gid;
     out.st_size = static_cast<off_t>(attributes.size);

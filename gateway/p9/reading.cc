@@ -21,15 +21,6 @@ constexpr std::uint32_t kMagic = 0x01021997;  ///< of 9P, for statfs(2)
 constexpr std::uint32_t kReadOverheadBytes = 24;
 constexpr unsigned kReadRepeatsMax = 8;
 
-mode_t type_bits(FileKind kind) {
-    switch (kind) {
-        case FileKind::Directory: return S_IFDIR;
-        case FileKind::Symlink: return S_IFLNK;
-        case FileKind::File: return S_IFREG;
-    }
-    return S_IFREG;
-}
-
 Result<Attributes> attributes_of(Session& session, const Fid& fid) {
     auto found = session.files().attributes(fid.caller(), fid.id);
     // A removed file answers as long as it is open.
