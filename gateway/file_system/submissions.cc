@@ -291,16 +291,8 @@ Result<Submission> Submissions::write(const Caller& caller, FileId id, std::uint
 }
 
 Result<Submission> Submissions::resize(const Caller& caller, FileId id, std::uint64_t size) const {
-    const auto view = CFSGATE_TRY(store_.read());
-    const Inode inode = CFSGATE_TRY(entries_.living_file(caller, *view, id));
-    CFSGATE_TRY(access_.may_change(caller));
-    if (size > limits::kFileBytesMax) return fail(Errno::FileTooBig);
-    const std::string path = CFSGATE_TRY(view->path_of(inode.number));
-    CFSGATE_TRY(AccessRules::check_protected(path));
-    Submission submission;
-    submission.operation = truncation(path, size);
-    submission.entry = inode.number;
-    submission.check = room_for_write(inode.number);
+    Submission submission = CFSGATE_TRY(write(caller, id, size, {}));
+    std::get<WriteFile>(submission.operation).truncate = true;
     return submission;
 }
 
