@@ -4,24 +4,18 @@
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 
-#include <cerrno>
-
+#include "gateway/net/listening_socket.h"
 #include "gateway/net/own_address.h"
 
 namespace cfsgate::gateway {
 namespace {
 
-Status set_option(int socket, int level, int name, int value) {
-    if (::setsockopt(socket, level, name, &value, sizeof(value)) == 0) return {};
-    return fail_posix(errno, "setsockopt");
-}
-
 /// A peer that vanished without a word is found out within about two minutes.
 Status keep_alive(int socket) {
-    CFSGATE_TRY(set_option(socket, SOL_SOCKET, SO_KEEPALIVE, 1));
-    CFSGATE_TRY(set_option(socket, IPPROTO_TCP, TCP_KEEPIDLE, 60));
-    CFSGATE_TRY(set_option(socket, IPPROTO_TCP, TCP_KEEPINTVL, 10));
-    return set_option(socket, IPPROTO_TCP, TCP_KEEPCNT, 6);
+    CFSGATE_TRY(set_socket_option(socket, SOL_SOCKET, SO_KEEPALIVE, 1));
+    CFSGATE_TRY(set_socket_option(socket, IPPROTO_TCP, TCP_KEEPIDLE, 60));
+    CFSGATE_TRY(set_socket_option(socket, IPPROTO_TCP, TCP_KEEPINTVL, 10));
+    return set_socket_option(socket, IPPROTO_TCP, TCP_KEEPCNT, 6);
 }
 
 }  // namespace
@@ -54,7 +48,7 @@ Result<Doorman::Visitor> Doorman::admit(int socket) {
         return fail(peer.error().code,
                     "connection from " + from.to_string() + " refused: " + peer.error().detail);
     }
-    CFSGATE_TRY(set_option(socket, IPPROTO_TCP, TCP_NODELAY, 1));
+    CFSGATE_TRY(set_socket_option(socket, IPPROTO_TCP, TCP_NODELAY, 1));
     CFSGATE_TRY(keep_alive(socket));
     return Visitor{from, std::move(*peer)};
 }

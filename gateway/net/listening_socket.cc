@@ -56,13 +56,12 @@ Status remove_stale(const std::string& path, const sockaddr_un& address) {
     return {};
 }
 
-Status switch_on(const UniqueFd& socket, int level, int option) {
-    const int on = 1;
-    if (::setsockopt(socket.get(), level, option, &on, sizeof(on)) == 0) return {};
+}  // namespace
+
+Status set_socket_option(int socket, int level, int name, int value) {
+    if (::setsockopt(socket, level, name, &value, sizeof(value)) == 0) return {};
     return fail_posix(errno, "setsockopt");
 }
-
-}  // namespace
 
 Result<UniqueFd> listen_at(const std::string& path, mode_t mode) {
     const sockaddr_un address = CFSGATE_TRY(to_address(path));
@@ -83,9 +82,11 @@ Result<UniqueFd> listen_at(const SocketAddress& address, NotYet missing) {
     const sockaddr_storage raw = address.to_sockaddr(size);
     UniqueFd socket = new_socket(raw.ss_family);
     if (!socket.valid()) return fail_posix(errno, "socket");
-    CFSGATE_TRY(switch_on(socket, SOL_SOCKET, SO_REUSEADDR));
-    if (raw.ss_family == AF_INET6) CFSGATE_TRY(switch_on(socket, IPPROTO_IPV6, IPV6_V6ONLY));
-    if (missing == NotYet::Allow) CFSGATE_TRY(switch_on(socket, IPPROTO_IP, IP_FREEBIND));
+    CFSGATE_TRY(set_socket_option(socket.get(), SOL_SOCKET, SO_REUSEADDR, 1));
+    if (raw.ss_family == AF_INET6)
+        CFSGATE_TRY(set_socket_option(socket.get(), IPPROTO_IPV6, IPV6_V6ONLY, 1));
+    if (missing == NotYet::Allow)
+        CFSGATE_TRY(set_socket_option(socket.get(), IPPROTO_IP, IP_FREEBIND, 1));
     const auto* const generic_address =
         static_cast<const sockaddr*>(static_cast<const void*>(&raw));
     if (::bind(socket.get(), generic_address, size) != 0) return fail_posix(errno, "bind");

@@ -13,6 +13,9 @@
 
 namespace cfsgate::gateway {
 
+/// setsockopt() for an integer option.
+Status set_socket_option(int socket, int level, int name, int value);
+
 /// A UNIX socket. One that nobody serves any more is replaced.
 /// Errors: Busy where a daemon answers there, Exists where the path is another file, NameTooLong, what the
 ///         system says.

@@ -9,6 +9,7 @@
 #include <array>
 #include <cerrno>
 
+#include "gateway/net/listening_socket.h"
 #include "gateway/nfs/lock_manager.h"
 
 namespace cfsgate::gateway::nfs {
@@ -19,11 +20,6 @@ using std::chrono::seconds;
 constexpr int kDatagramsAtOnce = 64;
 constexpr std::size_t kDatagramBytes = 64U << 10;
 constexpr seconds kClientsPatience{2};
-
-bool keep_to_ipv6(int socket) {
-    const int on = 1;
-    return ::setsockopt(socket, IPPROTO_IPV6, IPV6_V6ONLY, &on, sizeof(on)) == 0;
-}
 
 /// Many hosts have no IPv6: the kernel lacks the family, or the loopback device the address.
 bool can_listen_at(const IpAddress& ip) {
@@ -104,7 +100,8 @@ void Server::Loop::listen_for_datagrams(const SocketAddress& address) {
     const sockaddr_storage raw = address.to_sockaddr(size);
     UniqueFd fd(::socket(raw.ss_family, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
     const bool bound =
-        fd.valid() && (raw.ss_family == AF_INET || keep_to_ipv6(fd.get())) &&
+        fd.valid() &&
+        (raw.ss_family == AF_INET || set_socket_option(fd.get(), IPPROTO_IPV6, IPV6_V6ONLY, 1)) &&
         ::bind(fd.get(), reinterpret_cast<const sockaddr*>(&raw), size) == 0 &&
         watch_also(fd.get(), [this, socket = fd.get()] { answer_datagrams(socket); });
     if (!bound) {
