@@ -196,7 +196,10 @@ void ClusterNode::consider_quorum() {
 void ClusterNode::before_message() { ports_.take_quorum_notices(); }
 
 void ClusterNode::view_changed() {
-    const std::vector<NodeId> present = configuration_.members();
+    // Not members(), which omits a new node until corosync has also reported the new ring.
+    std::vector<NodeId> present;
+    for (const Member& member : configuration_.machine()->view().members())
+        present.push_back(member.node);
     log_missing(present, logged_members_, corosync_config_, "joined", log_);
     log_missing(logged_members_, present, corosync_config_, "left", log_);
     logged_members_ = present;

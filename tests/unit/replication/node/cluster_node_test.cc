@@ -1,12 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "replication/node/cluster_node.h"
 
+#include <spdlog/logger.h>
+#include <spdlog/sinks/ostream_sink.h>
+
 #include <algorithm>
 #include <chrono>
 #include <deque>
 #include <functional>
 #include <memory>
 #include <optional>
+#include <sstream>
 #include <string>
 #include <utility>
 #include <vector>
@@ -23,13 +27,16 @@ using Events = std::deque<std::function<void()>>;
 /// What the group does: the node is its only member.
 struct Wire {
     Events arrived;
+    decltype(GroupEvents::on_view) on_view;
     bool blocked = false;  ///< takes no message now
     bool cut = false;      ///< corosync is not there
 };
 
 class LoneGroup final : public GroupConnection {
 public:
-    LoneGroup(Wire& wire, GroupEvents events) : wire_(wire), events_(std::move(events)) {}
+    LoneGroup(Wire& wire, GroupEvents events) : wire_(wire), events_(std::move(events)) {
+        wire_.on_view = events_.on_view;
+    }
     ~LoneGroup() override { wire_.arrived.clear(); }
 
     int descriptor() const override { return -1; }
@@ -67,7 +74,9 @@ protected:
         options.ack = ack;
         options.clock = [] { return 1700000000U; };
         NodePorts& ports = *this;
-        node.emplace(*store, options, ports, null_logger());
+        const auto sink = std::make_shared<spdlog::sinks::ostream_sink_mt>(logged);
+        node.emplace(*store, options, ports,
+                     std::make_shared<Log>(std::make_shared<spdlog::logger>("test", sink)));
         ClusterConfig config;
         for (const std::uint32_t id : {1U, 2U, 3U}) config.nodes.push_back({NodeId(id), 1, "", {}});
         node->on_config(std::move(config));
@@ -129,6 +138,7 @@ protected:
     std::optional<Votes> known_votes;
     std::optional<Errno> answer;
     std::size_t handed_over = 0;
+    std::ostringstream logged;
     std::optional<ClusterNode> node;
 };
 
@@ -188,6 +198,17 @@ TEST_F(ClusterNodeTest, NewVotesCountWithoutANoticeWhereTheDaemonsVotesDo) {
     known_votes->needed = 2;
     for (int second = 0; second < 11; ++second) tick();
     EXPECT_FALSE(node->quorate());
+}
+
+TEST_F(ClusterNodeTest, LogsAMemberWhoseViewArrivesBeforeItsRing) {
+    start();
+    tick();  // the group learns the ring of one node
+    const Member self{NodeId(1), 7};
+    wire.on_view({self, {NodeId(2), 8}}, true, {});
+    node->on_quorum(true, {NodeId(1), NodeId(2)});
+    EXPECT_NE(logged.str().find("node 2 () joined"), std::string::npos) << logged.str();
+    wire.on_view({self}, false, {});
+    EXPECT_NE(logged.str().find("node 2 () left"), std::string::npos) << logged.str();
 }
 
 /// With lms, the QDevice has one vote less than there are nodes.
