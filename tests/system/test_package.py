@@ -595,9 +595,18 @@ def read_error(host, path, seconds):
     return message[0]
 
 
+def keep_in_use(host, place):
+    """Returns a path to this mount that also works once it is detached."""
+    # Not WorkingDirectory=, with which systemd stops the process before the mount unit.
+    host(f"systemd-run --unit holder env --chdir={place} sleep infinity")
+    path = f"/proc/{host.main_pid('holder')}/cwd"
+    cfs.wait_for(lambda: host(f"readlink {path}") == place, "the mount is in use", 60)
+    return path
+
+
 def test_nfs_calls_fail_while_systemd_retries_a_failing_start(host):
     mount_both_over_nfs(host)
-    host("systemd-run --unit holder --working-directory=/srv/pve sleep infinity")
+    held = keep_in_use(host, "/srv/pve")
     assert host.fails(f"chmod o+w {STATE}; systemctl restart cfsgated")
     assert "Input/output error" in read_error(host, "/etc/pve/state", 55)
     read_error(host, "/srv/pve/state", 15)
@@ -612,7 +621,7 @@ def test_nfs_calls_fail_while_systemd_retries_a_failing_start(host):
                  "a long backoff", 60, every=0.5)
     host("systemctl stop cfsgated")
     assert [host.mounted(place) for place in NFS_PLACES] == ["", ""]
-    read_error(host, f"/proc/{host.main_pid('holder')}/cwd/state", 30)
+    assert "Input/output error" in read_error(host, f"{held}/state", 30)
     host(f"chmod o-w {STATE}; systemctl start cfsgated")
     host.await_state("srv-pve.mount", "active")
     assert host("cat /etc/pve/state /srv/pve/state") == "kept\nkept"
@@ -628,6 +637,40 @@ def test_nfs_calls_fail_while_the_daemon_cannot_be_loaded(host):
     host(f"mv /root/library {library}")
     host.await_state("cfsgated", "active")
     assert host("cat /etc/pve/state /srv/pve/state") == "kept\nkept"
+
+
+@pytest.mark.parametrize("place", NFS_PLACES)
+def test_local_mode_starts_by_hand_after_a_failed_start(host, place):
+    """Proxmox VE's recovery procedures stop only pve-cluster and corosync before `pmxcfs -l`."""
+    def repair_in_local_mode(text):
+        assert "Input/output error" in read_error(host, f"{held}/state", 60)
+        assert host.state("cfsgate-refuse-nfs") == "active"
+        host(f"pmxcfs -l; echo {text} >/etc/pve/state")
+        assert host.mounted() == ("nfs" if place == "/etc/pve" else "fuse")
+        host.await_state("cfsgate-refuse-nfs", "inactive")
+        assert host(f"timeout -s KILL 60 cat {held}/state") == text
+        host("kill $(cat /run/pve-cluster.pid); systemctl start pve-cluster")
+        await_mount()
+        assert host(f"cat {place}/state") == text
+
+    def await_mount():
+        cfs.wait_for(lambda: host.mounted(place) == "nfs", f"{place} is mounted", 60, every=0.5)
+
+    mount_over_nfs(host, place)
+    host(f"{APT} /host/cfsgate-pmxcfs.deb; echo first >/etc/pve/state")
+    await_mount()
+    held = keep_in_use(host, place)  # so that cfsgate-refuse-nfs.service stays on the port
+
+    # systemd does not retry this failure.
+    host("sed -i '1i durability = typo' /etc/cfsgate/cfsgate.conf")
+    assert host.fails("systemctl restart pve-cluster")
+    host("sed -i 1d /etc/cfsgate/cfsgate.conf")
+    repair_in_local_mode("second")
+
+    # It retries this one until the unit is stopped.
+    assert host.fails(f"chmod o+w {STATE}; systemctl restart pve-cluster")
+    host(f"systemctl stop pve-cluster; chmod o-w {STATE}")
+    repair_in_local_mode("third")
 
 
 def test_a_reinstallation_warns_of_hidden_files_and_starts_enabled_mirrors(host):
