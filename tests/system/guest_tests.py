@@ -111,7 +111,7 @@ class Run:
         items = items[items.index(first):]
         self.config = config
         self.kernel = guest.Guest(seconds=sum(map(seconds_of, items)) + START_SECONDS_MAX,
-                                  see=[path for path in [os.environ.get("CFSGATE_SUITES")] if path],
+                                  see=third_party_directories(),
                                   **first.get_closest_marker("guest").kwargs)
         self.kernel.start()
         environment = {name: value for name, value in os.environ.items()
@@ -131,6 +131,13 @@ class Run:
         if isinstance(report.longrepr, list):  # of a skipped test; JSON has no tuples
             report.longrepr = tuple(report.longrepr)
         return report
+
+
+def third_party_directories():
+    """They may be in a directory that the guest replaces, such as /tmp."""
+    paths = (os.environ.get("CFSGATE_SUITES"), os.environ.get("CFSGATE_PEER_ROOT"),
+             os.path.dirname(os.environ.get("CFSGATE_PEER", "")))
+    return [path for path in paths if path]
 
 
 def seconds_of(item):

@@ -58,6 +58,9 @@ class PveNode(cluster_lab.Node):
                          120, f"{self.name} has booted", every=0.1)
         assert self.on(), self.log("system")
         self.cluster.plug_in(self)
+        if self.number in self.cluster.nfs_nodes:
+            self.sh("umount /dev/fuse; mkdir -p /etc/cfsgate; cat >/etc/cfsgate/cfsgate.conf",
+                    input="mount-type = nfs\n")
         self.sh("systemctl start ssh" if self.number == cluster_lab.QNETD else
                 "systemctl start ssh rrdcached qmeventd pve-cluster")
 
@@ -101,12 +104,15 @@ class PveNode(cluster_lab.Node):
 class PveCluster(cluster.Cluster):
     """`daemon` is "pmxcfs", "cfsgate", or "shadow" for pmxcfs with cfsgate in shadow mode.
 
-    With `qdevice`, there is also a host for QNetd.
+    With `qdevice`, there is also a host for QNetd. The nodes with the numbers in `nfs_nodes` have
+    `mount-type = nfs` and no FUSE, so the kernel needs an NFS client. `totem` has further lines
+    for that section of corosync.conf.
     """
 
-    def __init__(self, daemon, count, qdevice=False):
-        super().__init__(count, agents=False, qdevice=qdevice)
+    def __init__(self, daemon, count, qdevice=False, nfs_nodes=(), totem=""):
+        super().__init__(count, agents=False, qdevice=qdevice, totem=totem)
         self.daemon = daemon
+        self.nfs_nodes = nfs_nodes
         self.all = {number: PveNode(self, number) for number in self.all}
         self.guests = set()
         self.may_run_twice = set()  # while the scenario runs, but not at its end
@@ -138,6 +144,12 @@ class PveCluster(cluster.Cluster):
         """Creates the cluster with pvecm, and adds the storage "shared"."""
         first, *others = self.nodes
         first.sh(f"pvecm updatecerts --silent; pvecm create lab --link0 {first.address}")
+        if self.options["totem"]:
+            self.wait_writable([first])
+            text = first.read("corosync.conf").replace(
+                "config_version: 1\n", "config_version: 2\n" + self.options["totem"])
+            first.sh("cd /etc/pve; cat >corosync.conf.new; mv corosync.conf.new corosync.conf",
+                     input=text)
         for node in others:
             self.wait_writable([first])
             self.authorize(node, first)

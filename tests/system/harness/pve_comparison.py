@@ -72,9 +72,9 @@ def current_problems(pve):
     return problems
 
 
-def run(scenario, daemon, count, qdevice):
+def run(scenario, daemon, count, **options):
     """Returns the problems that the scenario recorded, and those that outlast it."""
-    with PveCluster(daemon, count, qdevice) as pve:
+    with PveCluster(daemon, count, **options) as pve:
         pve.form()
         scenario(pve)
         with contextlib.suppress(cluster.LabError):  # the result below names what remains
@@ -87,7 +87,7 @@ def run(scenario, daemon, count, qdevice):
 
 def compare(scenario, count=3, qdevice=False, candidate="cfsgate"):
     """Runs `scenario(pve)` on both daemons at once. Each of its steps must succeed on both."""
-    baseline, ours = in_parallel(lambda daemon: run(scenario, daemon, count, qdevice),
+    baseline, ours = in_parallel(lambda daemon: run(scenario, daemon, count, qdevice=qdevice),
                                  ["pmxcfs", candidate])
     if ours - baseline:
         raise EndsWorse(f"only on {candidate}: {sorted(ours - baseline)}; "
