@@ -168,9 +168,11 @@ Status TreeFiles::remove_all(const std::string& path) const {
             CFSGATE_TRY(remove_all(inside));
             continue;
         }
-        // remove_file() would list the directory again for every guest.
-        std::string content = CFSGATE_TRY(access_->get(inside));
-        CFSGATE_TRY(access_->remove({inside, std::move(content), is_locked_}));
+        // remove_file() lists the directory again, so it is only for a file that may have vanished.
+        const auto content = access_->get(inside);
+        const Status removed =
+            content ? access_->remove({inside, *content, is_locked_}) : remove_file(inside);
+        CFSGATE_TRY(removed);
     }
     return access_->remove_directory(path);
 }
