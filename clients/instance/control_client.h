@@ -57,14 +57,4 @@ int finish_output();
 /// Prints the base64 `data` of a response about `path`. Returns the exit code.
 int print_content(const std::string& data, const std::string& path);
 
-/// ask(), then prints the error, or with --json the response. Nothing is returned in the first case,
-/// with the exit code in `code`.
-template <class Request>
-std::optional<nlohmann::json> ask_and_report(const Arguments& arguments, const Request& request,
-                                             int& code) {
-    Answer answer = ask(arguments.control, request);
-    code = report(arguments, answer);
-    return std::move(answer.response);
-}
-
 }  // namespace cfsgate::clients
