@@ -134,7 +134,8 @@ add_library(cfsgate_client_parts STATIC
   diagnosis/doctor_checks.cc
   diagnosis/hidden_files.cc
   diagnosis/host_findings.cc
-  diagnosis/ssh_record.cc
+  diagnosis/next_start.cc
+  diagnosis/probes.cc
   git/commits.cc
   git/outcomes.cc
   git/repository.cc

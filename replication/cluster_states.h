@@ -3,6 +3,7 @@
 // their keys are part of the control socket's protocol (gateway/api/responses.h).
 #pragma once
 
+#include <bitset>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -103,8 +104,28 @@ struct NodeStatus {
     // The daemon adds the rest.
     bool stays_out = false;  ///< it is online, but its state and the cluster's differ
     std::optional<std::string> version = {};  ///< of its daemon, if that is online and publishes it
+    bool may_be_off = false;  ///< offline, marked as such, and none of its HA guests should run
 
-    CFSGATE_FIELDS(id, name, votes, addresses, online, offline_since, ip, stays_out, version);
+    CFSGATE_FIELDS(id, name, votes, addresses, online, offline_since, ip, stays_out, version,
+                   may_be_off);
+};
+
+/// One of corosync's counters of network faults.
+struct NetworkCounter {
+    std::uint64_t total = 0;  ///< since corosync started
+    /// In how many of the last 60 readings it rose. A burst counts once, and a lasting fault often.
+    std::uint32_t recent = 0;
+    std::optional<std::bitset<60>> rises = {};  ///< not sent; empty if the last reading has failed
+
+    friend bool operator==(const NetworkCounter&, const NetworkCounter&) = default;
+    CFSGATE_FIELDS(total, recent);
+};
+
+struct RingCounters {
+    NetworkCounter retransmits;
+    NetworkCounter lost_tokens;
+
+    CFSGATE_FIELDS(retransmits, lost_tokens);
 };
 
 struct LinkState {
@@ -114,9 +135,10 @@ struct LinkState {
     /// Down in this reading and the previous one, while another link to the node was up. The links
     /// of a node that starts do not all connect at the same moment.
     bool failed = false;
+    NetworkCounter flaps = {};
 
     friend bool operator==(const LinkState&, const LinkState&) = default;
-    CFSGATE_FIELDS(node, link, connected, failed);
+    CFSGATE_FIELDS(node, link, connected, failed, flaps);
 };
 
 /// As this node's corosync counts them.
@@ -127,13 +149,14 @@ struct Votes {
     std::optional<std::string> device;         ///< the QDevice's name
     std::optional<QDeviceFlags> device_flags;  ///< empty if no QDevice is registered
     bool last_man_standing = false;            ///< corosync lowers `expected` when nodes fail
-    std::uint32_t device_votes = 0;            ///< not sent
+    std::uint32_t device_votes = 0;            ///< 0 if no QDevice is registered
     std::uint32_t own = 0;                     ///< of this node; not sent
     bool quorate = false;                      ///< not sent
     /// By corosync.conf, without the QDevice. The daemon adds it.
     std::optional<std::uint32_t> configured = {};
 
-    CFSGATE_FIELDS(expected, configured, total, needed, device, device_flags, last_man_standing);
+    CFSGATE_FIELDS(expected, configured, total, needed, device, device_flags, last_man_standing,
+                   device_votes);
 };
 
 /// One group, as this node sees it.

@@ -174,6 +174,7 @@ std::variant<Arguments, EarlyExit> parse(const Command& command, const Texts& wo
     arguments.config = arguments.text(kConfig);
     arguments.pid_file = arguments.text(kPidFile);
     arguments.json = arguments.has(kJson);
+    arguments.command = command.name;
     if (values.count("operand") > 0) arguments.operands = values["operand"].as<Texts>();
     return arguments;
 }

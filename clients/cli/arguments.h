@@ -45,6 +45,9 @@ public:
     bool json = false;
     /// Set by select_instance(): if no daemon responds, queries may read `state` itself.
     bool may_read_files = false;
+    /// Set by select_instance(): the daemon has not responded in time, and is not queried again.
+    bool is_daemon_silent = false;
+    std::string command;  ///< its name
     std::vector<std::string> operands;
 
     /// Whether a switch is set, or an option has a value that is not empty.
@@ -96,6 +99,7 @@ enum class InShadow : std::uint8_t {
 struct InstanceUse {
     Reach reach = Reach::Host;
     InShadow in_shadow = InShadow::Refused;
+    bool gives_up = false;  ///< it reports a frozen daemon instead of waiting for it
 };
 
 /// The sections of help, in its order. Hidden is for commands that other programs run, or that exist

@@ -20,7 +20,8 @@
 #include "clients/diagnosis/doctor_checks.h"
 #include "clients/diagnosis/hidden_files.h"
 #include "clients/diagnosis/host_findings.h"
-#include "clients/diagnosis/ssh_record.h"
+#include "clients/diagnosis/next_start.h"
+#include "clients/diagnosis/probes.h"
 #include "clients/host/corosync_settings.h"
 #include "clients/host/host_names.h"
 #include "clients/instance/control_client.h"
@@ -28,7 +29,9 @@
 #include "clients/nfs/port_conflict.h"
 #include "clients/terminal/json_fields.h"
 #include "clients/terminal/output.h"
+#include "gateway/health/host_record.h"
 #include "store/base/base64.h"
+#include "store/base/display.h"
 #include "store/base/files.h"
 #include "store/base/process.h"
 #include "store/model/corosync_conf.h"
@@ -42,7 +45,6 @@ using nlohmann::json;
 
 constexpr std::size_t kFingerprintDigits = 16;
 constexpr std::size_t kKeyBytesMax = 4096;
-constexpr std::size_t kSocketTableMax = 16UL << 20;
 
 Result<KeyFile> read_key(const std::string& path) {
     struct stat found{};
@@ -71,7 +73,7 @@ public:
             found_.push_back(check_node_name(name_, resolve(name_)));
             look_at_corosync();
             found_.push_back(check_clock(clock()));
-            if (cluster() != nullptr && !cluster()->is_removed()) look_at_ssh(*status_, *cluster());
+            if (cluster() != nullptr && !cluster()->is_removed()) look_at_ssh(*cluster());
         } else {
             found_.push_back(
                 {Level::Ok, "cluster", "standalone node; cluster checks do not apply"});
@@ -119,7 +121,19 @@ private:
                 found_.push_back(to_diagnosis(finding.check, finding));
             return;
         }
+        const bool is_on_host = is_on_host_of(arguments_.control, *status_);
+        // find_own_problems() reports a start check that has failed.
+        const auto start =
+            is_on_host ? check_next_start(arguments_.control, *status_, true) : std::nullopt;
+        if (start && start->empty())
+            found_.push_back({Level::Ok, kServiceCheck, "the next start passes its checks"});
+        found_.push_back(is_on_host
+                             ? Diagnosis{Level::Ok, kServiceCheck, "all probes have passed"}
+                             : Diagnosis{Level::NotChecked, kServiceCheck,
+                                         "cannot probe it from another container or a sandbox"});
         health::Findings findings = find_own_problems(arguments_.control, *status_);
+        if (std::ranges::count(findings, kServiceCheck, &health::Finding::check) > 0)
+            std::erase_if(found_, [](const Diagnosis& one) { return one.check == kServiceCheck; });
         // These it has just checked itself, by the same rules.
         std::erase_if(findings, [&](const health::Finding& finding) {
             return std::ranges::count(found_, finding.id, &Diagnosis::id) > 0;
@@ -129,12 +143,15 @@ private:
     }
 
     void look_at_daemon() {
-        StatusAnswer answer = ask_status(arguments_.control);
+        StatusAnswer answer = ask_status(arguments_);
         if (!answer.status) {
-            found_.push_back({Level::Problem, "daemon",
-                              answer.error.text + ". If its start has failed, this shows why: "
-                                                  "journalctl -e -u cfsgated -u pve-cluster",
-                              "daemon-unreachable"});
+            found_.push_back(
+                {Level::Problem, "daemon",
+                 answer.error.text + (answer.error.name == kSilent
+                                          ? ""
+                                          : ". If its start has failed, this shows why: "
+                                            "journalctl -e -u cfsgated -u pve-cluster"),
+                 "daemon-unreachable"});
             return;
         }
         status_ = std::move(answer.status);
@@ -143,7 +160,7 @@ private:
                           "running, version " + status_->version + ", mode " +
                               std::string(identifier(status_->mode))});
         if (auto conflict = check_nfs_port(inspect_nfs_port(*status_))) found_.push_back(*conflict);
-        const Answer conf = ask(arguments_.control, requests::Get{"corosync.conf"});
+        const Answer conf = ask(arguments_.control, requests::Get{"corosync.conf"}, kAnswerTimeout);
         if (conf.error.name == "NotFound" && cluster() != nullptr) conf_in_tree_ = "";
         if (!conf.response) return;
         if (auto text = decode_base64(text_field(*conf.response, {"data"}))) {
@@ -159,8 +176,7 @@ private:
     }
 
     void look_at_corosync() {
-        const auto sockets = read_small_file("/proc/net/unix", kSocketTableMax);
-        const bool listens = sockets && corosync_listens(*sockets);
+        const bool listens = is_corosync_running();
         found_.push_back(check_corosync(listens, cluster() != nullptr && !cluster()->stays_out()
                                                      ? cluster()->configuration.state
                                                      : responses::GroupState::Unknown));
@@ -179,7 +195,7 @@ private:
             found_.push_back({Level::NotChecked, "corosync.conf",
                               "cannot compare " + path + ": the daemon has no corosync.conf in " +
                                   arguments_.mount});
-        } else {
+        } else if (!status_ || !status_->shadow) {  // pmxcfs has other rules for the copies
             found_.push_back(check_conf_copies(
                 path, *text, conf_in_tree_, tree_faults.empty() ? "" : tree_faults.front(),
                 status_ ? status_->service : std::nullopt, cluster()));
@@ -217,7 +233,7 @@ private:
         found_.push_back(check_timeouts(settings));
     }
 
-    void look_at_ssh(const responses::Status& status, const responses::Cluster& members) {
+    void look_at_ssh(const responses::Cluster& members) {
         const auto conf = parse_corosync_conf(conf_in_tree_.value_or(""));
         auto others = conf ? members_of(*conf) : std::vector<ListedNode>();
         std::erase_if(others, [&](const ListedNode& other) {
@@ -226,26 +242,29 @@ private:
         });
         // Proxmox VE needs SSH for migration. Elsewhere only some cluster commands do.
         const bool is_optional = !shares_authorized_keys();
-        std::vector<SshFailure> failures;
+        bool works = !others.empty();
         for (const MemberSshCheck& check : check_member_ssh(load_member_ssh(arguments_), others)) {
-            if (check.error.empty()) continue;
-            health::Finding finding =
-                health::problem("ssh-failed", "SSH to " + check.node + " fails: " + check.error,
-                                "To fix it, " + check.next_step);
-            if (is_optional) finding.severity = responses::Severity::Warning;
-            found_.push_back(to_diagnosis("SSH", finding));
-            failures.push_back({check.node, std::move(finding)});
-        }
-        if (failures.empty() && !others.empty()) {
-            found_.push_back({Level::Ok, "SSH", "root can log in to all online members"});
-        }
-        if (const Status saved = record_ssh_failures(arguments_.control, status, failures);
-            !saved) {
+            health::Findings failures;
+            if (!check.error.empty()) {
+                works = false;
+                health::Finding& failure = failures.emplace_back(
+                    health::problem("ssh-failed", "SSH to " + check.node + " fails: " + check.error,
+                                    "To fix it, " + check.next_step));
+                if (is_optional) failure.severity = responses::Severity::Warning;
+                found_.push_back(to_diagnosis("SSH", failure));
+                failure.summary += " (checked " + time_text(std::time(nullptr)) + ")";
+                health::set_remedy(failure, failure.remedy + ". To check again: `cfsgate doctor`");
+            }
+            const Status saved =
+                health::record_findings(arguments_.control, "ssh-" + check.node, failures,
+                                        std::to_string(members.config_version));
+            if (saved) continue;
             found_.push_back(
                 {Level::Warning, "SSH",
                  "cannot save the result for 'cfsgate status': " + saved.error().detail,
                  "ssh-result-unsaved"});
         }
+        if (works) found_.push_back({Level::Ok, "SSH", "root can log in to all online members"});
     }
 
     /// A change carries the time of the node that made it: the only trace of others' clocks here.
@@ -264,7 +283,7 @@ private:
     }
 
     void add_times(const std::string& directory, ClockState& clock) const {
-        const Answer answer = ask(arguments_.control, requests::Ls{directory});
+        const Answer answer = ask(arguments_.control, requests::Ls{directory}, kAnswerTimeout);
         if (!answer.response) return;
         for (const json& entry : list_field(*answer.response, {"entries"})) {
             const auto time =
@@ -328,7 +347,8 @@ const DeclaredCommand kDoctorCommand({
     .name = "doctor",
     .summary = "Diagnose problems with the daemon and corosync",
     .description =
-        "Reports the findings of cfsgate status. Also checks free disk space, files hidden under a "
+        "Reports the findings of cfsgate status. Also checks the next start, free disk space, "
+        "files hidden under a "
         "mount and, on a cluster member, "
         "name resolution, "
         "corosync.conf, the authkey, the clock and SSH to the other "
@@ -339,7 +359,7 @@ const DeclaredCommand kDoctorCommand({
     .options = change_options({kMend}),
     .run = run_doctor,
     .listed = {Section::Status, 2},
-    .use = {Reach::Daemon, InShadow::Refused},
+    .use = {.reach = Reach::Daemon, .in_shadow = InShadow::Allowed, .gives_up = true},
     .use_with = {{kMend, {Reach::Host, InShadow::Refused}}},
 });
 

@@ -74,7 +74,10 @@ nlohmann::json to_json(const health::Findings& findings, bool are_problems) {
 /// Fails if something is wrong, for scripts. Not with --json: there the answer says it, and a caller that
 /// has got one has got what it asked for.
 int run_status(const Arguments& arguments) {
-    StatusAnswer answer = ask_status(arguments.control, {.checksum = arguments.has(kChecksum)});
+    StatusAnswer answer = ask_status(arguments);
+    // A checksum can take longer than the timeout.
+    if (answer.status && arguments.has(kChecksum))
+        answer = ask_status(arguments.control, {.checksum = true});
     if (!answer.status) return report(answer.error);
     const responses::Status& status = *answer.status;
     const health::Findings own = find_own_problems(arguments.control, status);
@@ -102,7 +105,8 @@ const DeclaredCommand kStatusCommand({
     .name = "status",
     .summary = "Show the health of this node and its cluster",
     .description =
-        "Reports each problem with a remedy. Exits with 1 if there is a problem, except with "
+        "Probes the mounts, the IPC service and the state directory, and reports each problem with "
+        "a remedy. Exits with 1 if there is a problem, except with "
         "--json, which lists them under \"problems\". Warnings, and what other nodes report about "
         "themselves, do not affect the exit code. SSH "
         "failures are those found by the last \"cfsgate doctor\".",
@@ -110,7 +114,7 @@ const DeclaredCommand kStatusCommand({
     .options = {kAll, kChecksum},
     .run = run_status,
     .listed = {Section::Status, 1},
-    .use = {Reach::Socket, InShadow::Allowed},
+    .use = {.reach = Reach::Socket, .in_shadow = InShadow::Allowed, .gives_up = true},
 });
 
 }  // namespace cfsgate::clients

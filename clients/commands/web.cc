@@ -67,7 +67,7 @@ const DeclaredCommand kWebCommand({
     .run = run_web,
     .common = Common::Places,
     .listed = {Section::Status, 4},
-    .use = {Reach::Daemon, InShadow::Allowed},
+    .use = {.reach = Reach::Daemon, .in_shadow = InShadow::Allowed, .gives_up = true},
 });
 
 }  // namespace cfsgate::clients

@@ -43,6 +43,7 @@ constexpr std::array kCommands{
     Known{"cluster remove"},
     Known{"cluster qdevice-setup"},
     Known{"cluster qdevice-remove"},
+    Known{"confirm"},
     Known{"guests take"},
     Known{"log"},
     Known{"restore"},

@@ -124,7 +124,9 @@ private:
         note_use(read->asker);
         return start(
             [this, object = std::move(read->object)](const Tasks::Say&) -> json {
-                clients::Answer answer = clients::ask_encoded(control_, object);
+                const bool is_status = object.at("command") == requests::Status::kCommand;
+                clients::Answer answer = clients::ask_encoded(
+                    control_, object, is_status ? clients::kAnswerTimeout : seconds());
                 if (answer.response)
                     return response_for_page(control_, object, std::move(*answer.response));
                 return {{"ok", false}, {"error", answer.error.text}, {"code", answer.error.name}};

@@ -7,6 +7,7 @@
 #include "clients/host/host_names.h"
 #include "clients/terminal/cluster.h"
 #include "clients/terminal/output.h"
+#include "store/base/files.h"
 
 namespace cfsgate::clients {
 namespace {
@@ -153,6 +154,11 @@ bool corosync_listens(std::string_view sockets) {
         if (begins && (behind.empty() || behind == "\n" || behind == "@")) return true;
     }
     return false;
+}
+
+bool is_corosync_running() {
+    constexpr std::size_t kSocketTableMax = 16UL << 20;
+    return corosync_listens(read_small_file("/proc/net/unix", kSocketTableMax).value_or(""));
 }
 
 Diagnosis check_corosync(bool listens, responses::GroupState state) {

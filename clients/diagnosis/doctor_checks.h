@@ -55,6 +55,8 @@ Diagnosis check_space(const std::string& directory, const std::optional<store::D
 
 /// Whether corosync's sockets are in `sockets`, the text of /proc/net/unix.
 bool corosync_listens(std::string_view sockets);
+/// The same for this host.
+bool is_corosync_running();
 /// `state`: the daemon's state in the configuration group; Unknown if no daemon reports one.
 Diagnosis check_corosync(bool listens, responses::GroupState state);
 

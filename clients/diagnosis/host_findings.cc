@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <cstdint>
 #include <cstdio>
 #include <filesystem>
 #include <system_error>
@@ -11,10 +12,14 @@
 #include "clients/cluster/model/operation_record.h"
 #include "clients/cluster/node/lock.h"
 #include "clients/diagnosis/backup_record.h"
-#include "clients/diagnosis/ssh_record.h"
+#include "clients/diagnosis/doctor_checks.h"
+#include "clients/diagnosis/next_start.h"
+#include "clients/diagnosis/probes.h"
 #include "clients/git/outcomes.h"
+#include "clients/host/corosync_settings.h"
 #include "clients/mirror/progress.h"
 #include "gateway/health/host_record.h"
+#include "store/base/default_paths.h"
 #include "store/base/files.h"
 #include "store/base/process.h"
 #include "store/base/quoting.h"
@@ -33,23 +38,28 @@ health::Finding judge_operation_log(const std::string& path) {
                                "Cannot read " + path + ": " + record.error().detail,
                                "Delete it, then repeat the last cluster command");
     }
-    health::Finding finding =
-        health::warning("operation-unfinished",
-                        "A cluster command has not finished " + describe(*record) +
-                            (record->starts.empty() ? "" : "; HA services may be stopped"),
-                        "Repeat it on this node");
-    if (record->is_needed()) finding.severity = responses::Severity::Problem;
-    return finding;
+    const std::string repeat =
+        record->command.empty()
+            ? "Repeat it on this node"
+            : "Repeat `cfsgate " + record->command + "` on this node, with the same arguments";
+    return health::problem(
+        "operation-unfinished",
+        "A cluster command has not finished " + describe(*record) +
+            (record->starts.empty() ? "" : "; HA services may be stopped"),
+        repeat + (record->is_needed()
+                      ? ""
+                      : "; if you have finished or undone it by hand, delete " + path));
 }
 
 health::Finding judge_mirror(const mirror::MirrorStatus& mirror) {
     const std::string unit = "cfsgate-mirror@" + mirror.name;
     return health::problem(
         "mirror-behind", "The mirror " + mirror.name + " is behind: " + mirror.problem,
-        mirror.is_running ? "Find the cause with systemctl status " + unit +
-                                "; if it hangs: systemctl restart " + unit
-                          : "To start it: systemctl start " + unit +
-                                "; to delete its copy: cfsgate mirror --remove " + mirror.name);
+        mirror.is_running
+            ? "Find the cause with `systemctl status " + unit +
+                  "`; if it hangs: `systemctl restart " + unit + "`"
+            : "To start it: `systemctl start " + unit +
+                  "`; to delete its copy: `cfsgate mirror --remove " + mirror.name + "`");
 }
 
 bool serves_loopback(const responses::NfsServer& server) {
@@ -58,33 +68,42 @@ bool serves_loopback(const responses::NfsServer& server) {
     });
 }
 
-/// The mount units that are enabled with the daemon's service, but neither mounted nor about to be.
-void check_mount_units(const responses::Status& status, health::Report& report) {
+/// Reports the mount units that are enabled with the daemon's service, but neither mounted nor about to
+/// be. Returns the mount points of the active ones.
+std::vector<std::string> check_mount_units(const responses::Status& status,
+                                           health::Report& report) {
+    std::vector<std::string> active;
     std::error_code none_enabled;
     for (const auto& link : std::filesystem::directory_iterator(
              "/etc/systemd/system/" + *status.service + ".service.wants", none_enabled)) {
         if (link.path().extension() != ".mount") continue;
         const std::string unit = link.path().filename();
-        const auto shown =
-            read_program({"systemctl", "show", "--property=ActiveState,Job,Type,What", "--", unit},
-                         kSystemctlTimeout);
+        const auto shown = read_program(
+            {"systemctl", "show", "--property=ActiveState,Job,Type,What,Where", "--", unit},
+            kSystemctlTimeout);
         // Without an answer from systemd, nothing is known against the unit.
         const std::string state = shown ? "\n" + shown->output : "";
         const auto has = [&](const char* line) { return state.find(line) != std::string::npos; };
+        if (has("\nJob=\n") && has("\nActiveState=active\n") && has("\nWhere=") &&
+            status.nfs.stale_mounts.empty()) {
+            const std::string rest = state.substr(state.find('=', state.find("\nWhere=")) + 1);
+            active.push_back(rest.substr(0, rest.find('\n')));
+        }
         if (!has("\nJob=\n") || !(has("\nActiveState=inactive\n") || has("\nActiveState=failed\n")))
             continue;
         const bool is_export_off = (has("\nType=nfs\n") && !status.nfs.enabled) ||
                                    (has("\nType=9p\n") && !status.p9.enabled);
-        std::string remedy = "To mount it, run: systemctl start ";
+        std::string remedy = "To mount it, run: `systemctl start ";
         if (is_export_off) {
-            remedy = "Its export is off. To disable it, run: systemctl disable ";
+            remedy = "Its export is off. To disable it, run: `systemctl disable ";
         } else if (has("\nWhat=127.0.0.1:") && !serves_loopback(status.nfs)) {
             remedy = "Make the export available on 127.0.0.1 first; check nfs-listen. " + remedy;
         }
         report.add("exports",
                    health::warning("mount-unit-stopped", unit + " is enabled, but not mounted",
-                                   remedy + shell_quote(unit)));
+                                   remedy + shell_quote(unit) + "`"));
     }
+    return active;
 }
 
 bool has_unit_failed(const std::string& unit) {
@@ -106,28 +125,28 @@ void check_mirror_units(const std::vector<mirror::MirrorStatus>& known, health::
             continue;
         report.add("mirror",
                    health::problem("mirror-behind", "The mirror " + name + " has failed to start",
-                                   "Find the cause with journalctl -u " + unit +
-                                       ", then run: systemctl start " + unit));
+                                   "Find the cause with `journalctl -u " + unit +
+                                       "`, then run: `systemctl start " + unit + "`"));
     }
 }
 
 void check_backup_job(const responses::Status& status, health::Report& report) {
     const auto has_failed = has_backup_failed(status.store.directory);
     if (has_failed && !*has_failed) return;
-    report.add("backup",
-               health::warning(
-                   "backup-failed",
-                   has_failed ? "The last backup job failed or is incomplete"
-                              : "Cannot check the last backup job: " + has_failed.error().detail,
-                   "To repeat it and see the cause, run: cfsgate backup-job; if this node needs no "
-                   "such backups, delete " +
-                       backup_marker_path(status.store.directory)));
+    report.add(
+        "backup",
+        health::warning(
+            "backup-failed",
+            has_failed ? "The last backup job failed or is incomplete"
+                       : "Cannot check the last backup job: " + has_failed.error().detail,
+            "To repeat it and see the cause, run: `cfsgate backup-job`; if this node needs no "
+            "such backups, delete " +
+                backup_marker_path(status.store.directory)));
 }
 
 void check_git_exports(const std::string& control, health::Report& report) {
-    const auto add = [&](std::string summary, std::string remedy) {
-        report.add("Git export",
-                   health::warning("git-export-failed", std::move(summary), std::move(remedy)));
+    const auto add = [&](std::string summary, const std::string& remedy) {
+        report.add("Git export", health::warning("git-export-failed", std::move(summary), remedy));
     };
     const auto outcomes = git::read_outcomes(control);
     if (!outcomes)
@@ -137,9 +156,53 @@ void check_git_exports(const std::string& control, health::Report& report) {
         add("The Git export " + outcome.directory +
                 (outcome.update_problem.empty() ? " was not pushed to " + outcome.push_problem
                                                 : " was not updated: " + outcome.update_problem),
-            std::string("Fix the cause, then run: cfsgate git-export ") +
-                (outcome.push_problem.empty() ? "" : "--push ") + shell_quote(outcome.directory));
+            std::string("Fix the cause, then run: `cfsgate git-export ") +
+                (outcome.push_problem.empty() ? "" : "--push ") + shell_quote(outcome.directory) +
+                "`");
     }
+}
+
+/// `doctor` records them, so that `status` does not wait for SSH.
+void add_ssh_failures(const std::string& control, const responses::Status& status,
+                      health::Report& report) {
+    constexpr std::int64_t kAgeSecondsMax = 86'400;
+    for (const responses::Node& node : status.nodes()) {
+        const responses::FindingRecord last = health::read_record(control, "ssh-" + node.name);
+        if (!node.online || last.context != std::to_string(status.cluster->config_version) ||
+            health::seconds_since_boot() - last.time > kAgeSecondsMax)
+            continue;
+        for (const health::Finding& failure : last.findings) report.add("SSH", failure);
+    }
+}
+
+/// The corosync package starts corosync with a sample file on hosts that belong to no cluster.
+void check_standalone(const std::string& control, const responses::Status& status,
+                      health::Report& report) {
+    if (status.mode != responses::DaemonMode::Local || control != default_paths::kControl) return;
+    const auto text = read_small_file(default_paths::kCorosyncConf, limits::kFileBytesMax);
+    if ((text && is_example(*text)) || !is_corosync_running()) return;
+    report.add(
+        kServiceCheck,
+        health::problem(
+            "standalone-in-cluster",
+            "corosync runs on this host and can vote in a cluster, but the daemon does not "
+            "replicate /etc/pve",
+            status.has_corosync_conf
+                ? "Restart the daemon without --local, or stop corosync"
+                : "Stop its vote with `systemctl stop corosync`. Then join the cluster again with "
+                  "cfsgate cluster join, or stay standalone: `cfsgate cluster clean`"));
+}
+
+void check_service(const std::string& control, const responses::Status& status,
+                   const std::vector<std::string>& export_mounts, health::Report& report) {
+    health::Findings found = probe_service(control, status, export_mounts);
+    // The steps of a cluster command pass through states in which the node would not start.
+    if (!is_command_running(LogScope::Host) && !is_command_running(LogScope::Cluster)) {
+        check_standalone(control, status, report);
+        // The start check would wait for whatever a probe has waited for.
+        if (found.empty()) found = check_next_start(control, status, false).value_or(found);
+    }
+    for (health::Finding& finding : found) report.add(kServiceCheck, std::move(finding));
 }
 
 }  // namespace
@@ -158,19 +221,27 @@ health::Findings find_own_problems(const std::string& control, const responses::
         check_operation_logs(status.store.directory, report);
         check_backup_job(status, report);
     }
-    for (health::Finding& failure : recorded_ssh_failures(control, status))
-        report.add("SSH", std::move(failure));
+    add_ssh_failures(control, status, report);
     const std::vector<mirror::MirrorStatus> mirrors = mirror::read_mirror_statuses(control);
     for (const mirror::MirrorStatus& mirror : mirrors) {
         if (!mirror.problem.empty()) report.add("mirror", judge_mirror(mirror));
     }
+    std::vector<std::string> export_mounts;
     if (status.service) {
-        check_mount_units(status, report);
+        export_mounts = check_mount_units(status, report);
         check_mirror_units(mirrors, report);
     }
     check_git_exports(control, report);
+    const bool is_on_host = is_on_host_of(control, status);
+    if (is_on_host) check_service(control, status, export_mounts, report);
+    for (const health::Finding& last : status.findings) {
+        if (!is_on_host && last.check == kServiceCheck && last.reporter == status.node)
+            report.add(kServiceCheck, last);
+    }
     const health::Findings of_host = report.take();
-    if (const Status recorded = health::record_host_findings(control, of_host); !recorded) {
+    if (const Status recorded =
+            is_on_host ? health::record_findings(control, health::kHostJob, of_host) : Status();
+        !recorded) {
         std::fprintf(stderr, "warning: cannot update the host's findings in the metrics: %s\n",
                      printable(recorded.error().detail).c_str());
     }

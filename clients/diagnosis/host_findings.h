@@ -8,9 +8,9 @@
 
 namespace cfsgate::clients {
 
-/// Those of health::find_problems(), and those that the daemon lacks the facts for: mirrors, mount units,
-/// Git exports, an unfinished cluster command and the last SSH check. It records the latter for the
-/// daemon. `control` is the path of the control socket.
+/// Those of health::find_problems(), and those that the daemon lacks the facts for: the probes, the next
+/// start, mirrors, mount units, Git exports, an unfinished cluster command and the last SSH check. It
+/// records the latter for the daemon. `control` is the path of the control socket.
 health::Findings find_own_problems(const std::string& control, const responses::Status& status);
 
 /// Only the unfinished cluster commands, for a host on which no daemon answers.

@@ -73,27 +73,54 @@ Answer failed(ExitCode code, std::string text) { return {{}, {code, std::move(te
 
 }  // namespace
 
-Result<UniqueFd> connect_socket(const std::string& path) {
+Result<UniqueFd> connect_socket(const std::string& path, std::chrono::seconds timeout) {
     sockaddr_un address{};
     address.sun_family = AF_UNIX;
     if (path.size() >= sizeof(address.sun_path)) return fail(Errno::NameTooLong, path);
     std::memcpy(&address.sun_path[0], path.data(), path.size());
     UniqueFd socket(::socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0));
     if (!socket.valid()) return fail_posix(errno, "socket");
+    const timeval limit{.tv_sec = timeout.count(), .tv_usec = 0};
+    for (const int option : {SO_SNDTIMEO, SO_RCVTIMEO}) {
+        if (::setsockopt(socket.get(), SOL_SOCKET, option, &limit, sizeof limit) != 0)
+            return fail_posix(errno, "socket");
+    }
     const auto* generic = static_cast<const sockaddr*>(static_cast<const void*>(&address));
     if (::connect(socket.get(), generic, sizeof(address)) != 0) return fail_posix(errno, path);
     return socket;
 }
 
-Answer ask_encoded(const std::string& control, const json& request) {
+std::string silence_text() {
+    return "no response within " + std::to_string(kAnswerTimeout.count()) + " s";
+}
+
+AskError silent_daemon() {
+    return {kNotReachable,
+            "the daemon is frozen or overloaded: " + silence_text() +
+                "; check dmesg for a hung disk, and ps for a stopped process",
+            kSilent};
+}
+
+std::int64_t listening_process(const std::string& control) {
+    const auto socket = connect_socket(control, kAnswerTimeout);
+    ucred peer{};
+    socklen_t size = sizeof peer;
+    return socket && ::getsockopt(socket->get(), SOL_SOCKET, SO_PEERCRED, &peer, &size) == 0
+               ? peer.pid
+               : 0;
+}
+
+Answer ask_encoded(const std::string& control, const json& request, std::chrono::seconds timeout) {
     if (control.empty()) return failed(kNotReachable, "no daemon serves the selected store");
-    const auto socket = connect_socket(control);
+    const auto socket = connect_socket(control, timeout);
+    if (!socket && socket.error().code == Errno::TryAgain) return {{}, silent_daemon()};
     if (!socket) {
         return failed(kNotReachable, "cannot connect to the daemon: " + socket.error().detail +
                                          "; run this as root, and check that the service is "
                                          "running: cfsgated or cfsgate-shadow");
     }
     auto answer = converse(*socket, request);
+    if (!answer && answer.error().code == Errno::TryAgain) return {{}, silent_daemon()};
     if (!answer) return failed(kNotReachable, control + ": " + answer.error().detail);
     json& response = answer->first;
     if (!response.is_object())

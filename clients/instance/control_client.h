@@ -2,6 +2,8 @@
 // Asks the daemon over its control socket. Never touches the mount.
 #pragma once
 
+#include <chrono>
+#include <cstdint>
 #include <optional>
 #include <string>
 
@@ -13,6 +15,11 @@
 #include "store/base/unique_fd.h"
 
 namespace cfsgate::clients {
+
+/// How long `status`, `doctor` and the console wait for the daemon, and for each probe.
+inline constexpr std::chrono::seconds kAnswerTimeout{8};
+/// AskError::name if the daemon has not responded in time.
+inline constexpr const char* kSilent = "Silent";
 
 /// Why an answer is missing.
 struct AskError {
@@ -38,14 +45,24 @@ struct AnswerTo : Answer {
 };
 
 /// Connects to a Unix socket of the daemon. Errors: NameTooLong; system errors.
-Result<UniqueFd> connect_socket(const std::string& path);
+Result<UniqueFd> connect_socket(const std::string& path, std::chrono::seconds timeout = {});
 
 /// A request as JSON, for those that keep one to send it later.
-Answer ask_encoded(const std::string& control, const nlohmann::json& request);
+/// Without a timeout, it waits indefinitely.
+Answer ask_encoded(const std::string& control, const nlohmann::json& request,
+                   std::chrono::seconds timeout = {});
+
+std::string silence_text();
+AskError silent_daemon();
+
+/// The ID of the process that listens on the socket, as this process sees it; 0 if it sees none.
+std::int64_t listening_process(const std::string& control);
+
 /// Sends one request of gateway/api/requests.h and waits for its response.
 template <class Request>
-AnswerTo<Request> ask(const std::string& control, const Request& request) {
-    return {ask_encoded(control, requests::encode(request))};
+AnswerTo<Request> ask(const std::string& control, const Request& request,
+                      std::chrono::seconds timeout = {}) {
+    return {ask_encoded(control, requests::encode(request), timeout)};
 }
 
 /// Prints an error in the form of all messages. Returns its exit code.

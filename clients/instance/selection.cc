@@ -42,6 +42,7 @@ public:
     InstanceSelector(const Command& command, Reach reach, Arguments& arguments)
         : name_("'" + command.name + "'"),
           reach_(reach),
+          timeout_(command.use.gives_up ? kAnswerTimeout : std::chrono::seconds()),
           arguments_(arguments),
           state_source_(arguments.source(kStateOption)),
           control_source_(arguments.source(kControlOption)),
@@ -63,6 +64,13 @@ public:
     const std::optional<responses::Status>& daemon() const { return daemon_; }
 
 private:
+    StatusAnswer query(const std::string& control) const {
+        if (arguments_.is_daemon_silent) return ask_status(arguments_);
+        StatusAnswer answer = ask_status(control, {}, timeout_);
+        arguments_.is_daemon_silent = answer.error.name == kSilent;
+        return answer;
+    }
+
     bool names_instance() const {
         return std::max(state_source_, control_source_) > Source::ConfigFile;
     }
@@ -118,7 +126,7 @@ private:
     InstanceRefusal find_state_of_daemon() {
         const bool is_named = control_source_ == Source::CommandLine;
         if (reach_ == Reach::Socket || (reach_ == Reach::Files && !is_named)) return {};
-        StatusAnswer answer = ask_status(arguments_.control);
+        StatusAnswer answer = query(arguments_.control);
         if (answer.status) {
             arguments_.state = answer.status->store.directory;
             use_daemon(arguments_.control, std::move(*answer.status));
@@ -137,7 +145,7 @@ private:
     }
 
     bool use_if_serving(const std::string& control, StatusAnswer& answer) {
-        answer = ask_status(control);
+        answer = query(control);
         if (!answer.status || !is_same_place(answer.status->store.directory, arguments_.state)) {
             return false;
         }
@@ -195,7 +203,7 @@ private:
         const auto host = configured_settings(arguments_.config);
         const auto wanted = resolved_mount_point(arguments_.mount);
         if (host && wanted == resolved_mount_point(setting_text(*host, kMountOption))) return {};
-        const auto status = ask_status(arguments_.control).status;
+        const auto status = query(arguments_.control).status;
         if (status && !status->mount.point.empty() &&
             wanted == resolved_mount_point(status->mount.point)) {
             return {};
@@ -235,6 +243,7 @@ private:
 
     const std::string name_;
     const Reach reach_;
+    const std::chrono::seconds timeout_;
     Arguments& arguments_;
     const Source state_source_;
     const Source control_source_;
@@ -258,7 +267,8 @@ InstanceUse instance_use(const Command& command, const Arguments& arguments) {
 Selection select_instance(const Command& command, Arguments& arguments) {
     const InstanceUse use = instance_use(command, arguments);
     InstanceSelector selector(command, use.reach, arguments);
-    if (auto refusal = selector.select()) return {.refusal = std::move(refusal)};
+    if (auto refusal = selector.select())
+        return {.refusal = arguments.is_daemon_silent ? silent_daemon() : *refusal};
     arguments.may_read_files = use.reach == Reach::Store;
     if (use.in_shadow == InShadow::Refused && arguments.state == default_paths::kShadow) {
         return {.refusal = AskError{kFailed, unavailable_in_shadow(command)}};

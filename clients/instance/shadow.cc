@@ -31,7 +31,7 @@ bool is_shadow_enabled() {
 std::string unavailable_in_shadow(const Command& command) {
     static const std::map<std::string_view, std::string_view> alternatives{
         {"cluster", "use pvecm"},
-        {"doctor", "use cfsgate shadow status"},
+        {"doctor", "it works only without --fix"},
         {"guests", "use Proxmox VE's tools"},
         {"recover", "use cfsgate restore --from with the backup"}};
     const auto alternative = alternatives.find(first_word(command.name));

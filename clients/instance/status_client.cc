@@ -5,11 +5,17 @@
 
 namespace cfsgate::clients {
 
-StatusAnswer ask_status(const std::string& control, const requests::Status& request) {
-    Answer answer = ask(control, request);
+StatusAnswer ask_status(const std::string& control, const requests::Status& request,
+                        std::chrono::seconds timeout) {
+    Answer answer = ask(control, request, timeout);
     if (!answer.response) return {{}, std::move(answer.error), {}};
     responses::Status status = responses::decode_status(*answer.response);
     return {std::move(status), {}, std::move(*answer.response)};
+}
+
+StatusAnswer ask_status(const Arguments& arguments) {
+    if (arguments.is_daemon_silent) return {{}, silent_daemon(), {}};
+    return ask_status(arguments.control, {}, kAnswerTimeout);
 }
 
 std::optional<responses::Status> parse_status(const std::string& output) {

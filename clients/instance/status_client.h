@@ -2,6 +2,7 @@
 // Obtains a daemon's status as a struct.
 #pragma once
 
+#include <chrono>
 #include <optional>
 #include <string>
 
@@ -18,7 +19,11 @@ struct StatusAnswer {
 };
 
 /// Asks the local daemon over the control socket.
-StatusAnswer ask_status(const std::string& control, const requests::Status& request = {});
+StatusAnswer ask_status(const std::string& control, const requests::Status& request = {},
+                        std::chrono::seconds timeout = {});
+
+/// For a command that gives up on a frozen daemon.
+StatusAnswer ask_status(const Arguments& arguments);
 
 /// Reads the output of `cfsgate status --json`, usually from another node. Empty if the output is
 /// not a JSON object.

@@ -51,10 +51,11 @@ std::vector<TableRow> cluster_rows(const responses::Cluster& cluster, const std:
     rows.push_back({"Cluster " + (cluster.name.empty() ? "(not known yet)" : cluster.name),
                     cluster_fact(cluster)});
     for (const responses::Node& node : cluster.nodes) {
+        const char* const absence = node.may_be_off ? "offline, as allowed" : "OFFLINE";
         const bool differs = node.version.value_or(version) != version;
         rows.push_back(
             {"  " + node.name + (node.id == cluster.node_id ? " (this node)" : ""),
-             (node.online ? "online" : "OFFLINE") + (differs ? ", version " + *node.version : "")});
+             (node.online ? "online" : absence) + (differs ? ", version " + *node.version : "")});
     }
     if (cluster.ack_limit != replication::AckLimit::Unknown && cluster.quorate)
         rows.push_back({"Saves", acknowledgement_fact(cluster)});

@@ -94,6 +94,8 @@ struct Status {
     std::optional<std::vector<Certificate>> certificates;
     Locks locks;
     std::optional<Probe> probe;
+    /// Seconds since the last probes, or since the start. Only if a timer should run them.
+    std::optional<std::int64_t> probes_age;
     ControlSocket control;
     /// This node's, then those that other nodes have published; see gateway/health/findings.h.
     std::vector<Finding> findings;
@@ -116,7 +118,8 @@ struct Status {
                    config_db, notices, backup, as(mass_removal, "guard"), restore, history, trial,
                    other_trials, shadow, audit_log, mount, nfs, as(p9, "9p"), ipc,
                    as(metric_files, "metrics"), sequencer, as(cluster, kCluster), invite_port,
-                   files, operations, certificates, locks, probe, control, as(findings, kFindings));
+                   files, operations, certificates, locks, probe, probes_age, control,
+                   as(findings, kFindings));
 };
 
 /// Also writes the text fields that released clients depend on.

@@ -69,8 +69,9 @@ struct CorosyncConf {
     std::int64_t modified = 0;
     bool lists_this_node = true;
     std::optional<std::string> qdevice_host;  ///< empty if no QDevice is configured
+    std::string cluster_name = {};
 
-    CFSGATE_FIELDS(config_version, modified, lists_this_node, qdevice_host);
+    CFSGATE_FIELDS(config_version, modified, lists_this_node, qdevice_host, cluster_name);
 };
 
 struct Cluster : replication::ClusterFacts {
@@ -79,6 +80,7 @@ struct Cluster : replication::ClusterFacts {
     std::uint32_t node_id = 0;
     std::optional<std::uint32_t> nodes_that_may_fail;
     std::optional<std::vector<Link>> links;
+    std::optional<replication::RingCounters> ring;
     std::uint64_t corosync_wait_ms = 0;
     std::optional<LostTree> lost_tree;
     std::optional<ForcedQuorum> forced_quorum;
@@ -111,7 +113,7 @@ struct Cluster : replication::ClusterFacts {
     }
 
     CFSGATE_FIELDS(corosync_conf, conf_mismatch, node_id, base(ClusterFacts), nodes_that_may_fail,
-                   links, corosync_wait_ms, lost_tree, forced_quorum, forks, stray_guests,
+                   links, ring, corosync_wait_ms, lost_tree, forced_quorum, forks, stray_guests,
                    excluded_by);
 };
 

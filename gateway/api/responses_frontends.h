@@ -105,10 +105,11 @@ struct IpcServer {
     Counter connections;     ///< since the start
     Counter refused;         ///< not permitted, or over the limit
     Counter requests;
-    Counter broken;  ///< connections closed because of what the client wrote
-    Counter unread;  ///< responses discarded because the client did not read
+    Counter broken;         ///< connections closed because of what the client wrote
+    Counter unread;         ///< responses discarded because the client did not read
+    bool listening = true;  ///< false while another process has the service's name
 
-    CFSGATE_FIELDS(service, open, connections, refused, requests, broken, unread);
+    CFSGATE_FIELDS(service, open, connections, refused, requests, broken, unread, listening);
 };
 
 struct ControlSocket {

@@ -30,12 +30,13 @@ struct Finding {
     std::string node = {};      ///< that it concerns
     std::string reporter = {};  ///< the node that has found it
     std::string check = {};     ///< under which `doctor` lists it
+    std::vector<std::string> commands = {};  ///< those that `remedy` names, in its order
 
     /// An unknown severity is not taken as harmless.
     bool is_problem() const { return severity != Severity::Warning; }
     std::string text() const { return summary + ". " + remedy; }
 
-    CFSGATE_FIELDS(id, severity, summary, remedy, node, reporter, check);
+    CFSGATE_FIELDS(id, severity, summary, remedy, node, reporter, check, commands);
 };
 
 /// What a node tells the others about itself.
@@ -44,6 +45,16 @@ struct NodeHealth {
     std::vector<Finding> findings;
 
     CFSGATE_FIELDS(version, findings);
+};
+
+/// The result of a job's last run; see gateway/health/host_record.h.
+struct FindingRecord {
+    std::int64_t time =
+        0;                ///< in seconds since the boot, so that setting the clock does not age it
+    std::string context;  ///< what the result depends on
+    std::vector<Finding> findings;
+
+    CFSGATE_FIELDS(time, context, findings);
 };
 
 }  // namespace cfsgate::responses

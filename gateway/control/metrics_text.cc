@@ -302,13 +302,24 @@ void add_nodes(const responses::Cluster& cluster, MetricsWriter& out) {
         out.sample({{"node", node.name}}, node.online);
     }
     if (!cluster.links) return;
+    const auto add_links = [&](auto value_of) {
+        for (const responses::Link& link : *cluster.links) {
+            const responses::Node* const node = cluster.find_node(link.node);
+            out.sample({{"node", node != nullptr ? node->name : std::to_string(link.node)},
+                        {"link", std::to_string(link.link)}},
+                       value_of(link));
+        }
+    };
     out.family("cfsgate_link_up", Type::Gauge, "Whether the corosync link to the node is up.");
-    for (const responses::Link& link : *cluster.links) {
-        const responses::Node* const node = cluster.find_node(link.node);
-        out.sample({{"node", node != nullptr ? node->name : std::to_string(link.node)},
-                    {"link", std::to_string(link.link)}},
-                   link.connected);
-    }
+    add_links([](const responses::Link& link) { return link.connected; });
+    out.family("cfsgate_link_flaps_total", Type::Counter,
+               "Times that the corosync link to the node went down.");
+    add_links([](const responses::Link& link) { return link.flaps.total; });
+    if (!cluster.ring) return;
+    out.counter("cfsgate_corosync_retransmits_total", "Messages that corosync has retransmitted.",
+                cluster.ring->retransmits.total);
+    out.counter("cfsgate_corosync_lost_tokens_total", "Times that corosync has lost the token.",
+                cluster.ring->lost_tokens.total);
 }
 
 void add_certificates(const responses::Status& status, MetricsWriter& out) {

@@ -4,6 +4,7 @@
 #include <systemd/sd-login.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <chrono>
 #include <cstdlib>
 #include <filesystem>
@@ -99,7 +100,10 @@ Result<responses::Status> ControlComponent::collect_status(bool with_checksum) c
         status.mount.point = options_.mount_point;
     }
     if (with_checksum) status.tree.checksum = to_hex(CFSGATE_TRY(core_.store().tree_checksum()));
-    status.findings = health::recorded_host_findings(options_.control);
+    responses::FindingRecord host = health::read_record(options_.control, health::kHostJob);
+    if (status.service)
+        status.probes_age = health::seconds_since_boot() - std::max(host.time, started_);
+    status.findings = std::move(host.findings);
     add_published_health(core_.values(), status);
     return status;
 }

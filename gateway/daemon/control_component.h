@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <cstdint>
 #include <memory>
 
 #include "gateway/control/commands.h"
@@ -9,6 +10,7 @@
 #include "gateway/daemon/logging.h"
 #include "gateway/daemon/node.h"
 #include "gateway/daemon/options.h"
+#include "gateway/health/host_record.h"
 #include "gateway/http/server.h"
 #include "gateway/lifecycle/component_list.h"
 #include "gateway/membership/health_exchange.h"
@@ -36,6 +38,7 @@ private:
     FileSystemComponent& core_;
     const Options& options_;
     const NodeIdentity& node_;
+    const std::int64_t started_ = health::seconds_since_boot();
     ControlCounters counters_;
     std::unique_ptr<ControlCommands> commands_;
     std::unique_ptr<ControlServer> server_;

@@ -9,6 +9,7 @@
 #include "store/base/files.h"
 #include "store/model/corosync_conf.h"
 #include "store/model/limits.h"
+#include "store/pve/ha_config.h"
 
 namespace cfsgate::gateway::daemon {
 namespace {
@@ -21,6 +22,7 @@ responses::CorosyncConf describe_corosync_conf(std::string_view text,
     conf.config_version = config_version_of(text).value_or(0);
     const auto root = parse_corosync_conf(text);
     if (!root) return conf;
+    conf.cluster_name = root->section("totem").value("cluster_name");
     const ConfSection& device = root->section("quorum").section("device");
     if (!device.name.empty()) conf.qdevice_host = device.section("net").value("host");
     const auto& nodes = root->section("nodelist").sections;
@@ -33,6 +35,26 @@ responses::CorosyncConf describe_corosync_conf(std::string_view text,
         if (name == status.node || may_be_own) conf.lists_this_node = true;
     }
     return conf;
+}
+
+/// Only offline nodes are examined, so a complete cluster pays nothing.
+Status find_nodes_that_may_be_off(const store::Store& store, const store::ReadView& view,
+                                  responses::Cluster& cluster) {
+    for (responses::Node& node : cluster.nodes) {
+        node.may_be_off = !node.online && view.resolve("nodes/" + node.name + "/may-be-off");
+        const auto resources =
+            node.may_be_off ? view.resolve(pve::kHaResourcesFile) : fail(Errno::NotFound);
+        if (!resources) continue;
+        const Inode inode = CFSGATE_TRY(view.inode(*resources));
+        if (inode.is_directory()) continue;
+        const auto states = pve::ha_states(CFSGATE_TRY(view.content(inode)));
+        for (const auto& [vmid, guest] : store.guests().list().guests) {
+            const auto state = states.find(vmid);
+            if (guest.node == node.name && state != states.end() && state->second.is_started)
+                node.may_be_off = false;
+        }
+    }
+    return {};
 }
 
 }  // namespace
@@ -54,6 +76,7 @@ Status report_tree_facts(const store::Store& store, const std::string& local_con
         if (status.cluster) status.cluster->corosync_conf = conf;
     }
     if (status.cluster) {
+        CFSGATE_TRY(find_nodes_that_may_be_off(store, *view, *status.cluster));
         status.cluster->conf_mismatch = find_conf_mismatch(
             local_conf, read_small_file(local_conf, limits::kFileBytesMax), text);
     }

@@ -24,7 +24,4 @@ void check_divergence(const responses::Status& status, Report& report);
 /// corosync.conf, the links and the QDevice. Only for a node in the node list.
 void check_corosync(const responses::Status& status, Report& report);
 
-/// "systemctl restart UNIT", or "restart the daemon" if it does not run as a service.
-std::string how_to_restart(const std::optional<std::string>& service);
-
 }  // namespace cfsgate::health

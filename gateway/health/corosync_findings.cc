@@ -34,8 +34,32 @@ void check_links(const responses::Cluster& cluster, Report& report) {
             problem("link-down",
                     "Link " + std::to_string(link) + " to " + joined(nodes) + " is disconnected",
                     "The cluster is using its other links. Check this link's cable, switch "
-                    "and firewall; corosync-cfgtool -n shows its addresses"));
+                    "and firewall; `corosync-cfgtool -n` shows its addresses"));
     }
+}
+
+/// A restart of a node costs each link one flap and the ring one token, and a burst of load causes some
+/// retransmits. The limits are numbers of readings, of which five minutes have 60.
+void check_network(const responses::Cluster& cluster, Report& report) {
+    constexpr std::uint32_t kFlapsMax = 3;
+    constexpr std::uint32_t kRetransmitsMax = 11;
+    std::vector<std::string> faults;
+    for (const responses::Link& link : cluster.links.value_or(std::vector<responses::Link>())) {
+        if (link.flaps.recent <= kFlapsMax) continue;
+        faults.push_back("link " + std::to_string(link.link) + " to " +
+                         member_text(cluster, link.node) + " went down repeatedly");
+    }
+    const auto ring = cluster.ring.value_or(replication::RingCounters());
+    if (ring.lost_tokens.recent > kFlapsMax) faults.emplace_back("the token was lost repeatedly");
+    if (ring.retransmits.recent > kRetransmitsMax)
+        faults.emplace_back("messages were retransmitted for a minute or more");
+    if (faults.empty()) return;
+    report.add(
+        "link state",
+        warning("network-unstable",
+                "corosync's network was unstable in the last five minutes: " + joined(faults, "; "),
+                "HA fences a node that loses quorum. Check the cables, switches, MTU and load of "
+                "the links; `journalctl -u corosync` has the events"));
 }
 
 void check_qdevice(const responses::Cluster& cluster, const std::string& host, Report& report) {
@@ -47,9 +71,9 @@ void check_qdevice(const responses::Cluster& cluster, const std::string& host, R
             "QDevice",
             problem("qdevice-stopped",
                     "The QDevice does not vote: corosync-qdevice is not running on this node",
-                    "Find the cause with journalctl -u corosync-qdevice, then run: systemctl "
+                    "Find the cause with `journalctl -u corosync-qdevice`, then run: `systemctl "
                     "enable corosync-qdevice; systemctl reset-failed corosync-qdevice; systemctl "
-                    "restart corosync-qdevice"));
+                    "restart corosync-qdevice`"));
     }
     if (!cluster.quorate || !cluster.qdevice()) return;
     report.add("QDevice",
@@ -57,7 +81,7 @@ void check_qdevice(const responses::Cluster& cluster, const std::string& host, R
                        "The QDevice does not vote for this node (" +
                            qdevice_text(*cluster.qdevice()) + ")",
                        "Check that corosync-qdevice runs here, and that corosync-qnetd runs on " +
-                           host + " and is reachable; see cfsgate cluster qdevice-status"));
+                           host + " and is reachable; see `cfsgate cluster qdevice-status`"));
 }
 
 void check_reload(const responses::Cluster& cluster, const responses::CorosyncConf* conf,
@@ -68,24 +92,34 @@ void check_reload(const responses::Cluster& cluster, const responses::CorosyncCo
     if (cluster.reload_rejected) {
         return report.add(
             "reload",
-            problem("reload-rejected",
-                    "corosync rejected the last reload of corosync.conf and still runs " + running,
-                    "Find the reason with journalctl -u corosync. If the file is wrong, do not "
-                    "restart corosync; return to the running version with cfsgate doctor --fix. If "
-                    "it changes what corosync cannot reload, such as a link's addresses, stop HA "
-                    "and restart corosync on all nodes. Otherwise run corosync-cfgtool -R"));
+            problem(
+                "reload-rejected",
+                "corosync rejected the last reload of corosync.conf and still runs " + running,
+                "Find the reason with `journalctl -u corosync`. If the file is wrong, do not "
+                "restart corosync; return to the running version with `cfsgate doctor --fix`. If "
+                "it changes what corosync cannot reload, such as a link's addresses, stop HA "
+                "and restart corosync on all nodes. Otherwise run `corosync-cfgtool -R`"));
     }
     if (conf == nullptr || cluster.config_version == 0) return;
+    if (!conf->cluster_name.empty() && conf->cluster_name != cluster.name) {
+        return report.add("reload",
+                          problem("reload-rejected",
+                                  "corosync.conf names the cluster '" + conf->cluster_name +
+                                      "', but corosync still runs as '" + cluster.name + "'",
+                                  "A node that restarts corosync cannot rejoin the others. Change "
+                                  "the name back, or stop HA and restart corosync on all nodes"));
+    }
     // Both copies go back to a lower version when this node's edit is discarded.
     const bool runs_discarded = conf->config_version < cluster.config_version &&
                                 !cluster.conf_mismatch && cluster.is_in_sync();
     if (conf->config_version <= cluster.config_version && !runs_discarded) return;
     report.add(
         "reload",
-        problem("reload-missing",
-                "corosync runs " + running + ", but corosync.conf has version " +
-                    std::to_string(conf->config_version),
-                "Reload it with corosync-cfgtool -R; if that does not help, run cfsgate doctor"));
+        problem(
+            "reload-missing",
+            "corosync runs " + running + ", but corosync.conf has version " +
+                std::to_string(conf->config_version),
+            "Reload it with `corosync-cfgtool -R`; if that does not help, run `cfsgate doctor`"));
 }
 
 std::string remedy_for_differing_copies(const ConfMismatch& mismatch, const std::string& restart,
@@ -99,16 +133,16 @@ std::string remedy_for_differing_copies(const ConfMismatch& mismatch, const std:
     const bool can_edit = cluster != nullptr && cluster->quorate && cluster->is_in_sync();
     const bool runs_local = can_edit && cluster->config_version == mismatch.local_version;
     if (runs_local && mismatch.local_version > mismatch.stored_version)
-        return "corosync has loaded the local file. To distribute it: cfsgate doctor --fix";
-    const std::string edit = "cfsgate cluster edit --file " + mismatch.path;
+        return "corosync has loaded the local file. To distribute it: `cfsgate doctor --fix`";
+    const std::string edit = "`cfsgate cluster edit --file " + mismatch.path + "`";
     if (!fault.empty()) {
         return "corosync cannot start on this node with the copy in /etc/pve (" + fault +
                "); to distribute the local file: " +
-               (can_edit && !runs_local ? edit : "cfsgate doctor --fix");
+               (can_edit && !runs_local ? edit : "`cfsgate doctor --fix`");
     }
     if (cluster != nullptr && !can_edit) {
         return cluster->configuration.state == responses::GroupState::Disconnected
-                   ? "To start corosync and make the copies match: cfsgate doctor --fix"
+                   ? "To start corosync and make the copies match: `cfsgate doctor --fix`"
                    : "The copy in /etc/pve may be outdated until this node has quorum and is in "
                      "sync; keep both copies until then";
     }
@@ -117,7 +151,7 @@ std::string remedy_for_differing_copies(const ConfMismatch& mismatch, const std:
                "; to discard the edit: " + restart;
     }
     return "The daemon does not overwrite a newer local file. To distribute it: " + edit +
-           "; to discard it: cp /etc/pve/corosync.conf " + mismatch.path;
+           "; to discard it: `cp /etc/pve/corosync.conf " + mismatch.path + "`";
 }
 
 }  // namespace
@@ -130,7 +164,7 @@ Finding judge_conf_mismatch(const ConfMismatch& mismatch, const std::optional<st
             "corosync-conf-lost",
             std::string("/etc/pve/corosync.conf ") +
                 (mismatch.is_stored_empty ? "is empty or missing" : "has no config_version"),
-            "To restore it from " + path + ": cfsgate doctor --fix");
+            "To restore it from " + path + ": `cfsgate doctor --fix`");
     }
     if (mismatch.error) {
         return problem("corosync-conf-unreadable",
@@ -142,9 +176,9 @@ Finding judge_conf_mismatch(const ConfMismatch& mismatch, const std::optional<st
         return problem("corosync-conf-foreign",
                        path + " names the cluster '" + mismatch.local_cluster +
                            "', but /etc/pve/corosync.conf names '" + mismatch.stored_cluster + "'",
-                       "Do not restart corosync until both match. To discard the local file: cp "
+                       "Do not restart corosync until both match. To discard the local file: `cp "
                        "/etc/pve/corosync.conf " +
-                           path);
+                           path + "`");
     }
     return problem("corosync-conf-differs",
                    "The copies of corosync.conf differ: version " +
@@ -163,6 +197,7 @@ void check_corosync(const responses::Status& status, Report& report) {
         if (!is_behind || conf != nullptr)
             report.add("corosync.conf", judge_conf_mismatch(*mismatch, status.service, &cluster));
     }
+    check_network(cluster, report);
     check_reload(cluster, conf, report);
     if (conf == nullptr) return;
     if (conf->qdevice_host) check_qdevice(cluster, *conf->qdevice_host, report);

@@ -20,8 +20,8 @@ Finding judge_fork(const responses::Cluster& cluster, const responses::Fork& for
                    "Split-brain: " + node + " has unmerged changes to " +
                        counted(fork.paths, "path") + ", which the state of " +
                        member_text(cluster, fork.winner) + " displaced at " + time_text(fork.at),
-                   "On " + node + ", review them with: cfsgate merge --dry-run " + fork.id +
-                       "; to apply them: cfsgate merge " + fork.id);
+                   "On " + node + ", review them with: `cfsgate merge --dry-run " + fork.id +
+                       "`; to apply them: `cfsgate merge " + fork.id + "`");
 }
 
 /// A daemon of a release without forks reports only this.
@@ -31,13 +31,15 @@ Finding judge_lost_tree(const responses::Cluster& cluster, const responses::Lost
                    "Split-brain: this node diverged from the cluster. At " + time_text(lost.at) +
                        " the state of " + member_text(cluster, lost.winner) + " replaced " +
                        std::to_string(lost.entries) + " entries on this node",
-                   snapshot.empty() ? "They could not be saved; check the daemon's log"
-                                    : "They were saved. To review them: cfsgate diff @" + snapshot +
-                                          "; to restore one: cfsgate restore PATH@" + snapshot +
-                                          "; when finished: cfsgate snapshot delete " + snapshot);
+                   snapshot.empty()
+                       ? "They could not be saved; check the daemon's log"
+                       : "They were saved. To review them: `cfsgate diff @" + snapshot +
+                             "`; to restore one: `cfsgate restore PATH@" + snapshot +
+                             "`; when finished: `cfsgate snapshot delete " + snapshot + "`");
 }
 
-Finding judge_stray_guest(const responses::StrayGuest& guest, const std::string& node) {
+Finding judge_stray_guest(const responses::StrayGuest& guest, const std::string& node,
+                          const std::string& first_advice) {
     const std::string vmid = std::to_string(guest.vmid);
     // qm and pct refuse a guest that is not configured on their node.
     const std::string stop =
@@ -46,8 +48,9 @@ Finding judge_stray_guest(const responses::StrayGuest& guest, const std::string&
         "guest-running-twice",
         "Guest " + vmid + " may be running twice: it runs on " + node + ", but its configuration " +
             (guest.owner ? "is on " + *guest.owner : "is gone"),
-        "Two instances corrupt shared disks. To stop this one, run on " + node + ": " + stop +
-            ". If it is the only one, you can instead put its configuration back on " + node +
+        first_advice + "Two instances corrupt shared disks. To stop this one, run on " + node +
+            ": `" + stop +
+            "`. If it is the only one, you can instead put its configuration back on " + node +
             ". If it is a started HA resource, the watchdog resets " + node + " within a minute");
 }
 
@@ -58,30 +61,32 @@ Finding judge_exclusion(const responses::Cluster& cluster) {
         "This node stays out of the cluster, because " +
             std::string(cluster.is_foreign ? "its state has another cluster ID"
                                            : "it has changes that the running nodes lack"),
-        "To adopt the cluster's state and merge this node's changes later: cfsgate merge --rejoin. "
+        "To adopt the cluster's state and merge this node's changes later: `cfsgate merge "
+        "--rejoin`. "
         "To impose this node's state on all nodes: power off the other nodes, whose guests could "
-        "otherwise run twice; then run cfsgate backup FILE, stop the daemon, run cfsgate recover "
-        "--replace --authoritative FILE, and start the daemon");
+        "otherwise run twice; then run `cfsgate backup FILE`, stop the daemon, run `cfsgate "
+        "recover "
+        "--replace --authoritative FILE`, and start the daemon");
 }
 
 void check_replicas(const responses::Status& status, Report& report) {
     const responses::Cluster& cluster = *status.cluster;
     for (const responses::StrayGuest& guest : cluster.stray_guests) {
         const std::string node = name_of(status, guest.node);
-        Finding finding = judge_stray_guest(guest, node);
+        std::string advice;
         if (!guest.owner &&
             std::ranges::count(cluster.forks, guest.node, &responses::Fork::node) > 0) {
-            finding.remedy =
+            advice =
                 "If it was created during the split-brain, it runs only once, and "
-                "cfsgate merge on " +
-                node + " brings its configuration back. " + finding.remedy;
+                "`cfsgate merge` on " +
+                node + " brings its configuration back. ";
         } else if (!guest.owner) {
-            finding.remedy =
+            advice =
                 "If its configuration was deleted by mistake, run on a node that was online then: "
-                "cfsgate undo --guest " +
-                std::to_string(guest.vmid) + ". " + finding.remedy;
+                "`cfsgate undo --guest " +
+                std::to_string(guest.vmid) + "`. ";
         }
-        report.add("divergence", std::move(finding), node);
+        report.add("divergence", judge_stray_guest(guest, node, advice), node);
     }
     for (const responses::Fork& fork : cluster.forks) {
         const std::string node = name_of(status, fork.node);
@@ -92,10 +97,11 @@ void check_replicas(const responses::Status& status, Report& report) {
     if (cluster.stays_out()) report.add("divergence", judge_exclusion(cluster));
     for (const responses::Node& node : cluster.nodes) {
         if (!node.stays_out || node.id == cluster.node_id) continue;
-        report.add("divergence",
-                   problem("stays-out", node.name + " stays out of the cluster and is read-only",
-                           "Run cfsgate status on " + node.name + " for the cause and the remedy"),
-                   node.name);
+        report.add(
+            "divergence",
+            problem("stays-out", node.name + " stays out of the cluster and is read-only",
+                    "Run `cfsgate status` on " + node.name + " for the cause and the remedy"),
+            node.name);
     }
 }
 
@@ -108,11 +114,12 @@ void check_unowned_guests(const responses::Status& status, const responses::Unow
         return report.add(
             "guests",
             warning("guests-unowned", summary + ", which is not a member of the cluster",
-                    "If no running host has that name: cfsgate guests recover " + guests.node +
-                        " --allow unfenced-node"),
+                    "If no running host has that name: `cfsgate guests recover " + guests.node +
+                        " --allow unfenced-node`"),
             guests.node);
     }
-    const std::string rename = "cfsgate cluster rename-node " + guests.node + " " + status.node;
+    const std::string rename =
+        "`cfsgate cluster rename-node " + guests.node + " " + status.node + "`";
     Finding finding = problem("guests-unowned", summary + ", but this host is named " + status.node,
                               "If they belong to another host of a cluster that this one has left, "
                               "delete that directory. Only if this host was named " +

@@ -8,12 +8,34 @@
 
 namespace cfsgate::health {
 
-Finding problem(std::string id, std::string summary, std::string remedy) {
-    return {std::move(id), responses::Severity::Problem, std::move(summary), std::move(remedy)};
+void set_remedy(Finding& finding, std::string_view text) {
+    finding.remedy.clear();
+    finding.commands.clear();
+    bool is_command = false;
+    bool is_quoted = false;  // a path in a command can contain a backquote
+    char previous = 0;
+    for (const char letter : text) {
+        if (is_command && letter == '\'' && (is_quoted || previous != '\\')) is_quoted = !is_quoted;
+        previous = letter;
+        if (letter != '`' || is_quoted) {
+            finding.remedy += letter;
+            if (is_command) finding.commands.back() += letter;
+        } else if (!std::exchange(is_command, !is_command)) {
+            finding.commands.emplace_back();
+        }
+    }
 }
 
-Finding warning(std::string id, std::string summary, std::string remedy) {
-    return {std::move(id), responses::Severity::Warning, std::move(summary), std::move(remedy)};
+Finding problem(std::string id, std::string summary, std::string_view remedy) {
+    Finding finding{std::move(id), responses::Severity::Problem, std::move(summary), {}};
+    set_remedy(finding, remedy);
+    return finding;
+}
+
+Finding warning(std::string id, std::string summary, std::string_view remedy) {
+    Finding finding = problem(std::move(id), std::move(summary), remedy);
+    finding.severity = responses::Severity::Warning;
+    return finding;
 }
 
 void Report::add(std::string check, Finding finding, const std::string& node) {
@@ -24,7 +46,7 @@ void Report::add(std::string check, Finding finding, const std::string& node) {
 }
 
 std::string how_to_restart(const std::optional<std::string>& service) {
-    return service ? "systemctl restart " + *service : "restart the daemon";
+    return service ? "`systemctl restart " + *service + "`" : "restart the daemon";
 }
 
 namespace {
@@ -47,8 +69,8 @@ void check_own_name(const responses::Status& status, Report& report) {
                problem("node-misnamed",
                        "corosync.conf lists " + status.node + " under the name " + self->name,
                        "If the host name was changed by mistake, change it back. Otherwise run: "
-                       "cfsgate cluster rename-node " +
-                           self->name + " " + status.node));
+                       "`cfsgate cluster rename-node " +
+                           self->name + " " + status.node + "`"));
 }
 
 void check_corosync_responds(const responses::Cluster& cluster, Report& report) {
@@ -56,11 +78,11 @@ void check_corosync_responds(const responses::Cluster& cluster, Report& report) 
     if (cluster.corosync_wait_ms <= kCorosyncWaitMsMax) return;
     report.add(
         "corosync",
-        problem("corosync-unresponsive",
-                "corosync has not responded for " +
-                    std::to_string(cluster.corosync_wait_ms / 1000) +
-                    " s, so saves fail, and this node's files, members and quorum may be outdated",
-                "To restart it, run: systemctl kill -s KILL corosync; systemctl restart corosync"));
+        problem(
+            "corosync-unresponsive",
+            "corosync has not responded for " + std::to_string(cluster.corosync_wait_ms / 1000) +
+                " s, so saves fail, and this node's files, members and quorum may be outdated",
+            "To restart it, run: `systemctl kill -s KILL corosync; systemctl restart corosync`"));
 }
 
 }  // namespace
@@ -71,14 +93,15 @@ Findings find_problems(const responses::Status& status) {
     check_disk(status.store, report);
     if (status.cluster && status.cluster->is_removed()) {
         // It has no quorum and misses the others, but must not be told to force quorum.
-        report.add("membership",
-                   problem("not-a-member",
-                           status.node + " is not in the node list: it was removed from the "
-                                         "cluster, or its host name has changed",
-                           "If the host name was changed by mistake, change it back. Otherwise, to "
-                           "use it standalone: cfsgate cluster clean --allow unreachable-cluster; "
-                           "to rejoin after that: cfsgate cluster join " +
-                               join_target(status)));
+        report.add(
+            "membership",
+            problem("not-a-member",
+                    status.node + " is not in the node list: it was removed from the "
+                                  "cluster, or its host name has changed",
+                    "If the host name was changed by mistake, change it back. Otherwise, to "
+                    "use it standalone: `cfsgate cluster clean --allow unreachable-cluster`; "
+                    "to rejoin after that: `cfsgate cluster join " +
+                        join_target(status) + "`"));
     } else if (status.cluster) {
         check_corosync_responds(*status.cluster, report);
         check_own_name(status, report);

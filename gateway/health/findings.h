@@ -14,6 +14,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -24,9 +25,15 @@ namespace cfsgate::health {
 using Finding = responses::Finding;
 using Findings = std::vector<Finding>;
 
-/// A problem makes `status` and `doctor` exit with 1.
-Finding problem(std::string id, std::string summary, std::string remedy);
-Finding warning(std::string id, std::string summary, std::string remedy);
+/// A problem makes `status` and `doctor` exit with 1. `remedy`: see set_remedy().
+Finding problem(std::string id, std::string summary, std::string_view remedy);
+Finding warning(std::string id, std::string summary, std::string_view remedy);
+
+/// Sets `remedy` and `commands` from a text that has each command in backquotes.
+void set_remedy(Finding& finding, std::string_view text);
+
+/// The command that restarts the daemon, or "restart the daemon" if it does not run as a service.
+std::string how_to_restart(const std::optional<std::string>& service);
 
 /// Collects the findings of one node.
 class Report {

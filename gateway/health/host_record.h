@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
-// Passes the findings about this host from the client to the daemon, which adds them to the metric and
-// publishes them to the other nodes.
+// The records in which checks of this host leave their findings, beside the control socket. They last
+// until the host restarts.
 //
-// The daemon does not check the host itself, because that runs programs and reads paths that can hang.
-// Each `status` replaces the record, and cfsgate-health.timer runs one regularly. The record is beside
-// the control socket, so it lasts until the host restarts. Its format is that of published findings.
+// The daemon does not check the host itself, because that runs programs and uses paths that can hang.
+// Each `status` replaces the record kHostJob, from which the daemon feeds the metric and the other
+// nodes, and cfsgate-health.timer runs one regularly. Checks that are too slow for every `status` have
+// records of their own.
 #pragma once
 
+#include <cstdint>
 #include <string>
 
 #include "gateway/health/findings.h"
@@ -14,10 +16,16 @@
 
 namespace cfsgate::health {
 
-/// `control` is the path of the control socket. Writes nothing if the findings are unchanged.
-Status record_host_findings(const std::string& control, const Findings& findings);
+inline constexpr const char* kHostJob = "host";
 
-/// Empty if there is no readable record.
-Findings recorded_host_findings(const std::string& control);
+/// Replaces the job's record. `control` is the path of the control socket.
+Status record_findings(const std::string& control, const std::string& job, Findings findings,
+                       std::string context = {});
+
+/// Empty, and as old as the boot, if there is no readable record.
+responses::FindingRecord read_record(const std::string& control, const std::string& job);
+
+/// The clock of FindingRecord::time.
+std::int64_t seconds_since_boot();
 
 }  // namespace cfsgate::health

@@ -26,26 +26,26 @@ std::vector<std::string> missing_votes(const responses::Cluster& cluster) {
 }
 
 Finding judge_missing_quorum(const responses::Cluster& cluster) {
-    Finding finding =
-        problem("no-quorum", "This node has no quorum: " + cluster.why_not_quorate.value_or(""),
-                "/etc/pve is read-only on this node. Run cfsgate doctor to find the cause");
+    std::string summary = "This node has no quorum: " + cluster.why_not_quorate.value_or("");
+    std::string remedy =
+        "/etc/pve is read-only on this node. Run `cfsgate doctor` to find the cause";
     if (cluster.is_other_corosync) {
-        finding.remedy =
+        remedy =
             "Check that /etc/corosync has this cluster's corosync.conf and authkey, then run: "
-            "systemctl restart corosync";
+            "`systemctl restart corosync`";
     } else if (cluster.awaits_sync) {
-        finding.remedy = "Quorum appears when this node has the cluster's current state";
+        remedy = "Quorum appears when this node has the cluster's current state";
     } else if (cluster.configuration.state == responses::GroupState::Disconnected) {
         // Removing a node stops its corosync before it can learn the new node list.
-        finding.remedy += "; if this node was removed from the cluster: cfsgate cluster clean";
+        remedy += "; if this node was removed from the cluster: `cfsgate cluster clean`";
     } else if (const auto missing = missing_votes(cluster); !missing.empty()) {
-        finding.summary += "; missing: " + joined(missing);
-        finding.remedy =
+        summary += "; missing: " + joined(missing);
+        remedy =
             "Start the missing nodes or repair the network; until then /etc/pve is read-only on "
-            "this node. If the missing nodes are powered off and will stay off: cfsgate cluster "
-            "force-quorum";
+            "this node. If the missing nodes are powered off and will stay off: `cfsgate cluster "
+            "force-quorum`";
     }
-    return finding;
+    return problem("no-quorum", summary, remedy);
 }
 
 /// Only a node that ran `force-quorum` knows until when. corosync does not say who lowered the votes.
@@ -63,7 +63,7 @@ void check_forced_quorum(const responses::Cluster& cluster, Report& report) {
     }
     report.add("quorum", problem("quorum-forced", summary,
                                  "Keep them powered off until they can reach this node. To end it "
-                                 "now: cfsgate cluster force-quorum --end"));
+                                 "now: `cfsgate cluster force-quorum --end`"));
 }
 
 /// Not without quorum, whose finding names the missing votes; and not while this node is outside the
@@ -75,20 +75,24 @@ void check_offline_nodes(const responses::Cluster& cluster, Report& report) {
     const bool is_forced = is_forced_here(cluster) || cluster.has_lowered_expected_votes();
     const std::string start =
         is_forced ? "Quorum is forced, so keep it powered off until it can reach this node"
-                  : "Start it, or run cfsgate doctor there if it is running";
+                  : "Start it, or run `cfsgate doctor` there if it is running";
     std::vector<std::string> offline;
     for (const responses::Node& node : cluster.nodes) {
-        if (!node.online) offline.push_back(node.name);
+        if (!node.online && !node.may_be_off) offline.push_back(node.name);
     }
     for (const std::string& name : offline) {
         // A removal ends forced quorum, so the remaining nodes must have real quorum.
         const std::string removal =
             is_forced && offline.size() > 1
-                ? "; if all offline nodes are permanently lost, remove them: cfsgate cluster "
+                ? "; if all offline nodes are permanently lost, remove them: `cfsgate cluster "
                   "remove " +
-                      joined(offline, " ")
-                : "; if it is permanently lost, remove it: cfsgate cluster remove " + name;
-        report.add("members", problem("node-offline", name + " is offline", start + removal), name);
+                      joined(offline, " ") + "`"
+                : "; if it is permanently lost, remove it: `cfsgate cluster remove " + name + "`";
+        // A node that is not in sync may itself be the one that is cut off.
+        report.add("members",
+                   problem("node-offline", name + " is offline",
+                           start + (cluster.is_in_sync() ? removal : "")),
+                   name);
     }
 }
 
@@ -136,9 +140,9 @@ void check_sync(const responses::Cluster& cluster, Report& report) {
             "verification",
             problem("replica-differed",
                     "This node's replica differed from the cluster's at " + time_text(last->at),
-                    "The node resyncs and saves its previous state; see cfsgate snapshot "
-                    "list. To compare again, run on " +
-                        verifying_node(cluster) + ": cfsgate verify"));
+                    "The node resyncs and saves its previous state; see `cfsgate snapshot "
+                    "list`. To compare again, run on " +
+                        verifying_node(cluster) + ": `cfsgate verify`"));
     }
 }
 

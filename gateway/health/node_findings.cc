@@ -11,6 +11,8 @@ namespace {
 
 constexpr std::uint64_t kNearlyFullPercent = 90;
 constexpr std::uint64_t kWriteWaitMsMax = 10'000;
+/// Six periods of cfsgate-health.timer.
+constexpr std::int64_t kProbesAgeSecondsMax = 180;
 constexpr std::int64_t kDaySeconds = 24L * 3600;
 /// pveupdate renews a certificate two weeks before it expires.
 constexpr std::int64_t kCertificateWarningSeconds = 7 * kDaySeconds;
@@ -77,8 +79,9 @@ void check_notices(const responses::Status& status, Report& report) {
                            : ". That data is in " + notice.location;
             summary += ", which contains secrets";
         }
-        Finding finding = problem("data-set-aside", summary,
-                                  "When you have reviewed this: cfsgate acknowledge " + notice.id);
+        Finding finding =
+            problem("data-set-aside", summary,
+                    "When you have reviewed this: `cfsgate acknowledge " + notice.id + "`");
         if (notice.kind == "reset-for-join" || notice.kind == "edits-adopted")
             finding.severity = responses::Severity::Warning;
         report.add("notices", std::move(finding));
@@ -90,7 +93,7 @@ void check_history(const responses::History& history, Report& report) {
         report.add(
             "history",
             warning("history-not-condensed", "History cannot be condensed: " + *history.failure,
-                    "Fix the cause and run cfsgate snapshot, or old changes expire early"));
+                    "Fix the cause and run `cfsgate snapshot`, or old changes expire early"));
     }
     if (history.is_short) {
         report.add(
@@ -110,11 +113,18 @@ void check_audit_log(const responses::AuditLog& audit, Report& report) {
                            "Fix the cause; the waiting edits are then logged automatically"));
     }
     if (audit.dropped > 0) {
-        report.add("history",
-                   warning("audit-log-incomplete",
-                           "The audit log has missed " + counted(audit.dropped, "change"),
-                           "See journalctl CFSGATE_ACTION=gap. Restarting the daemon clears this"));
+        report.add(
+            "history",
+            warning("audit-log-incomplete",
+                    "The audit log has missed " + counted(audit.dropped, "change"),
+                    "See `journalctl CFSGATE_ACTION=gap`. Restarting the daemon clears this"));
     }
+}
+
+std::string time_left(const responses::Trial& trial) {
+    const auto minutes = trial.seconds_left / 60;
+    return minutes < 2 ? std::to_string(trial.seconds_left) + " s"
+                       : std::to_string(minutes) + " min";
 }
 
 Finding judge_other_trial(const responses::Trial& trial) {
@@ -125,32 +135,30 @@ Finding judge_other_trial(const responses::Trial& trial) {
                            time_text(static_cast<std::time_t>(*trial.rolled_back));
         for (const std::string& note : trial.notes) text += "; " + note;
         return warning("trial-rolled-back", text,
-                       "cfsgate history shows the changes. This note ends after a day");
+                       "`cfsgate history` shows the changes. This note ends after a day");
     }
     // Without the option, both commands would end this node's own trial, or refuse to choose.
-    const std::string option = " --node " + trial.node;
+    const std::string option = " --node " + trial.node + "`";
     if (trial.seconds_left == 0) {
         return warning("trial-overdue",
                        subject + " has expired, but that node has not rolled it back",
-                       "Run cfsgate try --rollback" + option +
-                           "; to keep the changes, run cfsgate confirm" + option);
+                       "Run `cfsgate try --rollback" + option +
+                           "; to keep the changes, run `cfsgate confirm" + option);
     }
-    return warning("trial-pending",
-                   subject + " will be rolled back in " + std::to_string(trial.seconds_left) + " s",
-                   "To keep the changes, run cfsgate confirm" + option);
+    return warning("trial-pending", subject + " will be rolled back in " + time_left(trial),
+                   "To keep the changes, run `cfsgate confirm" + option);
 }
 
 Finding judge_own_trial(const responses::Trial& trial) {
     const std::string paths = trial.paths.empty() ? "a trial" : joined(trial.paths);
     if (trial.failure) {
-        return problem("trial-overdue",
-                       "The rollback of " + paths + " is overdue: " + *trial.failure,
-                       "It is retried until it succeeds; to keep the changes, run cfsgate confirm");
+        return problem(
+            "trial-overdue", "The rollback of " + paths + " is overdue: " + *trial.failure,
+            "It is retried until it succeeds; to keep the changes, run `cfsgate confirm`");
     }
     return warning("trial-pending",
-                   "Changes to " + paths + " will be rolled back in " +
-                       std::to_string(trial.seconds_left) + " s",
-                   "To keep them, run cfsgate confirm");
+                   "Changes to " + paths + " will be rolled back in " + time_left(trial),
+                   "To keep them, run `cfsgate confirm`");
 }
 
 void check_shadow(const responses::Shadow& shadow, const std::string& directory, Report& report) {
@@ -166,7 +174,7 @@ void check_shadow(const responses::Shadow& shadow, const std::string& directory,
                            "cfsgate's result differed from pmxcfs's for " +
                                counted(shadow.differences, "change"),
                            "The history is not affected; please report the output of "
-                           "cfsgate shadow status. To reset the count afterwards, delete " +
+                           "`cfsgate shadow status`. To reset the count afterwards, delete " +
                                directory + "/shadow.json while the shadow is stopped"));
     }
 }
@@ -180,14 +188,22 @@ void check_daemon(const responses::Status& status, Report& report) {
                                      "daemon's log. To clear this: " +
                                          how_to_restart(status.service)));
     }
+    if (status.probes_age > kProbesAgeSecondsMax) {
+        report.add("daemon",
+                   warning("probes-outdated",
+                           "The service was not probed for " + std::to_string(*status.probes_age) +
+                               " s, so the metrics and the other nodes can miss faults",
+                           "Check the timer that probes it: `systemctl status cfsgate-health.timer "
+                           "cfsgate-health.service`"));
+    }
     // An unreadable field could hide any other problem.
     if (!status.malformed_fields.empty()) {
         report.add("daemon",
                    problem("status-unreadable",
                            "Cannot read these fields of the daemon's status: " +
                                joined(status.malformed_fields),
-                           "Check that cfsgate and cfsgated are the same version; cfsgate "
-                           "status --json shows the values"));
+                           "Check that cfsgate and cfsgated are the same version; `cfsgate "
+                           "status --json` shows the values"));
     }
 }
 
@@ -202,10 +218,11 @@ Finding judge_stale_mount(const responses::Status& status, const responses::Stal
     } else if (status.nfs.has_failed()) {
         remedy = "Make the export available first";
     } else if (mount.point == "/srv/pve" && status.service) {
-        remedy = status.nfs.on ? "To mount it again, run: systemctl restart srv-pve.mount"
-                               : "To unmount it, run: systemctl disable --now srv-pve.mount";
+        remedy = status.nfs.on ? "To mount it again, run: `systemctl restart srv-pve.mount`"
+                               : "To unmount it, run: `systemctl disable --now srv-pve.mount`";
     } else if (!mount.point.empty()) {
-        remedy = "To unmount it, run: cfsgate mount-nfs --unmount " + shell_quote(mount.point);
+        remedy =
+            "To unmount it, run: `cfsgate mount-nfs --unmount " + shell_quote(mount.point) + "`";
     }
     return problem("nfs-mount-stale",
                    (mount.point.empty() ? "A detached NFS mount" : "The mount at " + mount.point) +
@@ -246,7 +263,7 @@ void check_front_ends(const responses::Status& status, Report& report) {
     if (status.probe && !status.probe->ok) {
         report.add("mount", problem("mount-unresponsive", "The mount is not responding",
                                     status.service ? "systemd will restart the daemon"
-                                                   : "Run cfsgate abort, then start the daemon"));
+                                                   : "Run `cfsgate abort`, then start the daemon"));
     }
 }
 
@@ -255,27 +272,29 @@ std::string how_to_renew(const responses::Status& status, const std::string& pat
         return "This is a custom certificate; renew it over ACME or install a new one";
     // A shadow refuses cluster commands.
     return std::string("If it is from another CA, install a new one; otherwise run ") +
-           (status.shadow ? "pvecm updatecerts --force" : "cfsgate cluster updatecerts");
+           (status.shadow ? "`pvecm updatecerts --force`" : "`cfsgate cluster updatecerts`");
 }
 
 void check_ages(const responses::Status& status, std::int64_t now, Report& report) {
     for (const auto& certificate :
          status.certificates.value_or(std::vector<responses::Certificate>())) {
         if (certificate.end - now >= kCertificateWarningSeconds) continue;
-        report.add("certificates",
-                   warning("certificate-expiring",
-                           "The certificate " + certificate.path +
-                               (certificate.end < now ? " expired at " : " expires at ") +
-                               time_text(certificate.end),
-                           how_to_renew(status, certificate.path)));
+        Finding finding = warning("certificate-expiring",
+                                  "The certificate " + certificate.path +
+                                      (certificate.end < now ? " expired at " : " expires at ") +
+                                      time_text(certificate.end),
+                                  how_to_renew(status, certificate.path));
+        if (certificate.end < now) finding.severity = responses::Severity::Problem;
+        report.add("certificates", std::move(finding));
     }
     if (status.backup && now - status.backup->time > kBackupAgeSecondsMax &&
         now - status.started > kBackupGraceSeconds) {
-        report.add("backup",
-                   warning("backup-old",
-                           "The last successful backup was at " + time_text(status.backup->time),
-                           "Find the cause with journalctl -u cfsgate-backup, then run: systemctl "
-                           "start cfsgate-backup"));
+        report.add(
+            "backup",
+            warning("backup-old",
+                    "The last successful backup was at " + time_text(status.backup->time),
+                    "Find the cause with `journalctl -u cfsgate-backup`, then run: `systemctl "
+                    "start cfsgate-backup`"));
     }
 }
 
@@ -284,7 +303,7 @@ void check_ages(const responses::Status& status, std::int64_t now, Report& repor
 Finding deleted_wal_finding() {
     return warning("pmxcfs-wal-deleted",
                    "pmxcfs writes to a deleted WAL, and loses its latest changes if it crashes",
-                   "To fix this, run: systemctl restart pve-cluster");
+                   "To fix this, run: `systemctl restart pve-cluster`");
 }
 
 void check_node(const responses::Status& status, Report& report) {

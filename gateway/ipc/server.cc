@@ -124,6 +124,7 @@ Server::~Server() {
 responses::IpcServer Server::status() const {
     responses::IpcServer status = counters_;
     status.service = options_.service;
+    status.listening = has_name_;
     const MutexLock lock(mutex_);
     status.open = connections_.size();
     return status;

@@ -103,7 +103,7 @@ private:
     std::size_t greeted_ CFSGATE_GUARDED_BY(mutex_) = 0;  ///< connections that were admitted
     std::vector<std::thread> threads_;
     Mutex name_mutex_;
-    bool has_name_ CFSGATE_GUARDED_BY(name_mutex_) = false;
+    std::atomic<bool> has_name_ = false;  ///< set under name_mutex_
     std::function<void(int)> use_listener_ CFSGATE_GUARDED_BY(name_mutex_);
     Worker opener_;  ///< while somebody else has the name
 };

@@ -36,6 +36,7 @@ std::vector<responses::Finding> summarized(const std::vector<responses::Finding>
         const auto more = std::ranges::count(findings, finding.id, &responses::Finding::id) - 1;
         if (more > 0) first.summary += " (and " + std::to_string(more) + " more)";
         first.remedy = "Run cfsgate status on " + finding.node + " for the details and the remedy";
+        first.commands = {"cfsgate status"};
     }
     return result;
 }

@@ -18,6 +18,11 @@ std::optional<std::vector<replication::LinkState>> LinkWatch::links() const {
     return links_;
 }
 
+replication::RingCounters LinkWatch::ring() const {
+    const MutexLock lock(mutex_);
+    return ring_;
+}
+
 std::chrono::milliseconds LinkWatch::unanswered_for() const {
     const MutexLock lock(mutex_);
     const auto now = std::chrono::steady_clock::now();
@@ -34,6 +39,7 @@ void LinkWatch::ask() {
     asked_.reset();
     if (!links) return;  // the cluster's own connection says so in the log
     links_ = std::move(*links);
+    ring_ = states_.ring();
     answered_ = std::chrono::steady_clock::now();
 }
 

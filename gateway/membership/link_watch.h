@@ -23,6 +23,8 @@ public:
 
     /// None while corosync does not answer.
     std::optional<std::vector<replication::LinkState>> links() const CFSGATE_EXCLUDES(mutex_);
+    replication::RingCounters ring() const CFSGATE_EXCLUDES(mutex_);
+
     /// The age of the query that corosync has yet to answer; zero if there is none. A corosync that
     /// hangs sends no notification, so nothing else reveals it on this node.
     std::chrono::milliseconds unanswered_for() const CFSGATE_EXCLUDES(mutex_);
@@ -33,6 +35,7 @@ private:
     replication::LinkStates states_;  // of the thread "links"
     mutable Mutex mutex_;
     std::vector<replication::LinkState> links_ CFSGATE_GUARDED_BY(mutex_);
+    replication::RingCounters ring_ CFSGATE_GUARDED_BY(mutex_);
     std::optional<std::chrono::steady_clock::time_point> answered_ CFSGATE_GUARDED_BY(mutex_);
     std::optional<std::chrono::steady_clock::time_point> asked_ CFSGATE_GUARDED_BY(mutex_);
     Worker worker_;

@@ -118,6 +118,7 @@ Status Membership::report(responses::Status& status) const {
     if (cluster.votes) cluster.votes->configured = configured_votes(known).all;
     cluster.nodes_that_may_fail = nodes_that_may_fail(known);
     cluster.links = links_->links();
+    if (cluster.links) cluster.ring = links_->ring();
     cluster.corosync_wait_ms = static_cast<std::uint64_t>(links_->unanswered_for().count());
     for (responses::Node& node : cluster.nodes) {
         node.stays_out = node.id == cluster.node_id ? cluster.is_foreign

@@ -26,6 +26,19 @@ Result<std::uint64_t> read_running_config_version() {
     return version;
 }
 
+/// Returns the counter after this reading.
+template <class Number>
+NetworkCounter read_counter(cs_error_t (*get)(cmap_handle_t, const char*, Number*),
+                            cmap_handle_t map, const std::string& key, const NetworkCounter& last) {
+    Number value = 0;
+    if (get(map, key.c_str(), &value) != CS_OK) return {};
+    NetworkCounter next{.total = value};
+    next.rises.emplace();
+    if (last.rises) next.rises = (*last.rises << 1).set(0, value > last.total);
+    next.recent = static_cast<std::uint32_t>(next.rises->count());
+    return next;
+}
+
 bool is_down_while_node_is_up(const std::vector<LinkState>& links, const LinkState& wanted) {
     const auto has = [&](bool is_wanted_link, bool connected) {
         return std::ranges::any_of(links, [&](const LinkState& one) {
@@ -52,7 +65,8 @@ Result<std::vector<LinkStates::Key>> LinkStates::list_keys(std::uint64_t map) {
         const int found =
             std::sscanf(name.data(), "stats.knet.node%u.link%u.connected%n", &node, &link, &end);
         if (found != 2 || end == 0 || name[static_cast<std::size_t>(end)] != '\0') continue;
-        keys.push_back({name.data(), node, link});
+        const std::string key = name.data();
+        keys.push_back({key.substr(0, key.rfind('.')), node, link});
     }
     cmap_iter_finalize(map, names);
     if (answer != CS_ERR_NO_SECTIONS) CFSGATE_TRY(check_corosync(answer, "cmap_iter_next"));
@@ -78,8 +92,12 @@ Result<std::vector<LinkState>> LinkStates::read() {
     std::vector<LinkState> links;
     for (const Key& key : keys_) {
         std::uint8_t connected = 0;
-        if (cmap_get_uint8(map, key.name.c_str(), &connected) == CS_OK) {
-            links.push_back({key.node, key.link, connected != 0});
+        if (cmap_get_uint8(map, (key.name + ".connected").c_str(), &connected) == CS_OK) {
+            LinkState& link = links.emplace_back(LinkState{key.node, key.link, connected != 0});
+            for (const LinkState& last : previous) {
+                if (last.node == link.node && last.link == link.link) link.flaps = last.flaps;
+            }
+            link.flaps = read_counter(cmap_get_uint32, map, key.name + ".down_count", link.flaps);
         } else {
             readings_left_ = 0;  // the node or its link was taken away
         }
@@ -88,6 +106,9 @@ Result<std::vector<LinkState>> LinkStates::read() {
         link.failed =
             is_down_while_node_is_up(links, link) && is_down_while_node_is_up(previous, link);
     }
+    ring_ = {
+        read_counter(cmap_get_uint64, map, "stats.srp.mcast_retx", ring_.retransmits),
+        read_counter(cmap_get_uint64, map, "stats.srp.operational_token_lost", ring_.lost_tokens)};
     previous_ = links;
     return links;
 }

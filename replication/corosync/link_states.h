@@ -21,9 +21,12 @@ public:
     /// Waits for corosync's answer, which is as long as it takes where corosync is stopped by a signal.
     Result<std::vector<LinkState>> read();
 
+    /// As of the last read().
+    const RingCounters& ring() const { return ring_; }
+
 private:
     struct Key {
-        std::string name;  ///< in corosync's map
+        std::string name;  ///< in corosync's map, without the last component
         std::uint32_t node = 0;
         unsigned link = 0;
     };
@@ -35,6 +38,7 @@ private:
     int readings_left_ = 0;
     std::uint64_t config_version_ = 0;
     std::vector<LinkState> previous_;
+    RingCounters ring_;
 };
 
 }  // namespace cfsgate::replication

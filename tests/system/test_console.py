@@ -255,14 +255,14 @@ def test_a_finding_marks_the_node_that_it_concerns(places, page):
         {"id": "trial-pending", "severity": "warning", "node": "pve3", "reporter": "pve3",
          "summary": "<b>a.cfg will be rolled back", "remedy": "Run cfsgate confirm"},
         {"id": "unmerged-changes", "severity": "problem", "node": "pve2", "reporter": "pve1",
-         "summary": "Split-brain", "remedy": "Run cfsgate merge"}]
+         "summary": "Split-brain", "remedy": "Run cfsgate merge", "commands": ["cfsgate merge"]}]
     with Console(*places) as console:
         page.open(console.address)
         override_status(page, cluster=members, findings=findings)
-        page.press("Problems: 1, Warnings: 1")  # in every view
+        page.press("1 problem, 1 warning")  # in every view
         page.sees("Split-brain. Run cfsgate merge.\npve3 reports: <b>a.cfg will be rolled back.",
-                  "pve2\tonline Problems: 1 unmerged changes",
-                  "pve3\tonline Warnings: 1 pending trial", "9.2")
+                  "pve2\tonline 1 problem unmerged changes",
+                  "pve3\tonline 1 warning pending trial", "9.2")
         assert node_marks(page) == {"pve1": "healthy", "pve2": "problem", "pve3": "warning"}
         check_accessibility(page)
         page.press("Show edits made on pve3")
@@ -645,7 +645,7 @@ def test_a_ring_that_is_cut_and_healed_while_the_page_is_open(page):
             assert node_marks(page) == {"n1": "healthy", "n2": "warning", "n3": "healthy"}
             keep_picture(page, "cluster")
             check_accessibility(page)
-            ring[2].exec(cfs.program("cfsgate"), "confirm", check=True)
+            page.press("Confirm")
             page.sees(HEALTHY)
 
             ring.partition([2, 3], [1])

@@ -34,7 +34,8 @@ def diagnose(daemon, directory, address):
 def test_the_sample_configuration_is_not_a_problem(daemon, tmp_path):
     code, report = diagnose(daemon, tmp_path, "127.0.0.1")
     assert (code, report["problems"]) == (0, 0), report
-    assert [one["check"] for one in report["findings"]] == ["daemon", "store", "disk", "cluster"]
+    assert [one["check"] for one in report["findings"]] == [
+        "daemon", "store", "disk", "cluster", "service"]
 
 
 def test_a_leftover_cluster_configuration_is_reported(daemon, tmp_path):

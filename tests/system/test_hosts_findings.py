@@ -90,6 +90,27 @@ def test_guests_under_a_former_host_name(n1):
     assert outcomes.guests(n1) == {100: "n1"}
 
 
+@pytest.mark.long
+def test_probes_that_no_timer_runs(n1):
+    # A directory in the record's place keeps the checks of this test from renewing it.
+    n1("""systemctl stop cfsgate-health.timer cfsgate-health.service
+          rm -f /run/cfsgate/control.host-findings; mkdir /run/cfsgate/control.host-findings""")
+    cfs.wait_for(lambda: "probes-outdated" in n1("cfsgate metrics"), "the probes age", 300, every=5)
+    with findings.shown(n1, "probes-outdated"):
+        n1("rmdir /run/cfsgate/control.host-findings; systemctl start cfsgate-health.timer")
+
+
+def test_status_checks_the_next_start_after_an_edit(n1):
+    n1(f"cfsgate status; echo 'histroy-days = 9' >>{SETTINGS}")
+    with findings.shown(n1, "start-fails"):
+        n1(f"sed -i '$d' {SETTINGS}")
+
+
+def test_a_restart_mounts_a_detached_mount_again(n1):
+    n1("systemd-run --working-directory /etc/pve --service-type exec sleep 600; umount -l /etc/pve")
+    findings.cure(n1, "mount-failed", "systemctl restart")
+
+
 def test_expiring_certificates(n1):
     n1("apt install openssl; cfsgate cluster updatecerts")
     for files in (NODE_CERTIFICATE, CA_CERTIFICATE):

@@ -5,6 +5,7 @@ import fcntl
 import json
 import os
 import pty
+import re
 import shutil
 import stat
 import subprocess
@@ -420,7 +421,7 @@ def test_a_rollback_that_waits_for_a_lock_is_reported_and_can_be_confirmed(daemo
 def test_a_confirmed_trial_stays(daemon):
     assert "cfsgate confirm" in run(daemon, "try", "--for", "1h", "firewall", "new.cfg")
     save(daemon, "firewall/cluster.fw", "closed\n")
-    assert "will be rolled back in 3" in run(daemon, "status")
+    assert re.search("will be rolled back in (59|60) min", run(daemon, "status"))
     assert "is pending" in run(daemon, "try", "storage.cfg", code=1)
     daemon.restart()
     assert run(daemon, "confirm") == ("confirmed: firewall, new.cfg, nodes/pve1/host.fw, "

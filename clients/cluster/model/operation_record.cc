@@ -93,6 +93,7 @@ std::string encode_operation_record(const OperationRecord& record) {
     json log;
     log["format"] = kOperationLogFormat;
     log["id"] = record.id;
+    if (!record.command.empty()) log["command"] = record.command;
     log["goal"] = record.goal;
     log["step"] = record.step;
     log["action"] = record.action;
@@ -116,6 +117,7 @@ Result<OperationRecord> parse_operation_record(const std::string& text) {
     auto kept = decode_base64(text_field(log, {"configuration"}));
     if (!kept) return fail(Errno::BadMessage, "invalid configuration");
     record.kept_configuration = std::move(*kept);
+    record.command = text_field(log, {"command"});
     return record;
 }
 

@@ -27,6 +27,8 @@ struct OperationRecord {
     /// The StartService actions among the plan's final actions.
     std::vector<Action> starts = {};
     std::string kept_configuration = {};  ///< see Plan
+    /// Such as "cluster leave", without its arguments, which can be secret. Empty in older logs.
+    std::string command = {};
 
     /// Whether something stays broken if the command is killed and not repeated.
     bool is_needed() const {

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // The cluster: its nodes, links and votes, whether it has quorum, and what is wrong.
+import { run } from "/api.js";
 import { make, makeSvg, show, table } from "/dom.js";
 import { historyUrl } from "/edits.js";
 import { findings, live, severityOf } from "/live.js";
@@ -11,17 +12,38 @@ const BOX = { width: 210, height: 96 };
 
 // These are named on their node; the others are only counted there.
 const MARKS = { "trial-pending": "cluster.trial", "unmerged-changes": "cluster.unmerged" };
+// The finding disappears with the next status, so only a failure is shown.
+async function confirmTrial(node) {
+  const done = await run({ command: "confirm", options: { node } }).catch((error) => ({ errors: error.message }));
+  if (done.code !== 0) alert(done.errors);
+}
 const ACTIONS = {
   "node-offline": () => make("a", { href: "#/guests" }, t("cluster.see_guests")),
-  "trial-pending": ({ node }) => make("a", { href: historyUrl({ node }) }, t("cluster.see_edits", { node })),
+  "trial-pending": ({ node }) => [
+    make("a", { href: historyUrl({ node }) }, t("cluster.see_edits", { node })),
+    " ",
+    make("button", { onclick: () => confirmTrial(node) }, t("cluster.confirm")),
+  ],
 };
 
 export function findingCounts(list) {
   const warnings = list.filter((finding) => finding.severity === "warning").length;
   const problems = list.length - warnings;
-  return [problems && t("cluster.problems", { count: problems }), warnings && t("cluster.warnings", { count: warnings })]
-    .filter(Boolean)
-    .join(", ");
+  const counted = (key, count) => count && t(count === 1 ? key : `${key}s`, { count });
+  return [counted("cluster.problem", problems), counted("cluster.warning", warnings)].filter(Boolean).join(", ");
+}
+
+// Each command stays in its sentence, which says when and where to run it.
+function remedyParts({ remedy, commands }) {
+  const parts = [];
+  let rest = remedy;
+  for (const command of commands ?? []) {
+    const at = rest.indexOf(command);
+    const copy = { class: "copy", "aria-label": t("cluster.copy"), onclick: () => navigator.clipboard.writeText(command) };
+    parts.push(rest.slice(0, at), make("code", {}, command), make("button", copy));
+    rest = rest.slice(at + command.length);
+  }
+  return [...parts, rest];
 }
 
 // "This node" in a finding is the one that reports it.
@@ -30,7 +52,7 @@ const findingItem = (finding) =>
     "li",
     { class: severityOf([finding]), "data-finding": finding.id },
     finding.reporter && finding.reporter !== live.status.node && `${t("cluster.reports", finding)} `,
-    make("span", { lang: "en" }, make("strong", {}, `${finding.summary}.`), ` ${finding.remedy}. `),
+    make("span", { lang: "en" }, make("strong", {}, `${finding.summary}.`), " ", remedyParts(finding), ". "),
     ACTIONS[finding.id]?.(finding),
   );
 

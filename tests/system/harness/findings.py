@@ -112,9 +112,7 @@ def _disagreeing(place, finding):
     if not has_text(status.stdout) or (severity == "problem" and status.returncode != 1):
         wrong["status"] = status
     doctor = _attempt(place, "cfsgate doctor --json")
-    if "Shadow of pmxcfs" in status.stdout and not doctor.stdout:
-        assert "shadow" in doctor.stderr, "doctor refuses a host that pmxcfs serves, and says why"
-    elif (severity == "problem" and doctor.returncode != 1) or not any(
+    if (severity == "problem" and doctor.returncode != 1) or not any(
             map(is_diagnosed, json.loads(doctor.stdout)["findings"])):
         wrong["doctor"] = doctor
     metrics = re.findall("^cfsgate_finding.*", run(place, "cfsgate metrics"), re.MULTILINE)
@@ -156,6 +154,7 @@ def command(finding, beginning):
     """The whole command in the remedy whose beginning matches this pattern."""
     found = re.search(f"{beginning}.*?{COMMAND_END}", finding["remedy"])
     assert found, f"the remedy lacks '{beginning}': {finding['remedy']}"
+    assert any(found[0] in one for one in finding["commands"]), f"not among its commands: {finding}"
     return found[0]
 
 

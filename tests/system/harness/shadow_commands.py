@@ -42,7 +42,8 @@ cfsgate web --idle 1
 cfsgate import /var/lib/pve-cluster/config.db --state "$PWD/imported"
 cfsgated --check-start --config-db keep
 refused cfsgate repair
-refused cfsgate doctor
+cfsgate doctor >doctor.txt || grep "^ok *daemon" doctor.txt
+refused cfsgate doctor --fix
 refused cfsgate import exported.db --state /var/lib/pve-cluster
 """
 

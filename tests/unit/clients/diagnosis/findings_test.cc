@@ -15,6 +15,7 @@
 #include "clients/diagnosis/doctor_checks.h"
 #include "clients/terminal/status.h"
 #include "gateway/control/metrics_text.h"
+#include "store/base/quoting.h"
 #include "tests/support/vectors.h"
 
 namespace cfsgate::clients {
@@ -41,7 +42,7 @@ responses::Status status_of_member(const std::string& patch) {
 std::map<std::string, std::string> patches_by_finding() {
     const auto cluster = [](const std::string& part) { return R"({"cluster": {)" + part + "}}"; };
     const auto mismatch = [&](const std::string& part) {
-        return cluster(R"("conf_mismatch": {)" + part + "}");
+        return cluster(R"("conf_mismatch": {"path": "/c", )" + part + "}");
     };
     const std::string qdevice = R"("corosync_conf": {"qdevice_host": "192.0.2.9"})";
     return {
@@ -71,6 +72,8 @@ std::map<std::string, std::string> patches_by_finding() {
         {"9p-unavailable", R"({"9p": {"on": false, "why": "no socket"}})"},
         {"mount-unresponsive", R"({"probe": {"ok": false}})"},
         {"certificate-expiring", R"({"certificates": [{"path": "a.pem", "end": 1000001}]})"},
+        {"probes-outdated", R"({"probes_age": 181})"},
+        {"network-unstable", cluster(R"("ring": {"retransmits": {"recent": 12}})")},
         {"backup-old", R"({"backup": {"time": 1}})"},
         {"local-mode", R"({"mode": "local", "has_corosync_conf": true, "cluster": null})"},
         {"guests-unowned", R"({"unowned_guests": [{"node": "old", "count": 1}]})"},
@@ -111,6 +114,14 @@ TEST(FindingsTest, StatusDoctorTheMetricAndTheConsoleAgreeOnEachOne) {
         ASSERT_EQ(status.findings.size(), 1U);
         const health::Finding& finding = status.findings[0];
         EXPECT_EQ(finding.id, id);
+        EXPECT_EQ(finding.remedy.find('`'), std::string::npos);
+        for (const std::string& command : finding.commands) {
+            EXPECT_THAT(finding.remedy, HasSubstr(command));
+            EXPECT_THAT(
+                command,
+                testing::MatchesRegex(
+                    "(cfsgate|systemctl|journalctl|corosync-cfgtool|cp|lxc-stop) .*[^ .,;]"));
+        }
         const std::string severity(identifier(finding.severity));
 
         const auto lines = status_lines(status, status.findings);
@@ -139,15 +150,31 @@ TEST(FindingsTest, StatusDoctorTheMetricAndTheConsoleAgreeOnEachOne) {
 }
 
 TEST(FindingsTest, TheReferenceListsExactlyThese) {
-    std::set<std::string> expected{"mirror-behind", "mount-unit-stopped", "operation-unfinished",
-                                   "backup-failed", "git-export-failed",  "ssh-failed"};
+    std::set<std::string> expected{"mirror-behind", "mount-unit-stopped",   "operation-unfinished",
+                                   "backup-failed", "git-export-failed",    "ssh-failed",
+                                   "mount-failed",  "ipc-failed",           "directory-unwritable",
+                                   "start-fails",   "standalone-in-cluster"};
     for (const auto& entry : patches_by_finding()) expected.insert(entry.first);
     std::ifstream page(test::data_path("../../docs/reference/diagnostics.md"));
     std::set<std::string> listed;
-    for (std::string line; std::getline(page, line) && line != "## Group states";) {
+    for (std::string line; std::getline(page, line) && line != "## Probes";) {
         if (line.starts_with("| `")) listed.insert(line.substr(3, line.find('`', 3) - 3));
     }
     EXPECT_EQ(listed, expected);
+}
+
+TEST(FindingsTest, AQuotedPathInACommandKeepsItsBackquotes) {
+    const std::string command = "rm " + shell_quote("/a`b'c`");
+    const health::Finding finding = health::problem("x", "X", "It's `" + command + "`, or `ls`");
+    EXPECT_EQ(finding.commands, (std::vector<std::string>{command, "ls"}));
+    EXPECT_EQ(finding.remedy, "It's " + command + ", or ls");
+}
+
+TEST(FindingsTest, AnExpiredCertificateAndARenamedClusterAreProblems) {
+    for (const char* const patch :
+         {R"({"certificates": [{"path": "a.pem", "end": 999999}]})",
+          R"({"cluster": {"name": "a", "corosync_conf": {"cluster_name": "b"}}})"})
+        EXPECT_TRUE(health::find_problems(status_of_member(patch)).at(0).is_problem()) << patch;
 }
 
 TEST(FindingsTest, ARemedyNamesTheUnitThatRunsTheDaemon) {

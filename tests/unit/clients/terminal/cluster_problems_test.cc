@@ -2,8 +2,9 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "clients/diagnosis/ssh_record.h"
+#include "clients/diagnosis/host_findings.h"
 #include "clients/terminal/status.h"
+#include "gateway/health/host_record.h"
 #include "tests/support/temp_directory.h"
 
 namespace cfsgate::clients {
@@ -103,20 +104,24 @@ TEST_F(ClusterProblemsTest, UnownedGuestsAreAProblemOnlyIfTheHostSeemsRenamed) {
 TEST_F(ClusterProblemsTest, ARecordedSshFailureLastsUntilItMayBeOutdated) {
     const test::TempDirectory directory;
     const std::string control = directory.file("control");
-    const auto count = [&] { return recorded_ssh_failures(control, status).size(); };
-    EXPECT_EQ(count(), 0U);
-    ASSERT_TRUE(record_ssh_failures(control, status,
-                                    {{"n2", health::warning("ssh-failed", "SSH \xFF", "Fix it")}}));
-    ASSERT_EQ(count(), 1U);
-    EXPECT_FALSE(recorded_ssh_failures(control, status)[0].is_problem());
+    const auto count = [&] {
+        return std::ranges::count(find_own_problems(control, status), "ssh-failed",
+                                  &health::Finding::id);
+    };
+    const std::string version = std::to_string(cluster.config_version);
+    EXPECT_EQ(count(), 0);
+    ASSERT_TRUE(health::record_findings(
+        control, "ssh-n2", {health::warning("ssh-failed", "SSH \xFF", "Fix it")}, version));
+    ASSERT_EQ(count(), 1);
+    EXPECT_FALSE(find_own_problems(control, status).back().is_problem());
     cluster.nodes[1].online = false;
-    EXPECT_EQ(count(), 0U);
+    EXPECT_EQ(count(), 0);
     cluster.nodes[1].online = true;
     ++cluster.config_version;
-    EXPECT_EQ(count(), 0U);
+    EXPECT_EQ(count(), 0);
     --cluster.config_version;
-    ASSERT_TRUE(record_ssh_failures(control, status, {}));
-    EXPECT_EQ(count(), 0U);
+    ASSERT_TRUE(health::record_findings(control, "ssh-n2", {}, version));
+    EXPECT_EQ(count(), 0);
 }
 
 }  // namespace

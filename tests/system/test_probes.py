@@ -1,0 +1,112 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A node is healthy only if its service has just worked, and would start again."""
+import json
+import os
+import pathlib
+import signal
+import subprocess
+import time
+
+import pytest
+
+import cfs
+import disks
+import machines
+from harness import findings
+
+on_hosts = pytest.mark.needs(machines.why_not)
+
+
+@pytest.fixture(scope="module")
+def host():
+    with machines.Machines(1) as hosts:
+        yield hosts[1]
+
+
+@pytest.mark.ci
+@on_hosts
+@pytest.mark.parametrize("fault, cause, repair", [
+    ("mount --bind /etc/pve /run/kept; umount -l /etc/pve", "unmounted",
+     "mount --bind /run/kept /etc/pve; umount /run/kept"),
+    ("mount -t tmpfs none /etc/pve", "covers it", "umount /etc/pve"),
+    ("mount -io remount,bind,ro /etc/pve", "read-only", "mount -io remount,bind,rw /etc/pve"),
+], ids=["unmounted", "covered", "read-only"])
+def test_a_mount_that_users_cannot_use(host, fault, cause, repair):
+    findings.run(host, f"mkdir -p /run/kept; {fault}")
+    with findings.shown(host, "mount-failed") as finding:
+        assert cause in finding["summary"]
+        findings.run(host, repair)
+
+
+@pytest.mark.ci
+@on_hosts
+def test_ipc_without_shared_memory(host):
+    """The first `status` leaves rings behind, with which the later ones can still connect."""
+    findings.run(host, "cfsgate status; mount -o remount,size=16m /dev/shm;"
+                       "! cat /dev/zero >/dev/shm/filler")
+    with findings.shown(host, "ipc-failed") as finding:
+        assert "No space left" in finding["summary"]
+        findings.run(host, "rm /dev/shm/filler")
+
+
+@pytest.mark.ci
+@on_hosts
+def test_a_setting_that_prevents_the_next_start(host):
+    findings.run(host, "mkdir -p /etc/cfsgate; echo 'histroy-days = 9' >/etc/cfsgate/cfsgate.conf")
+    assert host.cfsgate("doctor", check=False).returncode == 1
+    with findings.shown(host, "start-fails") as finding:
+        assert "histroy-days" in finding["summary"]
+        findings.run(host, "rm /etc/cfsgate/cfsgate.conf")
+
+
+@pytest.mark.ci
+@on_hosts
+def test_a_caller_in_a_sandbox_raises_no_alarm(host):
+    findings.run(host, "unshare -m sh -ec 'umount -l /etc/pve; cfsgate status'")
+
+
+def test_a_state_directory_without_inodes(make_daemon):
+    with disks.tmpfs(400) as disk:
+        daemon = make_daemon(state=f"{disk}/s").start()
+        space = os.statvfs(disk)
+        cfs.run("mount", "-o", f"remount,nr_inodes={space.f_files - space.f_ffree + 1}", disk,
+                check=True)
+        filler = pathlib.Path(disk, "filler")
+        filler.touch()
+        with findings.shown(daemon, "directory-unwritable"):
+            filler.unlink()
+        daemon.stop()
+
+
+def test_probes_change_nothing(daemon):
+    def state():
+        status = daemon.status()
+        assert status["findings"] == []
+        return status["tree"]["version"], status["store"]["journal"]["appended"]
+    before = state()
+    daemon.wait_for_checkpoint()
+    modified = os.stat(daemon.state).st_mtime_ns
+    assert state() == before and os.stat(daemon.state).st_mtime_ns == modified
+
+
+@pytest.mark.ci
+def test_a_frozen_daemon(daemon):
+    def start(*words):
+        return subprocess.Popen([cfs.program("cfsgate"), *words, "--control", daemon.control],
+                                stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+    os.kill(daemon.pid, signal.SIGSTOP)
+    try:
+        began = time.monotonic()
+        for process in [start("status"), start("doctor"), start("status", "--state", daemon.state)]:
+            output = process.communicate(timeout=60)[0]
+            assert process.returncode in (1, 3) and "frozen" in output, output
+        assert time.monotonic() - began < 16, "a command has waited twice"
+    finally:
+        os.kill(daemon.pid, signal.SIGCONT)
+
+
+def test_commands_are_listed_apart_from_the_remedy(daemon):
+    daemon.client("try", "--for", "1h", "storage.cfg")
+    (finding,) = json.loads(daemon.client("status", "--json").stdout)["findings"]
+    assert finding["remedy"] == "To keep them, run cfsgate confirm"
+    assert finding["commands"] == ["cfsgate confirm"]
