@@ -45,9 +45,8 @@ public:
         }
         // With the log, a repeated command tries the final actions again, and still knows what a
         // killed one had removed.
-        const bool keeps_log =
-            log_ == nullptr || !failures.empty() ||
-            (!done && log_->follows_killed_command() && !plan_.kept_configuration.empty());
+        const bool keeps_log = log_ == nullptr || !failures.empty() ||
+                               (!done && (is_half_done_ || log_->follows_killed_command()));
         if (const Status ended = keeps_log ? Status() : log_->finish(); !ended) {
             failures.push_back("delete the operation log (" + ended.error().detail + ")");
         }
@@ -73,6 +72,7 @@ private:
                 while (i + 1 < count && plan_.steps[i + 1].is_optional) ++i;
                 continue;
             }
+            is_half_done_ = i > 0 || done;
             if (!done) {
                 return fail(done.error().code,
                             step + " failed: " + done.error().detail + ". " + roll_back(i));
@@ -107,6 +107,7 @@ private:
                 if (!perform_reported("rolling back: ", action, failures)) break;
             }
         }
+        is_half_done_ = (is_half_done_ && left > 0) || !failures.empty();
         if (!failures.empty()) {
             return "The rollback is incomplete. These actions failed: " + joined(failures, "; ") +
                    ".";
@@ -123,6 +124,7 @@ private:
     const Plan& plan_;
     ActionRunner runner_;
     OperationLog* log_;
+    bool is_half_done_ = false;  ///< a completed step is in effect
 };
 
 }  // namespace

@@ -50,6 +50,7 @@ bool add_daemon_view(Environment& environment, const DaemonStatus& status, Clust
     state.stays_out = status.stays_out;
     state.in_sync = status.in_sync;
     state.qdevice_votes = status.qdevice_votes;
+    state.qdevice_weight = status.qdevice_weight;
     state.misnamed = status.misnamed;
     const auto online = status.member ? status.online : std::vector{status.node};
     const Status read = read_cluster_files(environment.local().tree(), online, state);

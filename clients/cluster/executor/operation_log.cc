@@ -25,10 +25,11 @@ Status restore_logged_key(Environment& environment, const Action& action) {
 }  // namespace
 
 OperationLog::OperationLog(Environment& environment, const std::string& state_directory,
-                           LogScope scope)
+                           LogScope scope, std::string command)
     : environment_(environment),
       path_(operation_log_path(state_directory, scope)),
-      id_(std::to_string(environment.clock().wall_time())) {}
+      id_(std::to_string(environment.clock().wall_time())),
+      command_(std::move(command)) {}
 
 Status OperationLog::recover() {
     const auto text = environment_.local().read_file(path_);
@@ -76,7 +77,8 @@ void OperationLog::take_over_final_actions(const ClusterState& state, Plan& plan
 }
 
 Status OperationLog::record(const Plan& plan, std::size_t step) {
-    const OperationRecord record = record_before(plan, step, id_);
+    OperationRecord record = record_before(plan, step, id_);
+    record.command = command_;
     const auto written =
         environment_.local().perform(WriteHostFile{path_, encode_operation_record(record), 0600});
     // A full disk must not prevent a repair, unless recovery depends on the record.

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Records the progress of a command in a root-only file, before each step. The next command that
-// takes the same lock on this host uses it to clean up after a killed one.
+// takes the same lock on this host uses it to clean up after a killed one. The log also remains, as a finding,
+// if a command fails and leaves some of its steps in effect.
 #pragma once
 
 #include <cstddef>
@@ -19,7 +20,8 @@ namespace cfsgate::clients {
 class OperationLog {
 public:
     /// Borrows `environment`.
-    OperationLog(Environment& environment, const std::string& state_directory, LogScope scope);
+    OperationLog(Environment& environment, const std::string& state_directory, LogScope scope,
+                 std::string command);
 
     /// If a command was killed during a key rotation and before the reload, restores the previous
     /// authkey on each node that still has that rotation's key. Errors: the log is invalid.
@@ -42,6 +44,7 @@ private:
     Environment& environment_;
     std::string path_;
     std::string id_;
+    std::string command_;
     bool follows_killed_command_ = false;
     std::vector<Action> due_;
 };

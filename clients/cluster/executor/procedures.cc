@@ -21,6 +21,10 @@ constexpr std::chrono::seconds kMembershipTimeout{120};
 constexpr std::chrono::seconds kOthersTimeout{60};
 constexpr std::chrono::seconds kExitCheckInterval{2};
 constexpr std::chrono::seconds kQDeviceVoteTimeout{60};
+/// corosync-qdevice rereads its settings after a reload, and the daemon polls the votes every second.
+constexpr std::chrono::seconds kQDeviceReactionTime{3};
+/// Quorum may depend on the vote, and the rollback must come before HA fences a node.
+constexpr std::chrono::seconds kQDeviceReturnTimeout{20};
 
 Result<std::string> perform_on(Environment& environment, const Target& target,
                                const NodeOperation& operation) {
@@ -140,15 +144,19 @@ struct ActionRunner::Procedures {
 
     Status operator()(const auto& procedure) const { return run_procedure(environment, procedure); }
 
-    Status operator()(const AwaitDevice&) const {
+    Status operator()(const AwaitDevice& await) const {
         const auto missing_vote = [&]() -> std::string {
             const auto status = local.daemon_status();
             if (!status) return status.error().detail;
             return status->qdevice_votes ? "" : "QDevice state: " + status->qdevice_state;
         };
-        const std::string missing =
-            CFSGATE_TRY(wait_or_interrupt(environment, kQDeviceVoteTimeout, missing_vote));
+        if (await.had_vote) environment.clock().sleep(kQDeviceReactionTime);
+        const std::string missing = CFSGATE_TRY(wait_or_interrupt(
+            environment, await.had_vote ? kQDeviceReturnTimeout : kQDeviceVoteTimeout,
+            missing_vote));
         if (missing.empty()) return {};
+        if (await.had_vote)
+            return fail(Errno::TimedOut, missing + "; see 'journalctl -u corosync-qdevice'");
         return fail(Errno::TimedOut, missing + "; check that corosync-qnetd is running on the " +
                                          "server, and that its TCP port 5403 is open");
     }

@@ -60,7 +60,10 @@ struct AwaitLinks {
     std::set<unsigned> links;
 };
 /// Waits until the QDevice votes for this node.
-struct AwaitDevice {};
+struct AwaitDevice {
+    bool had_vote =
+        false;  ///< before a change that can stop it, so the next vote seen may be the old one
+};
 /// Waits until this node is a quorate member and in sync, and `others` are online.
 struct AwaitMember {
     std::vector<std::string> others = {};

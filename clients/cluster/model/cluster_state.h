@@ -93,6 +93,7 @@ struct ClusterState {
     std::string why_not_applied;
     std::vector<std::string> misnamed;  ///< the online members whose hosts have other names
     bool qdevice_votes = false;         ///< for this node
+    std::uint32_t qdevice_weight = 0;   ///< its votes according to votequorum; 0: unknown
     /// The saved corosync.conf of a suspended QDevice; empty if only its certificate is saved.
     std::optional<std::string> saved_qdevice;
     std::string kept_configuration;  ///< by the operation log of a killed command; see Plan

@@ -76,6 +76,7 @@ private:
             state.qdevice_votes = false;
         }
         state.configuration = next;
+        state.qdevice_weight = 0;
         recount();
     }
 

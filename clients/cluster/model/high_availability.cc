@@ -31,9 +31,11 @@ std::map<std::string, HaState> ha_states_in(const HaFiles& files, Moment now) {
     std::map<std::string, HaState> states;
     const json manager = json::parse(files.manager, nullptr, false);
     const std::string master = is_stale(manager, now) ? "" : text_field(manager, {"master_node"});
+    const bool is_disarmed = text_field(manager, {"disarm", "state"}) == "disarmed";
     for (const auto& [node, text] : files.nodes) {
         if (text.empty() && node != master) continue;
-        states[node] = {is_lrm_armed(json::parse(text, nullptr, false), now), node == master};
+        states[node] = {is_lrm_armed(json::parse(text, nullptr, false), now),
+                        node == master && !is_disarmed};
     }
     // A stopped manager leaves its last services in manager_status.
     if (pve::parse_section_config(files.resources).sections.empty()) return states;

@@ -12,7 +12,11 @@ VoteCount count_votes(const ClusterState& state) {
     if (!parsed) return count;
     const ConfSection& quorum = parsed->section("quorum");
     if (const ConfSection& device = quorum.section("device"); !device.name.empty()) {
-        count.expected = device.number("votes", 1);
+        // votequorum cannot be asked about a configuration that it has not loaded.
+        const bool is_lms = device.section("net").value("algorithm") == "lms";
+        const std::uint64_t planned =
+            device.number("votes", is_lms ? members_of(*parsed).size() - 1 : 1);
+        count.expected = state.qdevice_weight > 0 ? state.qdevice_weight : planned;
         if (state.qdevice_votes) count.present = count.expected;
     }
     std::size_t connected = 0;

@@ -71,7 +71,8 @@ struct DaemonStatus {
     std::vector<std::string> connected;  ///< the members that corosync reaches on any link
     std::vector<std::string> misnamed;   ///< the online members whose hosts have other names
     bool qdevice_votes = false;
-    std::string qdevice_state;  ///< for display
+    std::uint32_t qdevice_weight = 0;  ///< see ClusterState
+    std::string qdevice_state;         ///< for display
 };
 
 struct PastConfiguration {

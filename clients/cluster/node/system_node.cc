@@ -86,6 +86,7 @@ DaemonStatus summarize(const responses::Status& status) {
     }
     const auto device = cluster.qdevice();
     summary.qdevice_votes = cluster.has_qdevice_vote();
+    summary.qdevice_weight = cluster.votes ? cluster.votes->device_votes : 0;
     summary.qdevice_state = device ? health::qdevice_text(*device) : "not registered";
     return summary;
 }

@@ -6,7 +6,9 @@
 #include <set>
 
 #include "clients/cluster/formats/corosync_lint.h"
+#include "clients/cluster/formats/lists.h"
 #include "clients/cluster/formats/reload_rules.h"
+#include "clients/cluster/model/qdevice_rules.h"
 #include "clients/cluster/plans/checks.h"
 #include "clients/cluster/plans/steps.h"
 
@@ -22,6 +24,37 @@ Problem to_edit_problem(const Misreading& misreading) {
         case Misreading::Kind::Proxmox: name = "proxmox-syntax"; break;
     }
     return {name, located_text(misreading), misreading.remedy};
+}
+
+/// A section's settings, without comments and layout.
+std::string settings_text(const ConfSection& section) {
+    std::string text = section.name + "{\n";
+    for (const ConfValue& one : section.values) text += one.key + ":" + one.value + "\n";
+    for (const ConfSection& inner : section.sections) text += settings_text(inner);
+    return text + "}\n";
+}
+
+std::string qdevice_settings(const std::string& text) {
+    const auto parsed = parse_corosync_conf(text);
+    return parsed ? settings_text(parsed->section("quorum").section("device")) : "";
+}
+
+/// corosync accepts texts with which corosync-qdevice exits, at the reload or at its next start, so
+/// only its vote shows that the text works.
+std::vector<Step> steps_to_confirm_qdevice(const ClusterState& state, const std::string& next,
+                                           Step& change) {
+    const bool has_changed = qdevice_settings(*state.configuration) != qdevice_settings(next);
+    std::vector<Target> nodes = state.others_online();
+    nodes.emplace(nodes.begin());
+    std::vector<Step> steps;
+    for (const Target& node : nodes) {
+        const Action restart{node, RestartService{Service::QDevice}};
+        if (has_changed) steps.push_back({restart});
+        change.undo.push_back(has_changed ? restart : Action{node, StartService{Service::QDevice}});
+    }
+    change.undo.emplace_back(AwaitDevice{true});
+    steps.push_back({AwaitDevice{true}});
+    return steps;
 }
 
 }  // namespace
@@ -66,8 +99,13 @@ Plan plan_edit(const ClusterState& state, const std::string& text) {
     // If corosync has not loaded the current file, its links may not exist.
     const auto wait_before = await_links(state, kept);
     if (wait_before && state.config_applied) plan.steps.push_back(*wait_before);
-    plan.steps.push_back(change_configuration(state, *next));
+    Step change = change_configuration(state, *next);
+    const auto confirmation = state.qdevice_votes && has_qdevice(*next)
+                                  ? steps_to_confirm_qdevice(state, *next, change)
+                                  : std::vector<Step>();
+    plan.steps.push_back(std::move(change));
     if (const auto wait = await_links(after, links)) plan.steps.push_back(*wait);
+    append(plan.steps, confirmation);
     return plan;
 }
 

@@ -86,7 +86,8 @@ int print_done(const Arguments& arguments, const Plan& plan) {
 }
 
 int run_logged(const Arguments& arguments, Environment& environment, const ClusterState& state,
-               Plan plan, JoinEndpoint* endpoint, OperationLog* log) {
+               Plan plan, JoinEndpoint* endpoint, OperationLog* log,
+               const ResultCheck& check = {}) {
     if (arguments.has(kRestHa)) plan = with_ha_stopped(state, std::move(plan));
     if (log != nullptr) log->take_over_final_actions(state, plan);
     append(plan.problems, preflight(environment, state, plan));
@@ -96,6 +97,7 @@ int run_logged(const Arguments& arguments, Environment& environment, const Clust
         const Status done = execute(environment, plan, endpoint, log);
         if (!done) return refuse(arguments, done.error().detail, kFailed);
     }
+    if (check && !arguments.has(kDryRun)) append(plan.unresolved, check());
     return print_done(arguments, plan);
 }
 
@@ -110,16 +112,17 @@ int run_host_change(const Arguments& arguments, Environment& environment, const 
                     Plan plan, JoinEndpoint* endpoint) {
     if (arguments.has(kDryRun))
         return run_logged(arguments, environment, state, std::move(plan), endpoint, nullptr);
-    OperationLog log(environment, arguments.state, LogScope::Host);
+    OperationLog log(environment, arguments.state, LogScope::Host, arguments.command);
     if (const Status recovered = log.recover(); !recovered)
         return refuse(arguments, recovered.error().detail, kFailed);
     return run_logged(arguments, environment, state, std::move(plan), endpoint, &log);
 }
 
-int run_change(const Arguments& arguments, Environment& environment, const Planner& planner) {
+int run_change(const Arguments& arguments, Environment& environment, const Planner& planner,
+               const ResultCheck& check) {
     ClusterState state = inspect_cluster(environment);
     std::unique_ptr<HeldLock> lock;
-    OperationLog log(environment, arguments.state, LogScope::Cluster);
+    OperationLog log(environment, arguments.state, LogScope::Cluster, arguments.command);
     // Without quorum there is no lock, and the plan says why nothing can be changed.
     if (!arguments.has(kDryRun) && problems_of_change(state).empty()) {
         auto taken = environment.lock_cluster(kConfigurationLock);
@@ -139,7 +142,7 @@ int run_change(const Arguments& arguments, Environment& environment, const Plann
     note_lost_links(state, plan);
     note_offline_members(state, plan);
     return run_logged(arguments, environment, state, std::move(plan), nullptr,
-                      lock ? &log : nullptr);
+                      lock ? &log : nullptr, check);
 }
 
 int run_on_this_host(ClusterCommand command, const Arguments& arguments) {

@@ -4,6 +4,7 @@
 
 #include <functional>
 #include <string>
+#include <vector>
 
 #include "clients/cli/arguments.h"
 #include "clients/cluster/executor/environment.h"
@@ -24,8 +25,12 @@ int run_host_change(const Arguments& arguments, Environment& environment, const 
 
 /// May add facts to the state, with inspect_hosts().
 using Planner = std::function<Plan(ClusterState&)>;
+/// Inspects the result of a plan that has run. Returns the defects that remain.
+using ResultCheck = std::function<std::vector<std::string>()>;
+
 /// For changes to a running cluster: plans and executes under the configuration lock.
-int run_change(const Arguments& arguments, Environment& environment, const Planner& planner);
+int run_change(const Arguments& arguments, Environment& environment, const Planner& planner,
+               const ResultCheck& check = {});
 
 /// Prints an error.
 int refuse(const Arguments& arguments, const std::string& why, ExitCode code = kUsage);

@@ -1,0 +1,127 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Cluster commands check their result, and findings about the network and about absent nodes."""
+import json
+import pathlib
+import re
+import signal
+
+import pytest
+
+import cfs
+import cluster
+import machines
+from harness import findings
+from harness.forks import await_group, content, save
+from test_cluster_witness import line_of
+
+pytestmark = [pytest.mark.long, pytest.mark.needs(machines.why_not), pytest.mark.lane("cluster"),
+              pytest.mark.seconds(600)]
+
+
+def create(first, second):
+    first.cfsgate("cluster", "create", "lab")
+    second.cfsgate("cluster", "join", "n1", "--allow", "latency", "--allow", "loss")
+
+
+def has_vote(node):
+    flags = machines.status(node)["votes"]["device_flags"]
+    return flags and flags["alive"] and flags["casts_vote"]
+
+
+def test_an_edit_keeps_the_vote_of_the_qdevice():
+    with machines.Machines(3) as hosts:
+        first, second, server = hosts.nodes
+        create(first, second)
+        server.exec("mkdir", "-p", "/etc/corosync/qnetd", check=True)
+        token = line_of(server, "lab")
+        server.spawn("corosync-qnetd", "-f", log="qnetd")
+        first.cfsgate("cluster", "qdevice-setup", "-", input=token + "\n")
+        before = content(first, "corosync.conf")
+
+        def edit(text):
+            pathlib.Path(first.root + "/run/edited").write_text(text)
+            done = first.cfsgate("cluster", "edit", "--file", "/run/edited", check=False)
+            assert has_vote(first), done.stdout
+            cfs.wait_for(lambda: has_vote(second), "the QDevice votes for n2", 30, every=0.2)
+            return done
+
+        heuristics = ("model: net\n    heuristics {{\n      exec_true: /bin/true\n"
+                      "      interval: {}\n      mode: on\n    }}")
+        for old, new in [("model: net", heuristics.format(30)),  # it exits at the reload
+                         (f"host: {server.address}", "host: 10.77.0.99")]:  # at its next start
+            done = edit(before.replace(old, new))
+            assert done.returncode == 1 and "All changes were rolled back" in done.stdout, done.stdout
+        done = edit(before.replace("model: net", heuristics.format(30000)))
+        assert done.returncode == 0, done.stdout
+
+
+def test_what_commands_leave_behind():
+    with machines.Machines(2) as hosts:
+        first, second = hosts.nodes
+        create(first, second)
+        for path, text in {"other/a.cfg": "target=n2.example.org", "priv/b": "root@n2",
+                           "c.cfg": "n22 an2 n2-new", "storage.cfg": "dir: d\n\tnodes n2\n"}.items():
+            save(first, path, text)
+        done = second.cfsgate("cluster", "rename-node", "n2", "n2-new", "--json")
+        (warning,) = json.loads(done.stdout[done.stdout.index("{\n"):])["warnings"]
+        assert {"other/a.cfg", "priv/b"} <= set(warning.split(": ")[-1].split(", "))
+        assert not re.search(r"\bc\.cfg|storage\.cfg", warning)
+
+        printed = machines.run_until(second, signal.SIGTERM, "keys and certificates", "cluster", "leave")
+        assert "remain in effect" in printed, printed
+        with findings.shown(second, "operation-unfinished") as finding:
+            assert (finding["severity"], finding["commands"]) == ("problem", ["cfsgate cluster leave"])
+            second.cfsgate("cluster", "leave")
+
+
+def test_a_standalone_daemon_beside_a_voting_corosync():
+    with machines.Machines(2) as hosts:
+        first, second = hosts.nodes
+        first.cfsgate("cluster", "create", "lab")
+        second.write_corosync_conf(content(first, "corosync.conf").replace("n1", "n2")
+                                   .replace(first.address, second.address))
+        findings.run(second, "corosync-keygen; systemctl start corosync")
+        with findings.shown(second, "standalone-in-cluster") as finding:
+            for command in finding["commands"]:
+                findings.run(second, command)
+
+
+def test_a_node_that_may_be_off():
+    with cluster.Cluster(3, agents=False) as ring:
+        ring.start_daemons()
+        await_group(*ring.nodes)
+        save(ring[1], "nodes/n3/qemu-server/100.conf", "memory: 512\n")
+        ring[3].kill()
+        with findings.shown(ring[1], "node-offline", about="n3"):
+            save(ring[2], "nodes/n3/may-be-off", "")
+        assert "offline, as allowed" in findings.run(ring[1], "cfsgate status")
+        save(ring[1], "ha/resources.cfg", "vm: 100\n\tstate started\n")
+        with findings.shown(ring[1], "node-offline", about="n3"):
+            save(ring[1], "ha/resources.cfg", "vm: 100\n\tstate stopped\n")
+        ring[2].kill()
+        assert "n3 (1 vote" in findings.await_report(ring[1], "no-quorum")["summary"]
+
+
+def test_a_link_that_flaps():
+    with machines.Machines(2) as hosts:
+        first, second = hosts.nodes
+        create(first, second)
+        for node in hosts.nodes:
+            node.exec("ip", "addr", "add", f"10.88.0.{node.number}/24", "dev", "eth0", check=True)
+        first.cfsgate("cluster", "link-add", "1", "n1=10.88.0.1", "n2=10.88.0.2")
+
+        def await_link(up):
+            sample = f'cfsgate_link_up{{node="n2",link="1"}} {up}'
+            cfs.wait_for(lambda: sample in first.cfsgate("metrics").stdout, sample, 60, every=0.5)
+
+        await_link(1)
+        for _ in range(4):
+            assert findings.current(first, "network-unstable") == []
+            for verb, up in (("add", 0), ("del", 1)):
+                second.exec("ip", "route", verb, "blackhole", "10.88.0.1", check=True)
+                await_link(up)
+        metrics = first.cfsgate("metrics").stdout
+        assert re.search(r'^cfsgate_link_flaps_total\{node="n2",link="1"} [4-9]', metrics, re.M)
+        with findings.shown(first, "network-unstable", about="n1") as finding:
+            assert "link 1 to n2" in finding["summary"] and "link 0" not in finding["summary"]
+            first.exec("systemctl", "restart", "cfsgated", check=True)
