@@ -130,6 +130,7 @@ target_link_libraries(cfsgate_cluster_manager PUBLIC cfsgate_cluster_plans)
 
 # What several commands share.
 add_library(cfsgate_client_parts STATIC
+  diagnosis/audit_check.cc
   diagnosis/backup_record.cc
   diagnosis/doctor_checks.cc
   diagnosis/hidden_files.cc
@@ -141,13 +142,11 @@ add_library(cfsgate_client_parts STATIC
   git/repository.cc
   git/update.cc
   history/edit_text.cc
-  history/edit_watch.cc
   history/guest_locks.cc
   history/pager.cc
   history/plain_files.cc
   history/position.cc
   history/review.cc
-  history/spool.cc
   history/who.cc
   mirror/declaration.cc
   mirror/follower.cc

@@ -95,7 +95,7 @@ cfsgate_cold_code(cfsgate_responses cfsgate_health)
 
 # The queries about stored files and history, shared by the daemon and its clients.
 add_library(cfsgate_queries STATIC queries/entries.cc queries/records.cc)
-target_link_libraries(cfsgate_queries PUBLIC cfsgate_store cfsgate_responses)
+target_link_libraries(cfsgate_queries PUBLIC cfsgate_store cfsgate_pve cfsgate_responses)
 
 # Follows a running pmxcfs.
 add_library(cfsgate_shadow STATIC

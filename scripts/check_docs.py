@@ -176,6 +176,7 @@ def field_keys(source):
     """The JSON keys of each CFSGATE_FIELDS in the source. A constant stands for its value."""
     constants = dict(re.findall(r'\b(k\w+) = "([\w-]+)"', source))
     items = ",".join(re.findall(r"CFSGATE_FIELDS\((.*?)\);", source, re.DOTALL))
+    items = re.sub(r"\bbase\(\w+\)", "", items)
     keys = [key or name for key, name in re.findall(r'as\(\w+,\s*"?(\w+)"?\)|(\w+)(?!\w*\()', items)]
     return [constants.get(key, key) for key in keys]
 

@@ -187,6 +187,7 @@ target_link_libraries(cfsgate_store
 add_library(cfsgate_pve STATIC
   pve/ceph_config.cc
   pve/datacenter.cc
+  pve/export_filter.cc
   pve/file_table.cc
   pve/firewall.cc
   pve/guest_comparison.cc
@@ -208,4 +209,4 @@ add_library(cfsgate_pve STATIC
   pve/used_guest_ids.cc
   pve/user_config.cc
   pve/vzdump_cron.cc)
-target_link_libraries(cfsgate_pve PUBLIC cfsgate_base PRIVATE nlohmann_json::nlohmann_json)
+target_link_libraries(cfsgate_pve PUBLIC cfsgate_model PRIVATE nlohmann_json::nlohmann_json)

@@ -255,6 +255,7 @@ Status StoreImpl::write_and_commit(std::unique_ptr<TreeWriter> tree, Sequence la
     }
     if (health_.end_trouble()) log_->info("store writes have resumed");
     checkpoints_.committed(last, in_memory, has_configuration);
+    if (has_configuration) ++configuration_changes_;
     if (journal_->spare_wanted() || journal_->flush_wanted() || past_.needs_snapshot() ||
         tree_.digests().is_behind()) {
         maintenance_.wake();
@@ -393,7 +394,17 @@ Status StoreImpl::start() {
     log_->info("store opened: {}, {} journal records replayed", to_string(start_kind_),
                start.replayed());
     journal_ = start.take_journal();
-    checkpoints_.start(journal_->appended(), [this] { return mend_checkpoint(); });
+    // The function repeats a checkpoint that has failed.
+    checkpoints_.start(journal_->appended(), [this] {
+        const MutexLock batch(batch_mutex_);
+        const Status written = checkpoints_.write();
+        if (!written) {
+            consider(written.error());
+        } else if (!failure() && health_.end_trouble()) {
+            log_->info("store writes have resumed");
+        }
+        return written;
+    });
     CFSGATE_TRY(past_.begin(*journal_, start.needs_snapshot()));
     is_started_ = used.has_value();
     if (used) {

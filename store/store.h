@@ -190,6 +190,8 @@ public:
     virtual const ChangeCounters& change_counters() const = 0;
     virtual LockLeases& lock_leases() = 0;
     virtual JournalStatus journal_status() const = 0;
+    /// Grows with each batch or state transfer that may have changed more than runtime state.
+    virtual std::uint64_t configuration_changes() const = 0;
     /// The reader that began first; none if nobody reads.
     virtual std::optional<OldestReader> oldest_reader() const = 0;
     virtual StartKind start_kind() const = 0;

@@ -6,6 +6,7 @@
 #include <cstdio>
 #include <string_view>
 
+#include "clients/cli/settings.h"
 #include "clients/commands/backup_source.h"
 #include "clients/commands/command_table.h"
 #include "clients/history/edit_text.h"
@@ -13,6 +14,9 @@
 #include "clients/instance/offline_store.h"
 #include "clients/instance/tree_path.h"
 #include "clients/terminal/output.h"
+#include "gateway/queries/queries.h"
+#include "store/base/files.h"
+#include "store/base/random_secret.h"
 #include "store/model/path_rules.h"
 
 namespace cfsgate::clients {
@@ -21,10 +25,11 @@ namespace {
 constexpr Option kNames{.name = "names",
                         .help = "list the entries that differ, without their contents"};
 
-constexpr Option kDiffExitCode{.name = "exit-code",
-                               .help =
-                                   "exit with 1 if there are differences; hide credentials, and "
-                                   "omit the files that services rewrite by themselves"};
+constexpr Option kDiffExitCode{
+    .name = "exit-code",
+    .help =
+        "exit with 1 if there are differences; hide what git-export hides, and "
+        "omit the files that services rewrite by themselves"};
 
 /// HA status and the daily rotation of the ticket key are no drift, unless `path` names them.
 void drop_routine_changes(const std::string& path, nlohmann::json& response) {
@@ -62,6 +67,15 @@ int show_last_edit(const Arguments& arguments, const std::string& path) {
     return std::fflush(stdout) == 0 ? kOk : report({kFailed, "cannot write to standard output"});
 }
 
+/// Without the daemon's key or settings, as for a backup, the hashes differ and no more is shown.
+Result<pve::ExportFilter> drift_filter(const Arguments& arguments) {
+    auto key = read_small_file(arguments.state + "/" + pve::kExportKeyFile);
+    if (!key || key->size() != kRandomSecretBytes) key = random_secret();
+    return pve::ExportFilter{
+        CFSGATE_TRY(std::move(key)),
+        recorded_settings(arguments.state).value_or(Settings())["export-show"].values};
+}
+
 int run_diff(const Arguments& arguments) {
     const auto first = has_from(arguments) ? path_in_backup(arguments)
                                            : resolve_path_at(arguments, arguments.operands[0]);
@@ -97,13 +111,15 @@ int run_diff(const Arguments& arguments) {
         print_json(*answer.response);
         return code;
     }
+    const auto filter = drift_filter(arguments);
+    if (!filter) return report({kFailed, filter.error().detail});
     for (responses::Difference& change : found.changes) {
         if (request.names) {
             print_line(change.path + ": " + side_kind(change.before) + " -> " +
                        side_kind(change.after));
             continue;
         }
-        print_patch(arguments.has(kDiffExitCode) && hide_secrets(change)
+        print_patch(arguments.has(kDiffExitCode) && !queries::filter_difference(*filter, change)
                         ? hidden_change_text(change)
                         : difference_text(change, position_label(one.position),
                                           position_label(other.position)));

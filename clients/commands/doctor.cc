@@ -17,6 +17,7 @@
 #include "clients/commands/cluster/options.h"
 #include "clients/commands/cluster/repair_configuration.h"
 #include "clients/commands/command_table.h"
+#include "clients/diagnosis/audit_check.h"
 #include "clients/diagnosis/doctor_checks.h"
 #include "clients/diagnosis/hidden_files.h"
 #include "clients/diagnosis/host_findings.h"
@@ -68,6 +69,8 @@ public:
         look_at_daemon();
         found_.push_back(check_space(arguments_.state, store::disk_space(arguments_.state)));
         look_under_mounts();
+        if (status_ && status_->audit_log)
+            found_.push_back(read_back_audit_log(*status_->audit_log));
         if (status_ && status_->ipc) look_at_pve_cluster();
         if (is_in_cluster()) {
             found_.push_back(check_node_name(name_, resolve(name_)));

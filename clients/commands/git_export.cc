@@ -2,11 +2,13 @@
 #include <filesystem>
 
 #include "clients/commands/command_table.h"
+#include "clients/git/commits.h"
 #include "clients/git/outcomes.h"
 #include "clients/git/update.h"
 #include "clients/instance/control_client.h"
 #include "clients/instance/tree_path.h"
 #include "clients/terminal/output.h"
+#include "store/base/display.h"
 
 namespace cfsgate::clients {
 namespace {
@@ -39,6 +41,12 @@ void print_update(const git::Update& update, const std::string& directory,
     print_line(directory + " is at version " + std::to_string(update.version) + ": " +
                std::to_string(update.commits) +
                (update.commits == 1 ? " new commit" : " new commits"));
+    if (update.previous_format < git::kPositionFormat && update.hidden > 0) {
+        print_line(
+            "hid " + counted(update.hidden, "value") +
+            " that may be secret; to list them, run there: git grep 'hidden by cfsgate' main");
+        print_line("to show more, set export-show in the daemon's configuration file");
+    }
     if (update.gaps > 0)
         print_line("history has gaps; to list them, run there: git log --grep ^Gap:");
     if (update.is_waiting)
@@ -76,6 +84,11 @@ int run_git_export(const Arguments& arguments) {
     if (!update) return report({kFailed, cannot + update.error().detail});
     if (pushes && !pushes->problem.empty())
         code = report({kFailed, "cannot push to " + pushes->problem});
+    if (update->previous_format == 1 && update->commits > 0 && !arguments.json) {
+        report({kOk,
+                "warning: the older commits can contain secrets, such as webhook URLs; see the "
+                "upgrade notes"});
+    }
     if (!arguments.json) {
         print_update(*update, directory, pushes);
         return code;
@@ -84,6 +97,7 @@ int run_git_export(const Arguments& arguments) {
                 {"version", update->version},
                 {"commits", update->commits},
                 {"gaps", update->gaps},
+                {"hidden", update->hidden},
                 {"waiting", update->is_waiting},
                 {"pushed", pushes.value_or(Pushes()).done}});
     return code;
@@ -98,7 +112,8 @@ const DeclaredCommand kGitExportCommand({
     .description =
         "Adds one commit for each new edit, with its author and time, to the branch main of the "
         "bare "
-        "repository DIR. Credentials and runtime state are left out. DIR must be new, empty or an "
+        "repository DIR. Credentials and runtime state are left out, and every value that is not "
+        "known to be harmless is replaced by a keyed hash. DIR must be new, empty or an "
         "earlier export. An interrupted export can be repeated. cfsgate-git-export.timer runs this "
         "every five minutes.",
     .examples = {"cfsgate git-export /var/lib/cfsgate-git",

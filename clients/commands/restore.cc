@@ -130,6 +130,9 @@ int restore_from_directory(const Arguments& arguments, requests::Restore request
                           " has no nodes directory, so restoring it would delete all guests; name "
                           "a backup file or a copy of /etc/pve, or use --force"});
     }
+    for (const std::string& file : tree->without_comments)
+        report({kOk, "note: " + file +
+                         " comes back without the notes and comments that the Git export hid"});
     request.purged = std::move(tree->purged);
     const store::Backup backup{{}, std::move(tree->tree)};
     return restore_from_tree(arguments, request, operand, backup, "the directory");

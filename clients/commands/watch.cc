@@ -8,7 +8,6 @@
 
 #include "clients/commands/command_table.h"
 #include "clients/history/edit_text.h"
-#include "clients/history/edit_watch.h"
 #include "clients/history/position.h"
 #include "clients/host/command_process.h"
 #include "clients/instance/control_client.h"
@@ -41,13 +40,12 @@ constexpr Option kWatchSaves{
     .help = "report edits as cfsgate history lists them, instead of journal records"};
 constexpr Option kWatchPatch{
     .name = "patch,p",
-    .help = "with --saves, include the differences, except those of credentials"};
+    .help = "with --saves, include the differences, hiding what git-export hides"};
 constexpr Option kExecText{.name = "text",
                            .help = "pass the changes to --exec as text instead of JSON"};
-constexpr std::uint64_t kRecordsPerEditPage = 1000;
-constexpr std::uint64_t kHeldEditWaitMs = 250;
 constexpr std::chrono::seconds kUntilNextTry{1};
-constexpr std::size_t kCursorBytesMax = 100;
+/// The cursor of --saves names each record of the edits in progress.
+constexpr std::size_t kCursorBytesMax = 1UL << 20;
 
 std::string json_line(const json& event) {
     // In ASCII, which no terminal obeys.
@@ -101,49 +99,47 @@ bool passes(const AskError& error) {
 
 /// Neither a restart of the daemon nor a disk that fails for a while ends a watch: the next answer goes on behind
 /// the last one.
-Answer ask_until_there(const Arguments& arguments, const requests::Watch& request) {
+Answer ask_until_there(const Arguments& arguments, const requests::FollowEdits& request) {
     for (bool told = false;; told = true) {
-        Answer answer = ask(arguments.control, request);
+        Answer answer =
+            ask_encoded(arguments.control, arguments.has(kWatchSaves)
+                                               ? requests::encode(request)
+                                               : requests::encode<requests::Watch>(request));
         if (answer.response || !request.since || !passes(answer.error)) return answer;
         if (!told) report({kNotReachable, answer.error.text + "; retrying"});
         std::this_thread::sleep_for(kUntilNextTry);
     }
 }
 
-int watch(const Arguments& arguments, requests::Watch request) {
+/// Replaces the contents, which the daemon has filtered.
+void add_diff(responses::EditedFile& entry) {
+    entry.diff = entry.hidden ? hidden_change_text(entry) : edit_patch(entry);
+    if (entry.before) entry.before->data.reset();
+    if (entry.after) entry.after->data.reset();
+}
+
+int watch(const Arguments& arguments, requests::FollowEdits request) {
     const std::string file = arguments.text(kCursorFile);
     std::uint64_t left = arguments.has(kChangesMax) ? arguments.number(kChangesMax) : UINT64_MAX;
-    EditWatch edits(arguments.control, request.paths, arguments.has(kWatchPatch));
     std::string saved = request.since.value_or("");
     while (left > 0) {
-        request.count = std::min(arguments.has(kWatchSaves) ? kRecordsPerEditPage : left,
-                                 requests::Watch::kCountMax);
-        request.wait_ms = edits.is_settled() ? requests::Watch::kWaitMsMax : kHeldEditWaitMs;
+        request.count = std::min(left, requests::Watch::kCountMax);
         Answer answer = ask_until_there(arguments, request);
         if (answer.error.name == "NotFound" && !file.empty())
             answer.error.text += "; to continue from the current state, delete " + file;
+        if (answer.error.name == "NotImplemented") answer.error.text = kDaemonIsOlder;
         if (!answer.response) return report(answer.error);
-        const responses::Feed feed = responses::decode<responses::Feed>(*answer.response);
-        bool is_cut = false;
-        bool is_told = true;
-        const auto pass_on = [&](std::vector<responses::EditedFile> entries) {
-            is_cut = cut_to_edits(entries, left);
-            is_told = tell(arguments, entries);
-            return is_told && !is_cut;
-        };
-        if (arguments.has(kWatchSaves)) {
-            edits.note(feed.events);
-            while (const auto error = feed.more ? std::nullopt : edits.report(pass_on)) {
-                if (!passes(*error)) return report(*error);
-                std::this_thread::sleep_for(kUntilNextTry);
-            }
-        } else {
-            left -= std::min<std::uint64_t>(left, feed.events.size());
-            is_told = tell(arguments, feed.events);
-        }
-        if (!is_told) return report({kFailed, "cannot write to standard output"});
+        // A response has either events or edits.
+        const auto feed = responses::decode<responses::Feed>(*answer.response);
+        auto [edits, more, gaps] = responses::decode<responses::Edits>(*answer.response);
+        for (const std::string& gap : gaps) report({kFailed, "edits may be missing: " + gap});
+        left -= std::min<std::uint64_t>(left, feed.events.size());
+        const bool is_cut = cut_to_edits(edits, left);
+        if (request.patch) std::ranges::for_each(edits, add_diff);
+        if (!tell(arguments, feed.events) || !tell(arguments, edits))
+            return report({kFailed, "cannot write to standard output"});
         request.since = feed.cursor;
-        if (!file.empty() && saved != request.since && edits.is_settled() && !is_cut) {
+        if (!file.empty() && saved != request.since && !is_cut) {
             saved = *request.since;
             const Status kept = write_file_atomically(file, saved + "\n", 0600, Flush::Yes);
             if (!kept) return report({kFailed, kept.error().detail});
@@ -157,7 +153,8 @@ int run_watch(const Arguments& arguments) {
         return report({kUsage, "watch: --patch requires --saves"});
     if (arguments.has(kExecText) && arguments.json)
         return report({kUsage, "watch: --text and --json cannot be combined"});
-    requests::Watch request;
+    requests::FollowEdits request;
+    request.patch = arguments.has(kWatchPatch);
     for (const std::string& operand : arguments.operands) {
         request.paths.push_back(tree_path(arguments, operand));
     }

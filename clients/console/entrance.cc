@@ -1,18 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "clients/console/entrance.h"
 
-#include <sys/random.h>
-
 #include <algorithm>
-#include <cerrno>
 #include <sstream>
 #include <utility>
 
-#include <openssl/evp.h>
-#include <openssl/hmac.h>
-
 #include "clients/console/json_answer.h"
-#include "store/base/check.h"
+#include "store/base/random_secret.h"
 #include "store/model/digest.h"
 
 namespace cfsgate::console {
@@ -20,7 +14,6 @@ namespace {
 
 namespace http = gateway::http;
 
-constexpr std::size_t kSecretBytes = 32;
 constexpr std::size_t kCookieNameLetters = 12;
 /// A browser has six requests on their way at once. An older one was held back by somebody.
 constexpr std::size_t kCountsKept = 64;
@@ -62,23 +55,7 @@ bool is_new(std::uint64_t count, std::set<std::uint64_t>& known) {
 
 }  // namespace
 
-Result<std::string> make_secret() {
-    std::string bytes(kSecretBytes, '\0');
-    if (::getrandom(bytes.data(), bytes.size(), 0) != static_cast<ssize_t>(bytes.size())) {
-        return fail_posix(errno, "random bytes");
-    }
-    return to_hex(Sha256::of(bytes));
-}
-
-std::string sum_with_key(std::string_view key, std::string_view text) {
-    Digest sum{};
-    const auto* const data = reinterpret_cast<const unsigned char*>(text.data());
-    const auto key_size = static_cast<int>(key.size());
-    const bool done = ::HMAC(EVP_sha256(), key.data(), key_size, data, text.size(), sum.data(),
-                             nullptr) != nullptr;
-    CFSGATE_CHECK(done);
-    return to_hex(sum);
-}
+Result<std::string> make_secret() { return to_hex(Sha256::of(CFSGATE_TRY(random_secret()))); }
 
 // Cookies do not know ports, so the consoles of two nodes, by two tunnels, need two names.
 Entrance::Entrance(std::string secret)

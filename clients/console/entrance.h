@@ -22,8 +22,6 @@ namespace cfsgate::console {
 
 /// Random bytes, in hex. Errors: what the system says.
 Result<std::string> make_secret();
-/// HMAC-SHA256 (RFC 2104), in hex.
-std::string sum_with_key(std::string_view key, std::string_view text);
 
 /// Threads: any.
 class Entrance {

@@ -12,6 +12,7 @@
 #include "store/base/fnv1a.h"
 #include "store/base/numbers.h"
 #include "store/base/quoting.h"
+#include "store/model/embedded_secrets.h"
 #include "store/model/path.h"
 #include "store/model/path_rules.h"
 
@@ -80,7 +81,7 @@ std::string identity_of(const responses::EditedFile& edit) {
     };
     const std::string name = edit.by ? as_text(author_name(*edit.by)) : "unknown";
     const std::string node = as_text(edit.node_name.value_or(""));
-    return name + " <" + name +
+    return name + " <" + (name == responses::kUnknownUser ? "unknown" : name) +
            (node.empty() || name.find('@') != std::string::npos ? "" : "@" + node) + ">";
 }
 
@@ -117,10 +118,10 @@ std::string gap_between(const ExportPosition& exported, const ExportPosition& fo
         return "the edits up to this state have expired or are unreadable";
     if (found.sequence < exported.sequence || found.version != exported.version)
         return "the store was rolled back or repaired";
-    if (found.digest != exported.digest)
-        return "history differs from the last commit, as after a purge, a repair or a change of "
-               "history-ignore";
-    return "";
+    if (found.digest == exported.digest) return "";
+    if (exported.format == 1) return "from here on, only values known to be harmless are exported";
+    return "history differs from the last commit, as after a purge, a repair or a change of "
+           "history-ignore or export-show";
 }
 
 }  // namespace
@@ -139,14 +140,15 @@ Result<ExportPosition> read_position(std::string_view tip) {
     for (std::string word; words >> word;) {
         const auto number = parse_number(word);
         if (!number) return foreign();
-        if (numbers.empty() && *number != kPositionFormat)
+        if (numbers.empty() && *number != 1 && *number != kPositionFormat)
             return fail(Errno::NotSupported,
                         "it has format " + word + ", which needs a newer cfsgate");
         numbers.push_back(*number);
     }
     if (numbers.size() < 5) return foreign();
     return ExportPosition{
-        numbers[1], numbers[2], numbers[3], numbers[4], {numbers.begin() + 5, numbers.end()}};
+        numbers[1], numbers[2], numbers[3], numbers[4], {numbers.begin() + 5, numbers.end()},
+        numbers[0]};
 }
 
 Result<CommitWriter> CommitWriter::start(const std::optional<ExportPosition>& exported,
@@ -193,14 +195,21 @@ Result<CommitWriter::TreeChanges> CommitWriter::settle() {
         } else if (file.inode && !file.data) {
             note_gap("the content of " + path + " was purged");
         }
-        const auto old = digests_.extract(path);
-        if (old) position_.digest -= old.mapped();
+        const auto old = files_.extract(path);
+        if (old) {
+            position_.digest -= old.mapped().digest;
+            hidden_ -= old.mapped().hidden;
+        }
         if (file.data) {
             const std::string content = CFSGATE_TRY(decode_base64(*file.data));
             const std::uint64_t digest = fnv1a(path + '\0' + content);
-            digests_.emplace(path, digest);
+            std::uint64_t hidden = 0;
+            for (std::size_t at = 0; (at = content.find(kHiddenSecret, at)) != content.npos; ++at)
+                ++hidden;
+            files_.emplace(path, ExportedFile{digest, hidden});
+            hidden_ += hidden;
             position_.digest += digest;
-            if (old && old.mapped() == digest) continue;
+            if (old && old.mapped().digest == digest) continue;
             writes += "M 644 inline " + quoted_git_path(path) + "\n" + data_command(content);
         } else if (old) {
             changes.commands += "D " + quoted_git_path(path) + "\n";

@@ -18,7 +18,8 @@
 
 namespace cfsgate::clients::git {
 
-inline constexpr std::uint64_t kPositionFormat = 1;
+/// Format 1 is the same, but its release exports everything except known secrets, and must not continue.
+inline constexpr std::uint64_t kPositionFormat = 2;
 
 /// How far an export is. The last line of each commit message holds it, so it moves with the branch.
 struct ExportPosition {
@@ -28,6 +29,7 @@ struct ExportPosition {
     std::uint64_t digest = 0;  ///< of the commit's files
     /// The inodes of credentials that were renamed to other paths.
     std::set<std::uint64_t> withheld = {};
+    std::uint64_t format = kPositionFormat;
 };
 
 /// `tip` is from Repository::tip(). Errors: Invalid for a commit that the export did not write;
@@ -56,6 +58,8 @@ public:
     std::string take_commands();
     std::uint64_t commit_count() const { return commit_count_; }
     std::uint64_t gap_count() const { return gap_count_; }
+    /// How many values and whole files the last commit hides.
+    std::uint64_t hidden() const { return hidden_; }
     const ExportPosition& position() const { return position_; }
 
 private:
@@ -65,8 +69,13 @@ private:
         std::string trailers;
     };
 
+    struct ExportedFile {
+        std::uint64_t digest = 0;
+        std::uint64_t hidden = 0;
+    };
+
     CommitWriter() = default;
-    /// Moves `pending_` into `digests_`.
+    /// Moves `pending_` into `files_`.
     Result<TreeChanges> settle();
     /// `text` ends with its trailers, or with an empty line.
     void commit(const std::string& author, std::string text, const responses::Point& point,
@@ -76,12 +85,13 @@ private:
     bool has_parent_ = false;
     std::map<std::string, responses::SavedFile> pending_;
     responses::Point last_save_;
-    std::map<std::string, std::uint64_t> digests_;   ///< of the files in the last commit
+    std::map<std::string, ExportedFile> files_;      ///< of the last commit
     std::map<std::string, std::uint64_t> withheld_;  ///< inodes by path
     std::vector<std::string> gaps_;
     std::string commands_;
     std::uint64_t commit_count_ = 0;
     std::uint64_t gap_count_ = 0;
+    std::uint64_t hidden_ = 0;
 };
 
 }  // namespace cfsgate::clients::git

@@ -3,6 +3,7 @@
 
 #include <fcntl.h>
 #include <sys/file.h>
+#include <sys/stat.h>
 
 #include <algorithm>
 #include <cerrno>
@@ -35,6 +36,14 @@ std::vector<std::string> lines_of(const std::string& text) {
 bool is_export(const std::string& directory) { return exists(directory + "/" + kMarker); }
 
 Result<Repository> Repository::lock(const std::string& directory) {
+    // With core.sharedRepository, `git init` opens the directory to root's group.
+    const UniqueFd old(::open(directory.c_str(), O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC));
+    struct stat info{};
+    if (::fstat(old.get(), &info) == 0 && info.st_uid == 0 && info.st_gid == 0 &&
+        (info.st_mode & (S_IWGRP | S_IWOTH)) == S_IWGRP && is_export(directory) &&
+        ::fchmod(old.get(), 0700) != 0) {
+        return fail_posix(errno, "cannot restrict the access to " + directory);
+    }
     CFSGATE_TRY(make_directory(directory, 0700));
     // git runs the hooks and the programs that a repository's configuration names.
     CFSGATE_TRY(check_only_root_writes(directory));
@@ -52,13 +61,17 @@ Result<Repository> Repository::lock(const std::string& directory) {
 }
 
 Status Repository::prepare() const {
-    for (const char* name : {"HEAD.lock", "refs/heads/main.lock", "packed-refs.lock",
-                             "packed-refs.new", "objects/maintenance.lock"})
-        CFSGATE_TRY(store::remove_file(directory_ + "/" + name));
+    for (const char* name :
+         {"HEAD.lock", "refs/heads/main.lock", "packed-refs.lock", "packed-refs.new",
+          "reftable/tables.list.lock", "objects/maintenance.lock"}) {
+        // With reftable, refs/heads is a file.
+        if (exists(directory_ + "/" + name))
+            CFSGATE_TRY(store::remove_file(directory_ + "/" + name));
+    }
     if (CFSGATE_TRY(run({"rev-parse", "--git-dir"})).code != 0) {
         CFSGATE_TRY(store::remove_file(directory_ + "/config.lock"));
-        CFSGATE_TRY(
-            output_of({"init", "--quiet", "--bare", "--template=", "--initial-branch=main"}));
+        CFSGATE_TRY(output_of({"init", "--quiet", "--bare", "--shared=false",
+                               "--template=", "--initial-branch=main"}));
     }
     const std::string packs = directory_ + "/objects/pack/";
     if (!exists(packs)) return {};

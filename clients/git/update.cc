@@ -3,12 +3,12 @@
 
 #include <algorithm>
 #include <ctime>
+#include <iterator>
 #include <optional>
 #include <span>
 #include <utility>
 
 #include "clients/git/commits.h"
-#include "clients/history/spool.h"
 #include "clients/instance/control_client.h"
 
 namespace cfsgate::clients::git {
@@ -16,14 +16,13 @@ namespace {
 
 /// For one run of `git fast-import`, whose memory grows with its input.
 constexpr std::size_t kImportBytes = 8UL << 20;
+constexpr std::uint64_t kEditsPerPage = 2000;
 
 template <class Request>
 Result<nlohmann::json> response_to(const std::string& control, const Request& request) {
     Answer answer = ask(control, request);
     if (answer.response) return std::move(*answer.response);
-    if (answer.error.name == "NotImplemented")
-        return fail(Errno::NotSupported,
-                    "the running daemon is older than this command; restart it");
+    if (answer.error.name == "NotImplemented") return fail(Errno::NotSupported, kDaemonIsOlder);
     return fail(Errno::InputOutput, answer.error.text);
 }
 
@@ -58,13 +57,22 @@ public:
           saves_{.end = writer_.position().sequence, .more = true} {}
 
     Result<Update> run() {
-        Spool pages(repository_.directory());
-        CFSGATE_TRY(list_edits(pages));
-        CFSGATE_TRY(pages.replay([this](const nlohmann::json& page) -> Result<bool> {
-            CFSGATE_TRY(commit_page(responses::decode<responses::Edits>(page).edits));
-            return true;
-        }));
-        if (!is_waiting_) {
+        // A daemon without this request has the old filter, so nothing may be imported before it.
+        requests::FollowEdits request{{.since = "+" + std::to_string(writer_.position().sequence),
+                                       .count = kEditsPerPage,
+                                       .wait_ms = 0},
+                                      false,
+                                      durable_};
+        for (bool more = true; more;) {
+            auto page =
+                responses::decode<responses::EditFeed>(CFSGATE_TRY(response_to(control_, request)));
+            if (!page.gaps.empty()) writer_.note_gap("some edits from here on are unreadable");
+            std::ranges::move(page.edits, std::back_inserter(waiting_));
+            CFSGATE_TRY(commit_finished());
+            request.since = page.cursor;
+            more = page.more;
+        }
+        if (waiting_.empty()) {
             CFSGATE_TRY(apply_saves_upto(durable_));
             // A newer save can belong to the same operation as these.
             if (next_save_ == saves_.saves.size()) CFSGATE_TRY(writer_.commit_remainder());
@@ -72,47 +80,23 @@ public:
         if (writer_.buffered_bytes() > 0) CFSGATE_TRY(repository_.import(writer_.take_commands()));
         if (writer_.commit_count() > 0) CFSGATE_TRY(repository_.compact());
         return Update{writer_.commit_count(), writer_.gap_count(), writer_.position().version,
-                      is_waiting_};
+                      !waiting_.empty(), writer_.hidden()};
     }
 
 private:
-    Status list_edits(Spool& pages) {
-        requests::History request{.after = writer_.position().sequence};
-        bool has_gap = false;
-        for (bool more = true; more;) {
-            const nlohmann::json response = CFSGATE_TRY(response_to(control_, request));
-            const responses::Edits page = responses::decode<responses::Edits>(response);
-            has_gap = has_gap || !page.gaps.empty();
-            if (page.edits.empty()) break;
-            for (const responses::EditedFile& edit : page.edits) {
-                if (last_edit_ != 0) break;
-                if (edit.sequence > durable_ || is_in_progress(edit)) {
-                    is_waiting_ = true;
-                } else {
-                    last_edit_ = edit.sequence;
-                }
-            }
-            request.before = page.edits.back().sequence;
-            CFSGATE_TRY(pages.add(request.before, response));
-            more = page.more;
-        }
-        if (has_gap) writer_.note_gap("some edits from here on are unreadable");
-        return {};
-    }
-
-    /// `files` are newest first.
-    Status commit_page(std::span<const responses::EditedFile> files) {
-        while (!files.empty() && files.back().sequence <= last_edit_) {
-            const std::uint64_t sequence = files.back().sequence;
-            const auto first =
-                std::partition_point(files.begin(), files.end(),
-                                     [&](const auto& file) { return file.sequence > sequence; });
-            CFSGATE_TRY(apply_saves_upto(sequence));
-            CFSGATE_TRY(writer_.commit_edit({first, files.end()}));
+    /// Leaves the newest edits in `waiting_` if they are in progress.
+    Status commit_finished() {
+        auto end = waiting_.end();
+        while (end != waiting_.begin() && (end[-1].sequence > durable_ || is_in_progress(end[-1])))
+            --end;
+        for (auto first = waiting_.begin(), last = first; first != end; first = last) {
+            while (last != end && last->sequence == first->sequence) ++last;
+            CFSGATE_TRY(apply_saves_upto(first->sequence));
+            CFSGATE_TRY(writer_.commit_edit({first, last}));
             if (writer_.buffered_bytes() > kImportBytes)
                 CFSGATE_TRY(repository_.import(writer_.take_commands()));
-            files = {files.begin(), first};
         }
+        waiting_.erase(waiting_.begin(), end);
         return {};
     }
 
@@ -137,9 +121,8 @@ private:
     const Repository& repository_;
     CommitWriter writer_;
     std::uint64_t durable_;
-    std::uint64_t last_edit_ = 0;  ///< the record of the newest edit to export
-    bool is_waiting_ = false;      ///< there are newer edits
-    responses::Saves saves_;       ///< the current page
+    std::vector<responses::EditedFile> waiting_;  ///< oldest first
+    responses::Saves saves_;                      ///< the current page
     std::size_t next_save_ = 0;
 };
 
@@ -152,7 +135,9 @@ Result<Update> update_export(const std::string& control, const Repository& repos
     responses::SavedState base = CFSGATE_TRY(fetch_base(control, exported));
     const std::uint64_t durable = base.durable;
     CommitWriter writer = CFSGATE_TRY(CommitWriter::start(exported, std::move(base)));
-    return Exporter(control, repository, std::move(writer), durable).run();
+    Update update = CFSGATE_TRY(Exporter(control, repository, std::move(writer), durable).run());
+    update.previous_format = exported ? exported->format : 0;
+    return update;
 }
 
 }  // namespace cfsgate::clients::git

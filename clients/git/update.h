@@ -15,6 +15,8 @@ struct Update {
     std::uint64_t gaps = 0;     ///< commits that mark one
     std::uint64_t version = 0;  ///< of the last commit
     bool is_waiting = false;    ///< the newest edit is still in progress, and was not exported
+    std::uint64_t hidden = 0;   ///< values and whole files in the last commit
+    std::uint64_t previous_format = 0;  ///< of the branch before; 0 if it is new
 };
 
 /// After an error or a kill, the branch ends with a complete commit, from which the next call

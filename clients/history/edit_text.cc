@@ -8,8 +8,6 @@
 #include "clients/terminal/listing.h"
 #include "clients/terminal/output.h"
 #include "store/base/base64.h"
-#include "store/model/embedded_secrets.h"
-#include "store/model/path_rules.h"
 
 namespace cfsgate::clients {
 namespace {
@@ -56,20 +54,6 @@ std::string difference_text(const responses::Difference& change, const std::stri
                      before ? printable(change.moved_from.value_or(path)) + "@" + at : "/dev/null",
                      after ? path + (other_at.empty() ? "" : "@" + other_at) : "/dev/null");
     return text.empty() ? path + ": " + kinds + ", empty\n" : text;
-}
-
-bool hide_secrets(responses::Difference& change) {
-    const bool is_credential =
-        is_secret_path(change.path) || is_secret_path(change.moved_from.value_or(""));
-    const auto has_same_content = [&] {
-        return side_content(change.before) == side_content(change.after);
-    };
-    const bool had_same_content = has_same_content();
-    for (auto* side : {&change.before, &change.after}) {
-        if (!*side || !(*side)->data) continue;
-        (*side)->data = is_credential ? "" : encode_base64(without_secrets(side_content(*side)));
-    }
-    return is_credential || has_same_content() != had_same_content;
 }
 
 std::string hidden_change_text(const responses::Difference& change) {

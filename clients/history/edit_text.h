@@ -34,9 +34,7 @@ bool cut_to_edits(std::vector<responses::EditedFile>& entries, std::uint64_t& co
 /// Escapes control characters, which `patch` needs but a terminal would obey.
 std::string patch_for_terminal(std::string_view patch, bool with_color);
 
-/// For output that leaves the host: removes credentials and embedded secrets from both sides. True if
-/// that leaves no difference to show.
-bool hide_secrets(responses::Difference& change);
+/// In place of the difference of a credential.
 std::string hidden_change_text(const responses::Difference& change);
 
 }  // namespace cfsgate::clients

@@ -19,6 +19,7 @@
 #include "store/model/name.h"
 #include "store/model/path.h"
 #include "store/model/path_rules.h"
+#include "store/pve/export_filter.h"
 
 namespace cfsgate::clients {
 namespace {
@@ -98,8 +99,7 @@ InodeNumber add_plain_entry(store::MemoryTree& tree, Entry entry, InodeNumber pa
     return entry.inode.number;
 }
 
-Result<PlainFiles> with_purged_files(store::MemoryTree tree, const std::string& directory) {
-    PlainFiles files{std::move(tree), {}};
+Result<PlainFiles> with_purged_files(PlainFiles files, const std::string& directory) {
     const auto list = store::read_file(directory + "/" + kPurgedList, limits::kTreeBytesMax + 1);
     if (!list && list.error().code == Errno::NotFound) return files;
     if (!list) return tl::unexpected(list.error());
@@ -115,6 +115,24 @@ Result<PlainFiles> with_purged_files(store::MemoryTree tree, const std::string& 
         files.purged.push_back(path);
     }
     return files;
+}
+
+/// No mark of the Git export may reach /etc/pve, not even in a file that a restore adds by itself.
+Status remove_marks(Entry& entry, const std::string& path, bool is_wanted, PlainFiles& files) {
+    if (entry.content.find(kHiddenSecret) == std::string::npos) return {};
+    entry.content = pve::without_hidden_comments(entry.content);
+    if (entry.content.find(kHiddenSecret) == std::string::npos) {
+        if (is_wanted) files.without_comments.push_back(path);
+    } else if (is_wanted) {
+        return fail(Errno::Invalid, path + ": the Git export has replaced a value with '" +
+                                        std::string(kHiddenSecret) +
+                                        "'; enter it in that copy first");
+    } else {
+        files.purged.push_back(path);
+        entry.content.clear();
+    }
+    entry.inode.size = static_cast<std::uint32_t>(entry.content.size());
+    return {};
 }
 
 }  // namespace
@@ -148,7 +166,8 @@ Result<PlainFiles> read_plain_files(const std::string& directory, const std::str
     if (exists(directory + "/" + kIncompleteMark)) {
         return fail(Errno::Invalid, directory + ": its checkout did not finish; check out again");
     }
-    store::MemoryTree tree;
+    PlainFiles files;
+    store::MemoryTree& tree = files.tree;
     std::vector<std::pair<std::string, InodeNumber>> waiting{{directory, kRootInode}};
     while (!waiting.empty()) {
         const auto [parent, number] = std::move(waiting.back());
@@ -162,12 +181,8 @@ Result<PlainFiles> read_plain_files(const std::string& directory, const std::str
             struct stat info{};
             if (::lstat(file.c_str(), &info) != 0) return fail_posix(errno, file);
             Entry entry = CFSGATE_TRY(read_plain_entry(file, info));
-            if (is_within(file.substr(directory.size() + 1), wanted) &&
-                entry.content.find(kHiddenSecret) != std::string::npos) {
-                return fail(Errno::Invalid, file + ": the Git export has replaced a secret with '" +
-                                                std::string(kHiddenSecret) +
-                                                "'; enter the secret there first");
-            }
+            const std::string path = file.substr(directory.size() + 1);
+            CFSGATE_TRY(remove_marks(entry, path, is_within(path, wanted), files));
             const InodeNumber added = add_plain_entry(tree, std::move(entry), number, name);
             if (S_ISDIR(info.st_mode)) waiting.emplace_back(file, added);
             if (tree.usage().content_bytes > limits::kTreeBytesMax ||
@@ -180,7 +195,7 @@ Result<PlainFiles> read_plain_files(const std::string& directory, const std::str
     if (tree.nodes().empty()) {
         return fail(Errno::Invalid, directory + ": empty; restoring it would delete everything");
     }
-    return with_purged_files(std::move(tree), directory);
+    return with_purged_files(std::move(files), directory);
 }
 
 }  // namespace cfsgate::clients

@@ -25,12 +25,14 @@ Result<WrittenFiles> write_plain_files(const store::MemoryTree& tree,
 
 struct PlainFiles {
     store::MemoryTree tree;
-    std::vector<std::string> purged;  ///< that the checkout omitted; they are empty in `tree`
+    std::vector<std::string> purged;  ///< that the checkout omitted, or whose values are hidden
+    std::vector<std::string> without_comments =
+        {};  ///< wanted files whose hidden comments were dropped
 };
 
 /// Skips the virtual files and links of a copy of the mount, and `.git`. Errors: Invalid for any
 /// other link or special file, for an empty or incomplete directory, and for a file within the path
-/// `wanted` whose secrets are hidden; FileTooBig; system errors.
+/// `wanted` whose values are hidden; FileTooBig; system errors.
 Result<PlainFiles> read_plain_files(const std::string& directory, const std::string& wanted = "");
 
 }  // namespace cfsgate::clients

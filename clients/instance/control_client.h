@@ -21,6 +21,10 @@ inline constexpr std::chrono::seconds kAnswerTimeout{8};
 /// AskError::name if the daemon has not responded in time.
 inline constexpr const char* kSilent = "Silent";
 
+/// For the error NotImplemented.
+inline constexpr const char* kDaemonIsOlder =
+    "the running daemon is older than this command; restart it";
+
 /// Why an answer is missing.
 struct AskError {
     ExitCode code = kFailed;

@@ -22,7 +22,7 @@ std::string count_text(const std::optional<std::uint64_t>& count) {
 }
 
 std::string author_name(const responses::Author& by) {
-    const std::string who = by.user.value_or(by.login.value_or(std::to_string(by.uid)));
+    const std::string who = by.user.value_or(by.login.value_or(responses::kUnknownUser));
     // The kernel and sudo may both have told a number.
     const auto number = parse_number<std::uint32_t>(who);
     return number ? user_text(*number) : who;

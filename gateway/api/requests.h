@@ -224,6 +224,16 @@ struct History {
 
     CFSGATE_FIELDS(path, guest, since, until, after, before, count, patch, hide_credentials, last);
 };
+/// Edits once they have ended, oldest first. It waits and continues like Watch.
+struct FollowEdits : Watch {
+    using Response = responses::EditFeed;
+    static constexpr const char* kCommand = "edits";
+    bool patch = false;  ///< with the contents that may leave the host
+    /// Reads only up to this journal record, and returns all edits in order, ended or not.
+    std::optional<std::uint64_t> until = {};
+
+    CFSGATE_FIELDS(base(Watch), patch, until);
+};
 /// The files after a journal record, or in the first later state that history has.
 struct SavedState {
     using Response = responses::SavedState;

@@ -13,6 +13,10 @@
 
 namespace cfsgate::responses {
 
+/// The author of a change with neither `user` nor `login`. A service runs as root for any of its users,
+/// so its `uid` names nobody.
+inline constexpr const char* kUnknownUser = "unknown user";
+
 struct Author {
     std::string door;  ///< the front end
     std::uint32_t uid = 0;
@@ -150,6 +154,12 @@ struct Edits {
     std::vector<std::string> gaps;  ///< for display
 
     CFSGATE_FIELDS(edits, more, gaps);
+};
+
+struct EditFeed : Edits {  // oldest first
+    std::string cursor;
+
+    CFSGATE_FIELDS(base(Edits), cursor);
 };
 
 /// The state after a journal record.

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "gateway/file_system/await.h"
+#include "gateway/file_system/requester.h"
 #include "store/base/crc32c.h"
 #include "store/model/digest.h"
 #include "store/model/limits.h"
@@ -57,6 +58,8 @@ TreeWriter::TreeWriter(const ChangeContext& context, const std::string& command,
     const auto id = static_cast<std::uint64_t>(now.time_since_epoch().count());
     origin_ = {.door = store::Door::Command,
                .program = command,
+               .login = requester.person.login,
+               .user = requester.person.user,
                .mark = {store::OperationMark::Extent::Operation, id, id,
                         static_cast<std::uint32_t>(std::chrono::system_clock::to_time_t(now))}};
 }

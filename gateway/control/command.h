@@ -31,6 +31,9 @@ namespace cfsgate::replication {
 class ClusterSequencer;
 class Values;
 }  // namespace cfsgate::replication
+namespace cfsgate::pve {
+struct ExportFilter;
+}
 namespace cfsgate::queries {
 struct Source;
 }
@@ -46,6 +49,7 @@ class NfsService;
 class PurgeWorker;
 class TreeAccess;
 class Trial;
+struct EditStream;
 
 /// The feeds of those who watch, between their questions: the next one goes on where the last one ended,
 /// without searching that place. Who asks nothing more costs nothing. Threads: any.
@@ -87,6 +91,9 @@ struct ControlContext : ChangeContext {
     Trial* trial = nullptr;  ///< set before the first request
     /// The long listings of edits, between their pages. Guarded by `past_mutex`.
     std::list<KeptSearch> searches = {};
+    /// The followers of edits, between their requests. Guarded by `past_mutex`.
+    std::list<std::shared_ptr<EditStream>> streams = {};
+    std::vector<std::string> export_show = {};
     KeptFeeds feeds = {};
     std::atomic<unsigned> target_writes = 0;  ///< in progress; see target_file.h
 };
@@ -95,5 +102,12 @@ struct ControlContext : ChangeContext {
 Result<responses::Status> full_status(const ControlContext& context, bool with_checksum);
 /// Borrows the context.
 queries::Source query_source(const ControlContext& context);
+/// Creates the key at its first use. Hold `past_mutex`.
+Result<pve::ExportFilter> export_filter(const ControlContext& context);
+/// At a cursor or a position, or else at the current state.
+Result<std::unique_ptr<store::ChangeFeed>> open_feed(ControlContext& context,
+                                                     const std::optional<std::string>& since);
+/// Errors: Invalid.
+Status check_count(const requests::Watch& request);
 
 }  // namespace cfsgate::gateway::daemon

@@ -10,7 +10,10 @@
 #include "gateway/changes/trial.h"
 #include "gateway/control/purge_worker.h"
 #include "gateway/control/server.h"
+#include "gateway/file_system/activity.h"
 #include "gateway/file_system/by_path.h"
+#include "gateway/file_system/origins.h"
+#include "gateway/file_system/requester.h"
 #include "replication/cluster_sequencer.h"
 #include "replication/values/values.h"
 #include "store/base/reading.h"
@@ -83,6 +86,7 @@ constexpr std::array kCommands{
     serve<requests::Diff>(UnknownKeys::Ignored, InShadow::EvenIfBehind),
     serve<requests::Export>(UnknownKeys::Ignored, InShadow::IfCurrent),
     serve<requests::Fetch>(UnknownKeys::Ignored, InShadow::IfCurrent),
+    serve<requests::FollowEdits>(UnknownKeys::Ignored, InShadow::AtOnce),
     serve<requests::ForceQuorum>(UnknownKeys::Refused, InShadow::Refused),
     serve<requests::Get>(UnknownKeys::Ignored, InShadow::EvenIfBehind),
     serve<requests::History>(UnknownKeys::Ignored, InShadow::EvenIfBehind),
@@ -195,6 +199,7 @@ ControlCommands::ControlCommands(store::Store& store, replication::Sequencer& se
                parts.forced_quorum,
                parts.forks,
                parts.catch_up_shadow} {
+    context_.export_show = parts.export_show;
     context_.facts = [this, parts] { return collect_facts(context_, parts); };
     context_.admit = [this, parts](const store::Plan& plan) {
         return admit_plan(context_, parts, plan);
@@ -217,6 +222,11 @@ Result<nlohmann::json> ControlCommands::run(const nlohmann::json& request,
         return fail(Errno::NotImplemented, "'" + name + "': unknown command");
     }
     if (context_.catch_up_shadow) CFSGATE_TRY(prepare_in_shadow(context_, *command));
+    if (command->unknown_keys == UnknownKeys::Refused) {  // it can change something
+        const Caller process{.pid = requester.pid, .door = store::Door::Mount};
+        const store::Origin origin = Activity(context_.files).origins().of(process);
+        requester.person = {.login = origin.login, .user = origin.user};
+    }
     const ReadingFor purpose(command->name);
     return command->run(context_, request, command->unknown_keys, stop);
 }

@@ -25,6 +25,7 @@ struct OptionalParts {
     std::function<Status(const std::vector<Operation>&)> check_shadow_plan = {};
     /// Reads one of pmxcfs's virtual files.
     std::function<Result<std::string>(const std::string& name)> read_from_pmxcfs = {};
+    std::vector<std::string> export_show = {};
 };
 
 /// Threads: any, each request on its own.

@@ -10,9 +10,11 @@
 #include <algorithm>
 #include <array>
 #include <cerrno>
+#include <optional>
 #include <system_error>
 
 #include "gateway/api/requests.h"
+#include "gateway/file_system/requester.h"
 #include "gateway/net/listening_socket.h"
 #include "store/base/contain.h"
 #include "store/base/json_bytes.h"
@@ -23,11 +25,12 @@ namespace {
 using Clock = std::chrono::steady_clock;
 using nlohmann::json;
 
-bool is_root(const UniqueFd& socket) {
+/// The PID of the client, or none unless it is root.
+std::optional<pid_t> root_peer(const UniqueFd& socket) {
     ucred peer{};
     socklen_t size = sizeof(peer);
-    if (::getsockopt(socket.get(), SOL_SOCKET, SO_PEERCRED, &peer, &size) != 0) return false;
-    return peer.uid == 0;
+    if (::getsockopt(socket.get(), SOL_SOCKET, SO_PEERCRED, &peer, &size) != 0) return {};
+    return peer.uid == 0 ? std::optional(peer.pid) : std::nullopt;
 }
 
 enum class Wait { Ready, TimedOut, Stopped };
@@ -156,7 +159,7 @@ void ControlServer::accept_one() {
         return;
     }
     reap();
-    if (!is_root(socket)) {
+    if (!root_peer(socket)) {
         ++counters_.refused;
         send(socket, make_response(fail(Errno::NoAccess, "only root can use the control socket")));
         return;
@@ -217,6 +220,7 @@ bool ControlServer::read_line(const UniqueFd& socket, std::string& buffer, std::
 
 void ControlServer::serve(const Connection& connection) {
     ::pthread_setname_np(::pthread_self(), "control peer");
+    requester.pid = root_peer(connection.socket).value_or(0);
     std::string buffer;
     std::string line;
     bool open = true;

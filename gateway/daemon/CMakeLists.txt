@@ -16,6 +16,7 @@ add_library(cfsgate_daemon STATIC
   control/commands/cluster.cc
   control/commands/copies.cc
   control/commands/diagnostics.cc
+  control/commands/edits.cc
   control/commands/files.cc
   control/commands/history_purge.cc
   control/commands/merge.cc
@@ -32,7 +33,6 @@ add_library(cfsgate_daemon STATIC
   control/server.cc
   control/target_file.cc
   daemon/audit/audit_log.cc
-  daemon/audit/delivery.cc
   daemon/audit/entries.cc
   daemon/audit/position_file.cc
   daemon/certificate_times.cc

@@ -53,6 +53,7 @@ ControlComponent::ControlComponent(const ComponentList& components, FileSystemCo
     : components_(components), core_(core), options_(options), node_(node) {}
 
 Status ControlComponent::start(OptionalParts parts, Logging& logging) {
+    parts.export_show = options_.export_show;
     // The file system layer's deadline expires first; this one applies only if that is missed.
     commands_ = std::make_unique<ControlCommands>(
         core_.store(), core_.sequencer(), core_.files(), options_.state_directory, node_.name,

@@ -51,6 +51,7 @@ Status write_instance_file(const Options& options, const std::string& node,
     add("pid-file", options.pid_file);
     add("corosync-conf", options.corosync_conf);
     for (const std::string& pattern : options.history_ignore) add("history-ignore", pattern);
+    for (const std::string& pattern : options.export_show) add("export-show", pattern);
     std::string environment;
     if (port) {
         add("nfs-port", std::to_string(*port));

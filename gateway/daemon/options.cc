@@ -178,6 +178,8 @@ void add_store_settings(po::options_description_easy_init add, Options& to) {
         "maximum size of history in MiB, 1 to 1048576");
     add("history-ignore", texts(to.history_ignore, "PATTERN"),
         "treat matching paths as runtime state in history; a shell pattern; repeatable");
+    add("export-show", texts(to.export_show, "FILE[:KEY]"),
+        "also show these files, keys or comments in Git exports and notifications; repeatable");
     const auto audit_log = [&to](const std::string& given) { to.audit_log = audit_log_use(given); };
     add("audit-log", text("auto|on|off", audit_log)->default_value("auto"),
         "log each edit to the systemd journal; auto is on if systemd has started the daemon");
@@ -325,9 +327,11 @@ Options to_options(const po::variables_map& values, const CommandLine& line) {
         }
     }
     const std::string prefix = options.mount_point + "/";
-    for (std::string& pattern : options.history_ignore) {
-        pattern =
-            normalized_path(pattern.starts_with(prefix) ? pattern.substr(prefix.size()) : pattern);
+    for (auto* const patterns : {&options.history_ignore, &options.export_show}) {
+        for (std::string& pattern : *patterns) {
+            pattern = normalized_path(pattern.starts_with(prefix) ? pattern.substr(prefix.size())
+                                                                  : pattern);
+        }
     }
     options.history_mib_configured = !values["history-mib"].defaulted();
     options.nfs.state_directory = options.state_directory;

@@ -47,6 +47,7 @@ struct Options {
     std::uint64_t history_mib = 256;
     bool history_mib_configured = false;
     std::vector<std::string> history_ignore;
+    std::vector<std::string> export_show;
     AuditLogUse audit_log = AuditLogUse::Auto;
     std::uint64_t tree_bytes_max = limits::kTreeBytesMax;
     std::uint64_t entries_max = limits::kEntriesMax;

@@ -17,6 +17,8 @@ public:
 
     /// Raised after each published change.
     ChangeSignal& changes() const { return *files_.change_signal_; }
+    /// The same, but not for runtime state such as the heartbeats of HA.
+    ChangeSignal& edits() const { return *files_.edit_signal_; }
     /// Whether a client of this node has the file open for writing. NFS clients open nothing.
     bool has_writer(InodeNumber file) const { return files_.open_files_->has_writer(file); }
     /// Which operation each calling process is in.

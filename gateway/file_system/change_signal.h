@@ -5,6 +5,7 @@
 #include <chrono>
 #include <cstdint>
 #include <stop_token>
+#include <utility>
 
 #include "store/base/mutex.h"
 
@@ -23,6 +24,12 @@ public:
         const MutexLock lock(mutex_);
         ++count_;
         raised_.notify_all();
+    }
+
+    /// Makes this signal follow another counter.
+    void raise_to(std::uint64_t count) CFSGATE_EXCLUDES(mutex_) {
+        const MutexLock lock(mutex_);
+        if (std::exchange(count_, count) != count) raised_.notify_all();
     }
 
     /// Returns when count() differs from `seen`, at the deadline, or when `stop` is requested.

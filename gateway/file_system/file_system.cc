@@ -45,6 +45,7 @@ FileSystem::FileSystem(store::Store& store, replication::Sequencer& sequencer,
       quota_(std::make_shared<OpenQuota>()),
       locks_(std::make_unique<LockTable>()),
       change_signal_(std::make_unique<ChangeSignal>()),
+      edit_signal_(std::make_unique<ChangeSignal>()),
       own_values_(options_.values != nullptr ? nullptr
                                              : std::make_unique<replication::Values>(
                                                    options_.node_name, "", options_.clock)),
@@ -72,6 +73,7 @@ FileSystem::FileSystem(store::Store& store, replication::Sequencer& sequencer,
         }
         for (const InvalidationSink& sink : sinks_) sink(changes);
         change_signal_->raise();
+        edit_signal_->raise_to(store_.configuration_changes());
     });
 }
 

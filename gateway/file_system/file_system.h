@@ -277,6 +277,7 @@ private:
     std::shared_ptr<OpenQuota> quota_;
     std::unique_ptr<LockTable> locks_;
     std::unique_ptr<ChangeSignal> change_signal_;
+    std::unique_ptr<ChangeSignal> edit_signal_;
     std::unique_ptr<replication::Values> own_values_;  ///< where none were given
     std::unique_ptr<VirtualFiles> virtual_files_;
     std::unique_ptr<Entries> entries_;

@@ -11,6 +11,7 @@
 #include <sstream>
 #include <utility>
 
+#include "gateway/file_system/requester.h"
 #include "store/base/bytes.h"
 #include "store/base/files.h"
 #include "store/base/numbers.h"
@@ -233,7 +234,7 @@ void Origins::mark_call(const Process& process, const Operation* change, store::
 }
 
 store::Origin Origins::of(const Caller& caller, const Operation* change) {
-    store::Origin origin;
+    store::Origin origin = caller.door == store::Door::Command ? requester.person : store::Origin();
     if (caller.pid > 0) {
         // Another name: it has executed another program, or has become a task. None: it has ended,
         // and the number is another process's.

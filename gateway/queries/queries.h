@@ -22,6 +22,7 @@
 #include "gateway/api/requests.h"
 #include "store/history/history.h"
 #include "store/history/saves/edit_search.h"
+#include "store/pve/export_filter.h"
 #include "store/rescue/backup.h"
 #include "store/rescue/checker.h"
 
@@ -75,6 +76,11 @@ responses::BackedUp describe_backup(const store::BackupHeader& header);
 responses::Checked describe_check(const store::CheckReport& report, const char* scope);
 responses::Position describe_position(const store::HistoryPoint& point);
 responses::Record describe_change(const Source& source, const store::HistoryRecord& record);
+/// Adds one entry for each file. Only `patch` and `hide_credentials` of the request are used.
+void describe_edit(const Source& source, const store::Edit& edit, const requests::History& request,
+                   std::vector<responses::EditedFile>& entries);
+/// For output that leaves the host: filters both sides. False for a credential, whose contents it removes.
+bool filter_difference(const pve::ExportFilter& filter, responses::Difference& change);
 /// By the replicated corosync.conf. Errors: NotFound; those of parsing it.
 Result<std::string> configured_node_name(const store::ReadView& tree, NodeId node);
 

@@ -62,7 +62,14 @@ responses::EditedFile describe_file(responses::EditedFile entry, const store::Fi
     return entry;
 }
 
-/// Adds one entry for each file.
+/// The view ends here, since a search is too long to keep it open.
+Sequence published_record(const Source& source) {
+    const auto tree = source.read();
+    return tree ? (*tree)->journal() : source.last();
+}
+
+}  // namespace
+
 void describe_edit(const Source& source, const store::Edit& edit, const requests::History& request,
                    std::vector<responses::EditedFile>& entries) {
     responses::EditedFile shared;
@@ -84,13 +91,17 @@ void describe_edit(const Source& source, const store::Edit& edit, const requests
         entries.push_back(describe_file(shared, file, request));
 }
 
-/// The view ends here, since a search is too long to keep it open.
-Sequence published_record(const Source& source) {
-    const auto tree = source.read();
-    return tree ? (*tree)->journal() : source.last();
+bool filter_difference(const pve::ExportFilter& filter, responses::Difference& change) {
+    const std::string old_path = change.moved_from.value_or(change.path);
+    const bool is_shown = !is_secret_path(change.path) && !is_secret_path(old_path);
+    for (auto* const side : {&change.before, &change.after}) {
+        if (!*side || !(*side)->data) continue;
+        const std::string content = decode_base64(*std::exchange((*side)->data, {})).value_or("");
+        const std::string& path = side == &change.before ? old_path : change.path;
+        if (is_shown) (*side)->data = encode_base64(filter.apply(path, content));
+    }
+    return is_shown;
 }
-
-}  // namespace
 
 Result<std::string> configured_node_name(const store::ReadView& tree, NodeId node) {
     const auto text = CFSGATE_TRY(store::file_text(tree, std::string(kCorosyncConfFile)));

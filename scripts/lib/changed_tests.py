@@ -45,7 +45,8 @@ REPLICATION = MANAGER + ["simulation.*", "random.*"] + system(
     "audit_log", "config_db*", "corosync", "exceptions", "file_binds", "git_export", "instance",
     "mirror", "recorded_edits", "restart", "watch")
 HISTORY = SANITIZED + system(
-    "audit_log", "cluster_trials", "compat_*", "console", "git_export", "history_benchmark",
+    "audit_log", "cluster_trials", "compat_*", "console", "export_filter", "git_export",
+    "history_benchmark",
     "recorded_edits", "watch", "who")
 # These run or compare text of the manual.
 MANUAL = HOSTS + system("backup_job", "cluster", "differences", "findings", "metrics",
@@ -62,7 +63,7 @@ NEEDS: dict[str, list[str]] = {
     "clients/commands/cluster": MANAGER,
     "clients/console": SANITIZED + system("console", "compat_*", "findings"),
     "clients/console/pages": system("console"),
-    "clients/git": SANITIZED + system("git_export", "compat_*"),
+    "clients/git": SANITIZED + system("git_export", "export_filter", "compat_*"),
     "clients/history": HISTORY + MANAGER,
     "clients/mirror": SANITIZED + system("mirror", "compat_*"),
     "clients/nfs": NFS + P9,

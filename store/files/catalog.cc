@@ -68,6 +68,7 @@ constexpr auto kCatalog = std::to_array<CatalogEntry>({
     {"instance", FileRole::Host, false},
     {"starttime", FileRole::Host, false},
     {"audit-position", FileRole::Host, false},
+    {"export-key", FileRole::Host, false},
     {"last-backup", FileRole::Host, false},
     {"backup-unfinished", FileRole::Host, false},
     {"forced-quorum", FileRole::Host, false},

@@ -50,17 +50,6 @@ void StoreImpl::fail_store(const std::string& why, Errno cause) {
     recovery_.wake();
 }
 
-Status StoreImpl::mend_checkpoint() {
-    const MutexLock batch(batch_mutex_);
-    const Status written = checkpoints_.write();
-    if (!written) {
-        consider(written.error());
-    } else if (!failure() && health_.end_trouble()) {
-        log_->info("store writes have resumed");
-    }
-    return written;
-}
-
 // --- Whether tree.mdb can be believed ---
 
 Status StoreImpl::need_whole_tree() {

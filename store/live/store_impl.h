@@ -5,6 +5,7 @@
 #pragma once
 
 #include <atomic>
+#include <cstdint>
 #include <memory>
 #include <optional>
 #include <string>
@@ -51,6 +52,7 @@ public:
     const ChangeCounters& change_counters() const override { return tree_.counters(); }
     LockLeases& lock_leases() override { return tree_.leases(); }
     JournalStatus journal_status() const override;
+    std::uint64_t configuration_changes() const override { return configuration_changes_; }
     std::optional<OldestReader> oldest_reader() const override {
         return tree_.environment().oldest_reader();
     }
@@ -84,8 +86,6 @@ private:
                             const std::vector<InodeNumber>& changed, bool has_configuration);
     /// Writes snapshots, makes the next journal segment, and looks for damage, so that no caller has to.
     void maintain();
-    /// After a checkpoint that failed.
-    Status mend_checkpoint();
 
     /// A change could not be stored; the store may have to refuse more of them.
     void consider(const Error& error);
@@ -106,6 +106,7 @@ private:
     PastImpl past_;
     RemovalObserver removal_observer_;
     std::atomic<bool> short_of_space_{false};
+    std::atomic<std::uint64_t> configuration_changes_{0};
     /// The start, as long as a full disk keeps it from finishing. Used under batch_mutex_.
     std::unique_ptr<Start> start_;
     std::atomic<bool> is_started_{false};

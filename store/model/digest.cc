@@ -100,6 +100,19 @@ Digest Sha256::of(std::string_view bytes) {
     return context.finish();
 }
 
+// OpenSSL's HMAC() looks up its algorithms in each call, which costs several times a short text.
+std::string sum_with_key(std::string_view key, std::string_view text) {
+    constexpr std::size_t kBlockBytes = 64;
+    CFSGATE_CHECK(key.size() <= kBlockBytes);
+    const auto sum = [key](char pad, std::string_view bytes) {
+        std::string block(kBlockBytes, pad);
+        for (std::size_t i = 0; i < key.size(); ++i) block[i] = static_cast<char>(pad ^ key[i]);
+        return Sha256::of(block.append(bytes));
+    };
+    const Digest inner = sum(0x36, text);
+    return to_hex(sum(0x5c, std::string(inner.begin(), inner.end())));
+}
+
 Digest index_digest(const Inode& inode, std::string_view content) {
     Sha256& context = thread_context();
     add_entry(context, inode, content, WithInode::No);

@@ -42,4 +42,7 @@ void add_to_tree_checksum(Sha256& sum, const Inode& inode, std::string_view cont
 
 std::string to_hex(const Digest& digest);
 
+/// HMAC-SHA256 (RFC 2104), in hex. The key has at most 64 bytes.
+std::string sum_with_key(std::string_view key, std::string_view text);
+
 }  // namespace cfsgate

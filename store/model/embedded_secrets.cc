@@ -77,7 +77,8 @@ std::string_view secret_in_line(std::string_view line) {
 
 }  // namespace
 
-std::string without_secrets(std::string_view content) {
+std::string without_secrets(std::string_view content,
+                            const std::function<std::string(std::string_view)>& replacement) {
     constexpr std::size_t kNone = std::string_view::npos;
     std::string result;
     while (!content.empty()) {
@@ -92,7 +93,7 @@ std::string without_secrets(std::string_view content) {
         content.remove_prefix(line.size());
         if (!secret.empty()) {
             const auto start = static_cast<std::size_t>(secret.data() - line.data());
-            result.append(line.substr(0, start)).append(kHiddenSecret);
+            result.append(line.substr(0, start)).append(replacement(secret));
             line.remove_prefix(start + secret.size());
         }
         result += line;

@@ -5,6 +5,7 @@
 // that is uploaded under another name before it is renamed.
 #pragma once
 
+#include <functional>
 #include <string>
 #include <string_view>
 
@@ -15,6 +16,7 @@ inline constexpr std::string_view kHiddenSecret = "<hidden by cfsgate>";
 
 /// Replaces private keys in PEM format, and the values of Proxmox VE's secret properties. All other
 /// bytes are unchanged.
-std::string without_secrets(std::string_view content);
+std::string without_secrets(std::string_view content,
+                            const std::function<std::string(std::string_view)>& replacement);
 
 }  // namespace cfsgate

@@ -1,15 +1,18 @@
 # SPDX-License-Identifier: Apache-2.0
 """The audit log has the edits that history has, in a real journald."""
+import glob
 import json
 import os
+import pathlib
 import shutil
 import signal
+import time
 
 import pytest
 
 import cfs
 import cluster
-from harness import findings, forks, journald, recordings, replay
+from harness import findings, forks, journald, logins, planted, recordings, replay
 from harness.shadows import Shadow
 from harness.sqlite_writer import SqliteWriter
 
@@ -58,11 +61,13 @@ def paths(journal):
 
 
 def test_recorded_operations_are_logged_as_history_lists_them(node):
+    logins.log_out()
     journal = journald.Journald(node)
     node.start_daemon(*ON)
     first = ask(node, "status")["tree"]["version"]
     os.makedirs(f"{node.tree}/priv", exist_ok=True)
     cfs.replace(f"{node.tree}/priv/token.cfg", SECRET.encode())
+    planted.plant(node.tree)
     with replay.Player(node.tree, node.init.pid) as player:
         for recording in map(recordings.load, recordings.names()):
             replay.prepare(node.tree, recording.before)
@@ -72,6 +77,10 @@ def test_recorded_operations_are_logged_as_history_lists_them(node):
     entries = journal.entries()
     assert logged(entries) == [edit for edit in history if edit[0] > first]
     assert SECRET not in json.dumps(entries)
+    assert not planted.is_in(json.dumps(entries).encode())
+    assert not journal.entries("CFSGATE_USER=root")
+    by_service = journal.entries("CFSGATE_USER=unknown user", "CFSGATE_PATH=user.cfg")
+    assert any(" by unknown user with 'pvedaemon worker'" in entry["MESSAGE"][0] for entry in by_service)
     (created,) = journal.entries("CFSGATE_PROGRAM=task qmcreate", "CFSGATE_USER=kim@pve")
     assert created["CFSGATE_TASK"][0].startswith("UPID:")
 
@@ -92,6 +101,49 @@ def test_names_stay_text_and_a_huge_edit_has_every_path(node):
     for entry in journal.entries():
         (line,) = entry["MESSAGE"]
         assert line.isprintable() and len(line) < 1000
+
+
+def test_the_longest_paths_fit_into_entries(node):
+    journal = journald.Journald(node)
+    node.start_daemon(*ON, "--durability", "relaxed")
+    deep = "/".join(["\x01" * 250] * 15)
+    os.makedirs(f"{node.tree}/{deep}")
+    node.exec("mkdir", *(f"/etc/pve/{deep}/{number}" for number in range(20)), check=True)
+    node.stop_daemon()
+    assert len(paths(journal)) == 15 + 20
+
+
+@pytest.mark.parametrize("setting, level", [("", "ok"), ("MaxLevelStore=warning", "warning"),
+                                            ("Storage=none", "warning")])
+def test_doctor_reads_the_last_entry_back(node, setting, level):
+    journald.Journald(node, setting)
+    node.start_daemon(*ON)
+    cfs.replace(f"{node.tree}/edited", b"x")
+    cfs.wait_for(lambda: ask(node, "status")["audit_log"]["entries"], "it is sent", 30, 0.5)
+    (check,) = [one for one in ask(node, "doctor")["findings"] if one["check"] == "audit log"]
+    assert (check["level"], check["id"]) == (level, "audit-log-discarded" if setting else None)
+
+
+def test_heartbeats_do_not_wake_it(node):
+    def wake_ups():
+        (task,) = [name for name in glob.glob(f"{node.root}/proc/[0-9]*/task/*")
+                   if cfs.read(f"{name}/comm") == b"audit log\n"]
+        status = pathlib.Path(task, "status").read_text(encoding="ascii")
+        return int(status.split("\nvoluntary_ctxt_switches:")[1].split()[0])
+
+    def sleeps_through_heartbeats():
+        before = wake_ups()
+        for _ in range(12):
+            cfs.replace(f"{node.tree}/nodes/n1/lrm_status", b"{}")
+            time.sleep(0.2)
+        return wake_ups() == before
+
+    journal = journald.Journald(node)
+    node.start_daemon(*ON)
+    os.makedirs(f"{node.tree}/nodes/n1", exist_ok=True)
+    cfs.wait_for(sleeps_through_heartbeats, "it sleeps", 30)
+    cfs.replace(f"{node.tree}/edited", b"x")
+    cfs.wait_for(lambda: "edited" in paths(journal), "an edit wakes it", 30, 0.5)
 
 
 @pytest.mark.long

@@ -21,6 +21,7 @@ import cluster
 import machines
 from browser import Browser, Console, proof
 
+from harness import logins
 from harness.clusters import start_cluster
 pytestmark = [pytest.mark.ci, pytest.mark.needs(browser.why_not)]
 
@@ -744,9 +745,10 @@ def test_a_cluster_is_made_joined_and_left_in_the_page(page):
             cfs.wait_for(lambda: version in page.run("""
                 return [...document.querySelectorAll("tr")].find((row) => row.innerText.startsWith("n2")).innerText"""),
                          "n2 tells its version", 60, browser.LOOK_EVERY)
-            second.exec("sh", "-c", "echo keyboard: de >/etc/pve/datacenter.cfg", check=True)
+            second.exec(*logins.logged_in(0, "sh", "-c", "echo keyboard: de >/etc/pve/datacenter.cfg"),
+                        check=True)
             page.run('location.hash = "#/tree?path=datacenter.cfg"')
-            page.sees("uid 0, sh")  # the author travels with the change
+            page.sees("root, sh")  # the author travels with the change
 
             witness.exec("mkdir", "-p", "/etc/corosync/qnetd", check=True)
             page.press("Membership")

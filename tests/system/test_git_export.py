@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """cfsgate git-export: the commits are the edits of `history`, their trees are those of `checkout`,
-and no credential gets there."""
+and no credential gets there. test_export_filter.py has what it hides by default."""
 import contextlib
 import glob
 import json
@@ -15,7 +15,8 @@ import pytest
 
 import cfs
 import cluster
-from harness import findings, recordings, replay
+from harness import findings, logins, recordings, replay
+from harness.git_exports import HIDDEN, SHOW_ALL, Export, without_hashes
 from harness.shadows import Shadow
 from harness.sqlite_writer import SqliteWriter
 
@@ -23,80 +24,11 @@ from harness.clusters import start_cluster
 SECRET = b"Tr0ub4dor&3-is-the-secret"
 GUEST = "nodes/n1/qemu-server/100.conf"
 FORMAT_1 = pathlib.Path(cfs.HERE).parent / "data/formats/git-export-1"
-# What the recordings write of the rules table's credentials and runtime state.
-LEFT_OUT = ("priv/*", "nodes/*/priv/*", "*.key", "*.pem", "authkey.pub*", "nodes/*/ssh_known_hosts",
-            "nodes/*/lrm_status", "ha/manager_status", "ha/crm_commands", "sdn/.lock", "*~",
-            "*.tmp.*", ".*.sw?")
-
-
-class Export:
-    def __init__(self, daemon, directory=None):
-        self.daemon = daemon
-        self.directory = directory or f"{daemon.base}/git"
-
-    def command(self, *words):
-        return [cfs.program("cfsgate"), "git-export", "--control", self.daemon.control, "--state",
-                self.daemon.state, "--mount", self.daemon.mount, self.directory, *words]
-
-    def update(self, *words):
-        return json.loads(cfs.run(*self.command("--json", *words), check=True, timeout=100).stdout)
-
-    def refusal(self, *words):
-        done = cfs.run(*self.command(*words))
-        assert done.returncode == 1, done.stdout + done.stderr
-        return done.stderr
-
-    def git(self, *words, data=None):
-        return subprocess.run(["git", "--git-dir", self.directory, *words], input=data, check=True,
-                              stdout=subprocess.PIPE).stdout
-
-    def log(self, fields):
-        """Oldest first."""
-        listed = self.git("log", "--reverse", "-z", f"--format={fields}", "main")
-        return listed.decode().split("\0")[:-1]
-
-    def trailers(self, key):
-        return [text.strip() for text in self.log(f"%(trailers:key={key},valueonly)") if text]
-
-    def files(self, commit="main"):
-        lines = self.git("ls-tree", "-rz", commit).split(b"\0")[:-1]
-        entries = [line.split(b"\t", 1) for line in lines]
-        blobs = b"".join(details.split()[2] + b"\n" for details, _ in entries)
-        rest = self.git("cat-file", "--batch", data=blobs)
-        files = {}
-        for _, path in entries:
-            header, _, rest = rest.partition(b"\n")
-            size = int(header.split()[2])
-            files[os.fsdecode(path)], rest = rest[:size], rest[size + 1:]
-        return files
-
-    def objects(self):
-        return self.git("cat-file", "--batch", "--batch-all-objects")
-
-    def checkout(self, version):
-        target = pathlib.Path(self.daemon.base, "checkout")
-        self.daemon.client("checkout", str(version), target)
-        files = {str(path.relative_to(target)): path.read_bytes() for path in target.rglob("*")
-                 if path.is_file() and "priv" not in path.relative_to(target).parts
-                 and not any(path.match(pattern) for pattern in LEFT_OUT)}
-        shutil.rmtree(target)
-        return files
-
-    def check_against_history(self):
-        """Returns the number of edits."""
-        listed = json.loads(self.daemon.client("history", "--json", "-n", "100000").stdout)["edits"]
-        edits = sorted({(edit["version"], edit["time"]) for edit in listed})
-        commits = [line.split() for line in self.log("%H %at %(trailers:key=Edit,valueonly)")[1:]]
-        assert [(int(version), int(time)) for _, time, version in commits] == edits
-        for commit, _, version in commits:
-            assert self.files(commit) == self.checkout(version), version
-        self.git("fsck", "--strict", "--no-progress")
-        return len(edits)
 
 
 @pytest.fixture(name="daemon")
 def _daemon():
-    with cfs.Daemon(node_name="n1") as instance:
+    with cfs.Daemon(node_name="n1", arguments=SHOW_ALL) as instance:
         yield instance
 
 
@@ -117,8 +49,7 @@ def export_findings(daemon):
 
 def test_the_recorded_operations(daemon, export):
     # The user in a task's title counts only for a process without a login.
-    if cfs.read("/proc/self/loginuid") != b"4294967295":
-        pathlib.Path("/proc/self/loginuid").write_bytes(b"4294967295")
+    logins.log_out()
     with replay.Player(daemon.mount, None) as player:
         for number, recording in enumerate(map(recordings.load, recordings.names())):
             replay.prepare(daemon.mount, recording.before)
@@ -136,6 +67,7 @@ def test_the_recorded_operations(daemon, export):
 
 
 def test_updates_give_the_commits_of_one_export(daemon, export):
+    logins.log_out()
     for number in range(3):
         daemon.put("a", b"%d\n" % number)
         os.mkdir(daemon.path(f"d{number}"))
@@ -148,7 +80,7 @@ def test_updates_give_the_commits_of_one_export(daemon, export):
     daemon.put("d0", b"a file in place of a directory")
     export.update()
     export.check_against_history()
-    assert export.log("%an|%s")[-1] == "root|create d0"
+    assert export.log("%an|%s")[-1] == "unknown user|create d0"
 
 
 def test_overlapping_operations(daemon, export):
@@ -208,7 +140,7 @@ EMBEDDED_SECRETS = {
 
 
 def test_secrets_inside_ordinary_files_are_hidden_and_not_restored(daemon, export):
-    hidden = b"<hidden by cfsgate>"
+    hidden = HIDDEN
     key = b"-----BEGIN EC PRIVATE KEY-----\n%s\n" % SECRET
     files = {name: (text % SECRET, text % hidden) for name, text in EMBEDDED_SECRETS.items()} | {
         "datacenter.cfg": (b"http_proxy: http://u:%s@p\n" % SECRET, b"http_proxy: %s\n" % hidden),
@@ -223,7 +155,7 @@ def test_secrets_inside_ordinary_files_are_hidden_and_not_restored(daemon, expor
     daemon.put("pve-www.key", SECRET)
     export.update()
     assert SECRET not in export.objects()
-    assert {name: export.files()[name] for name in files} == {
+    assert {name: without_hashes(export.files()[name]) for name in files} == {
         name: shown for name, (_, shown) in files.items()}
     for words in (["diff", "--exit-code", "@approved"],
                   ["watch", "--saves", "-p", "--since", version, "-n", str(len(files) + 1)]):
@@ -367,6 +299,21 @@ kill -9 $PPID
     export.check_against_history()
 
 
+@pytest.mark.parametrize("setting", ["init.defaultRefFormat=reftable", "core.sharedRepository=group"])
+def test_settings_of_git(daemon, export, tmp_path, monkeypatch, setting):
+    """Git before 2.47 ignores the first one. An earlier release let `git init` obey the second."""
+    monkeypatch.setenv("GIT_CONFIG_GLOBAL", str(tmp_path / "config"))
+    cfs.run("git", "config", "--global", *setting.split("="), check=True)
+    export.update()
+    assert os.stat(export.directory).st_mode & 0o077 == 0
+    export.git("init", "-q", "--bare", "--shared=group")
+    daemon.put("a", b"x")
+    assert export.update()["commits"] == 1
+    export.check_against_history()
+    os.chmod(export.directory, 0o777)
+    assert "write" in export.refusal()
+
+
 def test_twice_at_once(daemon, export):
     fill(daemon, 3)
     runs = [subprocess.Popen(export.command("--json"), stdout=subprocess.PIPE) for _ in range(3)]
@@ -423,12 +370,20 @@ def test_a_failed_push_shows_in_status_until_it_succeeds(daemon, export):
     assert not export_findings(daemon)
 
 
+def test_format_2_is_continued(export):
+    export.git("init", "-q", "--bare")
+    pathlib.Path(export.directory, "cfsgate-export").touch()
+    export.git("fast-import", "--quiet", data=(FORMAT_1.with_name("git-export-2") / "commits").read_bytes())
+    export.update()
+    assert export.trailers("Gap") == ["the store was replaced"]
+
+
 def test_format_1_is_continued(export):
     """The samples are never edited. They come from a store with the ID 7."""
     stream = (FORMAT_1 / "commits").read_bytes()
     export.git("init", "-q", "--bare")
     pathlib.Path(export.directory, "cfsgate-export").touch()
-    export.git("fast-import", "--quiet", data=stream.replace(b"Position: 1 ", b"Position: 2 "))
+    export.git("fast-import", "--quiet", data=stream.replace(b"Position: 1 ", b"Position: 3 "))
     assert "needs a newer cfsgate" in export.refusal()
     export.git("fast-import", "--quiet", "--force", data=stream)
     export.update()
@@ -446,14 +401,14 @@ def test_in_shadow_mode():
     with contextlib.ExitStack() as stack:
         stack.callback(shadow.remove)
         stack.callback(writer.kill)
-        writer.prepare({"priv": recordings.DIRECTORY, "priv/key": SECRET, "user.cfg": b"one\n"})
+        writer.prepare({"priv": recordings.DIRECTORY, "priv/key": SECRET, "user.cfg": b"role:one::\n"})
         shadow.start()
         export = Export(shadow)
         export.update()
-        writer.save("user.cfg", b"two\n")
+        writer.save("user.cfg", b"role:two::\n")
         writer.save("priv/key", SECRET + b"2")
         export.update()
-        assert export.files() == {"user.cfg": b"two\n"} and SECRET not in export.objects()
+        assert export.files() == {"user.cfg": b"role:two::\n"} and SECRET not in export.objects()
         assert export.log("%an|%s")[-2:] == ["unknown|modify user.cfg",
                                              "unknown|modify (a credential)"]
         export.git("remote", "add", "origin", f"{shadow.base}/missing")

@@ -5,6 +5,7 @@ import shutil
 
 import pytest
 
+import cfs
 from harness import findings, outcomes, profiles, released_build, scenarios
 from harness.host import SHARE
 from harness.lab import PREREQUISITES, UPGRADE_SUFFIX
@@ -219,3 +220,12 @@ def test_a_host_that_ran_cfsgated_keeps_its_nfs_port(debian):
     n1("apt install ./cfsgate-pmxcfs_*.deb")
     assert n1.unit("pve-cluster") == "active"
     assert nfs_port(n1) == 2049
+
+
+def test_the_audit_log_is_exempt_from_the_rate_limit(debian):
+    n1 = start(debian)
+    n1("printf 'RateLimitIntervalSec=1h\\nRateLimitBurst=10\\n' >>/etc/systemd/journald.conf; "
+       "systemctl restart systemd-journald; systemctl restart cfsgated")
+    n1("for i in $(seq 200); do echo x >/etc/pve/limited$i; done")
+    cfs.wait_for(lambda: "limited200" in n1("journalctl -t cfsgate-audit"), "the last entry", 40, 1)
+    assert n1("journalctl -t cfsgate-audit | grep -c limited") == "200"

@@ -13,6 +13,7 @@ import pytest
 
 import cfs
 import cluster
+from harness import logins
 
 # Asks a node's daemon for the cursor behind all that has happened.
 PRESENT = r"""
@@ -78,7 +79,7 @@ def check_series(paths, count):
 
 def test_changes_as_people_and_programs_read_them(daemon):
     cursor = present(daemon)
-    subprocess.run(["cp", "/etc/hostname", daemon.path("seen")], check=True)
+    subprocess.run(logins.logged_in(0, "cp", "/etc/hostname", daemon.path("seen")), check=True)
     os.mkdir(daemon.path("folder"))
     cfs.write(daemon.path("folder/x"), b"x")
     done = subprocess.run(command(daemon, "--since", cursor, "-n", "3"), capture_output=True, text=True,
@@ -208,7 +209,7 @@ def edit_with_secrets(daemon):
     daemon.client("mv", "priv/two", "existing")
     daemon.client("rm", "pve-www.key")
     os.mkdir(daemon.path("~!command"))
-    daemon.put("user.cfg", b"user:kim@pve:1:0:::\x1b[2J::\n")
+    daemon.put("user.cfg", b"user:kim@pve\x1b[2J:1:0:::::\n")
 
 
 def test_use_report_by_mail(daemon, tmp_path):
@@ -219,7 +220,7 @@ def test_use_report_by_mail(daemon, tmp_path):
                     PATH=f"{tmp_path}:{os.environ['PATH']}")
     try:
         edit_with_secrets(daemon)
-        cfs.wait_for(lambda: mail.exists() and b"\n+user:kim@pve:1:0:::\\x1b" in mail.read_bytes(), "the mail")
+        cfs.wait_for(lambda: mail.exists() and b"\n+user:kim@pve\\x1b" in mail.read_bytes(), "the mail")
     finally:
         ended(popen)
     assert b"pve-www.key: a credential" in mail.read_bytes()
@@ -282,3 +283,30 @@ def test_a_state_sync_is_one_replacement_and_its_differences():
         assert {(event["what"], event["path"]) for event in events[1:]} == {
             ("delete", "gone"), ("write", "changed"), ("create", "new")}
         assert ["cursor" in event for event in events] == [False, False, False, True]
+
+
+def test_no_edit_is_repeated_while_another_is_unfinished(daemon, tmp_path):
+    def next_edit():
+        done = cfs.run(*command(daemon, "--saves", "--json", "-n", "1", "--cursor-file", cursor),
+                       check=True)
+        (edit,) = map(json.loads, done.stdout.splitlines())
+        return edit["path"], edit["what"]
+
+    guest, cursor = "nodes/pve1/qemu-server/100.conf", tmp_path / "cursor"
+    os.makedirs(os.path.dirname(daemon.path(guest)))
+    cursor.write_text(present(daemon))
+    cfs.replace(daemon.path(guest), b"lock: create\n")
+    for name in ("one", "two"):
+        daemon.put(name, b"x")
+    assert next_edit() == ("one", "create")
+    daemon.restart()
+    assert next_edit() == ("two", "create")
+    cfs.replace(daemon.path(guest), b"cores: 1\n")
+    assert next_edit() == (guest, "create")
+
+    anchor = cursor.read_text().strip().partition("+")[0]
+    for wrong, why in ((f"{anchor}+x", "not a valid cursor"), (f"{anchor}+1+2", "not a valid cursor"),
+                       (f"9{anchor}+1", "does not contain")):
+        cursor.write_text(wrong)
+        done = cfs.run(*command(daemon, "--saves", "--cursor-file", cursor))
+        assert done.returncode != 0 and why in done.stderr

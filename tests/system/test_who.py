@@ -10,7 +10,7 @@ import pytest
 
 import cfs
 import machines
-from harness import prerequisites, recordings, replay
+from harness import logins, prerequisites, recordings, replay
 
 GUEST = "nodes/n1/qemu-server/100.conf"
 WITHOUT_LOGIN = pytest.mark.usefixtures("without_login")
@@ -22,10 +22,7 @@ BY_SUDO = ("echo 'nobody ALL=(ALL) NOPASSWD: ALL' >$1 && mount --bind $1 /etc/su
 @pytest.fixture
 def without_login():
     """A login UID, as under SSH, would take precedence over the identities that the tests set up."""
-    unset = b"4294967295"
-    if cfs.read("/proc/self/loginuid") != unset:
-        with open("/proc/self/loginuid", "wb") as file:
-            file.write(unset)
+    logins.log_out()
 
 
 @pytest.fixture(scope="module", name="daemon")
@@ -88,6 +85,7 @@ def test_a_program_that_a_task_calls():
         assert " kim@pve, cp " in columns(daemon, "datacenter.cfg")
 
 
+@WITHOUT_LOGIN
 def test_nfs_and_the_command(daemon):
     address = daemon.status()["nfs"]["addresses"][0]
     host, port = address.rsplit(":", 1)
@@ -96,6 +94,40 @@ def test_nfs_and_the_command(daemon):
     assert (by["door"], by["uid"], by["host"]) == ("nfs", 0, host)
     daemon.put("by-command", b"x")
     assert last_change(daemon, "by-command") == {"door": "command", "uid": 0}
+    assert f" unknown user, nfs from {host} " in columns(daemon, "by-nfs")
+
+
+@WITHOUT_LOGIN
+def test_a_service_is_not_root():
+    """An API worker creates a user without a task, and logs nothing."""
+    recording = recordings.load("web-user-add")
+    with replay.daemon_before(recording) as daemon:
+        replay.play(recording, daemon.mount)
+        assert " unknown user, pvedaemon worker " in daemon.client("history", "-n", "1", "user.cfg").stdout
+        cfs.run(*logins.logged_in(0, "cp", "/etc/hostname", daemon.path("copy")), check=True)
+        assert " root, cp " in daemon.client("history", "-n", "1").stdout
+
+
+@WITHOUT_LOGIN
+def test_own_commands_are_credited_to_the_person(daemon):
+    def author_after(*words, data=None):
+        cfs.run(*logins.logged_in(65534, cfs.program("cfsgate"), *words, "--instance", daemon.state),
+                data=data, check=True)
+        newest = json.loads(daemon.client("history", "--json", "-n", "1", "own").stdout)["edits"][0]
+        assert newest["version"] > seen[-1]
+        seen.append(newest["version"])
+        return newest["by"].get("login")
+
+    daemon.put("own", b"first")
+    seen = [daemon.status()["tree"]["version"]]
+    assert author_after("put", "own", data=b"second") == "65534"
+    assert author_after("undo", "own") == "65534"
+    assert author_after("rm", "own") == "65534"
+    assert author_after("restore", f"own@{seen[0]}") == "65534"
+    daemon.client("try", "--for", "1h", "own")
+    daemon.put("own", b"tried")
+    assert "login" not in last_change(daemon, "own")
+    assert author_after("try", "--rollback") == "65534"
 
 
 def test_show_tells_who_made_it_so(daemon):

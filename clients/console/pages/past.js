@@ -21,7 +21,9 @@ export async function fillWith(element, produce) {
 
 // --- What was done ---
 
-export const authorOf = (by) => by.user || by.login || `uid ${by.uid}`;
+// A service runs as root for any of its users, so `uid` names nobody. A login can be a number.
+export const authorOf = ({ user, login }) =>
+  user || (login ? login.replace(/^0$/, "root").replace(/^\d+$/, "uid $&") : t("past.unknown_user"));
 
 export function whoText({ by }) {
   if (!by) return "–";

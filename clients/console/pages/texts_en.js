@@ -74,6 +74,7 @@ export default {
   "past.changes": "Change history",
   "past.since": "Compare with the current state",
   "past.ask_who": "Fetch authors from other nodes",
+  "past.unknown_user": "unknown user",
   "past.no_changes": "No changes recorded.",
   "past.when": "Time",
   "past.node": "Source node",

@@ -75,6 +75,7 @@ export default {
   "past.changes": "변경 이력",
   "past.since": "현재 상태와 비교",
   "past.ask_who": "다른 노드에서 작성자 조회",
+  "past.unknown_user": "알 수 없는 사용자",
   "past.no_changes": "기록된 변경이 없습니다.",
   "past.when": "시각",
   "past.node": "변경 노드",

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// History read forwards: a complete state, and the saves that follow it. Neither has credentials.
+// History read forwards: a complete state, and the saves that follow it. Both have only what may leave the host.
 #include <optional>
 #include <set>
 #include <utility>
@@ -8,9 +8,11 @@
 #include "gateway/changes/past_trees.h"
 #include "gateway/control/command.h"
 #include "store/base/base64.h"
+#include "store/base/files.h"
+#include "store/base/random_secret.h"
 #include "store/history/saves/forward_saves.h"
-#include "store/model/embedded_secrets.h"
 #include "store/model/path_rules.h"
+#include "store/pve/export_filter.h"
 #include "store/store.h"
 
 namespace cfsgate::gateway::daemon {
@@ -24,21 +26,31 @@ bool is_shareable(const store::SaveSource& source, const std::string& path) {
     return !is_secret_path(path) && !source.ignored.contains(path);
 }
 
-responses::SavedFile describe_saved(const std::string& path,
+responses::SavedFile describe_saved(const pve::ExportFilter& filter, const std::string& path,
                                     const std::optional<store::SavedEntry>& entry) {
     responses::SavedFile file;
     file.path = path;
     if (!is_file(entry)) return file;
     file.inode = entry->inode.value();
-    if (!entry->purged) file.data = encode_base64(without_secrets(entry->text()));
+    if (!entry->purged) file.data = encode_base64(filter.apply(path, entry->text()));
     return file;
 }
 
 }  // namespace
 
+Result<pve::ExportFilter> export_filter(const ControlContext& context) {
+    const std::string file = context.state_directory + "/" + pve::kExportKeyFile;
+    if (!exists(file))
+        CFSGATE_TRY(write_file_atomically(file, CFSGATE_TRY(random_secret()), 0600, Flush::Yes));
+    pve::ExportFilter filter{CFSGATE_TRY(read_small_file(file)), context.export_show};
+    if (filter.key.size() == kRandomSecretBytes) return filter;
+    return fail(Errno::Corrupt, file + " is corrupt; delete it, which changes all hidden values");
+}
+
 Result<responses::SavedState> respond(ControlContext& context, const requests::SavedState& request,
                                       const std::stop_token&) {
     const MutexLock lock(context.past_mutex);
+    const pve::ExportFilter filter = CFSGATE_TRY(export_filter(context));
     const auto history = CFSGATE_TRY(store::History::open(context.state_directory));
     const store::SaveSource source = save_source(context, history);
     CFSGATE_TRY(context.store.sync(source.current));
@@ -49,7 +61,7 @@ Result<responses::SavedState> respond(ControlContext& context, const requests::S
         .point = {state.point.sequence.value(), state.point.version.value(), state.point.time}};
     for (const auto& [path, entry] : state.tree) {
         if (!entry.is_directory() && is_shareable(source, path))
-            response.files.push_back(describe_saved(path, entry));
+            response.files.push_back(describe_saved(filter, path, entry));
     }
     return response;
 }
@@ -57,6 +69,7 @@ Result<responses::SavedState> respond(ControlContext& context, const requests::S
 Result<responses::Saves> respond(ControlContext& context, const requests::Saves& request,
                                  const std::stop_token&) {
     const MutexLock lock(context.past_mutex);
+    const pve::ExportFilter filter = CFSGATE_TRY(export_filter(context));
     const auto history = CFSGATE_TRY(store::History::open(context.state_directory));
     const store::SaveSource source = save_source(context, history);
     const auto slice = CFSGATE_TRY(store::read_saves_after(source, Sequence(request.after)));
@@ -73,7 +86,7 @@ Result<responses::Saves> respond(ControlContext& context, const requests::Saves&
         if ((!is_file(save.before) && !is_file(save.after)) || !is_shareable(source, save.path))
             continue;
         response.saves.push_back(
-            {describe_saved(save.path, save.after),
+            {describe_saved(filter, save.path, save.after),
              {save.sequence.value(), save.version.value(), save.stamp.time},
              save.after && credentials.contains({save.sequence, save.after->inode})});
     }

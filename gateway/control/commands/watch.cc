@@ -38,14 +38,6 @@ void KeptFeeds::keep(std::unique_ptr<store::ChangeFeed> feed) {
     if (feeds_.size() > kMost) feeds_.pop_back();
 }
 
-namespace {
-
-/// The least time between two reads of the journal, each of which flushes it.
-constexpr std::chrono::milliseconds kPause{10};
-/// For records that change no entry, and so wake nobody.
-constexpr std::chrono::seconds kSleepMax{1};
-
-/// `since` is a cursor, or a version.
 Result<std::unique_ptr<store::ChangeFeed>> open_feed(ControlContext& context,
                                                      const std::optional<std::string>& since) {
     const auto own = [](store::ChangeFeed feed) {
@@ -66,6 +58,19 @@ Result<std::unique_ptr<store::ChangeFeed>> open_feed(ControlContext& context,
     if (auto kept = context.feeds.take(cursor)) return kept;
     return own(CFSGATE_TRY(store::ChangeFeed::from(directory, cursor)));
 }
+
+Status check_count(const requests::Watch& request) {
+    if (request.count > 0 && request.count <= requests::Watch::kCountMax) return {};
+    return fail(Errno::Invalid, "\"count\" must be an integer from 1 to " +
+                                    std::to_string(requests::Watch::kCountMax));
+}
+
+namespace {
+
+/// The least time between two reads of the journal, each of which flushes it.
+constexpr std::chrono::milliseconds kPause{10};
+/// For records that change no entry, and so wake nobody.
+constexpr std::chrono::seconds kSleepMax{1};
 
 /// The changes of a state sync, with paths. Its record has only the numbers of entries. `before_it`: the
 /// record that was told last.
@@ -143,10 +148,7 @@ private:
 Result<responses::Feed> respond(ControlContext& context, const requests::Watch& request,
                                 const std::stop_token& stop) {
     using Clock = std::chrono::steady_clock;
-    if (request.count == 0 || request.count > requests::Watch::kCountMax) {
-        return fail(Errno::Invalid, "\"count\" must be an integer from 1 to " +
-                                        std::to_string(requests::Watch::kCountMax));
-    }
+    CFSGATE_TRY(check_count(request));
     auto feed = CFSGATE_TRY(open_feed(context, request.since));
     Events events(context, request.paths);
     const auto wait = std::min(request.wait_ms, requests::Watch::kWaitMsMax);

@@ -1,13 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "gateway/daemon/audit/audit_log.h"
 
+#include <sys/socket.h>
+#include <sys/un.h>
 #include <unistd.h>
 
 #include <algorithm>
+#include <cerrno>
 #include <cstdlib>
 #include <ctime>
 #include <utility>
 
+#include "gateway/file_system/activity.h"
 #include "gateway/queries/queries.h"
 #include "store/base/contain.h"
 #include "store/base/display.h"
@@ -16,15 +20,30 @@
 namespace cfsgate::gateway::daemon {
 namespace {
 
-/// journald silently discards what exceeds 10,000 entries of a service in 30 s.
+/// Outside our units, journald silently discards what exceeds 10,000 entries of a service in 30 s.
 constexpr std::size_t kEntriesPerSecond = 250;
 constexpr std::chrono::milliseconds kBetweenAuditTurns{1000};
 constexpr std::chrono::seconds kAfterAuditFailure{3};
-/// The longest wait for journald in one turn, and the time after which a shutdown begins no further one.
+/// The longest wait for journald's socket, and the time after which a shutdown begins no further one.
 constexpr std::chrono::milliseconds kJournalPatience{100};
 constexpr std::chrono::seconds kJournalStalled{3};
 /// Without edits the position must still advance, or it would expire with the history.
 constexpr std::uint64_t kUnsavedRecordsMax = 100'000;
+
+/// False if the socket stays full. libsystemd would block indefinitely, and report success if it is missing.
+Result<bool> send_to_journal(const AuditEntry& entry) {
+    const sockaddr_un address{AF_UNIX, "/run/systemd/journal/socket"};
+    const UniqueFd socket(::socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0));
+    const timeval timeout{0, std::chrono::microseconds(kJournalPatience).count()};
+    if (socket.valid() &&
+        ::setsockopt(socket.get(), SOL_SOCKET, SO_SNDTIMEO, &timeout, sizeof(timeout)) == 0 &&
+        ::sendto(socket.get(), entry.data(), entry.size(), MSG_NOSIGNAL,
+                 reinterpret_cast<const sockaddr*>(&address), sizeof(address)) >= 0)
+        return true;
+    const int error = errno;
+    if (error == EAGAIN || error == EINTR) return false;
+    return fail_posix(error, std::string("cannot write to ") + address.sun_path);
+}
 
 }  // namespace
 
@@ -48,10 +67,23 @@ AuditLogComponent::AuditLogComponent(FileSystemComponent& core, const Options& o
     Status begun = resume();
     if (begun) begun = save_position(false);
     if (!begun) log_->warn("cannot start the audit log, retrying: {}", begun.error().detail);
-    worker_.repeat("audit log", "following the history", [this] { return turn(false); });
+    worker_.repeat("audit log", "following the history", [this] {
+        turn_and_wait();
+        return Worker::Pause();
+    });
+}
+
+void AuditLogComponent::turn_and_wait() {
+    ChangeSignal& edits = Activity(core_.files()).edits();
+    const std::uint64_t seen = edits.count();
+    const auto began = Clock::now();
+    if (worker_.pause(turn(false)) && is_idle_ && follower_)
+        edits.wait(seen, began + std::chrono::seconds(follower_->idle_seconds()),
+                   stop_.get_token());
 }
 
 void AuditLogComponent::stop() {
+    stop_.request_stop();
     worker_.stop();
     if (!is_on_) return;
     const auto deadline = Clock::now() + kJournalPatience;
@@ -71,11 +103,11 @@ Worker::Pause AuditLogComponent::turn(bool is_ending) {
     if (!contain("following the history", [&] { done = step(is_ending); })) {
         // Begin again at the saved position.
         follower_.reset();
-        delivery_.reset();
         queue_.clear();
         return kAfterAuditFailure;
     }
-    const bool is_behind = follower_ && follower_->is_behind() && !delivery_;
+    const bool is_behind = !queue_.empty() || (follower_ && follower_->is_behind());
+    is_idle_ = done && !is_behind;
     bool is_new_failure = false;
     {
         const MutexLock lock(mutex_);
@@ -83,7 +115,9 @@ Worker::Pause AuditLogComponent::turn(bool is_ending) {
         is_new_failure = !done && !std::exchange(status_.failure, done.error().detail);
         if (done && (sent_in_turn_ > 0 || !is_behind)) status_.failure.reset();
     }
-    if (is_new_failure && !delivery_) log_->warn("audit log stalled: {}", done.error().detail);
+    // The daemon's own log would wait for a stalled journald too.
+    if (is_new_failure && done.error().code != Errno::TimedOut)
+        log_->warn("audit log stalled: {}", done.error().detail);
     if (!done) return kAfterAuditFailure;
     const auto paced = kBetweenAuditTurns * static_cast<std::int64_t>(sent_in_turn_) /
                        static_cast<std::int64_t>(kEntriesPerSecond);
@@ -92,7 +126,8 @@ Worker::Pause AuditLogComponent::turn(bool is_ending) {
 
 Status AuditLogComponent::step(bool is_ending) {
     if (!follower_) CFSGATE_TRY(resume());
-    const Status collected = queue_.empty() && !delivery_ ? collect(is_ending) : Status();
+    if (queue_.empty()) last_progress_ = Clock::now();
+    const Status collected = queue_.empty() ? collect(is_ending) : Status();
     const Status delivered = deliver();
     CFSGATE_TRY(save_position(is_ending));
     return delivered ? collected : delivered;
@@ -129,40 +164,31 @@ Status AuditLogComponent::collect(bool is_ending) {
     if (const std::uint64_t lost = follower_->take_lost(); lost > 0)
         note_gap(lost, "the history no longer has " + counted(lost, "change"));
     if (core_.cluster() != nullptr && self_ == NodeId()) return read;
-    for (store::EndedEdit& ended : follower_->take(kEntriesPerSecond, is_ending)) {
+    const auto release = is_ending ? store::Release::AtShutdown : store::Release::None;
+    for (store::EndedEdit& ended : follower_->take(kEntriesPerSecond, release)) {
         // Node 0 is local mode, or a state transfer.
         const NodeId node = ended.edit.node;
         if (core_.cluster() != nullptr && node != self_ && node != NodeId()) continue;
         for (AuditEntry& entry : audit_entries(ended.edit, name_of(ended.edit)))
-            queue_.push_back({std::move(entry)});
+            queue_.push_back({std::move(entry), {}, ended.edit.version, ended.edit.time});
         queue_.back().records = std::move(ended.records);
     }
     return read;
 }
 
 Status AuditLogComponent::deliver() {
-    if (!delivery_) {
-        if (queue_.empty()) return {};
-        std::vector<AuditEntry> entries;
-        entries.reserve(queue_.size());
-        for (const Queued& queued : queue_) entries.push_back(queued.entry);
-        delivery_.emplace(std::move(entries));
-        last_progress_ = Clock::now();
-    }
-    const bool is_stalled = Clock::now() - last_progress_ > kJournalStalled;
-    const std::optional<Status> result =
-        delivery_->wait(is_stalled ? std::chrono::milliseconds() : kJournalPatience);
-    sent_in_turn_ = delivery_->take_sent();
-    queue_.erase(queue_.begin(), queue_.begin() + static_cast<std::ptrdiff_t>(sent_in_turn_));
-    if (sent_in_turn_ > 0) {
+    const auto deadline = Clock::now() + kBetweenAuditTurns;
+    for (; !queue_.empty() && Clock::now() < deadline; queue_.pop_front()) {
+        if (!CFSGATE_TRY(send_to_journal(queue_.front().entry))) break;
+        sent_in_turn_ += 1;
         last_progress_ = Clock::now();
         must_save_ = true;
+        if (queue_.front().version == Version()) continue;
+        const MutexLock lock(mutex_);
+        status_.last_version = queue_.front().version.value();
+        status_.last_time = queue_.front().time;
     }
-    if (result) {
-        delivery_.reset();
-        return *result;
-    }
-    if (!is_stalled || sent_in_turn_ > 0) return {};
+    if (queue_.empty() || Clock::now() - last_progress_ <= kJournalStalled) return {};
     return fail(Errno::TimedOut, "the systemd journal is not accepting entries");
 }
 

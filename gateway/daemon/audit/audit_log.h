@@ -6,10 +6,11 @@
 #include <cstdint>
 #include <deque>
 #include <optional>
+#include <stop_token>
 #include <string>
 #include <vector>
 
-#include "gateway/daemon/audit/delivery.h"
+#include "gateway/daemon/audit/entries.h"
 #include "gateway/daemon/audit/position_file.h"
 #include "gateway/daemon/file_system_component.h"
 #include "gateway/lifecycle/component.h"
@@ -27,6 +28,8 @@ public:
     AuditLogComponent(FileSystemComponent& core, const Options& options, std::string node,
                       Logger log);
 
+    ~AuditLogComponent() override { stop_.request_stop(); }
+
     const char* name() const override { return "the audit log"; }
     void stop() override;
     Status report(responses::Status& status) const override CFSGATE_EXCLUDES(mutex_);
@@ -36,8 +39,12 @@ private:
     struct Queued {
         AuditEntry entry;
         std::vector<Sequence> records = {};  ///< that are logged once this entry is
+        Version version = {};                ///< 0 for a gap
+        std::uint32_t time = 0;
     };
 
+    void turn_and_wait() CFSGATE_EXCLUDES(mutex_);
+    /// Returns the least pause before the next turn.
     Worker::Pause turn(bool is_ending) CFSGATE_EXCLUDES(mutex_);
     Status step(bool is_ending) CFSGATE_EXCLUDES(mutex_);
     Status resume() CFSGATE_EXCLUDES(mutex_);
@@ -59,14 +66,15 @@ private:
     std::uint64_t purges_ = 0;
     NodeId self_;  ///< in a cluster, once corosync has told it
     std::deque<Queued> queue_;
-    std::optional<AuditDelivery> delivery_;  ///< of the queue
-    Clock::time_point last_progress_;        ///< of the delivery
+    Clock::time_point last_progress_;  ///< of the queue
+    bool is_idle_ = false;             ///< only a new save or the follower's timer brings work
     std::size_t sent_in_turn_ = 0;
     AuditPosition saved_;
     bool must_save_ = false;
 
     mutable Mutex mutex_;
     responses::AuditLog status_ CFSGATE_GUARDED_BY(mutex_);
+    std::stop_source stop_;
     Worker worker_;  ///< last: it uses the others
 };
 

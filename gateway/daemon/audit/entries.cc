@@ -8,6 +8,7 @@
 #include <string_view>
 #include <utility>
 
+#include "gateway/api/responses_edits.h"
 #include "store/base/numbers.h"
 #include "store/base/quoting.h"
 
@@ -16,15 +17,17 @@ namespace {
 
 /// journald discards an entry with more than 1024 fields, and a file has up to three.
 constexpr std::size_t kFilesPerEntry = 200;
+/// Also with escapes and quotes, an entry then fits into the default buffer of a socket, 208 KiB.
+constexpr std::size_t kPathBytesPerEntry = 8192;
 /// With its header, the line fits into the 1024 bytes of a traditional syslog message.
 constexpr std::size_t kAuditLineBytes = 900;
 
 void add_field(AuditEntry& entry, std::string_view name, std::string_view value) {
-    if (!value.empty()) entry.push_back(std::string(name) + "=" + printable(value));
+    if (!value.empty()) entry += std::string(name) + "=" + printable(value) + "\n";
 }
 
 AuditEntry begin_entry(std::string_view priority) {
-    AuditEntry entry{"SYSLOG_IDENTIFIER=cfsgate-audit", "SYSLOG_FACILITY=3"};
+    AuditEntry entry = "SYSLOG_IDENTIFIER=cfsgate-audit\nSYSLOG_FACILITY=3\n";
     add_field(entry, "PRIORITY", priority);
     return entry;
 }
@@ -40,15 +43,18 @@ std::string as_word(const std::string& name) {
 std::string audited_user(const store::Origin& origin) {
     if (origin.door == store::Door::Unknown) return {};
     if (!origin.user.empty()) return origin.user;
-    const std::string user = origin.login.empty() ? std::to_string(origin.uid) : origin.login;
-    return user == "0" ? "root" : user;
+    if (origin.login.empty()) return responses::kUnknownUser;
+    return origin.login == "0" ? "root" : origin.login;
 }
 
 std::string headline(const store::Edit& edit, const std::string& node) {
     std::string line = (edit.transferred ? "state transfer " : "edit ") +
                        std::to_string(edit.version.value()) + " on " + as_word(node);
     const std::string user = audited_user(edit.origin);
-    if (!user.empty()) line += (parse_number(user) ? " by uid " : " by ") + as_word(user);
+    if (!user.empty()) {
+        line += (parse_number(user) ? " by uid " : " by ") +
+                (user == responses::kUnknownUser ? user : as_word(user));
+    }
     if (!edit.origin.program.empty()) line += " with " + as_word(edit.origin.program);
     if (!edit.origin.host.empty()) line += " from " + as_word(edit.origin.host);
     return line;
@@ -88,20 +94,28 @@ void add_file_fields(AuditEntry& entry, std::span<const store::FileEdit> files, 
 }  // namespace
 
 std::vector<AuditEntry> audit_entries(const store::Edit& edit, const std::string& node) {
-    const std::size_t parts = (edit.files.size() + kFilesPerEntry - 1) / kFilesPerEntry;
-    std::vector<AuditEntry> entries;
+    std::vector<std::span<const store::FileEdit>> parts;
     for (std::span<const store::FileEdit> rest = edit.files; !rest.empty();) {
+        std::size_t count = 0;
+        for (std::size_t bytes = 0;
+             count < std::min(rest.size(), kFilesPerEntry) && bytes < kPathBytesPerEntry; ++count)
+            bytes += rest[count].path.size() + rest[count].moved_from.size() +
+                     rest[count].moved_to.size();
+        parts.push_back(rest.first(count));
+        rest = rest.subspan(count);
+    }
+    std::vector<AuditEntry> entries;
+    for (const auto& files : parts) {
         AuditEntry& entry = entries.emplace_back(begin_entry("6"));
         add_edit_fields(entry, edit, node);
         std::string line = headline(edit, node);
-        if (parts > 1) {
-            const std::string part = std::to_string(entries.size()) + "/" + std::to_string(parts);
+        if (parts.size() > 1) {
+            const std::string part =
+                std::to_string(entries.size()) + "/" + std::to_string(parts.size());
             add_field(entry, "CFSGATE_PART", part);
             line += " (part " + part + ")";
         }
-        const std::size_t count = std::min(rest.size(), kFilesPerEntry);
-        add_file_fields(entry, rest.first(count), std::move(line));
-        rest = rest.subspan(count);
+        add_file_fields(entry, files, std::move(line));
     }
     return entries;
 }

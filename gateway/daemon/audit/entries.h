@@ -9,8 +9,9 @@
 
 namespace cfsgate::gateway::daemon {
 
-/// Each field is "NAME=value". Values are printable, and never the content of a file.
-using AuditEntry = std::vector<std::string>;
+/// A datagram of journald's native protocol: one line "NAME=value" for each field. Values are printable,
+/// and never the content of a file.
+using AuditEntry = std::string;
 
 /// One entry, or several numbered parts if the edit has more files than journald accepts in one.
 std::vector<AuditEntry> audit_entries(const store::Edit& edit, const std::string& node);

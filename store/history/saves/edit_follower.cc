@@ -6,6 +6,7 @@
 #include <iterator>
 #include <ranges>
 #include <string_view>
+#include <unordered_set>
 
 #include "store/history/history.h"
 #include "store/history/saves/condense.h"
@@ -16,20 +17,25 @@ namespace {
 /// Longer than the pause between two calls of one program that grouping.cc allows.
 constexpr std::int64_t kQuietSeconds = 3;
 constexpr std::int64_t kQuietTaskSeconds = 30;
+/// A follower must also pass the records of runtime state, which wake nobody, before they expire.
+constexpr std::int64_t kIdleSecondsMax = 60;
 /// With more saves than this in memory, the oldest edits are taken to have ended.
 constexpr std::uint64_t kFollowedBytes = 12ULL << 20;
 constexpr std::size_t kRecordsPerRead = 10'000;
 
 }  // namespace
 
-EditFollower::EditFollower(std::string directory, IgnoredPaths ignored, FollowPosition start)
+EditFollower::EditFollower(std::string directory, IgnoredPaths ignored, FollowPosition start,
+                           std::vector<std::string> paths)
     : directory_(std::move(directory)),
       ignored_(std::move(ignored)),
       start_(std::move(start)),
+      paths_(std::move(paths)),
       read_(start_.held.empty() ? start_.after : Sequence(start_.held.begin()->value() - 1)),
       taken_(start_.after) {}
 
 Status EditFollower::read(Sequence current, std::int64_t now) {
+    if (is_cut_) return {};
     Status done;
     if (read_ < current && bytes_ <= kFollowedBytes) {
         if (!live_) done = reopen(current, false);
@@ -96,13 +102,19 @@ void EditFollower::add(std::vector<Save>& saves, const HistoryPoint& reached) {
             if (save.sequence.value() > save.from.sequence.value() + 1)
                 skip(std::max(read_, save.from.sequence), save.sequence);
         } else if ((save.sequence > start_.after || start_.held.contains(save.sequence)) &&
-                   !ignored_.contains(save.path)) {
+                   !ignored_.contains(save.path) &&
+                   std::ranges::any_of(paths_, [&](const std::string& path) {
+                       return is_within(save.path, path);
+                   })) {
             bytes_ += weight_of(save);
-            arrivals_.push_back({.open_seconds = continuation_seconds(save.path, save.after)});
+            // Otherwise read() sets the time, because the clock of another node can be wrong.
+            arrivals_.push_back(
+                {is_behind_ ? save.stamp.time : 0, continuation_seconds(save.path, save.after)});
             saves_.push_back(std::move(save));
         }
     }
     read_ = reached.sequence;
+    reached_ = reached;
     now_ = reached.time;
 }
 
@@ -130,23 +142,48 @@ std::int64_t EditFollower::pause_of(const SaveGroup& group, const LatestSaves& l
     return seconds;
 }
 
-std::vector<EndedEdit> EditFollower::take(std::size_t most, bool is_ending) {
+std::vector<bool> EditFollower::find_open(const std::vector<SaveGroup>& groups, Release release) {
+    idle_seconds_ = kIdleSecondsMax;
+    std::vector<bool> is_open(groups.size());
+    if (release == Release::InOrder && !is_behind_) return is_open;
     LatestSaves latest;
     for (std::size_t index = 0; index < saves_.size(); ++index) latest[saves_[index].path] = index;
+    std::unordered_set<std::string_view> ended_paths;
+    const auto has_ended = [&](std::size_t index) {
+        return ended_paths.contains(saves_[index].path);
+    };
+    for (std::size_t at = groups.size(); at-- > 0;) {
+        const std::vector<std::size_t>& own = groups[at].saves;
+        const std::int64_t pause = pause_of(groups[at], latest);
+        const std::int64_t age = now_ - arrivals_[own.back()].time;
+        // The clock may have been set back.
+        is_open[at] = std::abs(age) <= pause && std::ranges::none_of(own, has_ended) &&
+                      (release != Release::AtShutdown || pause > kQuietTaskSeconds);
+        if (is_open[at]) {
+            idle_seconds_ = std::min(idle_seconds_, pause - age + 1);
+        } else {
+            for (const std::size_t index : own) ended_paths.insert(saves_[index].path);
+        }
+    }
+    return is_open;
+}
+
+std::vector<EndedEdit> EditFollower::take(std::size_t most, Release release) {
+    const std::vector<SaveGroup> groups = group_saves(saves_);
+    const std::vector<bool> is_open = find_open(groups, release);
     std::vector<EndedEdit> ended;
     std::vector<bool> is_taken(saves_.size());
     const bool was_full = bytes_ > kFollowedBytes;
+    is_cut_ = false;
     Sequence previous;
-    for (const SaveGroup& group : group_saves(saves_)) {
-        const std::size_t last = group.saves.back();
-        const Sequence record = saves_[last].sequence;
+    for (std::size_t at = 0; at < groups.size(); ++at) {
+        const SaveGroup& group = groups[at];
+        const Sequence record = saves_[group.saves.back()].sequence;
         if (record != previous) {
-            if (ended.size() >= most) break;
-            const std::int64_t pause = pause_of(group, latest);
-            // The clock may have been set back.
-            const bool is_open = std::abs(now_ - arrivals_[last].time) <= pause &&
-                                 (!is_ending || pause > kQuietTaskSeconds);
-            if (is_open && !(was_full && bytes_ > kFollowedBytes / 2)) continue;
+            const bool is_held = is_open[at] && !(was_full && bytes_ > kFollowedBytes / 2);
+            if (is_held && release != Release::InOrder) continue;
+            is_cut_ = !is_held && ended.size() >= most;
+            if (is_held || is_cut_) break;
         }
         previous = record;
         taken_ = std::max(taken_, record);

@@ -32,21 +32,38 @@ struct EndedEdit {
     std::vector<Sequence> records;
 };
 
-/// An edit has ended when its operation has paused for longer than it is expected to. If the operation
-/// continues all the same, its further saves form another edit, so every save is returned once. The
-/// history is the queue: a caller that stops asking loses nothing until it expires.
+/// Which of the edits that may still continue are returned all the same.
+enum class Release : std::uint8_t {
+    None,
+    AtShutdown,  ///< all but those that have a guest locked
+    InOrder,     ///< all, once everything was read; until then, no edit overtakes one of them
+};
+
+/// The one place that decides when an edit has ended, for the audit log, `watch --saves` and the Git export.
+///
+/// An edit has ended when its operation has paused for longer than it is expected to, or when a later
+/// edit of one of its files has ended. If the operation continues all the same, its further saves form
+/// another edit. Every save is therefore returned once, also across followers that start at position().
+/// The history is the queue: a caller that stops asking loses nothing until it expires.
 /// Holds a copy of the tree and a bounded number of saves. Threads: one at a time.
 class EditFollower {
 public:
-    EditFollower(std::string directory, IgnoredPaths ignored, FollowPosition start);
+    /// Sees only the saves at or below the normalized `paths`.
+    EditFollower(std::string directory, IgnoredPaths ignored, FollowPosition start,
+                 std::vector<std::string> paths = {""});
 
     /// Reads a bounded part of the history up to the record `current`. `now` is in seconds since 1970.
     /// After an error, the call can be repeated.
     Status read(Sequence current, std::int64_t now);
-    /// At most `most` edits, oldest first. With `is_ending`, only the lock of a guest holds one back.
-    std::vector<EndedEdit> take(std::size_t most, bool is_ending = false);
+    /// At most `most` edits, oldest first.
+    std::vector<EndedEdit> take(std::size_t most, Release release = Release::None);
 
-    bool is_behind() const { return is_behind_; }
+    /// Whether read() and take() can return more at once.
+    bool is_behind() const { return is_behind_ || is_cut_; }
+    /// Otherwise, nothing ends for this long unless there is a new save.
+    std::int64_t idle_seconds() const { return idle_seconds_; }
+    /// The newest record that was read. Its sequence is 0 before the first one.
+    const HistoryPoint& reached() const { return reached_; }
     /// A follower that starts there returns what this one has not returned yet.
     FollowPosition position() const;
     /// How many records were expired or corrupt since the last call.
@@ -61,7 +78,7 @@ private:
     };
     using LatestSaves = std::unordered_map<std::string_view, std::size_t>;
     struct Arrival {
-        std::int64_t time = 0;           ///< set at the end of read()
+        std::int64_t time = 0;           ///< by this host's clock, unless it was a backlog
         std::uint32_t open_seconds = 0;  ///< continuation_seconds() of the save
     };
 
@@ -70,16 +87,21 @@ private:
     void add(std::vector<Save>& saves, const HistoryPoint& reached);
     void skip(Sequence from, Sequence to);
     std::int64_t pause_of(const SaveGroup& group, const LatestSaves& latest) const;
+    std::vector<bool> find_open(const std::vector<SaveGroup>& groups, Release release);
     void remove(const std::vector<bool>& is_taken);
 
     std::string directory_;
     IgnoredPaths ignored_;
     FollowPosition start_;
+    std::vector<std::string> paths_;
     std::optional<Live> live_;
     Sequence read_;         ///< the saves up to this record were taken or are in `saves_`
     Sequence taken_;        ///< the newest record that was taken
     std::int64_t now_ = 0;  ///< while it is behind, the time of `read_`
+    HistoryPoint reached_;
     bool is_behind_ = true;
+    bool is_cut_ = false;  ///< the last take() has left ended edits
+    std::int64_t idle_seconds_ = 1;
     std::vector<Save> saves_;
     std::vector<Arrival> arrivals_;  ///< one for each save
     std::uint64_t bytes_ = 0;        ///< the weight of the saves

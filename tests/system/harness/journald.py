@@ -19,11 +19,11 @@ def why_not():
 class Journald:
     """It ends with its node."""
 
-    def __init__(self, node):
+    def __init__(self, node, setting=""):
         self.node = node
         node.exec("sh", "-c", f"rm -f /etc/machine-id; echo {uuid.uuid4().hex} >/etc/machine-id",
                   check=True)
-        pathlib.Path(node.root, "etc/systemd/journald.conf").write_text(CONFIGURATION)
+        pathlib.Path(node.root, "etc/systemd/journald.conf").write_text(f"{CONFIGURATION}{setting}\n")
         self.process = node.spawn(PROGRAM, log="journald")
         cfs.wait_for(lambda: os.path.exists(f"{node.root}/run/systemd/journal/socket"),
                      "journald listens", 30)

@@ -59,12 +59,21 @@ def _configure(commit):
 
 def daemon(commit=LATEST):
     """The path of the release's cfsgated."""
+    return _program(commit, "gateway", "cfsgated")
+
+
+def client():
+    """The path of the latest release's cfsgate."""
+    return _program(LATEST, "clients", "cfsgate")
+
+
+def _program(commit, directory, name):
     build = os.environ.get(VARIABLE) if commit == LATEST else None
     if not build:
         _, build = _configure(commit)
-        cfs.run("cmake", "--build", build, "--target", "cfsgated",
+        cfs.run("cmake", "--build", build, "--target", name,
                 "--parallel", len(os.sched_getaffinity(0)), check=True, timeout=BUILD_SECONDS)
-    return os.path.abspath(f"{build}/gateway/cfsgated")
+    return os.path.abspath(f"{build}/{directory}/{name}")
 
 
 def package(commit):

@@ -14,6 +14,7 @@ import cluster
 import nfs_rpc
 import nfs_tree
 from harness import forks, journald
+from harness.git_exports import SHOW_ALL
 
 TASK = "UPID:pve1:00001267:00000064:6B32F000:qmcreate:100:root@pam:"
 AUDIT = ("--local", "--audit-log", "on")
@@ -40,6 +41,9 @@ def single_node():
 
 def start_daemon(node, *arguments):
     """Also waits for the control socket, which opens after the mount has appeared."""
+    # The files of the export's sample have no valid keys, so this setting keeps them as released.
+    if os.path.exists(f"{node.root}{GIT_EXPORT}/cfsgate-export"):
+        arguments += SHOW_ALL
     node.start_daemon(*arguments)
     cfs.wait_for(lambda: node.exec(cfs.program("cfsgate"), "status", "--json").returncode == 0,
                  "the daemon responds", 60, every=0.05)

@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "store/base/json.h"
+#include "store/model/digest.h"
 
 namespace cfsgate::console {
 namespace {

@@ -44,6 +44,34 @@ TEST_F(EditFollowerTest, ALockedGuestIsHeldAcrossARestartAndNothingIsRepeated) {
     EXPECT_EQ(second.position(), FollowPosition{last()});
 }
 
+TEST_F(EditFollowerTest, AnEditDoesNotOvertakeAnEarlierOneOfItsFile) {
+    save("a.cfg", "");
+    EditFollower follower = follower_at({last()});
+    change(Rename{"a.cfg", "b.cfg"}, 60);  // an empty file is likely to be filled
+    EXPECT_EQ(follow(follower, 5), Lines());
+    EXPECT_EQ(follower.idle_seconds(), 26);
+    save("a.cfg", "1", 0);
+    EXPECT_EQ(follow(follower, 5), (Lines{"move b.cfg:  > ", "create a.cfg: - > 1"}));
+}
+
+TEST_F(EditFollowerTest, InOrderAnOpenEditHoldsBackLaterOnesUntilEverythingIsRead) {
+    const std::string guest = "nodes/n1/qemu-server/100.conf";
+    EditFollower follower = follower_at({last()});
+    save(guest, "lock: backup\n");
+    save("a.cfg", "1");
+    directory.now += 60;
+    save("b.cfg", "2");
+    expire_journal();
+    save("c.cfg", "3");
+    Lines paths;
+    do {
+        test::take(follower.read(last(), directory.now));
+        for (const EndedEdit& ended : follower.take(1, Release::InOrder))
+            paths.push_back(ended.edit.files.front().path);
+    } while (follower.is_behind());
+    EXPECT_EQ(paths, (Lines{guest, "a.cfg", "b.cfg", "c.cfg"}));
+}
+
 TEST_F(EditFollowerTest, ItCatchesUpFromTheCondensedHistory) {
     EditFollower follower = follower_at({last()});
     save("a.cfg", "1");

@@ -1,0 +1,287 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "store/pve/export_filter.h"
+
+#include <fnmatch.h>
+
+#include <algorithm>
+#include <cstdint>
+#include <map>
+#include <unordered_set>
+
+#include "store/model/cluster_id.h"
+#include "store/model/digest.h"
+#include "store/model/embedded_secrets.h"
+#include "store/model/path.h"
+#include "store/pve/text.h"
+
+namespace cfsgate::pve {
+namespace {
+
+enum class Layout : std::uint8_t {
+    Keys,      ///< each line begins with a key, or with the type of a section
+    Mappings,  ///< the same, but a section begins with its name alone
+    Firewall,  ///< the same, with trailing comments, aliases and IP sets
+    Users,     ///< each line has a type and fields, separated by colons
+};
+
+using KeySet = std::unordered_set<std::string_view>;
+
+KeySet key_set(std::string_view keys) {
+    const auto words = split_words(keys);
+    return {words.begin(), words.end()};
+}
+
+struct ListedFiles {
+    /// The `patterns` are shell patterns. A key also stands for its numbered forms, as `net` for `net0`,
+    /// and `lxc.cap` for the keys below it. "[" stands for a heading such as [PENDING].
+    ListedFiles(std::string_view names, Layout of_lines, std::string_view harmless)
+        : layout(of_lines), keys(key_set(harmless)) {
+        for (const std::string_view name : split_words(names)) patterns.emplace_back(name);
+    }
+
+    std::vector<std::string> patterns;
+    Layout layout;
+    KeySet keys;
+};
+
+/// List a key only if its value is a number, a choice, a name, a path or an address.
+const ListedFiles* find_listed(const std::string& path) {
+    // clang-format off
+    static const std::vector<ListedFiles> files{
+        {"nodes/*/qemu-server/*.conf nodes/*/lxc/*.conf", Layout::Keys,
+         "[ acpi affinity agent allow-ksm amd-sev arch audio autostart balloon bios boot "
+         "bootdisk cdrom cicustom citype ciupgrade ciuser cmode console cores cpu cpulimit "
+         "cpuunits debug dev efidisk features freeze hookscript hostname hostpci hotplug "
+         "hugepages ide intel-tdx ipconfig ivshmem keephugepages keyboard kvm localtime lock "
+         "lxc.apparmor.profile lxc.cap lxc.cgroup lxc.idmap lxc.mount machine memory meta "
+         "migrate_downtime migrate_speed mp name nameserver net numa onboot ostype parallel "
+         "parent protection reboot rng rootfs running-nets-host-mtu runningcpu runningmachine "
+         "sata scsi scsihw searchdomain serial shares smbios1 smp snapstate snaptime sockets "
+         "spice_enhancements startdate startup swap tablet tags tdf template timezone tpmstate "
+         "tty unprivileged unused usb vcpus vga virtio virtiofs vmgenid vmstate vmstatestorage "
+         "watchdog delete"},
+        {"*.fw", Layout::Firewall,
+         "[ in out forward group dhcp ebtables enable ipfilter log_level_forward log_level_in "
+         "log_level_out log_nf_conntrack log_ratelimit macfilter ndp nf_conntrack_allow_invalid "
+         "nf_conntrack_helpers nf_conntrack_max nf_conntrack_tcp_timeout_established "
+         "nf_conntrack_tcp_timeout_syn_recv nftables nosmurfs policy_forward policy_in "
+         "policy_out protection_synflood protection_synflood_burst protection_synflood_rate "
+         "radv smurf_log_level tcp_flags_log_level tcpflags"},
+        {"storage.cfg", Layout::Keys,
+         "btrfs cephfs cifs dir esxi iscsi iscsidirect lvm lvmthin nfs pbs rbd zfs zfspool base "
+         "blocksize bwlimit comstar_hg comstar_tg content content-dirs create-base-path "
+         "create-subdirs data-pool datastore disable domain export fingerprint format fs-name "
+         "fuse is_mountpoint iscsiprovider krbd lio_tpg max-protected-backups maxfiles mkdir "
+         "monhost mountpoint namespace nocow nodes nowritecache path pool port portal "
+         "preallocation prune-backups saferemove saferemove-stepsize saferemove_throughput "
+         "server share shared skip-cert-verification smbversion snapshot-as-volume-chain sparse "
+         "subdir tagged_only target thinpool username vgname zfs-base-path"},
+        {"user.cfg", Layout::Users, "user group pool token role acl"},
+        {"domains.cfg", Layout::Keys,
+         "ad ldap openid pam pve acr-values autocreate base_dn bind_dn capath case-sensitive "
+         "client-id default domain filter group_classes group_dn group_filter group_name_attr "
+         "groups-autocreate groups-claim groups-overwrite issuer-url mode port prompt "
+         "query-userinfo scopes secure server sslversion sync-defaults-options sync_attributes "
+         "user_attr user_classes username-claim verify"},
+        {"datacenter.cfg nodes/*/config", Layout::Keys,
+         "acme acmedomain ballooning-target bwlimit console crs email_from fencing ha keyboard "
+         "language mac_prefix max_workers migration migration_unsecure next-id registered-tags "
+         "replication startall-onboot-delay tag-style u2f user-tag-access wakeonlan webauthn"},
+        {"jobs.cfg replication.cfg vzdump.conf", Layout::Keys,
+         "local realm-sync vzdump all bwlimit compress disable dumpdir enable-new enabled "
+         "exclude exclude-path fleecing ionice mailnotification mailto mode node "
+         "notification-mode pbs-change-detection-mode performance pigz pool protected "
+         "prune-backups rate realm remove remove-vanished remove_job repeat-missed schedule "
+         "scope script source storage target vmid zstd"},
+        {"ha/resources.cfg ha/groups.cfg ha/rules.cfg", Layout::Keys,
+         "ct vm group node-affinity resource-affinity affinity disable failback max_relocate "
+         "max_restart nodes nofailback resources restricted state strict"},
+        {"sdn/*.cfg", Layout::Keys,
+         "bgp evpn faucet isis netbox phpipam powerdns pve qinq simple subnet vlan vnet vxlan "
+         "advertise-subnets asn bgp-multipath-as-path-relax bridge bridge-disable-mac-learning "
+         "controller dhcp dhcp-dns-server dhcp-range disable-arp-nd-suppression dns dnszone "
+         "dnszoneprefix ebgp ebgp-multihop exitnodes exitnodes-local-routing exitnodes-primary "
+         "fabric gateway ipam isis-domain isis-ifaces isis-net isolate-ports loopback mac mtu "
+         "node nodes peers reversedns rt-import snat tag ttl vlan-protocol vlanaware vrf-vxlan "
+         "vxlan-port zone"},
+        {"notifications.cfg", Layout::Keys,
+         "gotify matcher sendmail smtp webhook disable from-address invert-match mailto "
+         "mailto-user match-calendar match-field match-severity method mode port target"},
+        {"status.cfg", Layout::Keys,
+         "graphite influxdb opentelemetry bucket disable influxdbproto mtu organization port "
+         "proto server timeout verify-certificate"},
+        {"mapping/*.cfg", Layout::Mappings, "map mdev live-migration-capable"},
+        {"corosync.conf", Layout::Keys,
+         "} device interface logging net node nodelist quorum totem algorithm cluster_name "
+         "config_version debug expected_votes host ip_version knet_link_priority link_mode "
+         "linknumber model name nodeid provider quorum_votes ring0_addr ring1_addr ring2_addr "
+         "ring3_addr secauth tls to_syslog token token_coefficient two_node version votes "
+         "wait_for_all"},
+        {"ceph.conf", Layout::Keys,
+         "[ auth_client_required auth_cluster_required auth_service_required cluster_network "
+         "fsid host keyring mon_allow_pool_delete mon_host ms_bind_ipv "
+         "osd_pool_default_min_size osd_pool_default_size public_addr public_network"},
+    };
+    // clang-format on
+    for (const ListedFiles& listed : files) {
+        for (const std::string& pattern : listed.patterns) {
+            if (::fnmatch(pattern.c_str(), path.c_str(), 0) == 0) return &listed;
+        }
+    }
+    return nullptr;
+}
+
+std::string_view key_of_line(std::string_view text) {
+    return text.substr(0, text.find_first_of(": \t="));
+}
+
+bool is_comment_key(std::string_view key) { return key == "comment" || key == "description"; }
+
+bool has_key(const KeySet& keys, std::string_view key) {
+    if (keys.contains(key)) return true;
+    if (key.starts_with("lxc.")) key = key.substr(0, key.find('.', key.find('.') + 1));
+    return keys.contains(key.substr(0, key.find_last_not_of("0123456789") + 1));
+}
+
+/// Filters the lines of one file, in order.
+struct LineFilter {
+    const std::string& hash_key;
+    std::string_view file_name;
+    Layout layout = Layout::Keys;
+    const KeySet* listed = nullptr;
+    KeySet named = {};         ///< by export-show
+    std::string section = {};  ///< of a firewall file, in lower case
+
+    std::string mark(std::string_view text) const {
+        constexpr std::size_t kHashDigits = 16;
+        const std::string hash = sum_with_key(hash_key, std::string(file_name) + "/" += text);
+        return std::string(kHiddenSecret) + " " + hash.substr(0, kHashDigits);
+    }
+
+    /// `text` is trimmed.
+    std::string filter(std::string_view text, bool is_indented) {
+        const std::size_t comment =
+            layout == Layout::Firewall || text.starts_with('#') ? text.find('#') : text.npos;
+        if (comment == text.npos) return filter_setting(text, is_indented);
+        const std::string_view setting = trim(text.substr(0, comment));
+        const std::string_view rest = text.substr(comment + 1);
+        return filter_setting(setting, is_indented) + (setting.empty() ? "#" : " #") +
+               (rest.empty() || named.contains("comments") ? std::string(rest) : mark(rest));
+    }
+
+    std::string filter_setting(std::string_view text, bool is_indented) {
+        // The reader may learn that one of these is set. Any other word can be a secret itself.
+        static const KeySet known = key_set(
+            "alias args body cipassword client-key comment description entrypoint env header "
+            "http_proxy key lxc.environment notes-template options otel-headers server sshkeys tfa "
+            "token url");
+        const std::string_view key = key_of_line(text);
+        if (text.empty() || has_key(named, key) ||
+            (is_comment_key(key) && named.contains("comments")))
+            return std::string(text);
+        const std::size_t start =
+            std::min(text.find_first_not_of(": \t=", key.size()), text.size());
+        const std::string head(text.substr(0, start));
+        if (!is_listed(text, key, is_indented))
+            return (known.contains(key) ? head : "") + mark(text);
+        if (layout == Layout::Users) return filter_user_fields(text, key);
+        // Somebody may have added a comment where the format has none, or in ceph.conf.
+        if (text.find('#') != text.npos || text.find(" ;") != text.npos) return head + mark(text);
+        if (key == "smbios1" || key == "map") return head + filter_items(text.substr(start));
+        return std::string(text);
+    }
+
+    bool is_listed(std::string_view text, std::string_view key, bool is_indented) {
+        if (listed == nullptr) return false;
+        if (text.starts_with('[')) {
+            section = to_lower(key);
+            return text.ends_with(']') && listed->contains("[");
+        }
+        if (layout == Layout::Mappings && !is_indented) return key == text;
+        if (layout != Layout::Firewall) return has_key(*listed, key);
+        const auto words = split_words(text, " \t!");
+        if (section == "[ipset") return words.size() == 1;
+        if (section == "[aliases]") {
+            return words.size() == 2 &&
+                   words[1].find_first_not_of("0123456789abcdefABCDEF.:/") == text.npos;
+        }
+        // A bar disables a rule.
+        return listed->contains(to_lower(key.substr(key.starts_with('|') ? 1 : 0)));
+    }
+
+    /// Of the two property strings that have free text.
+    std::string filter_items(std::string_view value) const {
+        static const KeySet harmless = key_set("base64 id iommugroup node path subsystem-id uuid");
+        TextEditor editor(value);
+        for (const std::string_view item : split_words(value, ",")) {
+            if (!harmless.contains(key_of_line(item))) editor.replace(item, mark(item));
+        }
+        return editor.result();
+    }
+
+    std::string filter_user_fields(std::string_view text, std::string_view type) const {
+        // One letter for each field: shown, a comment, or hidden.
+        static const std::map<std::string_view, std::string_view> uses{
+            {"user", "sssscccch"}, {"group", "sssc"}, {"pool", "sscss"},
+            {"token", "ssssc"},    {"role", "sss"},   {"acl", "sssss"}};
+        const auto fields = split_fields(text, ':');
+        const auto of_type = uses.find(fields[0]);
+        if (fields[0] != type || of_type == uses.end()) return mark(text);
+        TextEditor editor(text);
+        for (std::size_t i = 0; i < fields.size(); ++i) {
+            const char use = i < of_type->second.size() ? of_type->second[i] : 'h';
+            // An "x" in place of a user's keys refers to priv/tfa.cfg.
+            if (use == 's' || fields[i].empty() || fields[i] == "x") continue;
+            if (use == 'h' || !named.contains("comments"))
+                editor.replace(fields[i], mark(fields[i]));
+        }
+        return editor.result();
+    }
+};
+
+}  // namespace
+
+std::string ExportFilter::apply(const std::string& path, std::string_view content) const {
+    LineFilter lines{key, split_path(path).name};
+    if (const ListedFiles* const listed = find_listed(path)) {
+        lines.layout = listed->layout;
+        lines.listed = &listed->keys;
+    }
+    bool is_whole = path == kClusterIdFile || content.empty();
+    for (const std::string& entry : also_shown) {
+        const std::size_t colon = entry.find(':');
+        if (::fnmatch(entry.substr(0, colon).c_str(), path.c_str(), 0) != 0) continue;
+        is_whole = is_whole || colon == entry.npos;
+        lines.named.insert(std::string_view(entry).substr(colon + 1));
+    }
+    if (!is_whole && lines.listed == nullptr && lines.named.empty())
+        return lines.mark(content) + "\n";
+    std::string text = without_secrets(content, [&](auto secret) { return lines.mark(secret); });
+    if (is_whole) return text;
+    std::string result;
+    for (const std::string_view line : split_lines(text)) {
+        const std::string_view trimmed = trim(line);
+        const std::size_t indent = std::min(line.find_first_not_of(kWhitespace), line.size());
+        result.append(line.substr(0, indent))
+            .append(lines.filter(trimmed, indent > 0))
+            .append(line.substr(indent + trimmed.size()));
+    }
+    return result;
+}
+
+std::string without_hidden_comments(std::string_view content) {
+    const std::string comment = "#" + std::string(kHiddenSecret);
+    TextEditor editor(content);
+    for (const std::string_view line : split_lines(content)) {
+        const std::string_view text = trim(line);
+        const bool is_hidden = text.find(kHiddenSecret) != text.npos;
+        if (text.starts_with(comment) || (is_hidden && is_comment_key(key_of_line(text)))) {
+            editor.erase(line);
+        } else if (const std::size_t at = text.find(" " + comment); at != text.npos) {
+            editor.erase(text.substr(at));
+        }
+    }
+    return editor.result();
+}
+
+}  // namespace cfsgate::pve

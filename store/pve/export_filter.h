@@ -1,0 +1,35 @@
+// SPDX-License-Identifier: Apache-2.0
+// What may leave the host of a file's content: in the Git export, in `watch -p` and in a drift check.
+//
+// A line is shown only if its file and its key are listed as harmless, or if the administrator has
+// named them in `export-show`. Everything else is replaced by a mark, so a secret in a place that nobody
+// has thought of stays on the host. Even a shown value passes the patterns of embedded_secrets.h.
+//
+// A mark ends with a keyed hash of the file's name and the hidden text. It changes with that text, but
+// without the key it confirms no guess. It does not depend on the directory, so a migration changes none.
+//
+// The filter never sees credentials: its callers omit the paths of is_secret_path().
+#pragma once
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace cfsgate::pve {
+
+/// In the state directory. It never leaves the host, except in a copy of that directory.
+inline constexpr const char* kExportKeyFile = "export-key";
+
+/// Threads: any.
+struct ExportFilter {
+    std::string key;  ///< of the hash; at most 64 bytes
+    /// The values of `export-show`: "FILE", "FILE:KEY" or "FILE:comments", where FILE is a shell pattern.
+    std::vector<std::string> also_shown = {};
+
+    std::string apply(const std::string& path, std::string_view content) const;
+};
+
+/// A filtered file without the comments and descriptions that are hidden. Other marks remain.
+std::string without_hidden_comments(std::string_view content);
+
+}  // namespace cfsgate::pve

@@ -1,0 +1,162 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The Git export, `watch -p` and `diff --exit-code` show only what is known to be harmless."""
+import json
+import os
+import pathlib
+
+import pytest
+
+import cfs
+from harness import planted, recordings, released_build
+from harness.git_exports import HIDDEN, LEFT_OUT, SHOW_ALL, Export, without_hashes
+
+
+@pytest.fixture(name="daemon")
+def _daemon():
+    with cfs.Daemon(node_name="n1") as instance:
+        yield instance
+
+
+def test_no_planted_secret_leaves_the_host(daemon):
+    daemon.request("snapshot-create", name="approved")
+    since = str(daemon.status()["tree"]["version"])
+    planted.plant(daemon.mount)
+    export = Export(daemon)
+    first = cfs.run(*export.command(), check=True).stdout
+    assert not planted.is_in(export.objects())
+    files = export.files()
+    assert f"hid {sum(text.count(HIDDEN) for text in files.values())} values" in first
+    assert "export-show" in first and "hid " not in cfs.run(*export.command(), check=True).stdout
+    for path, template in planted.TEMPLATES.items():
+        harmless = {line for line in template.splitlines() if not set(line) & set("$&")}
+        assert harmless <= set(files[path].decode().splitlines()), path
+    assert b",uuid=0b0ebaa7-" in files[planted.VM] and b"\nargs: " + HIDDEN in files[planted.VM]
+    assert b"\nIN SSH(ACCEPT) -source +lan #" + HIDDEN in files["firewall/cluster.fw"]
+
+    listed = daemon.request("history", after=0, count=1000)["edits"]
+    count = str(len({edit["sequence"] for edit in listed if edit["version"] > int(since)}))
+    for words in (["diff", "--exit-code", "@approved"],
+                  ["watch", "--saves", "-p", "--since", since, "-n", count],
+                  ["watch", "--saves", "-p", "--json", "--since", since, "-n", count]):
+        shown = daemon.client(*words, check=False).stdout
+        assert "+keyboard: de" in shown and "+" + files["qdevice-net-node.p12"].decode().strip() in shown
+        assert not planted.is_in(shown.encode()), words
+    # The marker is found where it is.
+    assert planted.is_in(json.dumps(daemon.request("get", path="notifications.cfg")).encode())
+
+
+def test_a_hash_shows_a_change_and_confirms_no_guess(daemon):
+    def exported(one, path, content):
+        os.makedirs(os.path.dirname(one.path(path)), exist_ok=True)
+        one.put(path, content)
+        Export(one).update()
+        return Export(one).files()[path]
+
+    first = exported(daemon, planted.VM, b"args: one\n")
+    assert exported(daemon, planted.VM, b"args: two\n") != first
+    daemon.restart()
+    os.unlink(daemon.path(planted.VM))
+    assert exported(daemon, planted.VM.replace("n1", "n2"), b"args: one\n") == first
+    assert exported(daemon, planted.VM.replace("100", "101"), b"args: one\n") != first
+    assert not Export(daemon).trailers("Gap")
+    with cfs.Daemon(node_name="n1") as other:
+        assert exported(other, planted.VM, b"args: one\n") != first
+
+    key = pathlib.Path(daemon.state, "export-key")
+    assert key.stat().st_mode & 0o777 == 0o600
+    key.write_bytes(b"")
+    assert "export-key is corrupt" in Export(daemon).refusal()
+    key.unlink()
+    assert Export(daemon).update()["gaps"] == 1
+
+
+def test_the_recorded_operations_can_be_reviewed(daemon):
+    versions = {(path, content) for name in recordings.names()
+                for path, content in recordings.load(name).after.items()
+                if content != recordings.DIRECTORY and "priv" not in path.split("/")
+                and path != "corosync.conf" and not any(map(pathlib.Path(path).match, LEFT_OUT))}
+    hidden = set()
+    for path, content in sorted(versions):
+        os.makedirs(os.path.dirname(daemon.path(path)), exist_ok=True)
+        daemon.request("put", path=path, data=content)
+        daemon.request("rm", path=path)
+    export = Export(daemon)
+    export.update()
+    for line in without_hashes(export.git("log", "-p", "--format=", "main")).splitlines():
+        if line.startswith(b"+++ "):
+            path = line[6:].decode()
+        elif line.startswith(b"+") and HIDDEN in line:
+            hidden.add((path, line[1:].replace(HIDDEN, b"*").decode()))
+    assert len(export.log("%H")) > len(versions) > 50
+    assert hidden == {("user.cfg", "user:kim@pve:1:0::::*::"), ("vzdump.cron", "*"),
+                      ("storage.cfg.bak", "*"), ("sdn/.running-config", "*"),
+                      ("sdn/pve-ipam-state.json", "*")}
+
+
+def test_export_show_adds_files_keys_and_comments():
+    settings = ["hook.sh", "*.conf:args", "/firewall/*:comments", "user.cfg:comments"]
+    with cfs.Daemon(arguments=[f"--export-show={one}" for one in settings]) as daemon:
+        daemon.request("snapshot-create", name="approved")
+        planted.plant(daemon.mount)
+        Export(daemon).update()
+        files = Export(daemon).files()
+        drift = daemon.client("diff", "--exit-code", "@approved", check=False).stdout
+    assert {path for path, text in files.items() if planted.is_in(text)} == {
+        "hook.sh", planted.VM, "firewall/cluster.fw", "user.cfg"}
+    assert files["hook.sh"] == planted.FILES["hook.sh"] and files[planted.VM].count(planted.MARKER) == 1
+    assert files["firewall/cluster.fw"].count(planted.MARKER) == 6
+    assert files["user.cfg"].count(planted.MARKER) == 7
+    assert f"+args: -object secret,data={planted.MARKER.decode()}" in drift
+
+
+def test_a_restore_drops_hidden_comments_and_refuses_other_hidden_values(daemon):
+    files = {"jobs.cfg": (b"# why\nvzdump: a\n\tcomment why\n\tall 1\n", b"vzdump: a\n\tall 1\n"),
+             "cluster.fw": (b"[RULES]\nIN DROP # why\n", b"[RULES]\nIN DROP\n"),
+             "storage.cfg": (b"cifs: a\n\toptions vers=3\n", b"")}
+    for path, (content, _) in files.items():
+        daemon.put(path, content)
+    export, clone = Export(daemon), f"{daemon.base}/clone"
+    export.update()
+    export.git("clone", "--quiet", export.directory, clone)
+    for path, (_, restored) in files.items():
+        daemon.put(path, b"")
+        done = daemon.client("restore", "--yes", "--from", clone, path, check=False)
+        assert daemon.get(path) == restored
+        assert (done.returncode, "without the notes" in done.stderr) == ((0, True) if restored else (1, False))
+
+
+@pytest.mark.long
+@pytest.mark.needs(released_build.why_not)
+@pytest.mark.seconds(released_build.BUILD_SECONDS)
+@pytest.mark.parametrize("setting, shown", [("init.defaultRefFormat=reftable", ()),
+                                            ("core.sharedRepository=group", ()),
+                                            ("core.sharedRepository=false", SHOW_ALL)])
+def test_the_export_of_a_release_is_continued(tmp_path, monkeypatch, setting, shown):
+    monkeypatch.setenv("GIT_CONFIG_GLOBAL", str(tmp_path / "config"))
+    cfs.run("git", "config", "--global", *setting.split("="), check=True)
+    old_daemon, old_client = released_build.daemon(), released_build.client()
+    with cfs.Daemon(node_name="n1") as daemon:
+        export = Export(daemon)
+        daemon.stop()
+        daemon.start(old_daemon)
+        daemon.put("hook.sh", planted.MARKER)
+        cfs.run(old_client, *export.command()[1:], check=True)
+        released = export.log("%H")
+        daemon.put("hook.sh", planted.MARKER + b"2")
+        assert "older than this command" in export.refusal()
+        assert export.log("%H") == released
+
+        daemon.stop()
+        daemon.arguments = list(shown)
+        daemon.start()
+        done = cfs.run(*export.command(), check=True)
+        assert "older commits can contain secrets" in done.stderr
+        assert export.log("%H")[:len(released)] == released
+        assert len(export.log("%H")) - len(released) - 1 == len(export.trailers("Gap")) == (not shown)
+        assert planted.is_in(export.files()["hook.sh"]) == bool(shown)
+        daemon.put("datacenter.cfg", b"keyboard: de\n")
+        assert export.update()["commits"] == 1
+        refused = cfs.run(old_client, *export.command()[1:])
+        # With reftable, the release fails even earlier.
+        assert refused.returncode == 1 and ("newer cfsgate" in refused.stderr or "reftable" in setting)
+        export.git("fsck", "--strict", "--no-progress")
