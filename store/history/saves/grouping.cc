@@ -6,6 +6,7 @@
 #include <map>
 #include <numeric>
 #include <optional>
+#include <set>
 #include <string_view>
 #include <unordered_map>
 #include <utility>
@@ -180,7 +181,10 @@ private:
                                    (is_guest && continues_pending(saves_[*index], save)));
         if (is_continued) join(*index);
         if (!save.before && is_in_place(save)) {
-            created_[save.path] = at_;
+            // A file that takes the place of one that was just removed is no temporary file.
+            const bool replaces = index && !is_marked(save) && !temporaries_.contains(*index) &&
+                                  seconds_between(saves_[*index], save) < kNextStepSeconds;
+            if (!replaces) created_[save.path] = at_;
             return;
         }
         const auto created = created_.find(save.path);
@@ -189,6 +193,7 @@ private:
         // It was a temporary file, or a probe of the directory.
         if (is_own && (is_renamed || (is_deletion(save) && is_blank(save.before))) &&
             (is_marked(save) || seconds_between(saves_[*index], save) <= kNextCallSeconds)) {
+            temporaries_.insert(at_);
             join(created->second);
             join(*index);
         }
@@ -418,6 +423,7 @@ private:
     std::unordered_map<std::string_view, std::size_t> latest_;
     /// Files that only their creator has written so far.
     std::unordered_map<std::string_view, std::size_t> created_;
+    std::set<std::size_t> temporaries_;  ///< the saves that removed temporary files
     std::unordered_map<std::string_view, Run> runs_;
     std::map<std::string, std::size_t> unpaired_;
     std::map<Writer, std::size_t> operations_;

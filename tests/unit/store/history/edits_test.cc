@@ -131,6 +131,15 @@ TEST_P(EditsTest, AStateThatLastedOnlyAMomentIsAnotherReading) {
     }
 }
 
+TEST_P(EditsTest, AFileThatWasJustReplacedIsNoTemporaryFile) {
+    save("f", "old");
+    change(Delete{"f"}, 60);
+    change(CreateFile{"f"});
+    change(WriteFile{"f", "new"});
+    change(Rename{"f", "g"});
+    EXPECT_EQ(before_last_edit("f"), "new");
+}
+
 TEST_P(EditsTest, AHandEditDuringABackupIsItsOwnEdit) {
     save(kGuest, "cores: 1\n");
     mark();
