@@ -77,7 +77,7 @@ std::string_view secret_in_line(std::string_view line) {
 
 }  // namespace
 
-std::string without_secrets(std::string_view content,
+std::string without_secrets(std::string_view content, bool first_line_only,
                             const std::function<std::string(std::string_view)>& replacement) {
     constexpr std::size_t kNone = std::string_view::npos;
     std::string result;
@@ -87,13 +87,15 @@ std::string without_secrets(std::string_view content,
         if (const std::size_t begin = line.find("-----BEGIN ");
             begin != kNone && line.find("PRIVATE KEY", begin) != kNone) {
             // To the end of the file if the key is incomplete.
-            line = content.substr(0, content.find('\n', content.find("-----END ", begin)));
+            const std::size_t last = first_line_only ? begin : content.find("-----END ", begin);
+            line = content.substr(0, content.find('\n', last));
             secret = line.substr(begin);
         }
         content.remove_prefix(line.size());
         if (!secret.empty()) {
             const auto start = static_cast<std::size_t>(secret.data() - line.data());
-            result.append(line.substr(0, start)).append(replacement(secret));
+            const char* const gap = start > 0 && secret.find('\n') != kNone ? "\n" : "";
+            result.append(line.substr(0, start)).append(gap).append(replacement(secret));
             line.remove_prefix(start + secret.size());
         }
         result += line;

@@ -15,8 +15,9 @@ namespace cfsgate {
 inline constexpr std::string_view kHiddenSecret = "<hidden by cfsgate>";
 
 /// Replaces private keys in PEM format, and the values of Proxmox VE's secret properties. All other
-/// bytes are unchanged.
-std::string without_secrets(std::string_view content,
+/// bytes are unchanged. The replacement of several lines begins a line, so that it cannot pass for part of
+/// a comment. With `first_line_only`, the caller must hide the further lines of a key.
+std::string without_secrets(std::string_view content, bool first_line_only,
                             const std::function<std::string(std::string_view)>& replacement);
 
 }  // namespace cfsgate

@@ -256,7 +256,10 @@ std::string ExportFilter::apply(const std::string& path, std::string_view conten
     }
     if (!is_whole && lines.listed == nullptr && lines.named.empty())
         return lines.mark(content) + "\n";
-    std::string text = without_secrets(content, [&](auto secret) { return lines.mark(secret); });
+    // An unfinished key in a note must not hide the settings after it. The body of a key is hidden as
+    // unknown lines or as comments, unless export-show applies or it could pass for a list of names.
+    const bool hides_keys = !is_whole && lines.named.empty() && lines.layout == Layout::Keys;
+    auto text = without_secrets(content, hides_keys, [&](auto part) { return lines.mark(part); });
     if (is_whole) return text;
     std::string result;
     for (const std::string_view line : split_lines(text)) {

@@ -10,6 +10,8 @@ import cfs
 from harness import planted, recordings, released_build
 from harness.git_exports import HIDDEN, LEFT_OUT, SHOW_ALL, Export, without_hashes
 
+KEY_BODY = b"MIIEvQIBADANBgkqhkiG9w0BAQEFAASC"
+
 
 @pytest.fixture(name="daemon")
 def _daemon():
@@ -123,6 +125,36 @@ def test_a_restore_drops_hidden_comments_and_refuses_other_hidden_values(daemon)
         done = daemon.client("restore", "--yes", "--from", clone, path, check=False)
         assert daemon.get(path) == restored
         assert (done.returncode, "without the notes" in done.stderr) == ((0, True) if restored else (1, False))
+
+
+def cloned_export(daemon, files):
+    for path, content in files.items():
+        os.makedirs(os.path.dirname(daemon.path(path)), exist_ok=True)
+        daemon.put(path, content)
+    export, clone = Export(daemon), f"{daemon.base}/clone"
+    export.update()
+    assert KEY_BODY not in export.objects()
+    export.git("clone", "--quiet", export.directory, clone)
+    return clone
+
+
+def test_an_unfinished_key_in_a_comment_costs_no_setting():
+    begin = b"-----BEGIN PRIVATE KEY-----\n"
+    note = b"#%s#%s\nmemory: 512\n" % (begin, KEY_BODY)
+    refused = {"nodes/n1/qemu-server/101.conf": note, "nodes/n1/qemu-server/102.conf": note,
+               "rules.fw": b"[RULES]\nIN ACCEPT #%sIN DROP\n" % begin,
+               "set.fw": b"[IPSET a]\n#%s%s\n" % (begin, KEY_BODY),
+               "mapping/pci.cfg": b"#%s%s\n" % (begin, KEY_BODY),
+               "jobs.cfg": b"#%s%s\n" % (begin, KEY_BODY)}
+    shown = ["--export-show=*/101.conf", "--export-show=*/102.conf:comments"]
+    with cfs.Daemon(node_name="n1", arguments=shown) as daemon:
+        clone = cloned_export(daemon, refused | {planted.VM: note})
+        daemon.client("restore", "--yes", "--force", "--from", clone, planted.VM)
+        assert daemon.get(planted.VM) == b"memory: 512\n"
+        for path, content in refused.items():
+            done = daemon.client("restore", "--yes", "--force", "--from", clone, path, check=False)
+            assert done.returncode == 1 and HIDDEN.decode() in done.stderr, path
+            assert daemon.get(path) == content
 
 
 @pytest.mark.long
