@@ -105,14 +105,14 @@ std::optional<requests::Restore> make_request(const Arguments& arguments) {
 /// secrets would outlast a killed command.
 int restore_from_tree(const Arguments& arguments, requests::Restore request,
                       const std::string& operand, const store::Backup& backup,
-                      const std::string& source) {
+                      const std::string& source, const std::vector<std::string>& stripped = {}) {
     const UniqueFd memory(::memfd_create("cfsgate-restore", MFD_CLOEXEC));
     const Status written =
         memory.valid() ? store::write_all(memory.get(), store::encode_backup(backup), 0, "memory")
                        : fail_posix(errno, "memory");
     if (!written) return report({kFailed, "cannot restore: " + written.error().detail});
     request.file = "/proc/" + std::to_string(::getpid()) + "/fd/" + std::to_string(memory.get());
-    return run_restore_request(arguments, request, operand, source);
+    return run_restore_request(arguments, request, operand, source, stripped);
 }
 
 int restore_from_directory(const Arguments& arguments, requests::Restore request,
@@ -130,12 +130,9 @@ int restore_from_directory(const Arguments& arguments, requests::Restore request
                           " has no nodes directory, so restoring it would delete all guests; name "
                           "a backup file or a copy of /etc/pve, or use --force"});
     }
-    for (const std::string& file : tree->without_comments)
-        report({kOk, "note: " + file +
-                         " comes back without the notes and comments that the Git export hid"});
     request.purged = std::move(tree->purged);
-    const store::Backup backup{{}, std::move(tree->tree)};
-    return restore_from_tree(arguments, request, operand, backup, "the directory");
+    return restore_from_tree(arguments, request, operand, {{}, std::move(tree->tree)},
+                             "the directory", tree->without_comments);
 }
 
 int restore_from_backup(const Arguments& arguments, const requests::Restore& request,

@@ -122,7 +122,7 @@ Status remove_marks(Entry& entry, const std::string& path, bool is_wanted, Plain
     if (entry.content.find(kHiddenSecret) == std::string::npos) return {};
     entry.content = pve::without_hidden_comments(entry.content);
     if (entry.content.find(kHiddenSecret) == std::string::npos) {
-        if (is_wanted) files.without_comments.push_back(path);
+        files.without_comments.push_back(path);
     } else if (is_wanted) {
         return fail(Errno::Invalid, path + ": the Git export has replaced a value with '" +
                                         std::string(kHiddenSecret) +

@@ -26,8 +26,7 @@ Result<WrittenFiles> write_plain_files(const store::MemoryTree& tree,
 struct PlainFiles {
     store::MemoryTree tree;
     std::vector<std::string> purged;  ///< that the checkout omitted, or whose values are hidden
-    std::vector<std::string> without_comments =
-        {};  ///< wanted files whose hidden comments were dropped
+    std::vector<std::string> without_comments = {};  ///< their hidden comments were dropped
 };
 
 /// Skips the virtual files and links of a copy of the mount, and `.git`. Errors: Invalid for any

@@ -16,6 +16,7 @@
 #include "clients/terminal/output.h"
 #include "clients/terminal/question.h"
 #include "store/base/numbers.h"
+#include "store/model/path.h"
 
 namespace cfsgate::clients {
 namespace {
@@ -128,6 +129,15 @@ Preview preview_restore(const Arguments& arguments, const requests::Restore& req
     return preview;
 }
 
+/// A guest's configuration can come back on another node.
+bool restores_file(const responses::Restored& done, const std::string& file) {
+    const std::string end = parse_guest_path(file) ? file.substr(file.rfind('/')) : "";
+    return done.operations && std::ranges::any_of(*done.operations, [&](const auto& one) {
+               return one.what != "mtime" &&
+                      (end.empty() ? one.path == file : one.path.ends_with(end));
+           });
+}
+
 }  // namespace
 
 int run_reviewed(const Arguments& arguments, const ReviewedCommand& command) {
@@ -168,7 +178,8 @@ int run_reviewed(const Arguments& arguments, const ReviewedCommand& command) {
 }
 
 int run_restore_request(const Arguments& arguments, const requests::Restore& request,
-                        const std::string& operand, const std::string& file_label) {
+                        const std::string& operand, const std::string& file_label,
+                        const std::vector<std::string>& without_comments) {
     const auto ask_daemon = [&](const std::optional<nlohmann::json>& response) {
         const auto preview = response
                                  ? std::optional(responses::decode<responses::Restored>(*response))
@@ -178,12 +189,16 @@ int run_restore_request(const Arguments& arguments, const requests::Restore& req
         if (preview) next.edit = preview->position.edit;
         return with_path_hint(arguments, operand, ask(arguments.control, next));
     };
-    return run_reviewed(arguments, {ask_daemon, [&](const nlohmann::json& response) {
-                                        return preview_restore(
-                                            arguments, request,
-                                            responses::decode<responses::Restored>(response),
-                                            file_label);
-                                    }});
+    const auto read_response = [&](const nlohmann::json& response) {
+        const auto done = responses::decode<responses::Restored>(response);
+        for (const std::string& file : without_comments) {
+            if (!restores_file(done, file)) continue;
+            report({kOk, "note: " + file +
+                             " comes back without the notes and comments that the Git export hid"});
+        }
+        return preview_restore(arguments, request, done, file_label);
+    };
+    return run_reviewed(arguments, {ask_daemon, read_response});
 }
 
 }  // namespace cfsgate::clients

@@ -157,6 +157,26 @@ def test_an_unfinished_key_in_a_comment_costs_no_setting():
             assert daemon.get(path) == content
 
 
+def test_lost_notes_are_announced_for_the_files_that_a_restore_adds(daemon):
+    firewall, moved = "firewall/100.fw", planted.VM.replace("n1", "n2")
+    clone = cloned_export(daemon, {planted.VM: b"#why\nmemory: 512\n", "jobs.cfg": b"# why\n",
+                                   firewall: b"[RULES]\nIN DROP # why\n"})
+
+    def announced(path):
+        done = daemon.client("restore", "--yes", "--force", "--from", clone, path)
+        return {line.split()[2] for line in done.stderr.splitlines() if "without the notes" in line}
+
+    for path in (planted.VM, firewall):
+        os.unlink(daemon.path(path))
+    assert announced(planted.VM) == {planted.VM, firewall}
+    assert daemon.get(firewall) == b"[RULES]\nIN DROP\n"
+    os.makedirs(os.path.dirname(daemon.path(moved)))
+    os.rename(daemon.path(planted.VM), daemon.path(moved))
+    daemon.put(moved, b"#why\nmemory: 1024\n")
+    assert announced(moved) == {planted.VM}
+    assert daemon.get(moved) == b"memory: 512\n"
+
+
 @pytest.mark.long
 @pytest.mark.needs(released_build.why_not)
 @pytest.mark.seconds(released_build.BUILD_SECONDS)
