@@ -17,6 +17,19 @@
 namespace cfsgate::clients {
 namespace {
 
+bool is_same_edit(const responses::EditedFile& one, const responses::EditedFile& other) {
+    return one.sequence == other.sequence && !one.transferred;
+}
+
+/// Keeps the entries of the first `count` edits, and subtracts their number.
+void cut_to_edits(std::vector<responses::EditedFile>& entries, std::uint64_t& count) {
+    for (std::size_t i = 0; i < entries.size(); ++i) {
+        if (i > 0 && is_same_edit(entries[i - 1], entries[i])) continue;
+        if (count == 0) return entries.resize(i);
+        --count;
+    }
+}
+
 constexpr Option kWithPatch{.name = "patch,p", .help = "show the differences of each edit"};
 constexpr Option kOfGuest{.name = "guest",
                           .value = "VMID",

@@ -3,6 +3,7 @@
 #include <array>
 #include <chrono>
 #include <cstdio>
+#include <set>
 #include <string>
 #include <thread>
 
@@ -133,13 +134,15 @@ int watch(const Arguments& arguments, requests::FollowEdits request) {
         const auto feed = responses::decode<responses::Feed>(*answer.response);
         auto [edits, more, gaps] = responses::decode<responses::Edits>(*answer.response);
         for (const std::string& gap : gaps) report({kFailed, "edits may be missing: " + gap});
-        left -= std::min<std::uint64_t>(left, feed.events.size());
-        const bool is_cut = cut_to_edits(edits, left);
+        // As in the daemon, a state transfer is one edit: the cursor cannot point into it.
+        std::set<std::uint64_t> records;
+        for (const responses::EditedFile& edit : edits) records.insert(edit.sequence);
+        left -= std::min<std::uint64_t>(left, feed.events.size() + records.size());
         if (request.patch) std::ranges::for_each(edits, add_diff);
         if (!tell(arguments, feed.events) || !tell(arguments, edits))
             return report({kFailed, "cannot write to standard output"});
         request.since = feed.cursor;
-        if (!file.empty() && saved != request.since && !is_cut) {
+        if (!file.empty() && saved != request.since) {
             saved = *request.since;
             const Status kept = write_file_atomically(file, saved + "\n", 0600, Flush::Yes);
             if (!kept) return report({kFailed, kept.error().detail});

@@ -71,22 +71,6 @@ std::string edit_patch(const responses::EditedFile& edit) {
                            std::to_string(edit.version));
 }
 
-bool is_same_edit(const responses::EditedFile& one, const responses::EditedFile& other) {
-    return one.sequence == other.sequence && !one.transferred;
-}
-
-bool cut_to_edits(std::vector<responses::EditedFile>& entries, std::uint64_t& count) {
-    for (std::size_t i = 0; i < entries.size(); ++i) {
-        if (i > 0 && is_same_edit(entries[i - 1], entries[i])) continue;
-        if (count == 0) {
-            entries.resize(i);
-            return true;
-        }
-        --count;
-    }
-    return false;
-}
-
 TableRow edit_row(const responses::EditedFile& edit) {
     const bool is_directory =
         side_kind(edit.before) == "directory" || side_kind(edit.after) == "directory";

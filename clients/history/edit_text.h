@@ -26,11 +26,6 @@ std::string edit_patch(const responses::EditedFile& edit);
 /// Version, time, node, author, action and path.
 TableRow edit_row(const responses::EditedFile& edit);
 
-/// Whether two entries of a listing are files of the same edit.
-bool is_same_edit(const responses::EditedFile& one, const responses::EditedFile& other);
-/// Keeps the entries of the first `count` edits, and subtracts their number. True if it dropped any.
-bool cut_to_edits(std::vector<responses::EditedFile>& entries, std::uint64_t& count);
-
 /// Escapes control characters, which `patch` needs but a terminal would obey.
 std::string patch_for_terminal(std::string_view patch, bool with_color);
 

@@ -6,6 +6,7 @@ import json
 import os
 import re
 import signal
+import socketserver
 import subprocess
 import threading
 
@@ -283,6 +284,31 @@ def test_a_state_sync_is_one_replacement_and_its_differences():
         assert {(event["what"], event["path"]) for event in events[1:]} == {
             ("delete", "gone"), ("write", "changed"), ("create", "new")}
         assert ["cursor" in event for event in events] == [False, False, False, True]
+
+
+def test_a_count_does_not_cut_a_state_transfer(daemon):
+    """A real transfer needs a cluster, so a stand-in for the daemon serves one."""
+    since, cursor, control = present(daemon), f"{daemon.base}/cursor", f"{daemon.base}/stand-in"
+    daemon.put("one", b"x")
+    (edit,) = daemon.request("history", path="one")["edits"]
+    edits = [edit | {"path": path, "transferred": True} for path in ("one", "two")]
+
+    class Transfer(socketserver.StreamRequestHandler):
+        def handle(self):
+            if self.rfile.readline():
+                answer = {"ok": True, "edits": edits, "more": False, "gaps": [], "cursor": "after"}
+                self.wfile.write(json.dumps(answer).encode() + b"\n")
+
+    cfs.write(cursor, since.encode())
+    with socketserver.UnixStreamServer(control, Transfer) as server:
+        threading.Thread(target=server.serve_forever).start()
+        try:
+            done = cfs.run(cfs.program("cfsgate"), "watch", "--control", control, "--saves", "--json",
+                           "-n", "1", "--cursor-file", cursor, check=True)
+        finally:
+            server.shutdown()
+    assert [json.loads(line)["path"] for line in done.stdout.splitlines()] == ["one", "two"]
+    assert cfs.read(cursor) == b"after\n"
 
 
 def test_no_edit_is_repeated_while_another_is_unfinished(daemon, tmp_path):
