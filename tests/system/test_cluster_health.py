@@ -50,7 +50,8 @@ def test_an_edit_keeps_the_vote_of_the_qdevice():
         for old, new in [("model: net", heuristics.format(30)),  # it exits at the reload
                          (f"host: {server.address}", "host: 10.77.0.99")]:  # at its next start
             done = edit(before.replace(old, new))
-            assert done.returncode == 1 and "All changes were rolled back" in done.stdout, done.stdout
+            assert done.returncode == 1, done.stdout
+            assert "All changes were rolled back" in done.stdout, done.stdout
         done = edit(before.replace("model: net", heuristics.format(30000)))
         assert done.returncode == 0, done.stdout
 
@@ -60,17 +61,20 @@ def test_what_commands_leave_behind():
         first, second = hosts.nodes
         create(first, second)
         for path, text in {"other/a.cfg": "target=n2.example.org", "priv/b": "root@n2",
-                           "c.cfg": "n22 an2 n2-new", "storage.cfg": "dir: d\n\tnodes n2\n"}.items():
+                           "c.cfg": "n22 an2 n2-new",
+                           "storage.cfg": "dir: d\n\tnodes n2\n"}.items():
             save(first, path, text)
         done = second.cfsgate("cluster", "rename-node", "n2", "n2-new", "--json")
         (warning,) = json.loads(done.stdout[done.stdout.index("{\n"):])["warnings"]
         assert {"other/a.cfg", "priv/b"} <= set(warning.split(": ")[-1].split(", "))
         assert not re.search(r"\bc\.cfg|storage\.cfg", warning)
 
-        printed = machines.run_until(second, signal.SIGTERM, "keys and certificates", "cluster", "leave")
+        printed = machines.run_until(second, signal.SIGTERM, "keys and certificates",
+                                     "cluster", "leave")
         assert "remain in effect" in printed, printed
         with findings.shown(second, "operation-unfinished") as finding:
-            assert (finding["severity"], finding["commands"]) == ("problem", ["cfsgate cluster leave"])
+            assert finding["severity"] == "problem"
+            assert finding["commands"] == ["cfsgate cluster leave"]
             second.cfsgate("cluster", "leave")
 
 
