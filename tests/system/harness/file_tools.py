@@ -126,8 +126,11 @@ def run_sequences(seeds, mount, sh, undo, is_marked=True, pauses=False):
         done, state = undone()
         if done.returncode != 0:
             outcome = "refused"
+            # fileinput deletes its f.bak, which is then missing between two contents.
+            reuses_backup = ".bak" in tools[-1].command and any(
+                "fileinput" in tool.command for tool in tools[:-1])
             is_right = (state == later and "choose one" in done.stdout + (done.stderr or "")
-                        and (tools[-1].may_ask or not is_marked))
+                        and (tools[-1].may_ask or reuses_backup or not is_marked))
         else:
             outcome = "right"
             is_right = compared(state) == compared(earlier)
