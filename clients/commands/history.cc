@@ -158,8 +158,7 @@ const DeclaredCommand kHistoryCommand({
     .description =
         "Prints the version, time, node and author of each edit at or below PATH, with a line for "
         "each file. An edit is everything that one command, task or save in an editor did. HA "
-        "status, "
-        "locks and temporary files are omitted. Without PATH, -p hides the contents of "
+        "status, locks and temporary files are omitted. Without PATH, -p hides the contents of "
         "credentials. With --state, it also reads a stopped store. "
         "To erase a secret, see cfsgate help history purge.",
     .examples = {"cfsgate history", "cfsgate history -p storage.cfg",

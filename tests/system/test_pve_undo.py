@@ -30,8 +30,11 @@ def test_a_running_guest():
     def scenario(pve):
         first, second = pve.nodes
         pve.add_guest(100, first)
-        first.sh("qm start 100; systemctl start pvestatd")
-        second.sh("systemctl start pvestatd")
+        for node in pve.nodes:
+            node.sh("systemctl start pvestatd")
+        # A first round can use the old key. If that said "running", it would count for 5 minutes.
+        pve.wait(lambda: "pve-vm-9.0/100:" in first.sh("cat /etc/pve/.rrd"), 60, "it is reported")
+        first.sh("qm start 100")
         before = configuration(first)
         first.sh("qm set 100 --memory 64 --cores 2 --onboot 1")
         second.sh("cfsgate sync; cfsgate undo --guest 100")
