@@ -55,6 +55,18 @@ def test_an_edit_keeps_the_vote_of_the_qdevice():
         done = edit(before.replace("model: net", heuristics.format(30000)))
         assert done.returncode == 0, done.stdout
 
+        second.kill()
+        cfs.wait_for(lambda: not machines.nodes(first)["n2"][1] and has_vote(first)
+                     and machines.status(first)["quorate"] and not any(
+                         link["connected"] and link["node"] == 2
+                         for link in machines.status(first)["links"]),
+                     "n1 has quorum through the QDevice", 60, every=0.5)
+        pathlib.Path(first.root + "/run/edited").write_text(
+            before.replace("model: net", heuristics.format(30)))
+        done = first.cfsgate("cluster", "edit", "--file", "/run/edited", check=False)
+        assert "All changes were rolled back" in done.stdout, done.stdout
+        assert has_vote(first) and machines.status(first)["quorate"]
+
 
 def test_what_commands_leave_behind():
     with machines.Machines(2) as hosts:

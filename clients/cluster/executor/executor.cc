@@ -43,13 +43,10 @@ public:
         for (const Action& action : plan_.afterwards) {
             perform_reported("finally: ", action, failures);
         }
-        // With the log, a repeated command tries the final actions again, and still knows what a
-        // killed one had removed.
-        const bool keeps_log = log_ == nullptr || !failures.empty() ||
-                               (!done && (is_half_done_ || log_->follows_killed_command()));
-        if (const Status ended = keeps_log ? Status() : log_->finish(); !ended) {
-            failures.push_back("delete the operation log (" + ended.error().detail + ")");
-        }
+        // With the unchanged log, a repeated command tries the final actions again.
+        const bool keeps_log = log_ == nullptr || !failures.empty();
+        const Status ended = keeps_log ? Status() : log_->finish(done.has_value(), is_half_done_);
+        if (!ended) failures.push_back("close the operation log (" + ended.error().detail + ")");
         if (failures.empty()) return done;
         const std::string left = " These final steps failed: " + joined(failures, "; ");
         return done ? fail(Errno::InputOutput, "the change is complete." + left)

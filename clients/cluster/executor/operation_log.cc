@@ -40,7 +40,7 @@ Status OperationLog::recover() {
                                            killed.error().detail +
                                            "; delete it and repeat this command");
     }
-    follows_killed_command_ = true;
+    earlier_ = *killed;
     environment_.report("Note: an earlier command was interrupted at " + describe(*killed));
     for (const Action& action : killed->keys) {
         // An offline node must not block other changes. The validator reports keys that differ.
@@ -77,7 +77,7 @@ void OperationLog::take_over_final_actions(const ClusterState& state, Plan& plan
 }
 
 Status OperationLog::record(const Plan& plan, std::size_t step) {
-    OperationRecord record = record_before(plan, step, id_);
+    OperationRecord& record = own_.emplace(record_before(plan, step, id_));
     record.command = command_;
     const auto written =
         environment_.local().perform(WriteHostFile{path_, encode_operation_record(record), 0600});
@@ -86,8 +86,14 @@ Status OperationLog::record(const Plan& plan, std::size_t step) {
     return fail(written.error().code, "cannot write the operation log: " + written.error().detail);
 }
 
-Status OperationLog::finish() {
-    CFSGATE_TRY(environment_.local().perform(RemoveFile{path_}));
+Status OperationLog::finish(bool has_succeeded, bool has_steps_in_effect) {
+    const bool is_other = earlier_ && !earlier_->command.empty() && earlier_->command != command_;
+    std::optional<OperationRecord> kept = has_steps_in_effect ? own_ : earlier_;
+    if (has_succeeded && (own_ || !is_other)) kept.reset();
+    if (kept) kept->starts.clear();
+    NodeOperation last = RemoveFile{path_};
+    if (kept) last = WriteHostFile{path_, encode_operation_record(*kept), 0600};
+    CFSGATE_TRY(environment_.local().perform(last));
     return {};
 }
 

@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstddef>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -30,22 +31,25 @@ public:
     /// latter.
     std::string kept_configuration() const;
     /// Whether recover() found a killed command.
-    bool follows_killed_command() const { return follows_killed_command_; }
+    bool follows_killed_command() const { return earlier_.has_value(); }
     /// Makes `plan` start the HA services that the killed command stopped. A node that is offline or
     /// no longer a member must not block the plan, so its services are started at once if possible.
     void take_over_final_actions(const ClusterState& state, Plan& plan);
 
     /// Records that `plan.steps[step]` is about to start, with the values that a rollback restores.
     Status record(const Plan& plan, std::size_t step);
-    /// Deletes the log.
-    Status finish();
+    /// Call it once all final actions have succeeded. Deletes the log, or leaves the record of the
+    /// command that is unfinished: this one if it has failed with steps in effect, or the earlier one
+    /// if this one was rolled back, or is another command and had no steps.
+    Status finish(bool has_succeeded, bool has_steps_in_effect);
 
 private:
     Environment& environment_;
     std::string path_;
     std::string id_;
     std::string command_;
-    bool follows_killed_command_ = false;
+    std::optional<OperationRecord> earlier_;  ///< what recover() has found
+    std::optional<OperationRecord> own_;      ///< of the last step that has started
     std::vector<Action> due_;
 };
 

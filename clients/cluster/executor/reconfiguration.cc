@@ -11,6 +11,7 @@
 
 #include "clients/cluster/executor/procedures.h"
 #include "clients/cluster/formats/lists.h"
+#include "clients/cluster/model/qdevice_rules.h"
 #include "clients/terminal/output.h"
 #include "store/base/default_paths.h"
 
@@ -138,6 +139,13 @@ Status restore_on_all(Environment& environment, const RestoreConfiguration& rest
     if (!is_stored) CFSGATE_TRY(local.perform(WriteHostFile{default_paths::kCorosyncConf, text}));
     const std::vector<Target> reached = send_over_ssh(environment, restore.others, text);
     [[maybe_unused]] const auto reloaded = local.perform(ReloadCorosync{});  // checked below
+    // Quorum may depend on a QDevice that the failed text has stopped or misdirected. The wait below
+    // shows whether the restarts worked.
+    if (!is_stored && has_qdevice(text)) {
+        const RestartService restart{Service::QDevice};
+        [[maybe_unused]] auto restarted = local.perform(restart);
+        for (const Target& node : reached) restarted = environment.remote(node)->perform(restart);
+    }
     // A corosync that rejects every reload still has the original version.
     const std::uint64_t original = version_in(restore.text);
     std::string left = wait_until(environment.clock(), kReloadTimeout, [&] {

@@ -7,6 +7,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "clients/cluster/executor/operation_log.h"
+#include "clients/cluster/executor/system_environment.h"
 #include "clients/diagnosis/host_findings.h"
 #include "store/base/files.h"
 #include "tests/support/temp_directory.h"
@@ -46,6 +48,28 @@ TEST(OperationRecord, KeysBeforeACommitPointAreNotRestored) {
     EXPECT_EQ(record_before(plan, 1, "1").keys.size(), 2U);
     EXPECT_TRUE(record_before(plan, 2, "1").keys.empty());
     EXPECT_TRUE(record_before(plan, 3, "1").keys.empty());
+}
+
+TEST(OperationRecord, TheLogOfAHalfDoneCommandOutlastsCommandsWithoutEffect) {
+    const test::TempDirectory state;
+    const std::string path = operation_log_path(state.path(), LogScope::Cluster);
+    const Arguments arguments;
+    const auto environment = make_system_environment(arguments);
+    Plan plan;
+    plan.steps = {{ReloadCorosync{}}};
+    plan.afterwards = {StartService{Service::HaLrm}};
+    const auto run = [&](const char* command, bool has_steps, bool succeeds, bool has_effect) {
+        OperationLog log(*environment, state.path(), LogScope::Cluster, command);
+        EXPECT_TRUE(log.recover());
+        EXPECT_TRUE(!has_steps || log.record(plan, 0));
+        EXPECT_TRUE(log.finish(succeeds, has_effect));
+        return read_small_file(path).value_or("");
+    };
+    const std::string half_done = run("cluster remove", true, false, true);
+    EXPECT_TRUE(parse_operation_record(half_done).value().starts.empty());
+    EXPECT_EQ(run("cluster votes", false, true, false), half_done) << "nothing to do";
+    EXPECT_EQ(run("cluster votes", true, false, false), half_done) << "rolled back";
+    EXPECT_EQ(run("cluster remove", false, true, false), "") << "repeated";
 }
 
 TEST(OperationRecord, DoctorNamesTheUnfinishedStep) {
