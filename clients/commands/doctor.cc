@@ -130,6 +130,8 @@ private:
             is_on_host ? check_next_start(arguments_.control, *status_, true) : std::nullopt;
         if (start && start->empty())
             found_.push_back({Level::Ok, kServiceCheck, "the next start passes its checks"});
+        if (is_on_host && !start && status_->service)
+            found_.push_back({Level::NotChecked, kServiceCheck, "the start check did not finish"});
         found_.push_back(is_on_host
                              ? Diagnosis{Level::Ok, kServiceCheck, "all probes have passed"}
                              : Diagnosis{Level::NotChecked, kServiceCheck,

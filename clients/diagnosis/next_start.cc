@@ -17,22 +17,25 @@ namespace cfsgate::clients {
 namespace {
 
 constexpr std::chrono::seconds kStartCheckTimeout{20};
+/// The start also depends on what describe_start_inputs() omits, such as libraries and certificates.
+constexpr int kPassedCheckSecondsMax = 3600;
 
 /// Runs the installed program with the running daemon's arguments. Empty if it would start.
-std::string daemon_rejection(const responses::Status& status) {
+/// Errors: TimedOut, also if the running daemon has exited before the check; system errors.
+Result<std::string> daemon_rejection(const responses::Status& status) {
     const std::string process = "/proc/" + std::to_string(status.pid);
     std::error_code error;
     const std::string program = std::filesystem::read_symlink(process + "/exe", error);
     std::istringstream line(read_small_file(process + "/cmdline").value_or(""));
     std::vector<std::string> words;
     for (std::string word; std::getline(line, word, '\0');) words.push_back(word);
-    if (error || words.empty()) return "the daemon has exited";
+    if (error || words.empty()) return fail(Errno::TimedOut, "the daemon has exited");
     words.emplace_back("--check-start");
     const auto done = read_program(words, kStartCheckTimeout, {},
                                    {.program = program.substr(0, program.rfind(" (deleted)"))});
-    if (!done) return done.error().detail;
+    if (!done) return tl::unexpected(done.error());
     // A shadow also lists the obstacles to replacing pmxcfs. Only code 1 concerns its own start.
-    if (done->code == 0 || (status.shadow && done->code != 1)) return "";
+    if (done->code == 0 || (status.shadow && done->code != 1)) return std::string();
     const std::string text = done->errors.substr(0, done->errors.find_last_not_of('\n') + 1);
     return text.empty() ? "exit code " + std::to_string(done->code)
                         : text.substr(text.rfind('\n') + 1);
@@ -58,21 +61,25 @@ std::optional<health::Findings> check_next_start(const std::string& control,
     const std::string inputs = describe_start_inputs(status);
     const responses::FindingRecord last = health::read_record(control, "start");
     health::Findings found;
-    if (!always && last.findings.empty() && (last.context == inputs || !status.service))
-        return found;
-    const auto add = [&](const std::string& program, const std::string& rejection) {
-        if (rejection.empty()) return;
+    const bool is_recent = health::seconds_since_boot() - last.time < kPassedCheckSecondsMax;
+    const bool is_current = is_recent && last.context == inputs;
+    if (!always && last.findings.empty() && (is_current || !status.service)) return found;
+    bool is_unchecked = false;
+    const auto add = [&](const std::string& program, const Result<std::string>& tested) {
+        const std::string rejection = tested ? *tested : tested.error().detail;
+        const bool has_verdict = tested || tested.error().code != Errno::TimedOut;
+        if (!has_verdict) is_unchecked = true;
+        if (!has_verdict || rejection.empty()) return;
         found.push_back(health::problem("start-fails",
                                         program + " would not start again: " + rejection,
                                         "Fix the cause before you restart it or reboot"));
     };
     add("The daemon", daemon_rejection(status));
     // Other findings explain a corosync that is not running.
-    if (status.cluster && status.cluster->is_in_sync()) {
-        const auto tested =
-            corosync_rejection(read_program({"corosync", "-t"}, kStartCheckTimeout));
-        add("corosync", tested ? *tested : tested.error().detail);
-    }
+    if (status.cluster && status.cluster->is_in_sync())
+        add("corosync", corosync_rejection(read_program({"corosync", "-t"}, kStartCheckTimeout)));
+    if (is_unchecked && found.empty())
+        return last.findings.empty() ? std::nullopt : std::optional(last.findings);
     // Without the record, the check is only repeated sooner.
     [[maybe_unused]] const Status saved = health::record_findings(control, "start", found, inputs);
     return found;

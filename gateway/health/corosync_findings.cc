@@ -50,7 +50,9 @@ void check_network(const responses::Cluster& cluster, Report& report) {
                          member_text(cluster, link.node) + " went down repeatedly");
     }
     const auto ring = cluster.ring.value_or(replication::RingCounters());
-    if (ring.lost_tokens.recent > kFlapsMax) faults.emplace_back("the token was lost repeatedly");
+    // Each node may have restarted once.
+    if (ring.lost_tokens.recent > kFlapsMax + cluster.nodes.size())
+        faults.emplace_back("the token was lost repeatedly");
     if (ring.retransmits.recent > kRetransmitsMax)
         faults.emplace_back("messages were retransmitted for a minute or more");
     if (faults.empty()) return;

@@ -177,6 +177,13 @@ TEST(FindingsTest, AnExpiredCertificateAndARenamedClusterAreProblems) {
         EXPECT_TRUE(health::find_problems(status_of_member(patch)).at(0).is_problem()) << patch;
 }
 
+TEST(FindingsTest, ARestartOfEachNodeMayCostAToken) {
+    auto status = status_of_member(R"({"cluster": {"ring": {"lost_tokens": {"recent": 5}}}})");
+    EXPECT_TRUE(health::find_problems(status).empty());
+    status.cluster->ring->lost_tokens.recent = 6;
+    EXPECT_EQ(health::find_problems(status).at(0).id, "network-unstable");
+}
+
 TEST(FindingsTest, ARemedyNamesTheUnitThatRunsTheDaemon) {
     const auto remedy = [](const std::string& service) {
         return health::find_problems(
