@@ -251,26 +251,21 @@ Plan plan_join(const ClusterState& state, const JoinContact& peer, const NewMemb
     const bool starts_qdevice = listed != nullptr && has_qdevice(*peer.info.configuration) &&
                                 state.own_facts().has_qdevice_certificate &&
                                 !(joined && state.own_facts().runs_qdevice);
-    if (joined && votes && !guests) {
-        if (state.local.is_api_reload_pending) plan.steps.push_back(make_certificates());
-        // The member restores the QDevice after it has assigned the votes, and may have been interrupted.
-        if (peer.info.suspends_qdevice && !state.saved_qdevice.value_or("").empty() &&
-            (members.size() % 2 == 0 || has_lms_qdevice(*state.saved_qdevice)))
-            plan.steps.push_back(committed({Target::endpoint(peer.host), GrantVotes{wanted}}));
-        if (starts_qdevice) plan.steps.push_back(start_qdevice_if_possible());
-        return plan;
-    }
-    if (auto refused = problems_of_qdevice_join(peer, wanted, listed); !refused.empty()) {
+    const bool is_done = joined && votes;
+    if (auto refused = problems_of_qdevice_join(peer, wanted, listed);
+        !refused.empty() && (!is_done || guests)) {
         append(plan.problems, std::move(refused));
         return plan;
     }
     if (!joined) plan_admission(plan, state, peer, wanted, guests);
     // Before the votes: they tell a repeated join that this was done, and the member may need SSH
     // to this node to restore a QDevice.
-    if (!(joined && votes) || state.local.is_api_reload_pending) {
-        plan.steps.push_back(make_certificates());
-    }
-    if (wanted.votes > 0 && !(joined && votes)) {
+    if (!is_done || state.local.is_api_reload_pending) plan.steps.push_back(make_certificates());
+    // The member restores the QDevice after it has assigned the votes, and may have been interrupted.
+    const std::string saved = state.saved_qdevice.value_or("");
+    const bool restores_qdevice = peer.info.suspends_qdevice && !saved.empty() &&
+                                  (members.size() % 2 == 0 || has_lms_qdevice(saved));
+    if (is_done ? restores_qdevice : wanted.votes > 0) {
         // pvecm cannot change votes.
         const bool is_pvecm = peer.info.software == MemberSoftware::Pvecm;
         plan.steps.push_back(
