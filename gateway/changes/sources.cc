@@ -137,9 +137,14 @@ ChangeSource undo_source(const ChangeContext& context, UndoChoice choice, store:
                             "it was edited again just now; nothing was changed; check it with "
                             "cfsgate history -p");
             }
-            if (!rest) return store::plan_undo(now, edit, choice.version.has_value(), facts);
-            rest->effects.emplace_back("this finishes an undo that was interrupted");
-            return rest;
+            if (rest) {
+                rest->effects.emplace_back("this finishes an undo that was interrupted");
+                return rest;
+            }
+            auto plan = store::plan_undo(now, edit, choice.version.has_value(), facts);
+            if (plan && !choice.version)
+                store::protect_unselected_guests(edit, choice.query, *plan);
+            return plan;
         });
     };
 }

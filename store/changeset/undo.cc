@@ -260,4 +260,28 @@ Result<Plan> plan_undo(const PathListing& now, const Edit& edit, bool is_chosen,
     return UndoPlanner(now, edit).run(is_chosen, facts);
 }
 
+void protect_unselected_guests(const Edit& edit, const EditQuery& query, Plan& plan) {
+    const auto is_selected = [&](const FileEdit& file) {
+        return (is_within(file.path, query.path) || is_within(earlier_path(file), query.path)) &&
+               (!query.guest || guest_of(file.path) == query.guest);
+    };
+    const auto own = std::ranges::find_if(edit.files, is_selected);
+    for (const GuestChange& guest : plan.guests) {
+        const auto selects_guest = [&](const FileEdit& file) {
+            return parse_guest_path(file.path) && guest_of(file.path) == guest.vmid &&
+                   is_selected(file);
+        };
+        if (guest.kind != GuestChange::Kind::Deleted || !guest.has_volumes ||
+            std::ranges::any_of(edit.files, selects_guest))
+            continue;
+        std::string why =
+            "this would also delete guest " + std::to_string(guest.vmid) + ", which has disks";
+        if (own != edit.files.end()) {
+            why += "; for " + own->path + " alone: " +
+                   (own->before ? restore_command(*own) : "cfsgate rm " + shell_quote(own->path));
+        }
+        plan.refuse(PlanRefusal::Check::Storage, why);
+    }
+}
+
 }  // namespace cfsgate::store

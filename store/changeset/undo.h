@@ -4,7 +4,7 @@
 
 #include "store/base/result.h"
 #include "store/changeset/plan.h"
-#include "store/history/saves/edits.h"
+#include "store/history/saves/edit_search.h"
 
 namespace cfsgate::store {
 
@@ -14,5 +14,9 @@ namespace cfsgate::store {
 /// Errors: Invalid or Busy, with the reason and what to run instead; NotFound for purged content.
 Result<Plan> plan_undo(const PathListing& now, const Edit& edit, bool is_chosen,
                        const ClusterFacts& facts);
+
+/// Refuses the plan of an edit that `query` has found, if it deletes a guest with volumes that the
+/// query does not select. A script may have created that guest along with an unrelated change.
+void protect_unselected_guests(const Edit& edit, const EditQuery& query, Plan& plan);
 
 }  // namespace cfsgate::store

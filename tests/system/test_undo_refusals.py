@@ -81,6 +81,18 @@ def test_a_bind_mount_is_no_volume_and_a_pending_disk_is_one(host):
     host.refuses("undo", VM, check="storage")
 
 
+def test_the_undo_of_one_file_deletes_no_guest_with_disks(host):
+    host.put("datacenter.cfg", "keyboard: de\n")
+    os.makedirs(os.path.dirname(host.daemon.path(VM)), exist_ok=True)
+    script = r"""while (($path, $text) = splice @ARGV, 0, 2) {
+    open F, ">$path.tmp.$$"; print F $text; close F; rename "$path.tmp.$$", $path or die }"""
+    cfs.run("perl", "-e", script, host.daemon.path("datacenter.cfg"), "keyboard: fr\n",
+            host.daemon.path(VM), DISK, check=True)
+    said = host.refuses("undo", "datacenter.cfg", check="storage")
+    assert "also delete guest 100" in said and "cfsgate restore 'datacenter.cfg@" in said
+    assert "also delete" not in host.run("undo", "--guest", "100", "--dry-run")
+
+
 def test_history_tells_a_reused_vmid_from_a_guest_that_came_back(host):
     host.put(CONTAINER, "hostname: alice\n")
     host.put("firewall/200.fw", "alice\n")
