@@ -61,7 +61,7 @@ const ListedFiles* find_listed(const std::string& path) {
          "tty unprivileged unused usb vcpus vga virtio virtiofs vmgenid vmstate vmstatestorage "
          "watchdog delete"},
         {"*.fw", Layout::Firewall,
-         "[ in out forward group dhcp ebtables enable ipfilter log_level_forward log_level_in "
+         "[ dhcp ebtables enable ipfilter log_level_forward log_level_in "
          "log_level_out log_nf_conntrack log_ratelimit macfilter ndp nf_conntrack_allow_invalid "
          "nf_conntrack_helpers nf_conntrack_max nf_conntrack_tcp_timeout_established "
          "nf_conntrack_tcp_timeout_syn_recv nftables nosmurfs policy_forward policy_in "
@@ -143,6 +143,24 @@ bool has_key(const KeySet& keys, std::string_view key) {
     return keys.contains(key.substr(0, key.find_last_not_of("0123456789") + 1));
 }
 
+/// File systems have many names for passwords and keys.
+bool has_unknown_mount_option(std::string_view entry) {
+    static const KeySet harmless = key_set("create dir_mode file_mode gid mode size uid vers");
+    return std::ranges::any_of(split_words(entry, " \t,"), [](std::string_view word) {
+        return word.find('=') != word.npos && !harmless.contains(word.substr(0, word.rfind('=')));
+    });
+}
+
+/// Whether a type is followed by an action or a group, and then only by options with their values.
+bool has_form_of_rule(std::string_view type, const std::vector<std::string_view>& words) {
+    static const KeySet actions = key_set("ACCEPT DROP REJECT");
+    if (words.size() % 2 != 0) return false;
+    for (std::size_t i = 2; i < words.size(); i += 2) {
+        if (!words[i].starts_with('-')) return false;
+    }
+    return type == "group" || actions.contains(words[1]) || words[1].ends_with(')');
+}
+
 /// Filters the lines of one file, in order.
 struct LineFilter {
     const std::string& hash_key;
@@ -187,6 +205,8 @@ struct LineFilter {
         if (layout == Layout::Users) return filter_user_fields(text, key);
         // Somebody may have added a comment where the format has none, or in ceph.conf.
         if (text.find('#') != text.npos || text.find(" ;") != text.npos) return head + mark(text);
+        if (key.starts_with("lxc.mount") && has_unknown_mount_option(text.substr(start)))
+            return head + mark(text);
         if (key == "smbios1" || key == "map") return head + filter_items(text.substr(start));
         return std::string(text);
     }
@@ -206,7 +226,9 @@ struct LineFilter {
                    words[1].find_first_not_of("0123456789abcdefABCDEF.:/") == text.npos;
         }
         // A bar disables a rule.
-        return listed->contains(to_lower(key.substr(key.starts_with('|') ? 1 : 0)));
+        const std::string type = to_lower(key.substr(key.starts_with('|') ? 1 : 0));
+        const bool is_rule = type == "in" || type == "out" || type == "forward" || type == "group";
+        return is_rule ? has_form_of_rule(type, words) : listed->contains(type);
     }
 
     /// Of the two property strings that have free text.

@@ -16,7 +16,10 @@ TEMPLATES = {
     "nodes/n1/lxc/200.conf":
         "env: TOKEN=$\nentrypoint: /bin/app --key $\nlxc.environment: KEY=$\nlxc.init.cmd: $\n"
         "lxc.hook.mount: sh -c $\nlxc.cgroup2.devices.allow: c 10:200 rwm\n"
-        "lxc.mount.entry: //nas/a a cifs password=$\nlxc.idmap: u 0 100000 65536\n",
+        "lxc.mount.entry: //nas/a a cifs password=$\nlxc.idmap: u 0 100000 65536\n"
+        "lxc.mount.entry: 192.0.2.3:/ a ceph name=admin,secret=$ 0 0\n"
+        "lxc.mount.entry: //nas/a a cifs uid=0,password2=$ 0 0\n"
+        "lxc.mount.entry: /dev/dri dev/dri none bind,optional,create=dir\n",
     "nodes/n1/config": "#$\ndescription: $\nlocation: name=$\nwakeonlan: BC:24:11:00:00:02\n",
     "datacenter.cfg": "#$\nconsent-text: &\nhttp_proxy: http://proxy/$\nkeyboard: de\n",
     "notifications.cfg":
@@ -46,7 +49,8 @@ TEMPLATES = {
     "firewall/cluster.fw":
         "# $\n[OPTIONS]\nenable: 1\n$\n[ALIASES]\nnas 192.0.2.9\nlan 192.0.2.0/24 # $\nx $\n"
         "[IPSET blocked] # $\n!192.0.2.7\n192.0.2.8 # $\n[group web] # $\n|IN ACCEPT -p tcp\n"
-        "[RULES]\nGROUP web\nIN SSH(ACCEPT) -source +lan # $\n$\n",
+        "[RULES]\nGROUP web\nIN SSH(ACCEPT) -source +lan # $\n$\n"
+        "IN case of emergency use $\nIN an emergency $\nOUT $\n",
     "ceph.conf": "[global]\n\tmon_host = 192.0.2.1\n\trgw_keystone_admin_token = $\n; $\n\tfsid = 1 ; $\n",
     "corosync.conf.new": "# $\n",
     "storage.cfg.bak": "dir: $\n",
