@@ -120,7 +120,7 @@ int restore_from_directory(const Arguments& arguments, requests::Restore request
     const std::string directory = arguments.text(kFromSource);
     const auto wanted = follow_links_offline(arguments, request.path.value_or(""));
     const std::string path = normalized_path(wanted.value_or(""));
-    auto tree = read_plain_files(directory, path);
+    auto tree = read_plain_files(directory, path, arguments.control);
     if (!tree) return report({kFailed, "cannot restore: " + tree.error().detail});
     const bool is_copy = tree->tree.resolve("nodes") || tree->tree.resolve(kClusterIdFile);
     if (path.empty() && !is_copy && !arguments.has(kForceChange) &&

@@ -11,6 +11,8 @@
 #include <sstream>
 #include <utility>
 
+#include "clients/instance/control_client.h"
+#include "store/base/base64.h"
 #include "store/base/files.h"
 #include "store/changeset/listing.h"
 #include "store/files/file_io.h"
@@ -118,11 +120,20 @@ Result<PlainFiles> with_purged_files(PlainFiles files, const std::string& direct
 }
 
 /// No mark of the Git export may reach /etc/pve, not even in a file that a restore adds by itself.
-Status remove_marks(Entry& entry, const std::string& path, bool is_wanted, PlainFiles& files) {
+Status remove_marks(Entry& entry, const std::string& path, bool is_wanted,
+                    const std::string& control, PlainFiles& files) {
     if (entry.content.find(kHiddenSecret) == std::string::npos) return {};
     entry.content = pve::without_hidden_comments(entry.content);
     if (entry.content.find(kHiddenSecret) == std::string::npos) {
-        files.without_comments.push_back(path);
+        // If only comments differ, the live file stays. If it cannot be read, the loss is announced.
+        const std::string live =
+            decode_base64(ask(control, requests::Get{path}).decoded().data).value_or("");
+        const std::string filtered = pve::ExportFilter().apply(path, live);
+        if (!live.empty() && pve::without_hidden_comments(filtered) == entry.content) {
+            entry.content = live;
+        } else {
+            files.without_comments.push_back(path);
+        }
     } else if (is_wanted) {
         return fail(Errno::Invalid, path + ": the Git export has replaced a value with '" +
                                         std::string(kHiddenSecret) +
@@ -162,7 +173,8 @@ Result<WrittenFiles> write_plain_files(const store::MemoryTree& tree,
     return written;
 }
 
-Result<PlainFiles> read_plain_files(const std::string& directory, const std::string& wanted) {
+Result<PlainFiles> read_plain_files(const std::string& directory, const std::string& wanted,
+                                    const std::string& control) {
     if (exists(directory + "/" + kIncompleteMark)) {
         return fail(Errno::Invalid, directory + ": its checkout did not finish; check out again");
     }
@@ -182,7 +194,7 @@ Result<PlainFiles> read_plain_files(const std::string& directory, const std::str
             if (::lstat(file.c_str(), &info) != 0) return fail_posix(errno, file);
             Entry entry = CFSGATE_TRY(read_plain_entry(file, info));
             const std::string path = file.substr(directory.size() + 1);
-            CFSGATE_TRY(remove_marks(entry, path, is_within(path, wanted), files));
+            CFSGATE_TRY(remove_marks(entry, path, is_within(path, wanted), control, files));
             const InodeNumber added = add_plain_entry(tree, std::move(entry), number, name);
             if (S_ISDIR(info.st_mode)) waiting.emplace_back(file, added);
             if (tree.usage().content_bytes > limits::kTreeBytesMax ||

@@ -32,6 +32,8 @@ struct PlainFiles {
 /// Skips the virtual files and links of a copy of the mount, and `.git`. Errors: Invalid for any
 /// other link or special file, for an empty or incomplete directory, and for a file within the path
 /// `wanted` whose values are hidden; FileTooBig; system errors.
-Result<PlainFiles> read_plain_files(const std::string& directory, const std::string& wanted = "");
+/// A file that differs only in hidden comments from that of the daemon at `control` gets its content.
+Result<PlainFiles> read_plain_files(const std::string& directory, const std::string& wanted,
+                                    const std::string& control);
 
 }  // namespace cfsgate::clients

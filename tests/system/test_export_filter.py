@@ -138,6 +138,14 @@ def cloned_export(daemon, files):
     return clone
 
 
+def test_a_restore_leaves_a_file_alone_that_differs_only_in_hidden_comments(daemon):
+    files = {planted.VM: b"#why\nmemory: 512\n", "firewall/cluster.fw": b"[RULES]\nIN DROP # why\n"}
+    clone = cloned_export(daemon, files)
+    for path, content in files.items():
+        done = daemon.client("restore", "--yes", "--from", clone, path)
+        assert daemon.get(path) == content and "without the notes" not in done.stderr
+
+
 def test_an_unfinished_key_in_a_comment_costs_no_setting():
     begin = b"-----BEGIN PRIVATE KEY-----\n"
     note = b"#%s#%s\nmemory: 512\n" % (begin, KEY_BODY)
@@ -149,6 +157,7 @@ def test_an_unfinished_key_in_a_comment_costs_no_setting():
     shown = ["--export-show=*/101.conf", "--export-show=*/102.conf:comments"]
     with cfs.Daemon(node_name="n1", arguments=shown) as daemon:
         clone = cloned_export(daemon, refused | {planted.VM: note})
+        daemon.put(planted.VM, b"memory: 1024\n")
         daemon.client("restore", "--yes", "--force", "--from", clone, planted.VM)
         assert daemon.get(planted.VM) == b"memory: 512\n"
         for path, content in refused.items():
