@@ -28,7 +28,6 @@
 #include "clients/instance/control_client.h"
 #include "clients/instance/status_client.h"
 #include "clients/nfs/port_conflict.h"
-#include "clients/terminal/json_fields.h"
 #include "clients/terminal/output.h"
 #include "gateway/health/host_record.h"
 #include "store/base/base64.h"
@@ -165,10 +164,10 @@ private:
                           "running, version " + status_->version + ", mode " +
                               std::string(identifier(status_->mode))});
         if (auto conflict = check_nfs_port(inspect_nfs_port(*status_))) found_.push_back(*conflict);
-        const Answer conf = ask(arguments_.control, requests::Get{"corosync.conf"}, kAnswerTimeout);
+        const auto conf = ask(arguments_.control, requests::Get{"corosync.conf"}, kAnswerTimeout);
         if (conf.error.name == "NotFound" && cluster() != nullptr) conf_in_tree_ = "";
         if (!conf.response) return;
-        if (auto text = decode_base64(text_field(*conf.response, {"data"}))) {
+        if (auto text = decode_base64(conf.decoded().data)) {
             conf_in_tree_ = std::move(*text);
         }
     }
@@ -288,15 +287,11 @@ private:
     }
 
     void add_times(const std::string& directory, ClockState& clock) const {
-        const Answer answer = ask(arguments_.control, requests::Ls{directory}, kAnswerTimeout);
-        if (!answer.response) return;
-        for (const json& entry : list_field(*answer.response, {"entries"})) {
-            const auto time =
-                static_cast<std::uint32_t>(number_field(entry, {"mtime"}).value_or(0));
-            if (time <= clock.newest) continue;
-            clock.newest = time;
-            clock.newest_in =
-                (directory.empty() ? "" : directory + "/") + text_field(entry, {"name"});
+        const auto answer = ask(arguments_.control, requests::Ls{directory}, kAnswerTimeout);
+        for (const responses::ListedName& entry : answer.decoded().entries) {
+            if (entry.mtime <= clock.newest) continue;
+            clock.newest = entry.mtime;
+            clock.newest_in = (directory.empty() ? "" : directory + "/") + entry.name;
         }
     }
 

@@ -53,8 +53,7 @@ Preview preview_merge(const responses::Merged& merge, bool discards) {
     if (merge.previous_state)
         preview.result.push_back("saved the previous state as snapshot " + *merge.previous_state);
     if (merge.conflicts > 0) {
-        preview.result.push_back(std::to_string(merge.conflicts) +
-                                 (merge.conflicts == 1 ? " conflict" : " conflicts") +
+        preview.result.push_back(counted(merge.conflicts, "conflict") +
                                  ". To compare: cfsgate diff PATH@" + merge.snapshot +
                                  "; to choose: cfsgate merge --take PATH or --keep PATH");
     }

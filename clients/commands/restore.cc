@@ -15,7 +15,6 @@
 #include "clients/history/review.h"
 #include "clients/instance/control_client.h"
 #include "clients/instance/offline_store.h"
-#include "clients/terminal/json_fields.h"
 #include "clients/terminal/listing.h"
 #include "clients/terminal/moment.h"
 #include "store/files/file_io.h"

@@ -11,7 +11,6 @@
 
 #include "clients/cluster/node/member_ssh.h"
 #include "clients/instance/status_client.h"
-#include "clients/terminal/json_fields.h"
 #include "clients/terminal/output.h"
 #include "store/base/numbers.h"
 #include "store/base/quoting.h"

@@ -11,7 +11,6 @@
 #include "clients/history/guest_locks.h"
 #include "clients/instance/status_client.h"
 #include "clients/instance/tree_path.h"
-#include "clients/terminal/json_fields.h"
 #include "clients/terminal/listing.h"
 #include "clients/terminal/output.h"
 #include "clients/terminal/question.h"
@@ -97,8 +96,7 @@ std::string restore_result(const responses::Restored& done, const requests::Rest
         request.file ? file_label : "version " + std::to_string(position.version) + time;
     if (done.total == 0) return "nothing to restore from " + source + "; nothing was changed";
     return (done.dry_run ? "would restore " : "restored ") + source + ": " +
-           std::to_string(done.total) + (done.total == 1 ? " operation" : " operations") +
-           unchanged;
+           counted(done.total, "operation") + unchanged;
 }
 
 Preview preview_restore(const Arguments& arguments, const requests::Restore& request,

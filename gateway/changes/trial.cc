@@ -8,6 +8,7 @@
 #include "gateway/changes/file_locks.h"
 #include "gateway/changes/sources.h"
 #include "gateway/changes/trial_notices.h"
+#include "store/base/display.h"
 #include "store/files/file_io.h"
 #include "store/files/layout.h"
 #include "store/model/path.h"
@@ -31,12 +32,6 @@ std::uint64_t seconds_since_1970() { return static_cast<std::uint64_t>(std::time
 
 Status require_current_tree(const ChangeContext& context) {
     return context.require_current_tree ? context.require_current_tree() : Status();
-}
-
-std::string listed_paths(const TrialRecord& record) {
-    std::string text;
-    for (const std::string& path : record.paths) text += (text.empty() ? "" : ", ") + path;
-    return text;
 }
 
 bool is_shown(const TrialNotice& notice) {
@@ -153,7 +148,7 @@ Result<responses::Trial> Trial::begin(const std::vector<std::string>& paths,
             return fail(Errno::Busy, "cannot start a trial: " + other->failure +
                                          "; run cfsgate confirm to discard it");
         }
-        return fail(Errno::Busy, "a trial of " + listed_paths(other->record) +
+        return fail(Errno::Busy, "a trial of " + joined(other->record.paths) +
                                      " is pending; run cfsgate confirm, or wait for its rollback");
     }
     if (const Status current = require_current_tree(context_); !current) {
@@ -180,7 +175,7 @@ Result<responses::Trial> Trial::begin(const std::vector<std::string>& paths,
         return fail(written.error().code, "cannot start a trial: " + written.error().detail);
     }
     log_->info("trial started: {} will be rolled back in {} s unless confirmed",
-               listed_paths(record), seconds);
+               joined(record.paths), seconds);
     {
         const MutexLock guard(mutex_);
         pending_ = {record, std::chrono::steady_clock::now() + std::chrono::seconds(seconds)};
@@ -198,7 +193,7 @@ Result<std::string> Trial::choose_node(const std::optional<std::string>& node) c
         if (!trial.rolled_back) {
             found.push_back(trial.node);
         } else if (node || trial.node == context_.node || why.find(':') == std::string::npos) {
-            why = "no trial is pending: the one of " + listed_paths({.paths = trial.paths}) +
+            why = "no trial is pending: the one of " + joined(trial.paths) +
                   " was rolled back; to reapply your change, run cfsgate undo PATH";
         }
     }
@@ -219,7 +214,7 @@ Result<responses::Trial> Trial::end(Ending ending, const std::optional<std::stri
     responses::Trial confirmed = status().value();
     const TrialRecord record = pending().value().record;
     CFSGATE_TRY(forget(record));
-    log_->info("trial confirmed: {}", listed_paths(record));
+    log_->info("trial confirmed: {}", joined(record.paths));
     if (const Status followed = follow_notice(); !followed) {
         log_->warn("other nodes still show the trial: {}", followed.error().detail);
         confirmed.notes.push_back("warning: the other nodes do not know of this yet (" +
@@ -281,7 +276,7 @@ Status Trial::roll_back(TrialNotice& notice, bool is_own) {
     for (const store::PlanRefusal& refusal : plan.refusals)
         notice.notes.push_back("done despite a warning: " + refusal.text);
     notice.notes.insert(notice.notes.end(), plan.effects.begin(), plan.effects.end());
-    log_->warn("trial rolled back: {}", listed_paths(notice.record));
+    log_->warn("trial rolled back: {}", joined(notice.record.paths));
     for (const std::string& note : notice.notes) log_->warn("trial rollback: {}", note);
     if (notice.notes.size() > kRollbackNotesMax) {
         notice.notes.resize(kRollbackNotesMax);
@@ -304,11 +299,11 @@ Status Trial::follow_notice() {
                                           {{own->record, {}}});
             // A rollback would impose a state that has lost on the changes of the one that has won.
             log_->warn("trial cancelled, because it is not part of the cluster's state: {}",
-                       listed_paths(own->record));
+                       joined(own->record.paths));
         } else if (notice->state == NoticeState::Pending) {
             return {};
         } else {
-            log_->info("trial ended on another node: {}", listed_paths(own->record));
+            log_->info("trial ended on another node: {}", joined(own->record.paths));
         }
         CFSGATE_TRY(forget(own->record));
     }

@@ -6,7 +6,6 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <cctype>
 #include <cerrno>
 #include <cstring>
 #include <new>
@@ -16,6 +15,7 @@
 
 #include "gateway/net/listening_socket.h"
 #include "store/base/contain.h"
+#include "store/base/text.h"
 
 namespace cfsgate::gateway::http {
 namespace {
@@ -47,11 +47,8 @@ MHD_Result send_answer(MHD_Connection* connection, Answer answer) {
 
 /// `context`: a map of headers. One that is sent twice counts once.
 MHD_Result take_header(void* context, MHD_ValueKind, const char* name, const char* value) noexcept {
-    std::string key = name;
-    std::transform(key.begin(), key.end(), key.begin(),
-                   [](unsigned char letter) { return static_cast<char>(std::tolower(letter)); });
     auto& headers = *static_cast<std::map<std::string, std::string>*>(context);
-    headers.emplace(std::move(key), value == nullptr ? "" : value);
+    headers.emplace(to_lower(name), value == nullptr ? "" : value);
     return MHD_YES;
 }
 

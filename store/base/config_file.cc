@@ -211,9 +211,7 @@ std::string quote_config_value(const std::string& value) {
 }
 
 std::optional<bool> parse_boolean(std::string_view text) {
-    std::string word(text);
-    for (char& byte : word)
-        byte = static_cast<char>(std::tolower(static_cast<unsigned char>(byte)));
+    const std::string word = to_lower(text);
     if (word == "yes" || word == "on" || word == "true" || word == "1") return true;
     if (word == "no" || word == "off" || word == "false" || word == "0") return false;
     return {};

@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "store/base/display.h"
 #include "store/changeset/diff.h"
 #include "store/model/corosync_conf.h"
 #include "store/model/path.h"
@@ -28,12 +29,6 @@ namespace {
 
 using RefusedBy = PlanRefusal::Check;
 using GuestPaths = std::map<std::uint32_t, std::string>;
-
-std::string comma_list(const std::vector<std::string>& items) {
-    std::string text;
-    for (const std::string& item : items) text += (text.empty() ? "" : ", ") + item;
-    return text;
-}
 
 std::optional<pve::Guest> guest_in(const PathListing& tree, const GuestPaths& paths,
                                    std::uint32_t vmid) {
@@ -234,7 +229,7 @@ private:
         const auto refuse = [&](const std::string& action, const std::string& detail = {}) {
             plan_.refuse(RefusedBy::InUse,
                          "this would " + action + " guest " + is.id +
-                             (change.in_use.empty() ? "" : " (" + comma_list(change.in_use) + ")") +
+                             (change.in_use.empty() ? "" : " (" + joined(change.in_use) + ")") +
                              detail);
         };
         const auto overwritten_by = proposal_.trace_of(change.vmid).overwritten_by;
@@ -264,7 +259,7 @@ private:
         const bool never_had_it = activity.state == GuestActivity::State::Running &&
                                   activity.since < proposal_.hand_edit_time.value_or(0);
         if (hardware.empty() || never_had_it || running_state(change.vmid).empty()) return;
-        refuse("change " + comma_list(hardware) + " of",
+        refuse("change " + joined(hardware) + " of",
                " only in its file, which breaks live migration; stop the guest first, or use " +
                    std::string(is.is_container() ? "pct" : "qm") + " set");
     }

@@ -5,6 +5,7 @@
 #include <array>
 #include <cstddef>
 
+#include "store/base/text.h"
 #include "store/files/file_io.h"
 #include "store/files/layout.h"
 
@@ -79,22 +80,18 @@ constexpr auto kCatalog = std::to_array<CatalogEntry>({
     {"state.tmp", FileRole::Host, false},
 });
 
-bool is_catalog_number(std::string_view text) {
-    return !text.empty() && text.find_first_not_of("0123456789") == std::string_view::npos;
-}
-
 bool is_catalog_time(std::string_view text) {
     constexpr std::size_t kDateDigits = 8;
     constexpr std::size_t kTimeBytes = 15;
     if (text.size() < kTimeBytes || text[kDateDigits] != '-') return false;
     const std::string_view counter = text.substr(kTimeBytes);
-    return is_catalog_number(text.substr(0, kDateDigits)) &&
-           is_catalog_number(text.substr(kDateDigits + 1, kTimeBytes - kDateDigits - 1)) &&
-           (counter.empty() || (counter[0] == '.' && is_catalog_number(counter.substr(1))));
+    return is_digits(text.substr(0, kDateDigits)) &&
+           is_digits(text.substr(kDateDigits + 1, kTimeBytes - kDateDigits - 1)) &&
+           (counter.empty() || (counter[0] == '.' && is_digits(counter.substr(1))));
 }
 
 bool fits_placeholder(std::string_view placeholder, std::string_view text) {
-    if (placeholder == "N") return is_catalog_number(text);
+    if (placeholder == "N") return is_digits(text);
     if (placeholder == "TIME") return is_catalog_time(text);
     if (placeholder == "FILE") return is_store_file(text);
     return placeholder == "NAME" || text.size() == placeholder.size();

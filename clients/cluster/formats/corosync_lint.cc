@@ -32,10 +32,7 @@ private:
     using Kind = Misreading::Kind;
 
     static bool is_blank(char letter) { return letter == ' ' || letter == '\t'; }
-    static bool is_comment(std::string_view line) {
-        const std::size_t first = line.find_first_not_of(" \t");
-        return first != std::string_view::npos && line[first] == '#';
-    }
+    static bool is_comment(std::string_view line) { return trim(line, " \t").starts_with('#'); }
 
     void add(Kind kind, std::size_t line, std::string text, std::string remedy) {
         found_.push_back({kind, line, std::move(text), std::move(remedy)});

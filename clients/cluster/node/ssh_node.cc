@@ -13,6 +13,7 @@
 #include "store/base/base64.h"
 #include "store/base/default_paths.h"
 #include "store/base/numbers.h"
+#include "store/base/text.h"
 
 namespace cfsgate::clients {
 namespace {
@@ -29,11 +30,9 @@ constexpr std::string_view kOutputMark = "cfsgate-output:";
 class ScriptAnswer {
 public:
     explicit ScriptAnswer(const std::string& output) {
-        std::istringstream lines(output);
-        for (std::string line; std::getline(lines, line);) {
-            const std::size_t space = line.find(' ');
-            values_[line.substr(0, space)] =
-                space == std::string::npos ? "" : line.substr(space + 1);
+        for (std::string_view line : split_words(output, "\n")) {
+            const std::string name(take_until(line, ' '));
+            values_[name] = line;
         }
     }
 

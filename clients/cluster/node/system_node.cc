@@ -24,7 +24,6 @@
 #include "clients/instance/control_client.h"
 #include "clients/instance/status_client.h"
 #include "clients/terminal/cluster.h"
-#include "clients/terminal/json_fields.h"
 #include "store/base/base64.h"
 #include "store/base/files.h"
 #include "store/base/numbers.h"
@@ -175,13 +174,10 @@ public:
 
     std::map<std::string, std::uint64_t> announced_versions() override {
         std::map<std::string, std::uint64_t> versions;
-        const Answer answer =
-            ask(arguments_.control, requests::Values{.key = "totem.config_version"});
-        if (!answer.response) return versions;
-        for (const nlohmann::json& value : list_field(*answer.response, {"values"})) {
-            versions[text_field(value, {"node"})] =
-                parse_number(text_field(value, {"value"})).value_or(0);
-        }
+        const auto answer =
+            ask(arguments_.control, requests::Values{.key = "totem.config_version"}).decoded();
+        for (const responses::Value& value : answer.values)
+            versions[value.node] = parse_number(value.value).value_or(0);
         return versions;
     }
 
@@ -190,15 +186,13 @@ public:
 
     std::vector<PastConfiguration> past_configurations(std::size_t count) override {
         std::vector<PastConfiguration> versions;
-        const Answer log =
+        const auto log =
             ask(arguments_.control, requests::Log{.path = "corosync.conf", .count = count});
-        if (!log.response) return versions;
-        for (const nlohmann::json& record : list_field(*log.response, {"records"})) {
-            const std::string at = "#" + text_field(record, {"sequence"});
-            const Answer shown =
+        for (const responses::Record& record : log.decoded().records) {
+            const std::string at = "#" + std::to_string(record.sequence);
+            const auto shown =
                 ask(arguments_.control, requests::Show{.path = "corosync.conf", .at = at});
-            if (!shown.response) continue;
-            auto text = decode_base64(text_field(*shown.response, {"data"}));
+            auto text = decode_base64(shown.decoded().data.value_or(""));
             if (text && !text->empty()) versions.push_back({at, std::move(*text)});
         }
         return versions;

@@ -2,7 +2,8 @@
 #include "clients/cluster/plans/updatecerts.h"
 
 #include <algorithm>
-#include <sstream>
+
+#include "store/base/text.h"
 
 namespace cfsgate::clients {
 namespace {
@@ -87,13 +88,10 @@ bool is_node_certificate_due(const TreeKeys& there, const NodeNames& names, Mome
 
 std::string domain_in(std::string_view resolv_conf) {
     std::string domain;
-    std::istringstream lines{std::string(resolv_conf)};
-    for (std::string line; std::getline(lines, line);) {
-        std::istringstream words(line);
-        std::string keyword;
-        std::string first;
-        if (!(words >> keyword >> first) || (keyword != "search" && keyword != "domain")) continue;
-        domain = first.substr(0, first.find_last_not_of('.') + 1);
+    for (const std::string_view line : split_lines(resolv_conf)) {
+        const auto words = split_words(line);
+        if (words.size() < 2 || (words[0] != "search" && words[0] != "domain")) continue;
+        domain = words[1].substr(0, words[1].find_last_not_of('.') + 1);
     }
     return domain;
 }

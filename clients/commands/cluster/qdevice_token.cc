@@ -1,11 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 // Runs on a QNetd server, and issues a certificate as a token.
 #include <stdlib.h>  // NOLINT(modernize-deprecated-headers): mkdtemp
-#include <sys/random.h>
 #include <unistd.h>
 
 #include <algorithm>
-#include <array>
 #include <cerrno>
 #include <chrono>
 #include <cstdio>
@@ -21,8 +19,8 @@
 #include "clients/host/command_process.h"
 #include "clients/host/host_names.h"
 #include "clients/terminal/output.h"
-#include "store/base/base64.h"
 #include "store/base/files.h"
+#include "store/base/random_secret.h"
 
 namespace cfsgate::clients {
 namespace {
@@ -51,14 +49,6 @@ Result<std::string> output_of_tool(const std::vector<std::string>& words) {
                 words[0] + ": " + (done.errors.empty() ? done.output : done.errors));
 }
 
-Status write_noise(const std::string& file) {
-    std::array<char, 64> noise{};
-    if (::getrandom(noise.data(), noise.size(), 0) != static_cast<ssize_t>(noise.size())) {
-        return fail_posix(errno, "random bytes");
-    }
-    return write_file_atomically(file, {noise.data(), noise.size()}, 0600, Flush::No);
-}
-
 /// A key for the cluster, and its certificate by the witness's authority. An elliptic one: the line is half as long.
 Status make_keys(const std::string& cluster, Witness& witness) {
     std::string own = "/run/cfsgate-witness-XXXXXX";
@@ -68,7 +58,8 @@ Status make_keys(const std::string& cluster, Witness& witness) {
     if (::access((there + "/cert9.db").c_str(), F_OK) != 0) {
         CFSGATE_TRY(output_of_tool({"corosync-qnetd-certutil", "-i"}));
     }
-    CFSGATE_TRY(write_noise(folder.file("noise")));
+    const std::string noise = CFSGATE_TRY(random_secret());
+    CFSGATE_TRY(write_file_atomically(folder.file("noise"), noise, 0600, Flush::No));
     const std::string request = folder.file("request");
     const std::string keys = folder.file("keys");
     for (const std::vector<std::string>& words : std::vector<std::vector<std::string>>{
