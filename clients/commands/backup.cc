@@ -6,7 +6,6 @@
 
 #include "clients/commands/backup_file.h"
 #include "clients/commands/command_table.h"
-#include "clients/terminal/listing.h"
 #include "clients/terminal/output.h"
 #include "clients/terminal/progress.h"
 #include "store/model/digest.h"

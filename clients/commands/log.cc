@@ -11,7 +11,6 @@
 #include "clients/instance/known_path.h"
 #include "clients/instance/tree_path.h"
 #include "clients/terminal/change.h"
-#include "clients/terminal/listing.h"
 #include "clients/terminal/output.h"
 #include "clients/terminal/table.h"
 

@@ -12,7 +12,6 @@
 #include "clients/commands/recover_host_files.h"
 #include "clients/host/host_names.h"
 #include "clients/instance/offline_store.h"
-#include "clients/terminal/listing.h"
 #include "clients/terminal/output.h"
 #include "store/base/directories.h"
 #include "store/base/files.h"

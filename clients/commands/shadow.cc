@@ -13,7 +13,6 @@
 #include "clients/commands/command_table.h"
 #include "clients/host/command_process.h"
 #include "clients/instance/status_client.h"
-#include "clients/terminal/listing.h"
 #include "clients/terminal/output.h"
 #include "clients/terminal/status.h"
 #include "store/base/files.h"

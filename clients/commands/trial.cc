@@ -2,7 +2,6 @@
 #include "clients/commands/command_table.h"
 #include "clients/instance/control_client.h"
 #include "clients/instance/tree_path.h"
-#include "clients/terminal/listing.h"
 #include "clients/terminal/moment.h"
 #include "clients/terminal/output.h"
 #include "gateway/api/responses.h"

@@ -14,7 +14,6 @@
 #include "clients/instance/control_client.h"
 #include "clients/instance/tree_path.h"
 #include "clients/terminal/change.h"
-#include "clients/terminal/listing.h"
 #include "clients/terminal/output.h"
 #include "store/base/files.h"
 

@@ -5,7 +5,6 @@
 
 #include "clients/terminal/change.h"
 #include "clients/terminal/diff.h"
-#include "clients/terminal/listing.h"
 #include "clients/terminal/output.h"
 #include "store/base/base64.h"
 

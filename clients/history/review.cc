@@ -11,7 +11,6 @@
 #include "clients/history/guest_locks.h"
 #include "clients/instance/status_client.h"
 #include "clients/instance/tree_path.h"
-#include "clients/terminal/listing.h"
 #include "clients/terminal/output.h"
 #include "clients/terminal/question.h"
 #include "store/base/numbers.h"

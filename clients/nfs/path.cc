@@ -2,9 +2,8 @@
 #include "clients/nfs/path.h"
 
 #include <algorithm>
-#include <array>
-#include <cstdio>
 
+#include "store/base/text.h"
 #include "store/model/limits.h"
 #include "store/model/path.h"
 
@@ -58,14 +57,13 @@ std::string inside_export(const std::string& operand, const std::string& export_
 }
 
 std::string temporary_path(const std::string& path, std::uint32_t number) {
-    std::array<char, 16> suffix{};
-    const int length = std::snprintf(suffix.data(), suffix.size(), ".tmp.%08x", number);
+    const std::string suffix = ".tmp." + hex_digits(number, 8);
     const std::size_t end = path.find_last_not_of('/');
     const std::string whole = path.substr(0, end == std::string::npos ? 0 : end + 1);
     const std::size_t slash = whole.rfind('/');
     const std::size_t name = slash == std::string::npos ? 0 : slash + 1;
-    const std::size_t kept = limits::kNameBytesMax - static_cast<std::size_t>(length);
-    return whole.substr(0, name) + whole.substr(name, kept) + suffix.data();
+    const std::size_t kept = limits::kNameBytesMax - suffix.size();
+    return whole.substr(0, name) + whole.substr(name, kept) + suffix;
 }
 
 }  // namespace cfsgate::clients

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "clients/terminal/cluster.h"
 
-#include "clients/terminal/listing.h"
 #include "clients/terminal/output.h"
 #include "clients/terminal/table.h"
 

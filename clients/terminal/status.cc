@@ -4,7 +4,6 @@
 #include <algorithm>
 
 #include "clients/terminal/cluster.h"
-#include "clients/terminal/listing.h"
 #include "clients/terminal/output.h"
 #include "clients/terminal/table.h"
 #include "store/history/undo_command.h"

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "gateway/daemon/instance.h"
 
-#include <charconv>
 #include <filesystem>
 #include <sstream>
 #include <string_view>
@@ -9,6 +8,7 @@
 #include "store/base/config_file.h"
 #include "store/base/files.h"
 #include "store/base/instance_file.h"
+#include "store/base/numbers.h"
 
 namespace cfsgate::gateway::daemon {
 namespace {
@@ -23,9 +23,7 @@ std::string nfs_env_path(const Options& options) {
 /// The port after `prefix`, if `line` has one.
 std::optional<std::uint16_t> port_after(std::string_view prefix, std::string_view line) {
     if (!line.starts_with(prefix)) return std::nullopt;
-    std::uint16_t port = 0;
-    const auto read = std::from_chars(line.data() + prefix.size(), line.data() + line.size(), port);
-    return read.ec == std::errc() ? std::optional(port) : std::nullopt;
+    return leading_number<std::uint16_t>(line.substr(prefix.size()));
 }
 
 }  // namespace

@@ -6,7 +6,6 @@
 
 #include <algorithm>
 
-#include "store/base/crc32c.h"
 #include "store/model/limits.h"
 #include "store/model/path.h"
 

@@ -29,10 +29,6 @@ Result<std::string> new_content() {
     return make_cluster_id(random);
 }
 
-bool has(const std::vector<NodeId>& nodes, NodeId node) {
-    return std::find(nodes.begin(), nodes.end(), node) != nodes.end();
-}
-
 }  // namespace
 
 Result<ClusterIdState> look_at_cluster_id(const store::Store& store) {
@@ -70,11 +66,12 @@ Status provide_cluster_id(store::Store& store, std::uint32_t now) {
 bool is_turn_to_make_cluster_id(const ClusterView& view) {
     if (!view.quorate || view.configured.empty() || view.group.empty()) return false;
     if (*std::min_element(view.group.begin(), view.group.end()) != view.self) return false;
-    const auto there = std::count_if(view.configured.begin(), view.configured.end(),
-                                     [&](NodeId node) { return has(view.ring, node); });
+    const auto there =
+        std::count_if(view.configured.begin(), view.configured.end(),
+                      [&](NodeId node) { return std::ranges::count(view.ring, node) > 0; });
     if (2 * static_cast<std::size_t>(there) <= view.configured.size()) return false;
     return std::all_of(view.ring.begin(), view.ring.end(),
-                       [&](NodeId node) { return has(view.group, node); });
+                       [&](NodeId node) { return std::ranges::count(view.group, node) > 0; });
 }
 
 ClusterIdMaker::ClusterIdMaker(const store::Store& store, replication::Sequencer& sequencer,

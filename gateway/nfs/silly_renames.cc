@@ -4,9 +4,9 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <charconv>
 #include <utility>
 
+#include "store/base/numbers.h"
 #include "store/model/path.h"
 
 namespace cfsgate::gateway::nfs {
@@ -28,10 +28,7 @@ std::optional<FileId> file_of_silly_name(std::string_view name) {
         name.find_first_not_of("0123456789abcdef") != std::string_view::npos) {
         return {};
     }
-    std::uint64_t id = 0;
-    name.remove_suffix(kCounterDigits);
-    std::from_chars(name.data(), name.data() + name.size(), id, 16);
-    return FileId(id);
+    return FileId(parse_number(name.substr(0, kIdDigits), 16).value_or(0));
 }
 
 Result<bool> SillyRenames::is_being_saved(const Caller& caller, const std::string& client,

@@ -8,6 +8,7 @@
 #include <openssl/evp.h>
 
 #include "store/base/check.h"
+#include "store/base/text.h"
 
 namespace cfsgate {
 namespace {
@@ -130,13 +131,9 @@ void add_to_tree_checksum(Sha256& sum, const Inode& inode, std::string_view cont
 }
 
 std::string to_hex(const Digest& digest) {
-    constexpr std::string_view kDigits = "0123456789abcdef";
     std::string text;
     text.reserve(2 * digest.size());
-    for (const unsigned char byte : digest) {
-        text.push_back(kDigits[byte >> 4]);
-        text.push_back(kDigits[byte & 0xf]);
-    }
+    for (const unsigned char byte : digest) text += hex_digits(byte, 2);
     return text;
 }
 

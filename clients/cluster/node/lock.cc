@@ -22,7 +22,6 @@
 
 #include "clients/cluster/node/interruption.h"
 #include "clients/instance/control_client.h"
-#include "clients/terminal/listing.h"
 #include "clients/terminal/output.h"
 #include "store/base/directories.h"
 #include "store/base/numbers.h"

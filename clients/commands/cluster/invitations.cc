@@ -5,7 +5,6 @@
 #include "clients/cluster/node/invitation_files.h"
 #include "clients/commands/cluster/run.h"
 #include "clients/commands/command_table.h"
-#include "clients/terminal/listing.h"
 #include "clients/terminal/output.h"
 #include "clients/terminal/table.h"
 
