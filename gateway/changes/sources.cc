@@ -143,7 +143,8 @@ ChangeSource undo_source(const ChangeContext& context, UndoChoice choice, store:
             }
             auto plan = store::plan_undo(now, edit, choice.version.has_value(), facts);
             if (plan && !choice.version)
-                store::protect_unselected_guests(edit, choice.query, *plan);
+                store::protect_unselected_guests(edit, choice.query.path, choice.query.guest,
+                                                 *plan);
             return plan;
         });
     };

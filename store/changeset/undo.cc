@@ -260,10 +260,11 @@ Result<Plan> plan_undo(const PathListing& now, const Edit& edit, bool is_chosen,
     return UndoPlanner(now, edit).run(is_chosen, facts);
 }
 
-void protect_unselected_guests(const Edit& edit, const EditQuery& query, Plan& plan) {
+void protect_unselected_guests(const Edit& edit, const std::string& path,
+                               std::optional<std::uint32_t> vmid, Plan& plan) {
     const auto is_selected = [&](const FileEdit& file) {
-        return (is_within(file.path, query.path) || is_within(earlier_path(file), query.path)) &&
-               (!query.guest || guest_of(file.path) == query.guest);
+        return (is_within(file.path, path) || is_within(earlier_path(file), path)) &&
+               (!vmid || guest_of(file.path) == vmid);
     };
     const auto own = std::ranges::find_if(edit.files, is_selected);
     for (const GuestChange& guest : plan.guests) {

@@ -4,7 +4,7 @@
 
 #include "store/base/result.h"
 #include "store/changeset/plan.h"
-#include "store/history/saves/edit_search.h"
+#include "store/history/saves/edits.h"
 
 namespace cfsgate::store {
 
@@ -15,8 +15,9 @@ namespace cfsgate::store {
 Result<Plan> plan_undo(const PathListing& now, const Edit& edit, bool is_chosen,
                        const ClusterFacts& facts);
 
-/// Refuses the plan of an edit that `query` has found, if it deletes a guest with volumes that the
-/// query does not select. A script may have created that guest along with an unrelated change.
-void protect_unselected_guests(const Edit& edit, const EditQuery& query, Plan& plan);
+/// Refuses the plan of an edit that was found by `path` and `vmid`, if it deletes a guest with
+/// volumes that those do not select. A script may have created it along with another change.
+void protect_unselected_guests(const Edit& edit, const std::string& path,
+                               std::optional<std::uint32_t> vmid, Plan& plan);
 
 }  // namespace cfsgate::store
