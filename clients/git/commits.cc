@@ -4,7 +4,6 @@
 #include <algorithm>
 #include <cctype>
 #include <ctime>
-#include <sstream>
 
 #include "clients/git/repository.h"
 #include "clients/terminal/change.h"
@@ -12,6 +11,7 @@
 #include "store/base/fnv1a.h"
 #include "store/base/numbers.h"
 #include "store/base/quoting.h"
+#include "store/base/text.h"
 #include "store/model/embedded_secrets.h"
 #include "store/model/path.h"
 #include "store/model/path_rules.h"
@@ -135,14 +135,13 @@ Result<ExportPosition> read_position(std::string_view tip) {
     while (tip.ends_with('\n')) tip.remove_suffix(1);
     const std::string_view line = tip.substr(tip.rfind('\n') + 1);
     if (!tip.starts_with(kCommitter) || !line.starts_with(kPositionTrailer)) return foreign();
-    std::istringstream words{std::string(line.substr(kPositionTrailer.size()))};
     std::vector<std::uint64_t> numbers;
-    for (std::string word; words >> word;) {
+    for (const std::string_view word : split_words(line.substr(kPositionTrailer.size()))) {
         const auto number = parse_number(word);
         if (!number) return foreign();
         if (numbers.empty() && *number != 1 && *number != kPositionFormat)
             return fail(Errno::NotSupported,
-                        "it has format " + word + ", which needs a newer cfsgate");
+                        "it has format " + std::string(word) + ", which needs a newer cfsgate");
         numbers.push_back(*number);
     }
     if (numbers.size() < 5) return foreign();

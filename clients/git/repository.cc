@@ -8,10 +8,10 @@
 #include <algorithm>
 #include <cerrno>
 #include <chrono>
-#include <sstream>
 
 #include "store/base/directories.h"
 #include "store/base/files.h"
+#include "store/base/text.h"
 #include "store/files/file_io.h"
 
 namespace cfsgate::clients::git {
@@ -24,9 +24,8 @@ constexpr std::chrono::seconds kPushTimeout{600};
 
 std::vector<std::string> lines_of(const std::string& text) {
     std::vector<std::string> lines;
-    std::istringstream stream(text);
-    for (std::string line; std::getline(stream, line);) {
-        if (!line.empty() && !line.starts_with("hint:")) lines.push_back(line);
+    for (const std::string_view line : split_words(text, "\n")) {
+        if (!line.starts_with("hint:")) lines.emplace_back(line);
     }
     return lines;
 }

@@ -12,7 +12,6 @@
 #include "clients/host/command_process.h"
 #include "clients/instance/status_client.h"
 #include "clients/terminal/listing.h"
-#include "store/base/numbers.h"
 
 namespace cfsgate::clients {
 namespace {

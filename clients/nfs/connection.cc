@@ -2,7 +2,6 @@
 #include "clients/nfs/connection.h"
 
 #include <algorithm>
-#include <array>
 #include <chrono>
 #include <cstring>
 #include <deque>

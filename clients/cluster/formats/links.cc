@@ -6,6 +6,7 @@
 
 #include "clients/host/host_names.h"
 #include "store/base/numbers.h"
+#include "store/base/text.h"
 
 namespace cfsgate::clients {
 namespace {
@@ -37,8 +38,7 @@ Result<unsigned> priority_of(std::string_view text) {
 Result<Link> read_link(std::string_view text) {
     Link link;
     while (!text.empty()) {
-        std::string_view part = text.substr(0, text.find(','));
-        text.remove_prefix(std::min(part.size() + 1, text.size()));
+        std::string_view part = take_until(text, ',');
         constexpr std::string_view kAddress = "address=";
         constexpr std::string_view kPriority = "priority=";
         if (part.starts_with(kPriority)) {
