@@ -81,6 +81,14 @@ Plan plan_edit(const ClusterState& state, const std::string& text) {
     for (const Misreading& misreading : new_misreadings(*state.configuration, text)) {
         plan.problems.push_back(to_edit_problem(misreading));
     }
+    const auto listed = members_in(text);
+    for (const ListedNode& member : state.members()) {
+        if (config_version_of(text).value_or(stored) >= stored || !state.is_online(member.name) ||
+            std::ranges::count(listed, member.id, &ListedNode::id) > 0)
+            continue;
+        plan.problems.push_back({"", "the file is outdated, and would expel " + member.name,
+                                 "repeat your change on the current corosync.conf"});
+    }
     plan.warnings = reload_warnings(*state.configuration, text);
     for (const Misreading& misreading : find_misreadings(text)) {
         plan.warnings.push_back(located_text(misreading));

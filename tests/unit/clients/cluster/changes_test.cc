@@ -256,6 +256,16 @@ TEST(PlanEdit, RejectsMisreadTextAndWarnsOfConsequences) {
               Texts{"this change disables encryption and authentication in corosync"});
 }
 
+TEST(PlanEdit, RefusesAnOutdatedFileThatLacksAnOnlineMember) {
+    const auto host = member(recorded("after-addnode.conf"));
+    ASSERT_TRUE(host.is_online("node2"));
+    const std::string without = without_member(*host.configuration, "node2").value();
+    const Plan plan = plan_edit(host, with_config_version(without, 1).value());
+    EXPECT_EQ(std::ranges::count(plan.problems, "the file is outdated, and would expel node2",
+                                 &Problem::text),
+              1);
+}
+
 TEST(PlanEdit, GivesTheTextANewVersion) {
     const ClusterState host = member(recorded("after-addnode.conf"));
     EXPECT_TRUE(steps(plan_edit(host, *host.configuration)).empty());
