@@ -75,6 +75,22 @@ def test_remove_waits_for_the_lock_of_ha(node):
     assert read(node, files)["ha/groups.cfg"] == "group: g\n\tnodes n1\n"
 
 
+def test_remove_keeps_a_guest_that_arrives_meanwhile(node):
+    write(node, {"ha/groups.cfg": "group: g\n\tnodes n1,gone\n", "nodes/gone/config": ""})
+    guest = {"nodes/gone/qemu-server/400.conf": "memory: 1\n"}
+    lock = node.tree + "/priv/lock/domain-ha"
+    os.makedirs(lock)
+
+    def arrive(_):
+        write(node, guest)
+        os.rmdir(lock)
+
+    printed = machines.run_with(node, arrive, "ha/groups.cfg", "cluster", "remove", "gone",
+                                "--keep-keys")
+    assert "a guest has been moved to gone" in printed
+    assert read(node, guest) == guest
+
+
 def test_recover_moves_the_guests_that_can_run_here(node):
     moved = {500: "scsi0: san:a", 501: "scsi0: san:a\nunused0: tank:b", 502: "scsi0: tank:a"}
     left = {510: "scsi0: tank:a", 511: "scsi0: /dev/sdb", 512: "hostpci0: 0000:01:00.0",

@@ -228,6 +228,7 @@ struct MoveTreeDirectory {
 /// Deletes a directory recursively.
 struct RemoveTreeDirectory {
     std::string path;
+    std::string guestless_node = {};  ///< fails if this node has a guest by then
 };
 /// Succeeds if a snapshot of this name exists.
 struct KeepSnapshot {

@@ -73,6 +73,9 @@ Status TreeActions::operator()(const MoveTreeDirectory& move) const {
 }
 
 Status TreeActions::operator()(const RemoveTreeDirectory& remove) const {
+    const std::string& node = remove.guestless_node;
+    if (!node.empty() && !CFSGATE_TRY(look_at_guests(tree_, node)).empty())
+        return fail(Errno::Busy, "a guest has been moved to " + node + " meanwhile");
     return tree_.remove_all(remove.path);
 }
 

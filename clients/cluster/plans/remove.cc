@@ -164,7 +164,9 @@ Plan plan_remove(const ClusterState& state, const std::vector<std::string>& node
     }
     // Last, because they show a later call that this one was interrupted.
     for (const std::string& node : traces.directories) {
-        plan.steps.push_back({RemoveTreeDirectory{"nodes/" + node}, {}, true});
+        const bool has_guests = traces.guests.contains(node) && !traces.guests.at(node).empty();
+        plan.steps.push_back(
+            committed(RemoveTreeDirectory{"nodes/" + node, has_guests ? "" : node}));
     }
     restore_qdevice(after, plan);
     return plan;
