@@ -261,16 +261,17 @@ flush_row("A program on this host calls fsync on a heartbeat",
 
 
 def read_after(interface, directory, interrupt):
-    """Whether an open file is still readable afterwards, and whether a deleted one is."""
+    """Whether an open file is still readable afterwards, a deleted one, and a replaced one."""
     mounted = Mounted(directory)
     mounted.daemon.keep_descriptors()
     with mounted, contextlib.ExitStack() as stack:
-        paths = [f"{mounted.mounts[interface]}/{name}" for name in ("f", "deleted")]
+        paths = [f"{mounted.mounts[interface]}/{name}" for name in ("f", "deleted", "replaced")]
         files = [stack.enter_context(opened(path, os.O_RDONLY | os.O_DIRECT)) for path in paths]
         os.unlink(paths[1])
+        cfs.replace(paths[2], b"new")
         interrupt(mounted.daemon)
-        return {(True, True): "Open files stay usable", (False, False): "Open files fail",
-                (True, False): "Only deleted open files fail"}[
+        return {(True, True, True): "Open files stay usable", (False, False, False): "Open files fail",
+                (True, False, False): "Only deleted or replaced open files fail"}[
                     tuple(cfs.errno_of(read_old, file) == 0 for file in files)]
 
 
