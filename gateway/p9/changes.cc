@@ -23,9 +23,10 @@ Order order_of(const ServedAsPtr& as, FileSystem::Done<ChangeEffect> done) {
             .waits = Waits::Limited};
 }
 
-/// The answer has no content.
-FileSystem::Done<ChangeEffect> answer_plainly(const OutcomePtr& outcome) {
-    return [outcome](const Result<ChangeEffect>& effect) {
+/// The answer has no content. `finish` gives it if a success also changes the session.
+FileSystem::Done<ChangeEffect> answer_plainly(const OutcomePtr& outcome, Finish finish = {}) {
+    return [outcome, finish = std::move(finish)](const Result<ChangeEffect>& effect) {
+        if (effect && finish) return outcome->give(finish);
         outcome->give(effect ? Reply() : refusal(effect.error()));
     };
 }
@@ -96,7 +97,7 @@ Answer do_lcreate(Session& session, const Message& request, ByteReader& in) {
     CreateMode mode;
     mode.exclusive = (flags & kOpenExclusive) != 0;
     mode.open = OpenMode{.read = access != kOpenWriteOnly, .write = access != 0};
-    const auto finish = [number, flags](Session& self, const ChangeEffect& effect) {
+    const auto finish = [number, flags, name](Session& self, const ChangeEffect& effect) {
         Fid* fid = self.find(number);
         if (fid == nullptr || fid->opened) return refusal(EBADF);
         auto opened = std::make_shared<Opened>();
@@ -106,14 +107,14 @@ Answer do_lcreate(Session& session, const Message& request, ByteReader& in) {
         const bool cuts = (flags & kOpenTruncate) != 0 && effect.entry->size > 0;
         if (cuts && effect.file->mode().write) self.hold_cut(opened);
         fid->id = effect.entry->id;
-        self.open(*fid, std::move(opened));
+        self.open(*fid, std::move(opened), "/" + name);
         ByteWriter out;
         put_qid(out, *effect.entry);
         out.put(std::uint32_t{0});
         return Reply{out.take(), {}, 0};
     };
-    const auto start = [&files = session.files(), as = directory->user->as, parent = directory->id,
-                        name, mode, finish](const OutcomePtr& outcome) {
+    const auto start = [=, &files = session.files(), as = directory->user->as,
+                        parent = session.named(*directory)](const OutcomePtr& outcome) {
         const auto done = [&files, outcome, finish](const Result<ChangeEffect>& effect) {
             if (!effect) return outcome->give(refusal(effect.error()));
             Finish opened = [finish, effect = *effect](Session& self) {
@@ -285,6 +286,8 @@ Answer do_setattr(Session& session, const Message& request, ByteReader& in) {
     } else {
         return Reply();
     }
+    // This may be truncate(2) of the name or futimens(2) of a descriptor, so neither file is safe to change.
+    if (!fid->opened && session.named(*fid) != fid->id) return refusal(ESTALE);
     const auto start = [&files = session.files(), as = fid->user->as, id = fid->id,
                         wanted](const OutcomePtr& outcome) {
         files.set_attributes(order_of(as, answer_plainly(outcome)), id, wanted);
@@ -301,8 +304,8 @@ Answer do_mkdir(Session& session, const Message& request, ByteReader& in) {
     in.take_bytes(8);  // mode and group follow from the path
     if (!in.finish("Tmkdir")) return malformed(session);
     if (directory == nullptr) return refusal(EBADF);
-    return session.change(request, [&files = session.files(), as = directory->user->as,
-                                    parent = directory->id, name](const OutcomePtr& outcome) {
+    return session.change(request, [=, &files = session.files(), as = directory->user->as,
+                                    parent = session.named(*directory)](const OutcomePtr& outcome) {
         files.make_directory(order_of(as, answer_qid(outcome)), parent, name);
     });
 }
@@ -316,8 +319,8 @@ Answer do_mknod(Session& session, const Message& request, ByteReader& in) {
     if (!in.finish("Tmknod")) return malformed(session);
     if (directory == nullptr) return refusal(EBADF);
     if (!S_ISREG(mode) && (mode & S_IFMT) != 0) return refusal(EPERM);
-    return session.change(request, [&files = session.files(), as = directory->user->as,
-                                    parent = directory->id, name](const OutcomePtr& outcome) {
+    return session.change(request, [=, &files = session.files(), as = directory->user->as,
+                                    parent = session.named(*directory)](const OutcomePtr& outcome) {
         files.create(order_of(as, answer_qid(outcome)), parent, name, {.exclusive = true});
     });
 }
@@ -326,18 +329,20 @@ namespace {
 
 Answer remove_entry(Session& session, const Message& request, const ServedAsPtr& as, FileId parent,
                     const std::string& name, FileKind kind) {
-    return session.change(
-        request, [&files = session.files(), as, parent, name, kind](const OutcomePtr& outcome) {
-            files.remove(order_of(as, answer_plainly(outcome)), parent, name, kind);
-        });
+    return session.change(request, [=, &files = session.files()](const OutcomePtr& outcome) {
+        files.remove(order_of(as, answer_plainly(outcome)), parent, name, kind);
+    });
 }
 
-Answer rename_entry(Session& session, const Message& request, const ServedAsPtr& as, FileId parent,
-                    const std::string& name, FileId new_parent, const std::string& new_name) {
-    return session.change(request, [&files = session.files(), as, parent, name, new_parent,
-                                    new_name](const OutcomePtr& outcome) {
-        files.rename(order_of(as, answer_plainly(outcome)), parent, name, new_parent, new_name);
-    });
+Answer rename_entry(Session& session, const Message& request, const Fid& from,
+                    const std::string& name, const Fid& to, const std::string& new_name) {
+    const Finish follow = [path = from.path + "/" + name, new_path = to.path + "/" + new_name](
+                              Session& self) { return self.follow_rename(path, new_path); };
+    const auto start = [=, &files = session.files(), parent = session.named(from),
+                        into = session.named(to), as = from.user->as](const OutcomePtr& outcome) {
+        files.rename(order_of(as, answer_plainly(outcome, follow)), parent, name, into, new_name);
+    };
+    return session.change(request, start);
 }
 
 }  // namespace
@@ -349,7 +354,7 @@ Answer do_unlinkat(Session& session, const Message& request, ByteReader& in) {
     if (!in.finish("Tunlinkat")) return malformed(session);
     if (directory == nullptr) return refusal(EBADF);
     const bool is_directory = (flags & kRemoveDirectory) != 0;
-    return remove_entry(session, request, directory->user->as, directory->id, name,
+    return remove_entry(session, request, directory->user->as, session.named(*directory), name,
                         is_directory ? FileKind::Directory : FileKind::File);
 }
 
@@ -364,9 +369,9 @@ Answer do_remove(Session& session, const Message& request, ByteReader& in) {
         if (fid->opened->cut) session.publish_cut(fid->opened);
         release_locks(session.files(), *fid->opened);
     }
-    const auto attributes = session.files().attributes(fid->caller(), fid->id);
+    const auto attributes = session.files().attributes(fid->caller(), session.named(*fid));
     if (!attributes) return refusal(attributes.error());
-    const auto place = session.files().place_of(fid->caller(), fid->id);
+    const auto place = session.files().place_of(fid->caller(), attributes->id);
     if (!place) return refusal(place.error());
     return remove_entry(session, request, fid->user->as, place->directory.id, place->name,
                         attributes->kind);
@@ -379,7 +384,7 @@ Answer do_renameat(Session& session, const Message& request, ByteReader& in) {
     const std::string new_name(take_text(in));
     if (!in.finish("Trenameat")) return malformed(session);
     if (from == nullptr || to == nullptr) return refusal(EBADF);
-    return rename_entry(session, request, from->user->as, from->id, name, to->id, new_name);
+    return rename_entry(session, request, *from, name, *to, new_name);
 }
 
 Answer do_rename(Session& session, const Message& request, ByteReader& in) {
@@ -388,10 +393,9 @@ Answer do_rename(Session& session, const Message& request, ByteReader& in) {
     const std::string new_name(take_text(in));
     if (!in.finish("Trename")) return malformed(session);
     if (fid == nullptr || to == nullptr) return refusal(EBADF);
-    const auto place = session.files().place_of(fid->caller(), fid->id);
-    if (!place) return refusal(place.error());
-    return rename_entry(session, request, fid->user->as, place->directory.id, place->name, to->id,
-                        new_name);
+    const std::size_t slash = fid->path.rfind('/');
+    const Fid from{.user = fid->user, .id = fid->id, .path = fid->path.substr(0, slash)};
+    return rename_entry(session, request, from, fid->path.substr(slash + 1), *to, new_name);
 }
 
 }  // namespace cfsgate::gateway::p9

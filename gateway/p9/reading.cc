@@ -5,8 +5,8 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <utility>
 
-#include "gateway/file_system/removed_files.h"
 #include "gateway/p9/operations.h"
 #include "gateway/p9/truncation.h"
 #include "store/model/limits.h"
@@ -102,14 +102,16 @@ Answer do_walk(Session& session, const Message&, ByteReader& in) {
         (in_place ? from->opened != nullptr : session.find(to_number) != nullptr)) {
         return refusal(EBADF);
     }
-    Fid to{.user = from->user, .id = from->id, .opened = {}, .source = from_number};
+    Fid to{.user = from->user, .id = from->id, .source = from_number, .path = from->path};
     ByteWriter qids;
     std::uint16_t found = 0;
     for (const std::string& name : names) {
-        const auto next = step(session, to.caller(), to.id, name);
+        const auto next = step(session, to.caller(), session.named(to), name);
         if (!next && found == 0) return refusal(next.error());
         if (!next) break;
         to.id = next->id;
+        if (name == "..") to.path = to.path.substr(0, to.path.rfind('/'));
+        if (name != ".." && name != ".") to.path += "/" + name;
         put_qid(qids, *next);
         ++found;
     }
@@ -193,11 +195,7 @@ Answer do_lopen(Session& session, const Message&, ByteReader& in) {
     const OpenMode mode{.read = access != kOpenWriteOnly, .write = access != 0};
     if (access == kOpenAccess) return refusal(EINVAL);
     // While a file is open, Linux never looks its name up again, but clones the old file's fid.
-    const FileId named = fid->id;
-    if (const auto live = session.files().attributes(fid->caller(), named);
-        !live && live.error().code == Errno::StaleHandle) {
-        fid->id = RemovedFiles(session.files()).successor_of(named).value_or(named);
-    }
+    const FileId walked = std::exchange(fid->id, session.named(*fid));
     const auto attributes = attributes_of(session, *fid);
     if (!attributes) return refusal(attributes.error());
     if (attributes->kind == FileKind::Symlink) return refusal(ELOOP);
@@ -211,8 +209,8 @@ Answer do_lopen(Session& session, const Message&, ByteReader& in) {
     }
     session.open(*fid, std::move(*opened));
     // Linux also asks the old fid for the size, which must be that of the content that it now reads.
-    Fid* const source = fid->id != named ? session.find(fid->source) : nullptr;
-    if (source != nullptr && source->id == named) source->successor = fid->id;
+    Fid* const source = session.find(fid->source);
+    if (source != nullptr && source->id == walked) source->successor = fid->id;
     ByteWriter out;
     put_qid(out, *attributes);
     out.put(std::uint32_t{0});  // as much at once as fits into a message

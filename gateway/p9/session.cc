@@ -20,7 +20,7 @@ constexpr std::size_t kFidsMax = 1U << 19;
 constexpr std::size_t kFidsKeptForRoot = 65536;
 constexpr std::size_t kUsersMax = 16384;
 /// The memory that each takes, about.
-constexpr std::size_t kFidBytes = 96;
+constexpr std::size_t kFidBytes = 128;
 constexpr std::size_t kOpenedBytes = 512;
 constexpr std::size_t kLockOwnerBytes = 192;
 constexpr std::size_t kUserBytes = 1024;
@@ -66,6 +66,13 @@ std::size_t read_bytes(const Message& message, std::uint32_t size_max) {
     ByteReader in(message.body);
     in.take_bytes(4 + 8);
     return std::min(in.take<std::uint32_t>(), size_max);
+}
+
+/// Root's own and the kernel's client need none.
+bool needs_groups(const AnyPeer& peer, const Claim& claim) {
+    if (!claim.given || claim.uid != 0) return claim.given;
+    const auto* const local = std::get_if<LocalPeer>(&peer);
+    return local != nullptr && !local->reserved_port;
 }
 
 }  // namespace
@@ -135,8 +142,6 @@ Session::Session(SessionHost& host, Client client, ByteQueue& out)
       client_(std::move(client)),
       out_(out),
       lock_client_("9p " + std::to_string(client_.id)) {}
-
-Session::~Session() = default;
 
 void Session::end() {
     for (const auto& [number, fid] : fids_) {
@@ -362,7 +367,7 @@ Fid* Session::find(std::uint32_t number) {
 bool Session::add(std::uint32_t number, Fid fid) {
     const std::size_t kept = fid.caller().uid == 0 ? 0 : kFidsKeptForRoot;
     if (fids_.size() >= kFidsMax - kept) return false;
-    fid_bytes_ += kFidBytes + memory_of(fid.opened);
+    fid_bytes_ += kFidBytes + fid.path.size() + memory_of(fid.opened);
     fids_.emplace(number, std::move(fid));
     return true;
 }
@@ -372,14 +377,30 @@ std::optional<Fid> Session::remove(std::uint32_t number) {
     if (found == fids_.end()) return {};
     Fid fid = std::move(found->second);
     if (fid.opened) fid.opened->closed = true;
-    fid_bytes_ -= kFidBytes + memory_of(fid.opened);
+    fid_bytes_ -= kFidBytes + fid.path.size() + memory_of(fid.opened);
     fids_.erase(found);
     return fid;
 }
 
-void Session::open(Fid& fid, OpenedPtr opened) {
-    fid_bytes_ += memory_of(opened);
+void Session::open(Fid& fid, OpenedPtr opened, std::string_view created) {
+    fid_bytes_ += memory_of(opened) + created.size();
     fid.opened = std::move(opened);
+    fid.path += created;
+}
+
+FileId Session::named(const Fid& fid) {
+    // No entry has the highest ID, so every use of it fails as for a deleted entry.
+    const FileId missing = files().attributes(fid.caller(), fid.id) ? FileId(UINT64_MAX) : fid.id;
+    return files().resolve(fid.path).value_or(missing);
+}
+
+Reply Session::follow_rename(const std::string& path, const std::string& new_path) {
+    for (auto& [number, fid] : fids_) {
+        if (!(fid.path + "/").starts_with(path + "/")) continue;
+        fid_bytes_ = fid_bytes_ - path.size() + new_path.size();
+        fid.path.replace(0, path.size(), new_path);
+    }
+    return {};
 }
 
 // --- Users ---
@@ -398,13 +419,6 @@ ServedAsPtr Session::admit(Claim claim, const GroupsPtr& groups) {
     if (!judgement.identity) return nullptr;
     return std::make_shared<const ServedAs>(std::move(*judgement.identity), client_.host,
                                             store::Door::P9);
-}
-
-/// Root's own and the kernel's client need none.
-bool Session::needs_groups(const Claim& claim) const {
-    if (!claim.given || claim.uid != 0) return claim.given;
-    const auto* const local = std::get_if<LocalPeer>(&client_.peer);
-    return local != nullptr && !local->reserved_port;
 }
 
 Reply Session::attach_as(std::uint32_t fid, const Claim& claim, const GroupsPtr& groups) {
@@ -428,7 +442,7 @@ Reply Session::attach_as(std::uint32_t fid, const Claim& claim, const GroupsPtr&
 
 std::optional<Reply> Session::attach(const Message& request, std::uint32_t fid,
                                      const Claim& claim) {
-    if (!needs_groups(claim)) return attach_as(fid, claim, nullptr);
+    if (!needs_groups(client_.peer, claim)) return attach_as(fid, claim, nullptr);
     return later(request, [&](const OutcomePtr& outcome) {
         attach_waits_.push_back({fid, claim, now_, outcome});
         host_.find_groups(claim.uid, [outcome, fid, claim](GroupsPtr groups) {
@@ -452,7 +466,7 @@ bool Session::AttachWait::end_if_late(SteadyTime now) const {
 void Session::renew_users() {
     std::erase_if(users_, [](const auto& user) { return user.use_count() == 1; });
     for (const auto& user : users_) {
-        if (!needs_groups(user->claim)) continue;
+        if (!needs_groups(client_.peer, user->claim)) continue;
         const Courier courier = host_.begin_work(client_.id, 0);
         host_.find_groups(user->claim.uid, [courier, user](GroupsPtr groups) {
             courier([user, groups = std::move(groups)](Session* self) {

@@ -131,10 +131,11 @@ using OpenedPtr = std::shared_ptr<Opened>;
 struct Fid {
     std::shared_ptr<User> user;
     FileId id;
-    OpenedPtr opened;  ///< none: it only names a place
-    /// If `id` was replaced: the file that the last open of its name has reached.
+    OpenedPtr opened = {};  ///< none: it only names a place
+    /// The file that the last open of its name has reached; not `id` if that has lost the name.
     std::optional<FileId> successor = {};
     std::uint32_t source = UINT32_MAX;  ///< the number of the fid from which it was walked
+    std::string path = {};              ///< as the client knows it: "/a/b", or empty for the root
 
     Caller caller() const { return user->as->caller(); }
 };
@@ -170,7 +171,6 @@ public:
 
     /// Borrows the host and the queue, which takes the answers.
     Session(SessionHost& host, Client client, ByteQueue& out);
-    ~Session();
     Session(const Session&) = delete;
     Session& operator=(const Session&) = delete;
 
@@ -199,7 +199,13 @@ public:
     /// The number must be free. False: the session has as many as it may.
     bool add(std::uint32_t number, Fid fid);
     std::optional<Fid> remove(std::uint32_t number);
-    void open(Fid& fid, OpenedPtr opened);
+    /// `created`: what a creation adds to the fid's path.
+    void open(Fid& fid, OpenedPtr opened, std::string_view created = {});
+    /// The entry that has the fid's path now: Linux never looks up a name that is in use again. If there
+    /// is none, a removed entry answers for itself, and a moved one is treated as missing.
+    FileId named(const Fid& fid);
+    /// The client has renamed an entry, and keeps its fids under the new path.
+    Reply follow_rename(const std::string& path, const std::string& new_path);
     /// Has `start` run, on a thread that may wait, to give the request's outcome later. `truncates`: the file
     /// whose other requests wait meanwhile. `zeros`: bytes that the change writes beside those of the request.
     std::optional<Reply> change(const Message& request,
@@ -256,7 +262,6 @@ private:
     void finish(std::uint64_t work, const Finish& finish, bool truncated);
     void end_truncation(const OpenedPtr& opened, bool is_done);
     friend class Outcome;
-    bool needs_groups(const Claim& claim) const;
     ServedAsPtr admit(Claim claim, const GroupsPtr& groups);
     Reply attach_as(std::uint32_t fid, const Claim& claim, const GroupsPtr& groups);
 

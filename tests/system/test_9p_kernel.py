@@ -178,6 +178,97 @@ def test_a_removed_file_stays_open(folder):
         assert os.fstat(file.fileno()).st_size == 7
 
 
+CHANGES_BY_NAME = {
+    "write": lambda path: cfs.write(path, b"new"),
+    "append": lambda path: cfs.write(path, b"new", os.O_WRONLY | os.O_APPEND),
+    "truncate": lambda path: os.truncate(path, 1),
+    "touch": lambda path: os.utime(path, (1500000000, 1500000000)),
+    "remove": os.unlink,
+    "rename": lambda path: os.rename(path, f"{path}.old"),
+    "save": lambda path: cfs.replace(path, b"new"),
+}
+
+
+def state_of(directory):
+    return {name: (cfs.read(f"{directory}/{name}"), os.stat(f"{directory}/{name}").st_mtime)
+            for name in cfs.names(directory)}
+
+
+@pytest.mark.parametrize("recreated", [False, True], ids=["missing", "recreated"])
+def test_a_held_name_of_a_moved_file(folder, recreated):
+    for name, change in CHANGES_BY_NAME.items():
+        path, source, target = (f"{top}/{name}" for top in (folder.nfs, folder.fuse, f"{folder.fuse}/moved"))
+        os.makedirs(f"{folder.fuse}/moved", exist_ok=True)
+        cfs.write(source, b"old")
+        with open(path, "r+b", buffering=0) as held:
+            os.rename(source, target)
+            if recreated:
+                cfs.write(source, b"two")
+            before = state_of(f"{folder.fuse}/moved")
+            error = cfs.errno_of(change, path)
+            assert state_of(f"{folder.fuse}/moved") == before, name
+            if name in ("remove", "rename"):
+                assert error == (0 if recreated else "ENOENT"), name
+            elif name == "save" or recreated and name in ("write", "append"):
+                assert cfs.read(source) == cfs.read(path) == b"two" * (name == "append") + b"new", error
+            else:
+                assert error == "ESTALE", name
+            held.write(b"O")
+            held.truncate(2)
+        assert cfs.read(target) == b"Ol"
+
+
+def test_a_held_name_of_a_moved_directory(folder):
+    """Only an empty directory can be moved."""
+    os.mkdir(f"{folder.fuse}/d")
+    held = os.open(f"{folder.nfs}/d", os.O_RDONLY)
+    try:
+        os.rename(f"{folder.fuse}/d", f"{folder.fuse}/e")
+        cfs.write(f"{folder.fuse}/e/f", b"old")
+        cfs.write(f"{folder.fuse}/outside", b"")
+        before = state_of(f"{folder.fuse}/e")
+        for change in (*CHANGES_BY_NAME.values(), os.mkdir, lambda path: os.rename(f"{folder.nfs}/outside", path)):
+            with raises(errno.ENOENT):
+                change(f"{folder.nfs}/d/f")
+        os.mkdir(f"{folder.fuse}/d")
+        cfs.replace(f"{folder.nfs}/d/f", b"new")
+        assert cfs.read(f"{folder.fuse}/d/f") == b"new"
+        assert state_of(f"{folder.fuse}/e") == before
+    finally:
+        os.close(held)
+
+
+def test_a_held_name_does_not_follow_saves_of_the_moved_file(folder):
+    cfs.write(f"{folder.fuse}/f", b"old")
+    with open(f"{folder.nfs}/f", "rb"):
+        os.rename(f"{folder.fuse}/f", f"{folder.fuse}/g")
+        with raises(errno.ESTALE):
+            cfs.read(f"{folder.nfs}/f")
+        cfs.replace(f"{folder.fuse}/g", b"saved")
+        with raises(errno.ESTALE):
+            cfs.write(f"{folder.nfs}/f", b"new")
+    cfs.write(f"{folder.nfs}/f", b"new")
+    assert [cfs.read(f"{folder.fuse}/{name}") for name in "fg"] == [b"new", b"saved"]
+
+
+def test_held_names_follow_renames_on_the_same_mount(folder):
+    top = folder.nfs
+    os.mkdir(f"{top}/d")
+    directory = os.open(f"{top}/d", os.O_RDONLY)
+    try:
+        with open(f"{top}/f", "wb"), open(f"{top}/f2", "wb"):
+            os.rename(f"{top}/d", f"{top}/e")
+            os.rename(f"{top}/f", f"{top}/e/g")
+            os.mkdir(f"{top}/d")
+            paths = ["d/g", "e/f", "e/g", "f", "f2"]
+            for path in paths:
+                cfs.write(f"{top}/{path}", path.encode())
+                os.truncate(f"{top}/{path}", len(path))
+    finally:
+        os.close(directory)
+    assert [cfs.read(f"{folder.fuse}/{path}").decode() for path in paths] == paths
+
+
 def read_without_stat(descriptor):
     """The whole content, or the name of the error."""
     content = b""

@@ -101,10 +101,12 @@ TEST_F(SessionChangesTest, NamesComeAndGo) {
     EXPECT_EQ(unlink("g", kRemoveDirectory), 0);
     EXPECT_EQ(unlink("h", 0), 0);
     EXPECT_EQ(unlink("h", 0), ENOENT);
-    // By the entry's own fid, wherever it is now.
+    // By the entry's own fid, which follows only the session's renames.
     make_file("one", "1");
     ASSERT_EQ(walk(3, {"one"}), 0);
     make(Rename{"one", "d/two"});
+    EXPECT_EQ(client->ask(Type::Trename, Fields().u32(3).u32(kRoot).text("x")).error(), ENOENT);
+    make(Rename{"d/two", "one"});
     ASSERT_EQ(client->ask(Type::Trename, Fields().u32(3).u32(kRoot).text("three")).error(), 0);
     EXPECT_EQ(content("three"), "1");
     EXPECT_EQ(client->ask(Type::Tremove, Fields().u32(3)).error(), 0);
