@@ -87,9 +87,8 @@ Status OperationLog::record(const Plan& plan, std::size_t step) {
 }
 
 Status OperationLog::finish(bool has_succeeded, bool has_steps_in_effect) {
-    const bool is_other = earlier_ && !earlier_->command.empty() && earlier_->command != command_;
     std::optional<OperationRecord> kept = has_steps_in_effect ? own_ : earlier_;
-    if (has_succeeded && (own_ || !is_other)) kept.reset();
+    if (has_succeeded) kept.reset();
     if (kept) kept->starts.clear();
     NodeOperation last = RemoveFile{path_};
     if (kept) last = WriteHostFile{path_, encode_operation_record(*kept), 0600};

@@ -40,7 +40,7 @@ public:
     Status record(const Plan& plan, std::size_t step);
     /// Call it once all final actions have succeeded. Deletes the log, or leaves the record of the
     /// command that is unfinished: this one if it has failed with steps in effect, or the earlier one
-    /// if this one was rolled back, or is another command and had no steps.
+    /// if this one was rolled back.
     Status finish(bool has_succeeded, bool has_steps_in_effect);
 
 private:

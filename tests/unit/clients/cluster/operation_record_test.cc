@@ -50,7 +50,7 @@ TEST(OperationRecord, KeysBeforeACommitPointAreNotRestored) {
     EXPECT_TRUE(record_before(plan, 3, "1").keys.empty());
 }
 
-TEST(OperationRecord, TheLogOfAHalfDoneCommandOutlastsCommandsWithoutEffect) {
+TEST(OperationRecord, TheLogOfAHalfDoneCommandOutlastsARollback) {
     const test::TempDirectory state;
     const std::string path = operation_log_path(state.path(), LogScope::Cluster);
     const Arguments arguments;
@@ -67,7 +67,6 @@ TEST(OperationRecord, TheLogOfAHalfDoneCommandOutlastsCommandsWithoutEffect) {
     };
     const std::string half_done = run("cluster remove", true, false, true);
     EXPECT_TRUE(parse_operation_record(half_done).value().starts.empty());
-    EXPECT_EQ(run("cluster votes", false, true, false), half_done) << "nothing to do";
     EXPECT_EQ(run("cluster votes", true, false, false), half_done) << "rolled back";
     EXPECT_EQ(run("cluster remove", false, true, false), "") << "repeated";
 }
