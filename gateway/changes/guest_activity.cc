@@ -41,7 +41,8 @@ void GuestActivities::read_report(std::string_view line) {
                                    ? parse_number<std::uint32_t>(fields[kTimeField]).value_or(0)
                                    : 0;
     store::GuestActivity& report = reports_[*vmid];
-    if (report.state == ActivityState::Running) return;
+    // After a change of format, the last report with the former key stays for five minutes.
+    if (report.state == ActivityState::Running || (uptime == 0 && time < report.reported)) return;
     report = {uptime > 0 ? ActivityState::Running : ActivityState::Stopped,
               time > uptime ? time - uptime : UINT32_MAX, time};
 }
