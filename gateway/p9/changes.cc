@@ -286,10 +286,11 @@ Answer do_setattr(Session& session, const Message& request, ByteReader& in) {
     } else {
         return Reply();
     }
-    // This may be truncate(2) of the name or futimens(2) of a descriptor, so neither file is safe to change.
-    if (!fid->opened && session.named(*fid) != fid->id) return refusal(ESTALE);
-    const auto start = [&files = session.files(), as = fid->user->as, id = fid->id,
-                        wanted](const OutcomePtr& outcome) {
+    // This may be for the name or for a descriptor, so after a move neither file is safe to change.
+    const FileId id = fid->opened ? fid->id : session.named(*fid);
+    if (id != fid->id && session.files().attributes(fid->caller(), fid->id)) return refusal(ESTALE);
+    const auto start = [=, &files = session.files(),
+                        as = fid->user->as](const OutcomePtr& outcome) {
         files.set_attributes(order_of(as, answer_plainly(outcome)), id, wanted);
     };
     return session.change(request, start, {},

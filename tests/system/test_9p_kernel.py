@@ -218,6 +218,15 @@ def test_a_held_name_of_a_moved_file(folder, recreated):
         assert cfs.read(target) == b"Ol"
 
 
+def test_a_held_name_of_a_saved_file_can_be_touched_and_truncated(folder):
+    cfs.write(f"{folder.fuse}/f", b"old")
+    with open(f"{folder.nfs}/f", "rb"):
+        cfs.replace(f"{folder.fuse}/f", b"new")
+        os.truncate(f"{folder.nfs}/f", 1)
+        os.utime(f"{folder.nfs}/f", (1500000000, 1500000000))
+    assert state_of(folder.fuse)["f"] == (b"n", 1500000000)
+
+
 def test_a_held_name_of_a_moved_directory(folder):
     """Only an empty directory can be moved."""
     os.mkdir(f"{folder.fuse}/d")
