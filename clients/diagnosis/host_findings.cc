@@ -179,18 +179,16 @@ void add_ssh_failures(const std::string& control, const responses::Status& statu
 void check_standalone(const std::string& control, const responses::Status& status,
                       health::Report& report) {
     if (status.mode != responses::DaemonMode::Local || control != default_paths::kControl) return;
+    if (status.has_corosync_conf) return;  // a member that was started with --local on purpose
     const auto text = read_small_file(default_paths::kCorosyncConf, limits::kFileBytesMax);
     if ((text && is_example(*text)) || !is_corosync_running()) return;
-    report.add(
-        kServiceCheck,
-        health::problem(
-            "standalone-in-cluster",
-            "corosync runs on this host and can vote in a cluster, but the daemon does not "
-            "replicate /etc/pve",
-            status.has_corosync_conf
-                ? "Restart the daemon without --local, or stop corosync"
-                : "Stop its vote with `systemctl stop corosync`. Then join the cluster again with "
-                  "cfsgate cluster join, or stay standalone: `cfsgate cluster clean`"));
+    report.add(kServiceCheck,
+               health::problem(
+                   "standalone-in-cluster",
+                   "corosync runs on this host and can vote in a cluster, but the daemon does not "
+                   "replicate /etc/pve",
+                   "Stop its vote with `systemctl stop corosync`. Then join the cluster again with "
+                   "cfsgate cluster join, or stay standalone: `cfsgate cluster clean`"));
 }
 
 void check_service(const std::string& control, const responses::Status& status,
