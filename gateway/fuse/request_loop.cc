@@ -90,6 +90,7 @@ int RequestLoop::run(const std::function<void()>& before_end) {
 // --- The threads ---
 
 void RequestLoop::start_thread() {
+    places_.reserve(places_.size() + 1);  // nothing may throw once the thread runs
     auto place = std::make_unique<Place>(*this);
     place->thread = std::thread([this, place = place.get()] {
         ::pthread_setname_np(::pthread_self(), "fuse-loop");
@@ -185,7 +186,8 @@ void RequestLoop::watch() {
     ::pthread_setname_np(::pthread_self(), "fuse-watch");
     int idle = 0;
     while (true) {
-        idle = look_for_stuck_ones() ? 0 : idle + 1;
+        const auto look = [this] { return look_for_stuck_ones(); };
+        idle = contain("watching the FUSE threads", look).value_or(true) ? 0 : idle + 1;
         const MutexLock lock(mutex_);
         if (ending_) return;
         if (idle < kIdleLooks) {
