@@ -80,7 +80,8 @@ def test_recorded_operations_are_logged_as_history_lists_them(node):
     assert not planted.is_in(json.dumps(entries).encode())
     assert not journal.entries("CFSGATE_USER=root")
     by_service = journal.entries("CFSGATE_USER=unknown user", "CFSGATE_PATH=user.cfg")
-    assert any(" by unknown user with 'pvedaemon worker'" in entry["MESSAGE"][0] for entry in by_service)
+    assert any(" by unknown user with 'pvedaemon worker'" in entry["MESSAGE"][0]
+               for entry in by_service)
     (created,) = journal.entries("CFSGATE_PROGRAM=task qmcreate", "CFSGATE_USER=kim@pve")
     assert created["CFSGATE_TASK"][0].startswith("UPID:")
 

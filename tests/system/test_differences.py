@@ -270,7 +270,8 @@ def read_after(interface, directory, interrupt):
         os.unlink(paths[1])
         cfs.replace(paths[2], b"new")
         interrupt(mounted.daemon)
-        return {(True, True, True): "Open files stay usable", (False, False, False): "Open files fail",
+        return {(True, True, True): "Open files stay usable",
+                (False, False, False): "Open files fail",
                 (True, False, False): "Only deleted or replaced open files fail"}[
                     tuple(cfs.errno_of(read_old, file) == 0 for file in files)]
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The requests with which cluster commands change a file: compare-and-set under its cluster lock."""
+"""How cluster commands change a file: compare-and-set under its cluster lock."""
 import base64
 import concurrent.futures
 import hashlib

@@ -41,7 +41,8 @@ def test_no_planted_secret_leaves_the_host(daemon):
                   ["watch", "--saves", "-p", "--since", since, "-n", count],
                   ["watch", "--saves", "-p", "--json", "--since", since, "-n", count]):
         shown = daemon.client(*words, check=False).stdout
-        assert "+keyboard: de" in shown and "+" + files["qdevice-net-node.p12"].decode().strip() in shown
+        assert "+keyboard: de" in shown
+        assert "+" + files["qdevice-net-node.p12"].decode().strip() in shown
         assert not planted.is_in(shown.encode()), words
     # The marker is found where it is.
     assert planted.is_in(json.dumps(daemon.request("get", path="notifications.cfg")).encode())
@@ -105,7 +106,8 @@ def test_export_show_adds_files_keys_and_comments():
         drift = daemon.client("diff", "--exit-code", "@approved", check=False).stdout
     assert {path for path, text in files.items() if planted.is_in(text)} == {
         "hook.sh", planted.VM, "firewall/cluster.fw", "user.cfg"}
-    assert files["hook.sh"] == planted.FILES["hook.sh"] and files[planted.VM].count(planted.MARKER) == 1
+    assert files["hook.sh"] == planted.FILES["hook.sh"]
+    assert files[planted.VM].count(planted.MARKER) == 1
     assert files["firewall/cluster.fw"].count(planted.MARKER) == 6
     assert files["user.cfg"].count(planted.MARKER) == 7
     assert f"+args: -object secret,data={planted.MARKER.decode()}" in drift
@@ -124,7 +126,8 @@ def test_a_restore_drops_hidden_comments_and_refuses_other_hidden_values(daemon)
         daemon.put(path, b"")
         done = daemon.client("restore", "--yes", "--from", clone, path, check=False)
         assert daemon.get(path) == restored
-        assert (done.returncode, "without the notes" in done.stderr) == ((0, True) if restored else (1, False))
+        assert (done.returncode, "without the notes" in done.stderr) == (
+            (0, True) if restored else (1, False))
 
 
 def cloned_export(daemon, files):
@@ -213,11 +216,13 @@ def test_the_export_of_a_release_is_continued(tmp_path, monkeypatch, setting, sh
         done = cfs.run(*export.command(), check=True)
         assert "older commits can contain secrets" in done.stderr
         assert export.log("%H")[:len(released)] == released
-        assert len(export.log("%H")) - len(released) - 1 == len(export.trailers("Gap")) == (not shown)
+        gaps = len(export.trailers("Gap"))
+        assert len(export.log("%H")) - len(released) - 1 == gaps == (not shown)
         assert planted.is_in(export.files()["hook.sh"]) == bool(shown)
         daemon.put("datacenter.cfg", b"keyboard: de\n")
         assert export.update()["commits"] == 1
         refused = cfs.run(old_client, *export.command()[1:])
         # With reftable, the release fails even earlier.
-        assert refused.returncode == 1 and ("newer cfsgate" in refused.stderr or "reftable" in setting)
+        assert refused.returncode == 1
+        assert "newer cfsgate" in refused.stderr or "reftable" in setting
         export.git("fsck", "--strict", "--no-progress")

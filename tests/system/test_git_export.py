@@ -299,7 +299,8 @@ kill -9 $PPID
     export.check_against_history()
 
 
-@pytest.mark.parametrize("setting", ["init.defaultRefFormat=reftable", "core.sharedRepository=group"])
+@pytest.mark.parametrize("setting", ["init.defaultRefFormat=reftable",
+                                     "core.sharedRepository=group"])
 def test_settings_of_git(daemon, export, tmp_path, monkeypatch, setting):
     """Git before 2.47 ignores the first one. An earlier release let `git init` obey the second."""
     monkeypatch.setenv("GIT_CONFIG_GLOBAL", str(tmp_path / "config"))
@@ -373,7 +374,8 @@ def test_a_failed_push_shows_in_status_until_it_succeeds(daemon, export):
 def test_format_2_is_continued(export):
     export.git("init", "-q", "--bare")
     pathlib.Path(export.directory, "cfsgate-export").touch()
-    export.git("fast-import", "--quiet", data=(FORMAT_1.with_name("git-export-2") / "commits").read_bytes())
+    export.git("fast-import", "--quiet",
+               data=(FORMAT_1.with_name("git-export-2") / "commits").read_bytes())
     export.update()
     assert export.trailers("Gap") == ["the store was replaced"]
 
@@ -401,7 +403,8 @@ def test_in_shadow_mode():
     with contextlib.ExitStack() as stack:
         stack.callback(shadow.remove)
         stack.callback(writer.kill)
-        writer.prepare({"priv": recordings.DIRECTORY, "priv/key": SECRET, "user.cfg": b"role:one::\n"})
+        writer.prepare({"priv": recordings.DIRECTORY, "priv/key": SECRET,
+                        "user.cfg": b"role:one::\n"})
         shadow.start()
         export = Export(shadow)
         export.update()

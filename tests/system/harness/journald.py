@@ -23,7 +23,8 @@ class Journald:
         self.node = node
         node.exec("sh", "-c", f"rm -f /etc/machine-id; echo {uuid.uuid4().hex} >/etc/machine-id",
                   check=True)
-        pathlib.Path(node.root, "etc/systemd/journald.conf").write_text(f"{CONFIGURATION}{setting}\n")
+        pathlib.Path(node.root, "etc/systemd/journald.conf").write_text(
+            f"{CONFIGURATION}{setting}\n")
         self.process = node.spawn(PROGRAM, log="journald")
         cfs.wait_for(lambda: os.path.exists(f"{node.root}/run/systemd/journal/socket"),
                      "journald listens", 30)

@@ -7,7 +7,8 @@ import cfs
 
 MARKER = b"Tr0ub4dor-and-3-is-the-secret"
 VM = "nodes/n1/qemu-server/100.conf"
-# In each line, `$` stands for the marker and `&` for its Base64 form. Lines without either are harmless.
+# In each line, `$` stands for the marker and `&` for its Base64 form.
+# Lines without either are harmless.
 TEMPLATES = {
     VM: "#$\nargs: -object secret,data=$\ncipassword: $\ndescription: $\nsshkeys: ssh-rsa%20$\n"
         "smbios1: base64=1,serial=&,uuid=0b0ebaa7-18d5-4900-8861-d49061622d0d\nname: web # $\n"
@@ -33,7 +34,8 @@ TEMPLATES = {
     "user.cfg": "user:a@pve:1:0:$:$:$:$:$:$\ntoken:a@pve!t:0:1:$:\ngroup:g:a@pve:$:\n"
                 "pool:p:$:100::\nacl:1:/:@g:PVEAuditor:\nuser:b@pve:1:0:::::x:\n$:a:\n",
     "status.cfg": "influxdb: db\n\tport 8086\n\ttoken $\n\tapi-path-prefix $\n\n"
-                  "opentelemetry: o\n\totel-headers &\n\totel-path /$\n\totel-resource-attributes &\n",
+                  "opentelemetry: o\n\totel-headers &\n\totel-path /$\n"
+                  "\totel-resource-attributes &\n",
     "jobs.cfg": "vzdump: nightly\n\tschedule 02:00\n\tcomment $\n\tnotes-template $\n",
     "vzdump.cron": "0 2 * * * root vzdump --notes-template $\n",
     "replication.cfg": "local: 100-0\n\ttarget n2\n\tcomment $\n",
@@ -51,7 +53,8 @@ TEMPLATES = {
         "[IPSET blocked] # $\n!192.0.2.7\n192.0.2.8 # $\n[group web] # $\n|IN ACCEPT -p tcp\n"
         "[RULES]\nGROUP web\nIN SSH(ACCEPT) -source +lan # $\n$\n"
         "IN case of emergency use $\nIN an emergency $\nOUT $\n",
-    "ceph.conf": "[global]\n\tmon_host = 192.0.2.1\n\trgw_keystone_admin_token = $\n; $\n\tfsid = 1 ; $\n",
+    "ceph.conf": "[global]\n\tmon_host = 192.0.2.1\n\trgw_keystone_admin_token = $\n"
+                 "; $\n\tfsid = 1 ; $\n",
     "corosync.conf.new": "# $\n",
     "storage.cfg.bak": "dir: $\n",
     "hook.sh": "#!/bin/sh $\ncurl -H 'X-Key: $'\n",
@@ -72,4 +75,5 @@ def is_in(data):
     """Also in Base64, at any alignment, and in Base64 of Base64."""
     def encoded(text):
         return [base64.b64encode(text[skip:])[:-4] for skip in range(3)]
-    return any(form in data for form in (MARKER, *encoded(MARKER), *encoded(base64.b64encode(MARKER))))
+    forms = (MARKER, *encoded(MARKER), *encoded(base64.b64encode(MARKER)))
+    return any(form in data for form in forms)
