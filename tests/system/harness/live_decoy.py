@@ -27,7 +27,11 @@ class Control(socketserver.StreamRequestHandler):
     """Says which store it serves, which any command may ask."""
 
     def handle(self):
-        request = json.loads(self.rfile.readline())
+        line = self.rfile.readline()
+        if not line:
+            touches.append("asked for the daemon's process")
+            return
+        request = json.loads(line)
         response = {"ok": True, "store": {"state": str(STATE)}, "mount": {"point": "/etc/pve"}}
         if request["command"] != "status":
             touches.append(f"request {request['command']}")
