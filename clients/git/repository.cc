@@ -38,7 +38,7 @@ Result<Repository> Repository::lock(const std::string& directory) {
     // With core.sharedRepository, `git init` opens the directory to root's group.
     const UniqueFd old(::open(directory.c_str(), O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC));
     struct stat info{};
-    if (::fstat(old.get(), &info) == 0 && info.st_uid == 0 && info.st_gid == 0 &&
+    if (old.valid() && ::fstat(old.get(), &info) == 0 && info.st_uid == 0 && info.st_gid == 0 &&
         (info.st_mode & (S_IWGRP | S_IWOTH)) == S_IWGRP && is_export(directory) &&
         ::fchmod(old.get(), 0700) != 0) {
         return fail_posix(errno, "cannot restrict the access to " + directory);

@@ -42,7 +42,7 @@ template <class Request>
 struct AnswerTo : Answer {
     /// Has only default values if there is no response. `--json` prints `response` instead, which
     /// has exactly the keys of the daemon's version.
-    typename Request::Response decoded() const {
+    Request::Response decoded() const {
         if (!response) return {};
         return responses::decode<typename Request::Response>(*response);
     }

@@ -48,15 +48,14 @@ constexpr std::chrono::milliseconds kBetweenEditSteps{100};
 
 Result<std::shared_ptr<EditStream>> open_stream(ControlContext& context,
                                                 const requests::FollowEdits& request) {
-    std::vector<std::string> paths;
-    for (const std::string& path : request.paths)
-        paths.push_back(normalized_path(context.tree.stored_path(path)));
+    std::vector<std::string> paths = request.paths;
+    for (std::string& path : paths) path = normalized_path(context.tree.stored_path(path));
     if (paths.empty()) paths.emplace_back();
     {
         const MutexLock lock(context.past_mutex);
         for (auto kept = context.streams.begin(); kept != context.streams.end(); ++kept) {
             if ((*kept)->paths != paths || (*kept)->cursor() != request.since) continue;
-            const std::shared_ptr<EditStream> stream = *kept;
+            std::shared_ptr<EditStream> stream = std::move(*kept);
             context.streams.erase(kept);
             return stream;
         }
