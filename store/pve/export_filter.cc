@@ -45,85 +45,86 @@ struct ListedFiles {
 };
 
 /// List a key only if its value is a number, a choice, a name, a path or an address.
+// clang-format off
+const std::vector<ListedFiles> kListedFiles{
+    {"nodes/*/qemu-server/*.conf nodes/*/lxc/*.conf", Layout::Keys,
+     "[ acpi affinity agent allow-ksm amd-sev arch audio autostart balloon bios boot "
+     "bootdisk cdrom cicustom citype ciupgrade ciuser cmode console cores cpu cpulimit "
+     "cpuunits debug dev efidisk features freeze hookscript hostname hostpci hotplug "
+     "hugepages ide intel-tdx ipconfig ivshmem keephugepages keyboard kvm localtime lock "
+     "lxc.apparmor.profile lxc.cap lxc.cgroup lxc.idmap lxc.mount machine memory meta "
+     "migrate_downtime migrate_speed mp name nameserver net numa onboot ostype parallel "
+     "parent protection reboot rng rootfs running-nets-host-mtu runningcpu runningmachine "
+     "sata scsi scsihw searchdomain serial shares smbios1 smp snapstate snaptime sockets "
+     "spice_enhancements startdate startup swap tablet tags tdf template timezone tpmstate "
+     "tty unprivileged unused usb vcpus vga virtio virtiofs vmgenid vmstate vmstatestorage "
+     "watchdog delete"},
+    {"*.fw", Layout::Firewall,
+     "[ dhcp ebtables enable ipfilter log_level_forward log_level_in "
+     "log_level_out log_nf_conntrack log_ratelimit macfilter ndp nf_conntrack_allow_invalid "
+     "nf_conntrack_helpers nf_conntrack_max nf_conntrack_tcp_timeout_established "
+     "nf_conntrack_tcp_timeout_syn_recv nftables nosmurfs policy_forward policy_in "
+     "policy_out protection_synflood protection_synflood_burst protection_synflood_rate "
+     "radv smurf_log_level tcp_flags_log_level tcpflags"},
+    {"storage.cfg", Layout::Keys,
+     "btrfs cephfs cifs dir esxi iscsi iscsidirect lvm lvmthin nfs pbs rbd zfs zfspool base "
+     "blocksize bwlimit comstar_hg comstar_tg content content-dirs create-base-path "
+     "create-subdirs data-pool datastore disable domain export fingerprint format fs-name "
+     "fuse is_mountpoint iscsiprovider krbd lio_tpg max-protected-backups maxfiles mkdir "
+     "monhost mountpoint namespace nocow nodes nowritecache path pool port portal "
+     "preallocation prune-backups saferemove saferemove-stepsize saferemove_throughput "
+     "server share shared skip-cert-verification smbversion snapshot-as-volume-chain sparse "
+     "subdir tagged_only target thinpool username vgname zfs-base-path"},
+    {"user.cfg", Layout::Users, "user group pool token role acl"},
+    {"domains.cfg", Layout::Keys,
+     "ad ldap openid pam pve acr-values autocreate base_dn bind_dn capath case-sensitive "
+     "client-id default domain filter group_classes group_dn group_filter group_name_attr "
+     "groups-autocreate groups-claim groups-overwrite issuer-url mode port prompt "
+     "query-userinfo scopes secure server sslversion sync-defaults-options sync_attributes "
+     "user_attr user_classes username-claim verify"},
+    {"datacenter.cfg nodes/*/config", Layout::Keys,
+     "acme acmedomain ballooning-target bwlimit console crs email_from fencing ha keyboard "
+     "language mac_prefix max_workers migration migration_unsecure next-id registered-tags "
+     "replication startall-onboot-delay tag-style u2f user-tag-access wakeonlan webauthn"},
+    {"jobs.cfg replication.cfg vzdump.conf", Layout::Keys,
+     "local realm-sync vzdump all bwlimit compress disable dumpdir enable-new enabled "
+     "exclude exclude-path fleecing ionice mailnotification mailto mode node "
+     "notification-mode pbs-change-detection-mode performance pigz pool protected "
+     "prune-backups rate realm remove remove-vanished remove_job repeat-missed schedule "
+     "scope script source storage target vmid zstd"},
+    {"ha/resources.cfg ha/groups.cfg ha/rules.cfg", Layout::Keys,
+     "ct vm group node-affinity resource-affinity affinity disable failback max_relocate "
+     "max_restart nodes nofailback resources restricted state strict"},
+    {"sdn/*.cfg", Layout::Keys,
+     "bgp evpn faucet isis netbox phpipam powerdns pve qinq simple subnet vlan vnet vxlan "
+     "advertise-subnets asn bgp-multipath-as-path-relax bridge bridge-disable-mac-learning "
+     "controller dhcp dhcp-dns-server dhcp-range disable-arp-nd-suppression dns dnszone "
+     "dnszoneprefix ebgp ebgp-multihop exitnodes exitnodes-local-routing exitnodes-primary "
+     "fabric gateway ipam isis-domain isis-ifaces isis-net isolate-ports loopback mac mtu "
+     "node nodes peers reversedns rt-import snat tag ttl vlan-protocol vlanaware vrf-vxlan "
+     "vxlan-port zone"},
+    {"notifications.cfg", Layout::Keys,
+     "gotify matcher sendmail smtp webhook disable from-address invert-match mailto "
+     "mailto-user match-calendar match-field match-severity method mode port target"},
+    {"status.cfg", Layout::Keys,
+     "graphite influxdb opentelemetry bucket disable influxdbproto mtu organization port "
+     "proto server timeout verify-certificate"},
+    {"mapping/*.cfg", Layout::Mappings, "map mdev live-migration-capable"},
+    {"corosync.conf", Layout::Keys,
+     "} device interface logging net node nodelist quorum totem algorithm cluster_name "
+     "config_version debug expected_votes host ip_version knet_link_priority link_mode "
+     "linknumber model name nodeid provider quorum_votes ring0_addr ring1_addr ring2_addr "
+     "ring3_addr secauth tls to_syslog token token_coefficient two_node version votes "
+     "wait_for_all"},
+    {"ceph.conf", Layout::Keys,
+     "[ auth_client_required auth_cluster_required auth_service_required cluster_network "
+     "fsid host keyring mon_allow_pool_delete mon_host ms_bind_ipv "
+     "osd_pool_default_min_size osd_pool_default_size public_addr public_network"},
+};
+// clang-format on
+
 const ListedFiles* find_listed(const std::string& path) {
-    // clang-format off
-    static const std::vector<ListedFiles> files{
-        {"nodes/*/qemu-server/*.conf nodes/*/lxc/*.conf", Layout::Keys,
-         "[ acpi affinity agent allow-ksm amd-sev arch audio autostart balloon bios boot "
-         "bootdisk cdrom cicustom citype ciupgrade ciuser cmode console cores cpu cpulimit "
-         "cpuunits debug dev efidisk features freeze hookscript hostname hostpci hotplug "
-         "hugepages ide intel-tdx ipconfig ivshmem keephugepages keyboard kvm localtime lock "
-         "lxc.apparmor.profile lxc.cap lxc.cgroup lxc.idmap lxc.mount machine memory meta "
-         "migrate_downtime migrate_speed mp name nameserver net numa onboot ostype parallel "
-         "parent protection reboot rng rootfs running-nets-host-mtu runningcpu runningmachine "
-         "sata scsi scsihw searchdomain serial shares smbios1 smp snapstate snaptime sockets "
-         "spice_enhancements startdate startup swap tablet tags tdf template timezone tpmstate "
-         "tty unprivileged unused usb vcpus vga virtio virtiofs vmgenid vmstate vmstatestorage "
-         "watchdog delete"},
-        {"*.fw", Layout::Firewall,
-         "[ dhcp ebtables enable ipfilter log_level_forward log_level_in "
-         "log_level_out log_nf_conntrack log_ratelimit macfilter ndp nf_conntrack_allow_invalid "
-         "nf_conntrack_helpers nf_conntrack_max nf_conntrack_tcp_timeout_established "
-         "nf_conntrack_tcp_timeout_syn_recv nftables nosmurfs policy_forward policy_in "
-         "policy_out protection_synflood protection_synflood_burst protection_synflood_rate "
-         "radv smurf_log_level tcp_flags_log_level tcpflags"},
-        {"storage.cfg", Layout::Keys,
-         "btrfs cephfs cifs dir esxi iscsi iscsidirect lvm lvmthin nfs pbs rbd zfs zfspool base "
-         "blocksize bwlimit comstar_hg comstar_tg content content-dirs create-base-path "
-         "create-subdirs data-pool datastore disable domain export fingerprint format fs-name "
-         "fuse is_mountpoint iscsiprovider krbd lio_tpg max-protected-backups maxfiles mkdir "
-         "monhost mountpoint namespace nocow nodes nowritecache path pool port portal "
-         "preallocation prune-backups saferemove saferemove-stepsize saferemove_throughput "
-         "server share shared skip-cert-verification smbversion snapshot-as-volume-chain sparse "
-         "subdir tagged_only target thinpool username vgname zfs-base-path"},
-        {"user.cfg", Layout::Users, "user group pool token role acl"},
-        {"domains.cfg", Layout::Keys,
-         "ad ldap openid pam pve acr-values autocreate base_dn bind_dn capath case-sensitive "
-         "client-id default domain filter group_classes group_dn group_filter group_name_attr "
-         "groups-autocreate groups-claim groups-overwrite issuer-url mode port prompt "
-         "query-userinfo scopes secure server sslversion sync-defaults-options sync_attributes "
-         "user_attr user_classes username-claim verify"},
-        {"datacenter.cfg nodes/*/config", Layout::Keys,
-         "acme acmedomain ballooning-target bwlimit console crs email_from fencing ha keyboard "
-         "language mac_prefix max_workers migration migration_unsecure next-id registered-tags "
-         "replication startall-onboot-delay tag-style u2f user-tag-access wakeonlan webauthn"},
-        {"jobs.cfg replication.cfg vzdump.conf", Layout::Keys,
-         "local realm-sync vzdump all bwlimit compress disable dumpdir enable-new enabled "
-         "exclude exclude-path fleecing ionice mailnotification mailto mode node "
-         "notification-mode pbs-change-detection-mode performance pigz pool protected "
-         "prune-backups rate realm remove remove-vanished remove_job repeat-missed schedule "
-         "scope script source storage target vmid zstd"},
-        {"ha/resources.cfg ha/groups.cfg ha/rules.cfg", Layout::Keys,
-         "ct vm group node-affinity resource-affinity affinity disable failback max_relocate "
-         "max_restart nodes nofailback resources restricted state strict"},
-        {"sdn/*.cfg", Layout::Keys,
-         "bgp evpn faucet isis netbox phpipam powerdns pve qinq simple subnet vlan vnet vxlan "
-         "advertise-subnets asn bgp-multipath-as-path-relax bridge bridge-disable-mac-learning "
-         "controller dhcp dhcp-dns-server dhcp-range disable-arp-nd-suppression dns dnszone "
-         "dnszoneprefix ebgp ebgp-multihop exitnodes exitnodes-local-routing exitnodes-primary "
-         "fabric gateway ipam isis-domain isis-ifaces isis-net isolate-ports loopback mac mtu "
-         "node nodes peers reversedns rt-import snat tag ttl vlan-protocol vlanaware vrf-vxlan "
-         "vxlan-port zone"},
-        {"notifications.cfg", Layout::Keys,
-         "gotify matcher sendmail smtp webhook disable from-address invert-match mailto "
-         "mailto-user match-calendar match-field match-severity method mode port target"},
-        {"status.cfg", Layout::Keys,
-         "graphite influxdb opentelemetry bucket disable influxdbproto mtu organization port "
-         "proto server timeout verify-certificate"},
-        {"mapping/*.cfg", Layout::Mappings, "map mdev live-migration-capable"},
-        {"corosync.conf", Layout::Keys,
-         "} device interface logging net node nodelist quorum totem algorithm cluster_name "
-         "config_version debug expected_votes host ip_version knet_link_priority link_mode "
-         "linknumber model name nodeid provider quorum_votes ring0_addr ring1_addr ring2_addr "
-         "ring3_addr secauth tls to_syslog token token_coefficient two_node version votes "
-         "wait_for_all"},
-        {"ceph.conf", Layout::Keys,
-         "[ auth_client_required auth_cluster_required auth_service_required cluster_network "
-         "fsid host keyring mon_allow_pool_delete mon_host ms_bind_ipv "
-         "osd_pool_default_min_size osd_pool_default_size public_addr public_network"},
-    };
-    // clang-format on
-    for (const ListedFiles& listed : files) {
+    for (const ListedFiles& listed : kListedFiles) {
         for (const std::string& pattern : listed.patterns) {
             if (::fnmatch(pattern.c_str(), path.c_str(), 0) == 0) return &listed;
         }
