@@ -57,7 +57,7 @@ TEST_F(EditFollowerTest, AnEditDoesNotOvertakeAnEarlierOneOfItsFile) {
 TEST_F(EditFollowerTest, InOrderAnOpenEditHoldsBackLaterOnesUntilEverythingIsRead) {
     const std::string guest = "nodes/n1/qemu-server/100.conf";
     EditFollower follower = follower_at({last()});
-    save(guest, "lock: backup\n");
+    save(guest, "lock: create\n");
     save("a.cfg", "1");
     directory.now += 60;
     save("b.cfg", "2");
