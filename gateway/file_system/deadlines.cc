@@ -47,7 +47,7 @@ void Deadlines::watch(const std::shared_ptr<Watched>& call) {
 
 void Deadlines::run() {
     for (;;) {
-        std::deque<std::shared_ptr<Watched>> late;
+        std::shared_ptr<Watched> late;
         {
             MutexLock lock(mutex_);
             for (;;) {
@@ -62,17 +62,15 @@ void Deadlines::run() {
                     break;
                 }
             }
-            const auto now = std::chrono::steady_clock::now();
-            while (!entries_.empty() && entries_.front().deadline <= now) {
-                if (auto call = entries_.front().call.lock()) late.push_back(std::move(call));
-                entries_.pop_front();
+            if (entries_.empty() || entries_.front().deadline > std::chrono::steady_clock::now()) {
+                continue;
             }
+            late = entries_.front().call.lock();
+            entries_.pop_front();
         }
-        for (const auto& call : late) {
-            if (call->answered()) continue;
-            expired_.fetch_add(1, std::memory_order_relaxed);
-            contain("timing out a request", [&] { call->expire(); });
-        }
+        if (!late || late->answered()) continue;
+        expired_.fetch_add(1, std::memory_order_relaxed);
+        contain("timing out a request", [&] { late->expire(); });
     }
 }
 

@@ -23,7 +23,8 @@ ChangeWorkers::ChangeWorkers(FileSystem& files, const char* name) : files_(files
 
 void ChangeWorkers::post(std::function<void()> work) {
     MutexLock lock(mutex_);
-    inbox_.push_back(std::move(work));
+    auto& inbox = inbox_;
+    contain("queueing a client's change", [&] { inbox.push_back(std::move(work)); });
     posted_.notify_one();
 }
 
@@ -56,12 +57,12 @@ void ChangeWorkers::run() {
         const auto perform = [&] {
             for (const auto& change : work) contain("applying a client's change", change);
         };
-        if (work.size() > 1) {
-            const auto gathering = files_.gather();
-            perform();
-        } else {
-            perform();  // it may wait for a disk, and nobody else with it
-        }
+        // Only gather() can throw here. A single change may wait for the disk without delaying others.
+        const bool is_done = work.size() > 1 && contain("gathering changes", [&] {
+                                 const auto gathering = files_.gather();
+                                 perform();
+                             });
+        if (!is_done) perform();
         MutexLock lock(mutex_);
         --working_;
     }

@@ -73,6 +73,7 @@ cfsgate_test(gateway_daemon_test PROGRAM gateway
 cfsgate_test(nfs_test PROGRAM gateway
   SOURCES
     gateway/net/caller_test.cc
+    gateway/net/change_workers_test.cc
     gateway/net/export_rules_test.cc
     gateway/net/loop_seat_test.cc
     gateway/net/socket_address_test.cc

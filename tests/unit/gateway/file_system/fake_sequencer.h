@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <new>
 #include <vector>
 
 #include "replication/sequencer.h"
@@ -20,8 +21,12 @@ public:
     }
     void observe_changes(replication::ChangeObserver) override {}
     replication::SequencerStatus status() const override { return {}; }
+    void begin_gathering() override {
+        if (is_out_of_memory) throw std::bad_alloc();
+    }
 
     bool is_quorate = true;
+    bool is_out_of_memory = false;
     std::vector<replication::Submission> submissions;
     std::vector<replication::Completion> completions;
     std::vector<replication::SyncCompletion> syncs;
