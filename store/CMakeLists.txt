@@ -44,7 +44,6 @@ add_library(cfsgate_model STATIC
   model/conf_mismatch.cc
   model/corosync_conf.cc
   model/digest.cc
-  model/embedded_secrets.cc
   model/entry_codec.cc
   model/index.cc
   model/name.cc

@@ -12,9 +12,9 @@
 #include "store/base/numbers.h"
 #include "store/base/quoting.h"
 #include "store/base/text.h"
-#include "store/model/embedded_secrets.h"
 #include "store/model/path.h"
 #include "store/model/path_rules.h"
+#include "store/pve/export_filter.h"
 
 namespace cfsgate::clients::git {
 namespace {

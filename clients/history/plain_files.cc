@@ -16,7 +16,6 @@
 #include "store/base/files.h"
 #include "store/changeset/listing.h"
 #include "store/files/file_io.h"
-#include "store/model/embedded_secrets.h"
 #include "store/model/limits.h"
 #include "store/model/name.h"
 #include "store/model/path.h"

@@ -2,13 +2,13 @@
 #include "store/model/digest.h"
 
 #include <array>
+#include <bit>
 #include <concepts>
 #include <cstring>
 
 #include <openssl/evp.h>
 
 #include "store/base/check.h"
-#include "store/base/text.h"
 
 namespace cfsgate {
 namespace {
@@ -106,12 +106,14 @@ std::string sum_with_key(std::string_view key, std::string_view text) {
     constexpr std::size_t kBlockBytes = 64;
     CFSGATE_CHECK(key.size() <= kBlockBytes);
     const auto sum = [key](char pad, std::string_view bytes) {
-        std::string block(kBlockBytes, pad);
-        for (std::size_t i = 0; i < key.size(); ++i) block[i] = static_cast<char>(pad ^ key[i]);
-        return Sha256::of(block.append(bytes));
+        std::array<char, kBlockBytes> block{};
+        key.copy(block.data(), key.size());
+        for (char& byte : block) byte ^= pad;
+        thread_context().update({block.data(), block.size()});
+        return Sha256::of(bytes);
     };
-    const Digest inner = sum(0x36, text);
-    return to_hex(sum(0x5c, std::string(inner.begin(), inner.end())));
+    const auto inner = std::bit_cast<std::array<char, sizeof(Digest)>>(sum(0x36, text));
+    return to_hex(sum(0x5c, {inner.data(), inner.size()}));
 }
 
 Digest index_digest(const Inode& inode, std::string_view content) {
@@ -131,9 +133,9 @@ void add_to_tree_checksum(Sha256& sum, const Inode& inode, std::string_view cont
 }
 
 std::string to_hex(const Digest& digest) {
-    std::string text;
-    text.reserve(2 * digest.size());
-    for (const unsigned char byte : digest) text += hex_digits(byte, 2);
+    std::string text(2 * digest.size(), '\0');
+    for (std::size_t i = 0; i < text.size(); ++i)
+        text[i] = "0123456789abcdef"[i % 2 == 0 ? digest[i / 2] >> 4 : digest[i / 2] & 0xf];
     return text;
 }
 

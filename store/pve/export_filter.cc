@@ -4,13 +4,13 @@
 #include <fnmatch.h>
 
 #include <algorithm>
+#include <array>
 #include <cstdint>
 #include <map>
 #include <unordered_set>
 
 #include "store/model/cluster_id.h"
 #include "store/model/digest.h"
-#include "store/model/embedded_secrets.h"
 #include "store/model/path.h"
 #include "store/pve/text.h"
 
@@ -23,6 +23,8 @@ enum class Layout : std::uint8_t {
     Firewall,  ///< the same, with trailing comments, aliases and IP sets
     Users,     ///< each line has a type and fields, separated by colons
 };
+
+constexpr std::size_t kHashDigits = 16;
 
 using KeySet = std::unordered_set<std::string_view>;
 
@@ -132,13 +134,17 @@ const ListedFiles* find_listed(const std::string& path) {
     return nullptr;
 }
 
-std::string_view key_of_line(std::string_view text) {
-    return text.substr(0, text.find_first_of(": \t="));
+/// Much faster than the member find_first_of(), which calls memchr() for each byte.
+std::string_view word_before(std::string_view text, std::string_view separators) {
+    return {text.begin(), std::ranges::find_first_of(text, separators)};
 }
+
+std::string_view key_of_line(std::string_view text) { return word_before(text, ": \t="); }
 
 bool is_comment_key(std::string_view key) { return key == "comment" || key == "description"; }
 
 bool has_key(const KeySet& keys, std::string_view key) {
+    if (keys.empty()) return false;
     if (keys.contains(key)) return true;
     if (key.starts_with("lxc.")) key = key.substr(0, key.find('.', key.find('.') + 1));
     return keys.contains(key.substr(0, key.find_last_not_of("0123456789") + 1));
@@ -162,33 +168,120 @@ bool has_form_of_rule(std::string_view type, const std::vector<std::string_view>
     return type == "group" || actions.contains(words[1]) || words[1].ends_with(')');
 }
 
-/// Filters the lines of one file, in order.
-struct LineFilter {
+/// The text from its first password on, which can also be part of a URL.
+std::string_view from_first_password(std::string_view text) {
+    // A mount option, a container's variable, a webhook's header, or a hash as in priv/shadow.cfg.
+    static constexpr auto kPrefixes = std::to_array<std::string_view>(
+        {"password=", "password = ", ",pass=", " pass=", "PASSWORD=", "name=Authorization,value=",
+         ":$5$", ":$6$", ":$y$"});
+    if (word_before(text, "=$/").size() == text.size()) return {};
+    std::size_t start = text.size();
+    for (const std::string_view prefix : kPrefixes) {
+        if (const std::size_t at = text.find(prefix); at != text.npos)
+            start = std::min(start, at + prefix.size());
+    }
+    if (const std::size_t scheme = text.find("://"); scheme != text.npos) {
+        const std::size_t user = scheme + 3;
+        const std::size_t end = text.find_first_of("@/ ", user);
+        if (end != text.npos && text[end] == '@' && text.find(':', user) < end)
+            start = std::min(start, user);
+    }
+    return text.substr(start);
+}
+
+/// The part of the line that is a known secret, if any. The text alone decides, so that it is also
+/// found in a copy such as domains.cfg.bak.
+std::string_view secret_in_line(std::string_view line) {
+    // Of domains.cfg, status.cfg, sdn/dns.cfg, sdn/ipams.cfg and keyrings.
+    static constexpr auto kIndented =
+        std::to_array<std::string_view>({"client-key", "key", "otel-headers", "password", "token"});
+    constexpr std::size_t kUserKeysField = 8;
+    // A setting that is commented out is no less secret.
+    const std::string_view text =
+        trim(line.substr(std::min(line.find_first_not_of("# \t"), line.size())));
+    const std::string_view name = word_before(text, ": \t");
+    if (name.size() == text.size()) return from_first_password(text);
+    const char separator = text[name.size()];
+    const std::string_view value = trim(text.substr(name.size() + 1));
+    const auto has = [&](std::string_view part) { return value.find(part) != value.npos; };
+    if (separator == ':' && name == "user") {
+        // Legacy TOTP keys. "x" and "x!TYPE" refer to priv/tfa.cfg.
+        const auto fields = split_fields(text, ':');
+        const std::string_view keys = fields.size() > kUserKeysField ? fields[kUserKeysField] : "";
+        return keys == "x" || keys.starts_with("x!") ? "" : keys;
+    }
+    // "USER@REALM!TOKEN SECRET", as in priv/token.cfg.
+    if (separator == ' ' && name.find('!', name.find('@')) != name.npos) return value;
+    // Guest notes are comments too, but have no tabs.
+    const bool is_indented =
+        line.starts_with(' ') || line.starts_with('\t') || line.starts_with("#\t");
+    const bool is_secret = separator == ':'
+                               ? name == "cipassword" || (name == "http_proxy" && has("@"))
+                               : is_indented && (std::ranges::count(kIndented, name) > 0 ||
+                                                 (name == "tfa" && has("key=")));
+    return is_secret ? value : from_first_password(text);
+}
+
+/// Filters one file. Each mark replaces exactly the text of its hash.
+struct FileFilter {
     const std::string& hash_key;
     std::string_view file_name;
     Layout layout = Layout::Keys;
     const KeySet* listed = nullptr;
     KeySet named = {};         ///< by export-show
     std::string section = {};  ///< of a firewall file, in lower case
+    TextEditor editor{""};
 
-    std::string mark(std::string_view text) const {
-        constexpr std::size_t kHashDigits = 16;
-        const std::string hash = sum_with_key(hash_key, std::string(file_name) + "/" += text);
-        return std::string(kHiddenSecret) + " " + hash.substr(0, kHashDigits);
+    std::string mark(std::string_view text, std::string_view key = "") const {
+        std::string input(file_name);
+        input.append("/").append(key).append("\n").append(text);
+        std::string result(kHiddenSecret);
+        result.append(" ").append(sum_with_key(hash_key, input), 0, kHashDigits);
+        return result;
     }
 
-    /// `text` is trimmed.
-    std::string filter(std::string_view text, bool is_indented) {
-        const std::size_t comment =
-            layout == Layout::Firewall || text.starts_with('#') ? text.find('#') : text.npos;
-        if (comment == text.npos) return filter_setting(text, is_indented);
-        const std::string_view setting = trim(text.substr(0, comment));
-        const std::string_view rest = text.substr(comment + 1);
-        return filter_setting(setting, is_indented) + (setting.empty() ? "#" : " #") +
-               (rest.empty() || named.contains("comments") ? std::string(rest) : mark(rest));
+    void hide(std::string_view part, std::string_view key = "") {
+        editor.replace(part, mark(part, key));
     }
 
-    std::string filter_setting(std::string_view text, bool is_indented) {
+    /// With `first_line_only`, the caller must hide the further lines of a private key.
+    std::string without_known_secrets(std::string_view content, bool first_line_only) {
+        editor = TextEditor(content);
+        while (!content.empty()) {
+            std::string_view line = content.substr(0, content.find('\n'));
+            std::string_view secret = secret_in_line(line);
+            if (const std::size_t begin = line.find("-----BEGIN ");
+                begin != line.npos && line.find("PRIVATE KEY", begin) != line.npos) {
+                // To the end of the file if the key is incomplete.
+                const std::size_t last = first_line_only ? begin : content.find("-----END ", begin);
+                line = content.substr(0, content.find('\n', last));
+                secret = line.substr(begin);
+                // The mark of several lines begins a line, so that it cannot pass for a comment.
+                if (begin > 0 && secret.find('\n') != secret.npos)
+                    editor.insert_after(line.substr(0, begin), "\n");
+            }
+            if (!secret.empty()) hide(secret);
+            content.remove_prefix(std::min(line.size() + 1, content.size()));
+        }
+        return editor.result();
+    }
+
+    std::string only_harmless(std::string_view content) {
+        editor = TextEditor(content);
+        while (!content.empty()) {
+            const std::string_view line = take_until(content, '\n');
+            const std::string_view text = trim(line);
+            const std::size_t comment =
+                layout == Layout::Firewall || text.starts_with('#') ? text.find('#') : text.npos;
+            filter_setting(comment == text.npos ? text : trim(text.substr(0, comment)),
+                           text.data() != line.data());
+            if (comment != text.npos && comment + 1 < text.size() && !named.contains("comments"))
+                hide(text.substr(comment + 1));
+        }
+        return editor.result();
+    }
+
+    void filter_setting(std::string_view text, bool is_indented) {
         // The reader may learn that one of these is set. Any other word can be a secret itself.
         static const KeySet known = key_set(
             "alias args body cipassword client-key comment description entrypoint env header "
@@ -197,19 +290,17 @@ struct LineFilter {
         const std::string_view key = key_of_line(text);
         if (text.empty() || has_key(named, key) ||
             (is_comment_key(key) && named.contains("comments")))
-            return std::string(text);
-        const std::size_t start =
-            std::min(text.find_first_not_of(": \t=", key.size()), text.size());
-        const std::string head(text.substr(0, start));
+            return;
+        const std::string_view value =
+            text.substr(std::min(text.find_first_not_of(": \t=", key.size()), text.size()));
         if (!is_listed(text, key, is_indented))
-            return (known.contains(key) ? head : "") + mark(text);
+            return known.contains(key) ? hide(value, key) : hide(text);
         if (layout == Layout::Users) return filter_user_fields(text, key);
         // Somebody may have added a comment where the format has none, or in ceph.conf.
-        if (text.find('#') != text.npos || text.find(" ;") != text.npos) return head + mark(text);
-        if (key.starts_with("lxc.mount") && has_unknown_mount_option(text.substr(start)))
-            return head + mark(text);
-        if (key == "smbios1" || key == "map") return head + filter_items(text.substr(start));
-        return std::string(text);
+        if (text.find('#') != text.npos || text.find(" ;") != text.npos) return hide(value, key);
+        if (key.starts_with("lxc.mount") && has_unknown_mount_option(value))
+            return hide(value, key);
+        if (key == "smbios1" || key == "map") filter_items(value);
     }
 
     bool is_listed(std::string_view text, std::string_view key, bool is_indented) {
@@ -233,66 +324,55 @@ struct LineFilter {
     }
 
     /// Of the two property strings that have free text.
-    std::string filter_items(std::string_view value) const {
+    void filter_items(std::string_view value) {
         static const KeySet harmless = key_set("base64 id iommugroup node path subsystem-id uuid");
-        TextEditor editor(value);
         for (const std::string_view item : split_words(value, ",")) {
-            if (!harmless.contains(key_of_line(item))) editor.replace(item, mark(item));
+            if (!harmless.contains(key_of_line(item))) hide(item);
         }
-        return editor.result();
     }
 
-    std::string filter_user_fields(std::string_view text, std::string_view type) const {
+    void filter_user_fields(std::string_view text, std::string_view type) {
         // One letter for each field: shown, a comment, or hidden.
         static const std::map<std::string_view, std::string_view> uses{
             {"user", "sssscccch"}, {"group", "sssc"}, {"pool", "sscss"},
             {"token", "ssssc"},    {"role", "sss"},   {"acl", "sssss"}};
         const auto fields = split_fields(text, ':');
         const auto of_type = uses.find(fields[0]);
-        if (fields[0] != type || of_type == uses.end()) return mark(text);
-        TextEditor editor(text);
+        if (fields[0] != type || of_type == uses.end()) return hide(text);
         for (std::size_t i = 0; i < fields.size(); ++i) {
             const char use = i < of_type->second.size() ? of_type->second[i] : 'h';
             // An "x" in place of a user's keys refers to priv/tfa.cfg.
             if (use == 's' || fields[i].empty() || fields[i] == "x") continue;
-            if (use == 'h' || !named.contains("comments"))
-                editor.replace(fields[i], mark(fields[i]));
+            if (use == 'h' || !named.contains("comments")) hide(fields[i]);
         }
-        return editor.result();
+    }
+
+    std::string run(const std::string& path, std::string_view content,
+                    const std::vector<std::string>& also_shown) {
+        if (const ListedFiles* const found = find_listed(path)) {
+            layout = found->layout;
+            listed = &found->keys;
+        }
+        bool is_whole = path == kClusterIdFile || content.empty();
+        for (const std::string& entry : also_shown) {
+            const std::size_t colon = entry.find(':');
+            if (::fnmatch(entry.substr(0, colon).c_str(), path.c_str(), 0) != 0) continue;
+            is_whole = is_whole || colon == entry.npos;
+            named.insert(std::string_view(entry).substr(colon + 1));
+        }
+        if (is_whole) return without_known_secrets(content, false);
+        if (listed == nullptr && named.empty()) return mark(content) + "\n";
+        // An unfinished key in a note must not hide the settings after it. The body of a key is hidden as
+        // unknown lines or as comments, unless export-show applies or it could pass for a list of names.
+        return only_harmless(
+            without_known_secrets(content, named.empty() && layout == Layout::Keys));
     }
 };
 
 }  // namespace
 
 std::string ExportFilter::apply(const std::string& path, std::string_view content) const {
-    LineFilter lines{key, split_path(path).name};
-    if (const ListedFiles* const listed = find_listed(path)) {
-        lines.layout = listed->layout;
-        lines.listed = &listed->keys;
-    }
-    bool is_whole = path == kClusterIdFile || content.empty();
-    for (const std::string& entry : also_shown) {
-        const std::size_t colon = entry.find(':');
-        if (::fnmatch(entry.substr(0, colon).c_str(), path.c_str(), 0) != 0) continue;
-        is_whole = is_whole || colon == entry.npos;
-        lines.named.insert(std::string_view(entry).substr(colon + 1));
-    }
-    if (!is_whole && lines.listed == nullptr && lines.named.empty())
-        return lines.mark(content) + "\n";
-    // An unfinished key in a note must not hide the settings after it. The body of a key is hidden as
-    // unknown lines or as comments, unless export-show applies or it could pass for a list of names.
-    const bool hides_keys = !is_whole && lines.named.empty() && lines.layout == Layout::Keys;
-    auto text = without_secrets(content, hides_keys, [&](auto part) { return lines.mark(part); });
-    if (is_whole) return text;
-    std::string result;
-    for (const std::string_view line : split_lines(text)) {
-        const std::string_view trimmed = trim(line);
-        const std::size_t indent = std::min(line.find_first_not_of(kWhitespace), line.size());
-        result.append(line.substr(0, indent))
-            .append(lines.filter(trimmed, indent > 0))
-            .append(line.substr(indent + trimmed.size()));
-    }
-    return result;
+    return FileFilter{key, split_path(path).name}.run(path, content, also_shown);
 }
 
 std::string without_hidden_comments(std::string_view content) {
@@ -303,8 +383,8 @@ std::string without_hidden_comments(std::string_view content) {
         const bool is_hidden = text.find(kHiddenSecret) != text.npos;
         if (text.starts_with(comment) || (is_hidden && is_comment_key(key_of_line(text)))) {
             editor.erase(line);
-        } else if (const std::size_t at = text.find(" " + comment); at != text.npos) {
-            editor.erase(text.substr(at));
+        } else if (const std::size_t at = text.find(comment); at != text.npos) {
+            editor.erase(text.substr(trim(text.substr(0, at)).size()));
         }
     }
     return editor.result();

@@ -3,10 +3,10 @@
 //
 // A line is shown only if its file and its key are listed as harmless, or if the administrator has
 // named them in `export-show`. Everything else is replaced by a mark, so a secret in a place that nobody
-// has thought of stays on the host. Even a shown value passes the patterns of embedded_secrets.h.
+// has thought of stays on the host. Known secrets, such as private keys, are hidden even in shown lines.
 //
-// A mark ends with a keyed hash of the file's name and the hidden text. It changes with that text, but
-// without the key it confirms no guess. It does not depend on the directory, so a migration changes none.
+// A mark ends with a keyed hash of the file's name, the setting and the hidden text. It changes with that
+// text, but without the key it confirms no guess. A migration changes no mark.
 //
 // The filter never sees credentials: its callers omit the paths of is_secret_path().
 #pragma once
@@ -16,6 +16,9 @@
 #include <vector>
 
 namespace cfsgate::pve {
+
+/// Begins each mark. A file that contains it must not be restored.
+inline constexpr std::string_view kHiddenSecret = "<hidden by cfsgate>";
 
 /// In the state directory. It never leaves the host, except in a copy of that directory.
 inline constexpr const char* kExportKeyFile = "export-key";
