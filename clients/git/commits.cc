@@ -7,7 +7,6 @@
 
 #include "clients/git/repository.h"
 #include "clients/terminal/change.h"
-#include "store/base/base64.h"
 #include "store/base/fnv1a.h"
 #include "store/base/numbers.h"
 #include "store/base/quoting.h"
@@ -150,39 +149,38 @@ Result<ExportPosition> read_position(std::string_view tip) {
         numbers[0]};
 }
 
-Result<CommitWriter> CommitWriter::start(const std::optional<ExportPosition>& exported,
-                                         responses::SavedState state) {
-    CommitWriter writer;
-    writer.has_parent_ = exported.has_value();
-    writer.position_ = {state.store, state.point.sequence, state.point.version};
+CommitWriter::CommitWriter(const std::optional<ExportPosition>& exported,
+                           const responses::SavedState& state)
+    : position_{state.store, state.point.sequence, state.point.version},
+      has_parent_(exported.has_value()) {
     // Inodes keep their numbers in backups and on other nodes.
-    if (exported) writer.position_.withheld = exported->withheld;
-    for (responses::SavedFile& file : state.files) writer.apply({std::move(file), state.point});
-    TreeChanges changes = CFSGATE_TRY(writer.settle());
+    if (exported) position_.withheld = exported->withheld;
+    for (const responses::SavedFile& file : state.files) apply({file, state.point}, *state.body);
+    TreeChanges changes = settle();
     if (exported) {
-        std::string gap = gap_between(*exported, writer.position_);
+        std::string gap = gap_between(*exported, position_);
         if (gap.empty()) {
-            writer.gaps_.clear();  // the last commit already lacks the purged files
-            return writer;
+            gaps_.clear();  // the last commit already lacks the purged files
+            return;
         }
-        writer.note_gap(std::move(gap));
+        note_gap(std::move(gap));
     }
     changes.commands.insert(0, "deleteall\n");
+    responses::Point point = state.point;
     // No change has produced the state of a new store.
-    if (state.point.time == 0) state.point.time = std::time(nullptr);
-    writer.commit(kCommitter, "state at version " + std::to_string(state.point.version) + "\n\n",
-                  state.point, changes);
-    return writer;
+    if (point.time == 0) point.time = std::time(nullptr);
+    commit(kCommitter, "state at version " + std::to_string(point.version) + "\n\n", point,
+           changes);
 }
 
-void CommitWriter::apply(responses::Save save) {
+void CommitWriter::apply(const responses::Save& save, std::string_view body) {
     if (save.was_credential && save.file.inode) position_.withheld.insert(*save.file.inode);
     last_save_ = save.point;
-    responses::SavedFile& pending = pending_[save.file.path];
-    pending = std::move(save.file);
+    responses::SavedFile& file = pending_[save.file.path] = save.file;
+    if (file.offset) file.data = body.substr(*file.offset, file.size.value_or(0));
 }
 
-Result<CommitWriter::TreeChanges> CommitWriter::settle() {
+CommitWriter::TreeChanges CommitWriter::settle() {
     TreeChanges changes;
     std::string writes;  // after the deletions, because a file can replace a directory
     for (auto& [path, file] : std::exchange(pending_, {})) {
@@ -200,7 +198,7 @@ Result<CommitWriter::TreeChanges> CommitWriter::settle() {
             hidden_ -= old.mapped().hidden;
         }
         if (file.data) {
-            const std::string content = CFSGATE_TRY(decode_base64(*file.data));
+            const std::string& content = *file.data;
             const std::uint64_t digest = fnv1a(path + '\0' + content);
             std::uint64_t hidden = 0;
             for (std::size_t at = 0; (at = content.find(kHiddenSecret, at)) != content.npos; ++at)
@@ -223,10 +221,10 @@ Result<CommitWriter::TreeChanges> CommitWriter::settle() {
     return changes;
 }
 
-Status CommitWriter::commit_edit(std::span<const responses::EditedFile> files) {
+void CommitWriter::commit_edit(std::span<const responses::EditedFile> files) {
     const responses::EditedFile& edit = files.front();
     if (edit.transferred) note_gap("only the net result of these edits is known");
-    const TreeChanges changes = CFSGATE_TRY(settle());
+    const TreeChanges changes = settle();
     std::set<std::string_view> own;
     for (const responses::EditedFile& file : files) {
         own.insert(file.path);
@@ -237,14 +235,12 @@ Status CommitWriter::commit_edit(std::span<const responses::EditedFile> files) {
         if (!own.contains(path)) text += trailer("Concurrent", path);
     }
     commit(identity_of(edit), std::move(text), {edit.sequence, edit.version, edit.time}, changes);
-    return {};
 }
 
-Status CommitWriter::commit_remainder() {
-    const TreeChanges changes = CFSGATE_TRY(settle());
+void CommitWriter::commit_remainder() {
+    const TreeChanges changes = settle();
     if (!changes.paths.empty())
         commit(kCommitter, "end of an operation without a net change\n\n", last_save_, changes);
-    return {};
 }
 
 void CommitWriter::commit(const std::string& author, std::string text,

@@ -40,18 +40,18 @@ Result<ExportPosition> read_position(std::string_view tip);
 class CommitWriter {
 public:
     /// Continues after `exported`, or starts a branch. Writes a commit of `state` unless it is exactly
-    /// what was exported. Errors of all methods: BadMessage for content that is not base64.
-    static Result<CommitWriter> start(const std::optional<ExportPosition>& exported,
-                                      responses::SavedState state);
+    /// what was exported.
+    CommitWriter(const std::optional<ExportPosition>& exported, const responses::SavedState& state);
 
-    void apply(responses::Save save);
+    /// `body` is that of the save's response.
+    void apply(const responses::Save& save, std::string_view body);
     /// Marks the next commit.
     void note_gap(std::string why) { gaps_.push_back(std::move(why)); }
     /// `files`: the entries of one edit, or those of one state transfer. Apply their saves first.
-    Status commit_edit(std::span<const responses::EditedFile> files);
+    void commit_edit(std::span<const responses::EditedFile> files);
     /// Commits the saves after the last edit, if they change a file. A backup that unlocks its guest
     /// after another edit leaves such saves.
-    Status commit_remainder();
+    void commit_remainder();
 
     std::size_t buffered_bytes() const { return commands_.size(); }
     /// The complete input for one run of `git fast-import`.
@@ -74,16 +74,15 @@ private:
         std::uint64_t hidden = 0;
     };
 
-    CommitWriter() = default;
     /// Moves `pending_` into `files_`.
-    Result<TreeChanges> settle();
+    TreeChanges settle();
     /// `text` ends with its trailers, or with an empty line.
     void commit(const std::string& author, std::string text, const responses::Point& point,
                 const TreeChanges& changes);
 
     ExportPosition position_;
-    bool has_parent_ = false;
-    std::map<std::string, responses::SavedFile> pending_;
+    bool has_parent_;
+    std::map<std::string, responses::SavedFile> pending_;  ///< their `data` is not encoded
     responses::Point last_save_;
     std::map<std::string, ExportedFile> files_;      ///< of the last commit
     std::map<std::string, std::uint64_t> withheld_;  ///< inodes by path

@@ -19,23 +19,28 @@ constexpr std::size_t kImportBytes = 8UL << 20;
 constexpr std::uint64_t kEditsPerPage = 2000;
 
 template <class Request>
-Result<nlohmann::json> response_to(const std::string& control, const Request& request) {
-    Answer answer = ask(control, request);
-    if (answer.response) return std::move(*answer.response);
+Result<typename Request::Response> response_to(const std::string& control, const Request& request) {
+    AnswerTo<Request> answer = ask(control, request);
     if (answer.error.name == "NotImplemented") return fail(Errno::NotSupported, kDaemonIsOlder);
-    return fail(Errno::InputOutput, answer.error.text);
+    if (!answer.response) return fail(Errno::InputOutput, answer.error.text);
+    auto response = answer.decoded();
+    if constexpr (requires { request.raw; }) {
+        // A daemon that ignores `raw` has the old filter. It can take over between two requests.
+        if (!answer.response->contains("body_bytes"))
+            return fail(Errno::NotSupported, kDaemonIsOlder);
+        response.body = std::move(answer.body);
+    }
+    return response;
 }
 
 /// The state to continue from. That of another store is its oldest.
 Result<responses::SavedState> fetch_base(const std::string& control,
                                          const std::optional<ExportPosition>& exported) {
     if (exported) {
-        responses::SavedState state = responses::decode<responses::SavedState>(
-            CFSGATE_TRY(response_to(control, requests::SavedState{.from = exported->sequence})));
-        if (state.store == exported->store) return state;
+        auto state = response_to(control, requests::SavedState{exported->sequence, true});
+        if (!state || state->store == exported->store) return state;
     }
-    return responses::decode<responses::SavedState>(
-        CFSGATE_TRY(response_to(control, requests::SavedState{})));
+    return response_to(control, requests::SavedState{.raw = true});
 }
 
 /// A locked guest, a pending change or an empty file. Every other edit is open for one second, but
@@ -47,25 +52,22 @@ bool is_in_progress(const responses::EditedFile& edit) {
 /// Merges the edits, which delimit and describe the commits, with the saves, which fill them.
 class Exporter {
 public:
-    /// `durable`: the last record that may be exported.
-    Exporter(const std::string& control, const Repository& repository, CommitWriter writer,
-             std::uint64_t durable)
+    Exporter(const std::string& control, const Repository& repository,
+             const std::optional<ExportPosition>& exported, const responses::SavedState& base)
         : control_(control),
           repository_(repository),
-          writer_(std::move(writer)),
-          durable_(durable),
+          writer_(exported, base),
+          durable_(base.durable),
           saves_{.end = writer_.position().sequence, .more = true} {}
 
     Result<Update> run() {
-        // A daemon without this request has the old filter, so nothing may be imported before it.
         requests::FollowEdits request{{.since = "+" + std::to_string(writer_.position().sequence),
                                        .count = kEditsPerPage,
                                        .wait_ms = 0},
                                       false,
                                       durable_};
         for (bool more = true; more;) {
-            auto page =
-                responses::decode<responses::EditFeed>(CFSGATE_TRY(response_to(control_, request)));
+            responses::EditFeed page = CFSGATE_TRY(response_to(control_, request));
             if (!page.gaps.empty()) writer_.note_gap("some edits from here on are unreadable");
             std::ranges::move(page.edits, std::back_inserter(waiting_));
             CFSGATE_TRY(commit_finished());
@@ -75,7 +77,7 @@ public:
         if (waiting_.empty()) {
             CFSGATE_TRY(apply_saves_upto(durable_));
             // A newer save can belong to the same operation as these.
-            if (next_save_ == saves_.saves.size()) CFSGATE_TRY(writer_.commit_remainder());
+            if (next_save_ == saves_.saves.size()) writer_.commit_remainder();
         }
         if (writer_.buffered_bytes() > 0) CFSGATE_TRY(repository_.import(writer_.take_commands()));
         if (writer_.commit_count() > 0) CFSGATE_TRY(repository_.compact());
@@ -92,7 +94,7 @@ private:
         for (auto first = waiting_.begin(), last = first; first != end; first = last) {
             while (last != end && last->sequence == first->sequence) ++last;
             CFSGATE_TRY(apply_saves_upto(first->sequence));
-            CFSGATE_TRY(writer_.commit_edit({first, last}));
+            writer_.commit_edit({first, last});
             if (writer_.buffered_bytes() > kImportBytes)
                 CFSGATE_TRY(repository_.import(writer_.take_commands()));
         }
@@ -105,11 +107,11 @@ private:
         while (true) {
             for (; next_save_ < saves_.saves.size(); ++next_save_) {
                 if (saves_.saves[next_save_].point.sequence > sequence) return {};
-                writer_.apply(std::move(saves_.saves[next_save_]));
+                writer_.apply(saves_.saves[next_save_], *saves_.body);
             }
             if (!saves_.more) return {};
-            saves_ = responses::decode<responses::Saves>(
-                CFSGATE_TRY(response_to(control_, requests::Saves{.after = saves_.end})));
+            saves_ = CFSGATE_TRY(
+                response_to(control_, requests::Saves{.after = saves_.end, .raw = true}));
             next_save_ = 0;
             if (saves_.store != writer_.position().store)
                 return fail(Errno::Invalid,
@@ -120,7 +122,7 @@ private:
     const std::string& control_;
     const Repository& repository_;
     CommitWriter writer_;
-    std::uint64_t durable_;
+    std::uint64_t durable_;                       ///< the last record that may be exported
     std::vector<responses::EditedFile> waiting_;  ///< oldest first
     responses::Saves saves_;                      ///< the current page
     std::size_t next_save_ = 0;
@@ -132,10 +134,8 @@ Result<Update> update_export(const std::string& control, const Repository& repos
     CFSGATE_TRY(repository.prepare());
     std::optional<ExportPosition> exported;
     if (const auto tip = CFSGATE_TRY(repository.tip())) exported = CFSGATE_TRY(read_position(*tip));
-    responses::SavedState base = CFSGATE_TRY(fetch_base(control, exported));
-    const std::uint64_t durable = base.durable;
-    CommitWriter writer = CFSGATE_TRY(CommitWriter::start(exported, std::move(base)));
-    Update update = CFSGATE_TRY(Exporter(control, repository, std::move(writer), durable).run());
+    Exporter exporter(control, repository, exported, CFSGATE_TRY(fetch_base(control, exported)));
+    Update update = CFSGATE_TRY(exporter.run());
     update.previous_format = exported ? exported->format : 0;
     return update;
 }

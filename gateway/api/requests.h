@@ -240,8 +240,9 @@ struct SavedState {
     static constexpr const char* kCommand = "saved-state";
     static constexpr bool kReturnsPaths = true;
     std::uint64_t from = 0;
+    bool raw = false;  ///< the contents follow the response as its body
 
-    CFSGATE_FIELDS(from);
+    CFSGATE_FIELDS(from, raw);
 };
 /// The next changes of those files, oldest first.
 struct Saves {
@@ -249,8 +250,9 @@ struct Saves {
     static constexpr const char* kCommand = "saves";
     static constexpr bool kReturnsPaths = true;
     std::uint64_t after = 0;  ///< a journal record
+    bool raw = false;         ///< as for SavedState
 
-    CFSGATE_FIELDS(after);
+    CFSGATE_FIELDS(after, raw);
 };
 struct Checkout {
     using Response = responses::CheckedOut;

@@ -175,8 +175,11 @@ struct SavedFile {
     std::string path;
     std::optional<std::uint64_t> inode;  ///< missing if the path is no longer a file
     std::optional<std::string> data;     ///< in base64; also missing if it was purged
+    /// With `raw`, in place of `data`: the content's part of the body.
+    std::optional<std::uint64_t> offset;
+    std::optional<std::uint64_t> size;
 
-    CFSGATE_FIELDS(path, if_set(inode), if_set(data));
+    CFSGATE_FIELDS(path, if_set(inode), if_set(data), if_set(offset), if_set(size));
 };
 
 struct SavedState {
@@ -184,6 +187,7 @@ struct SavedState {
     std::uint64_t durable = 0;  ///< the records up to this one survive a power failure
     Point point = {};
     std::vector<SavedFile> files = {};
+    std::optional<std::string> body = {};  ///< follows the response's line
 
     CFSGATE_FIELDS(store, durable, flat(point), files);
 };
@@ -201,6 +205,7 @@ struct Saves {
     std::uint64_t end = 0;  ///< the record after which the next page begins
     bool more = false;
     std::vector<Save> saves = {};
+    std::optional<std::string> body = {};  ///< follows the response's line
 
     CFSGATE_FIELDS(store, end, more, saves);
 };

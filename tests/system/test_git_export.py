@@ -171,6 +171,14 @@ def test_secrets_inside_ordinary_files_are_hidden_and_not_restored(daemon, expor
     assert [daemon.get(name) for name in files] == [content for content, _ in files.values()]
 
 
+def test_the_requests_return_contents_in_base64_unless_raw_is_set(daemon):
+    daemon.put("a", b"\0\xff\n")
+    for command, key, fields in (("saves", "saves", {}),
+                                 ("saved-state", "files", {"from": 1 << 60})):
+        file = [one for one in daemon.request(command, **fields)[key] if one["path"] == "a"][-1]
+        assert file["data"] == "AP8K" and "offset" not in file
+
+
 def test_a_new_host_continues_a_clone(daemon, export):
     daemon.put("old", b"1")
     export.update()

@@ -26,13 +26,23 @@ bool is_shareable(const store::SaveSource& source, const std::string& path) {
     return !is_secret_path(path) && !source.ignored.contains(path);
 }
 
+/// Appends the content to `body`, if there is one.
 responses::SavedFile describe_saved(const pve::ExportFilter& filter, const std::string& path,
-                                    const std::optional<store::SavedEntry>& entry) {
+                                    const std::optional<store::SavedEntry>& entry,
+                                    std::optional<std::string>& body) {
     responses::SavedFile file;
     file.path = path;
     if (!is_file(entry)) return file;
     file.inode = entry->inode.value();
-    if (!entry->purged) file.data = encode_base64(filter.apply(path, entry->text()));
+    if (entry->purged) return file;
+    const std::string content = filter.apply(path, entry->text());
+    if (body) {
+        file.offset = body->size();
+        file.size = content.size();
+        *body += content;
+    } else {
+        file.data = encode_base64(content);
+    }
     return file;
 }
 
@@ -59,9 +69,10 @@ Result<responses::SavedState> respond(ControlContext& context, const requests::S
         .store = source.files.ids.store,
         .durable = source.current.value(),
         .point = {state.point.sequence.value(), state.point.version.value(), state.point.time}};
+    if (request.raw) response.body.emplace();
     for (const auto& [path, entry] : state.tree) {
         if (!entry.is_directory() && is_shareable(source, path))
-            response.files.push_back(describe_saved(filter, path, entry));
+            response.files.push_back(describe_saved(filter, path, entry, response.body));
     }
     return response;
 }
@@ -76,6 +87,7 @@ Result<responses::Saves> respond(ControlContext& context, const requests::Saves&
     responses::Saves response{.store = source.files.ids.store,
                               .end = slice.end.value(),
                               .more = slice.end < source.current};
+    if (request.raw) response.body.emplace();
     // Inodes also reveal a rename within a state transfer, which names no other path.
     std::set<std::pair<Sequence, InodeNumber>> credentials;
     for (const store::Save& save : slice.saves) {
@@ -86,7 +98,7 @@ Result<responses::Saves> respond(ControlContext& context, const requests::Saves&
         if ((!is_file(save.before) && !is_file(save.after)) || !is_shareable(source, save.path))
             continue;
         response.saves.push_back(
-            {describe_saved(filter, save.path, save.after),
+            {describe_saved(filter, save.path, save.after, response.body),
              {save.sequence.value(), save.version.value(), save.stamp.time},
              save.after && credentials.contains({save.sequence, save.after->inode})});
     }
