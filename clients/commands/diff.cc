@@ -6,7 +6,6 @@
 #include <cstdio>
 #include <string_view>
 
-#include "clients/cli/settings.h"
 #include "clients/commands/backup_source.h"
 #include "clients/commands/command_table.h"
 #include "clients/history/edit_text.h"
@@ -15,8 +14,6 @@
 #include "clients/instance/tree_path.h"
 #include "clients/terminal/output.h"
 #include "gateway/queries/queries.h"
-#include "store/base/files.h"
-#include "store/base/random_secret.h"
 #include "store/model/path_rules.h"
 
 namespace cfsgate::clients {
@@ -67,15 +64,6 @@ int show_last_edit(const Arguments& arguments, const std::string& path) {
     return std::fflush(stdout) == 0 ? kOk : report({kFailed, "cannot write to standard output"});
 }
 
-/// Without the daemon's key or settings, as for a backup, the hashes differ and no more is shown.
-Result<pve::ExportFilter> drift_filter(const Arguments& arguments) {
-    auto key = read_small_file(arguments.state + "/" + pve::kExportKeyFile);
-    if (!key || key->size() != kRandomSecretBytes) key = random_secret();
-    return pve::ExportFilter{
-        CFSGATE_TRY(std::move(key)),
-        recorded_settings(arguments.state).value_or(Settings())["export-show"].values};
-}
-
 int run_diff(const Arguments& arguments) {
     const auto first = has_from(arguments) ? path_in_backup(arguments)
                                            : resolve_path_at(arguments, arguments.operands[0]);
@@ -111,7 +99,7 @@ int run_diff(const Arguments& arguments) {
         print_json(*answer.response);
         return code;
     }
-    const auto filter = drift_filter(arguments);
+    const auto filter = recorded_export_filter(arguments.state);
     if (!filter) return report({kFailed, filter.error().detail});
     for (responses::Difference& change : found.changes) {
         if (request.names) {

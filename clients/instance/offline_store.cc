@@ -14,6 +14,7 @@
 #include "clients/host/host_names.h"
 #include "gateway/queries/queries.h"
 #include "store/base/files.h"
+#include "store/base/random_secret.h"
 #include "store/files/exchange.h"
 #include "store/files/lineage_copy.h"
 #include "store/model/mode.h"
@@ -150,6 +151,14 @@ Result<std::string> follow_links_offline(const Arguments& arguments, const std::
         stored = join_path(stored, components[i]);
     }
     return stored;
+}
+
+Result<pve::ExportFilter> recorded_export_filter(const std::string& directory) {
+    auto key = queries::read_export_key(directory);
+    if (!key) key = random_secret();
+    return pve::ExportFilter{
+        CFSGATE_TRY(std::move(key)),
+        recorded_settings(directory).value_or(Settings())["export-show"].values};
 }
 
 std::string stopped_lineage(const Arguments& arguments, const store::Salvage& found) {

@@ -9,6 +9,7 @@
 #include "clients/instance/control_client.h"
 #include "store/base/json.h"
 #include "store/files/directory_lock.h"
+#include "store/pve/export_filter.h"
 #include "store/rescue/salvage.h"
 
 namespace cfsgate::clients {
@@ -41,6 +42,10 @@ Result<store::Salvage> read_locked_state(const Arguments& arguments,
 /// Replaces a leading link (local, qemu-server, lxc, openvz) with its target, for the node that last
 /// served the state directory, or else for this host. Errors: those of reading the settings.
 Result<std::string> follow_links_offline(const Arguments& arguments, const std::string& path);
+
+/// That of the daemon that last served the directory. Without its key, the hashes differ; without its
+/// settings, no more is shown than by default.
+Result<pve::ExportFilter> recorded_export_filter(const std::string& directory);
 
 /// For a copy of that tree. Empty unless the daemon has stopped cleanly and the store is intact.
 std::string stopped_lineage(const Arguments& arguments, const store::Salvage& found);

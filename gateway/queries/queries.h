@@ -18,6 +18,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 
 #include "gateway/api/requests.h"
 #include "store/history/history.h"
@@ -79,6 +80,12 @@ responses::Record describe_change(const Source& source, const store::HistoryReco
 /// Adds one entry for each file. Only `patch` and `hide_credentials` of the request are used.
 void describe_edit(const Source& source, const store::Edit& edit, const requests::History& request,
                    std::vector<responses::EditedFile>& entries);
+/// In the state directory: this line, and the key of the hashes. It never leaves the host, except in a
+/// copy of that directory.
+inline constexpr const char* kExportKeyFile = "export-key";
+inline constexpr std::string_view kExportKeyHeader = "format 1\n";
+/// Errors: NotFound; Corrupt, also for a later format.
+Result<std::string> read_export_key(const std::string& directory);
 /// For output that leaves the host: filters both sides. False for a credential, whose contents it removes.
 bool filter_difference(const pve::ExportFilter& filter, responses::Difference& change);
 /// By the replicated corosync.conf. Errors: NotFound; those of parsing it.

@@ -6,6 +6,8 @@
 
 #include "gateway/queries/queries.h"
 #include "store/base/base64.h"
+#include "store/base/files.h"
+#include "store/base/random_secret.h"
 #include "store/files/snapshot.h"
 #include "store/model/corosync_conf.h"
 #include "store/model/path.h"
@@ -89,6 +91,17 @@ void describe_edit(const Source& source, const store::Edit& edit, const requests
     }
     for (const store::FileEdit& file : edit.files)
         entries.push_back(describe_file(shared, file, request));
+}
+
+Result<std::string> read_export_key(const std::string& directory) {
+    const std::string file = directory + "/" + kExportKeyFile;
+    const std::string text = CFSGATE_TRY(read_small_file(file));
+    if (text.starts_with(kExportKeyHeader) &&
+        text.size() == kExportKeyHeader.size() + kRandomSecretBytes)
+        return text.substr(kExportKeyHeader.size());
+    return fail(
+        Errno::Corrupt,
+        file + " is corrupt, or from a newer cfsgate; delete it, which changes all hidden values");
 }
 
 bool filter_difference(const pve::ExportFilter& filter, responses::Difference& change) {

@@ -20,9 +20,6 @@ namespace cfsgate::pve {
 /// Begins each mark. A file that contains it must not be restored.
 inline constexpr std::string_view kHiddenSecret = "<hidden by cfsgate>";
 
-/// In the state directory. It never leaves the host, except in a copy of that directory.
-inline constexpr const char* kExportKeyFile = "export-key";
-
 /// Threads: any.
 struct ExportFilter {
     std::string key;  ///< of the hash; at most 64 bytes

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """The Git export, `watch -p` and `diff --exit-code` show only what is known to be harmless."""
+import hmac
 import json
 import os
 import pathlib
@@ -71,6 +72,18 @@ def test_a_hash_shows_a_change_and_confirms_no_guess(daemon):
     assert "export-key is corrupt" in Export(daemon).refusal()
     key.unlink()
     assert Export(daemon).update()["gaps"] == 1
+
+
+def test_format_1_of_the_key_gives_the_same_hashes(daemon):
+    sample = pathlib.Path(cfs.DATA, "formats/export-key-1/export-key").read_bytes()
+    key, export = pathlib.Path(daemon.state, "export-key"), Export(daemon)
+    key.write_bytes(sample.replace(b"format 1", b"format 2"))
+    assert "newer cfsgate" in export.refusal()
+    key.write_bytes(sample)
+    daemon.put("storage.cfg", b"\toptions a\n")
+    export.update()
+    digest = hmac.new(sample[-32:], b"storage.cfg/options\na", "sha256").hexdigest()[:16]
+    assert export.files()["storage.cfg"] == b"\toptions %s %s\n" % (HIDDEN, digest.encode())
 
 
 def test_the_recorded_operations_can_be_reviewed(daemon):
@@ -226,3 +239,16 @@ def test_the_export_of_a_release_is_continued(tmp_path, monkeypatch, setting, sh
         assert refused.returncode == 1
         assert "newer cfsgate" in refused.stderr or "reftable" in setting
         export.git("fsck", "--strict", "--no-progress")
+
+        # A fallback serves the store, and keeps the key.
+        daemon.stop()
+        daemon.arguments = []
+        key = cfs.read(f"{daemon.state}/export-key")
+        daemon.start(old_daemon)
+        daemon.put("datacenter.cfg", b"keyboard: fr\n")
+        daemon.stop()
+        daemon.arguments = list(shown)
+        daemon.start()
+        assert cfs.read(f"{daemon.state}/export-key") == key
+        update = export.update()
+        assert (update["commits"], update["gaps"]) == (1, 0)

@@ -7,12 +7,12 @@
 #include "gateway/api/responses_edits.h"
 #include "gateway/changes/past_trees.h"
 #include "gateway/control/command.h"
+#include "gateway/queries/queries.h"
 #include "store/base/base64.h"
 #include "store/base/files.h"
 #include "store/base/random_secret.h"
 #include "store/history/saves/forward_saves.h"
 #include "store/model/path_rules.h"
-#include "store/pve/export_filter.h"
 #include "store/store.h"
 
 namespace cfsgate::gateway::daemon {
@@ -49,12 +49,14 @@ responses::SavedFile describe_saved(const pve::ExportFilter& filter, const std::
 }  // namespace
 
 Result<pve::ExportFilter> export_filter(const ControlContext& context) {
-    const std::string file = context.state_directory + "/" + pve::kExportKeyFile;
-    if (!exists(file))
-        CFSGATE_TRY(write_file_atomically(file, CFSGATE_TRY(random_secret()), 0600, Flush::Yes));
-    pve::ExportFilter filter{CFSGATE_TRY(read_small_file(file)), context.export_show};
-    if (filter.key.size() == kRandomSecretBytes) return filter;
-    return fail(Errno::Corrupt, file + " is corrupt; delete it, which changes all hidden values");
+    const std::string file = context.state_directory + "/" + queries::kExportKeyFile;
+    if (!exists(file)) {
+        const std::string key = CFSGATE_TRY(random_secret());
+        CFSGATE_TRY(write_file_atomically(file, std::string(queries::kExportKeyHeader) + key, 0600,
+                                          Flush::Yes));
+    }
+    return pve::ExportFilter{CFSGATE_TRY(queries::read_export_key(context.state_directory)),
+                             context.export_show};
 }
 
 Result<responses::SavedState> respond(ControlContext& context, const requests::SavedState& request,
