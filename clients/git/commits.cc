@@ -201,7 +201,8 @@ CommitWriter::TreeChanges CommitWriter::settle() {
             const std::string& content = *file.data;
             const std::uint64_t digest = fnv1a(path + '\0' + content);
             std::uint64_t hidden = 0;
-            for (std::size_t at = 0; (at = content.find(kHiddenSecret, at)) != content.npos; ++at)
+            for (std::size_t at = 0; (at = content.find(pve::kHiddenSecret, at)) != content.npos;
+                 ++at)
                 ++hidden;
             files_.emplace(path, ExportedFile{digest, hidden});
             hidden_ += hidden;

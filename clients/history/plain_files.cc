@@ -11,7 +11,8 @@
 #include <sstream>
 #include <utility>
 
-#include "clients/instance/control_client.h"
+#include "clients/instance/offline_store.h"
+#include "clients/instance/status_client.h"
 #include "store/base/base64.h"
 #include "store/base/files.h"
 #include "store/changeset/listing.h"
@@ -20,7 +21,6 @@
 #include "store/model/name.h"
 #include "store/model/path.h"
 #include "store/model/path_rules.h"
-#include "store/pve/export_filter.h"
 
 namespace cfsgate::clients {
 namespace {
@@ -120,23 +120,21 @@ Result<PlainFiles> with_purged_files(PlainFiles files, const std::string& direct
 
 /// No mark of the Git export may reach /etc/pve, not even in a file that a restore adds by itself.
 Status remove_marks(Entry& entry, const std::string& path, bool is_wanted,
-                    const std::string& control, PlainFiles& files) {
-    if (entry.content.find(kHiddenSecret) == std::string::npos) return {};
-    entry.content = pve::without_hidden_comments(entry.content);
-    if (entry.content.find(kHiddenSecret) == std::string::npos) {
-        // If only comments differ, the live file stays. If it cannot be read, the loss is announced.
-        const std::string live =
-            decode_base64(ask(control, requests::Get{path}).decoded().data).value_or("");
-        const std::string filtered = pve::ExportFilter().apply(path, live);
-        if (!live.empty() && pve::without_hidden_comments(filtered) == entry.content) {
-            entry.content = live;
-        } else {
-            files.without_comments.push_back(path);
-        }
+                    const std::string& control, const pve::ExportFilter& filter,
+                    PlainFiles& files) {
+    if (entry.content.find(pve::kHiddenSecret) == std::string::npos) return {};
+    // If the live file cannot be read, nothing is filled in.
+    const std::string live =
+        decode_base64(ask(control, requests::Get{path}).decoded().data).value_or("");
+    const std::string filled = filter.fill_in(path, std::move(entry.content), live);
+    entry.content = pve::without_hidden_comments(filled);
+    if (entry.content.find(pve::kHiddenSecret) == std::string::npos) {
+        if (entry.content != filled) files.without_comments.push_back(path);
     } else if (is_wanted) {
-        return fail(Errno::Invalid, path + ": the Git export has replaced a value with '" +
-                                        std::string(kHiddenSecret) +
-                                        "'; enter it in that copy first");
+        return fail(Errno::Invalid,
+                    path + ": the Git export has replaced a value with '" +
+                        std::string(pve::kHiddenSecret) +
+                        "', and the live file does not supply it; enter it in that copy first");
     } else {
         files.purged.push_back(path);
         entry.content.clear();
@@ -177,6 +175,9 @@ Result<PlainFiles> read_plain_files(const std::string& directory, const std::str
     if (exists(directory + "/" + kIncompleteMark)) {
         return fail(Errno::Invalid, directory + ": its checkout did not finish; check out again");
     }
+    const std::string state =
+        ask_status(control).status.value_or(responses::Status()).store.directory;
+    const pve::ExportFilter filter = CFSGATE_TRY(recorded_export_filter(state));
     PlainFiles files;
     store::MemoryTree& tree = files.tree;
     std::vector<std::pair<std::string, InodeNumber>> waiting{{directory, kRootInode}};
@@ -193,7 +194,7 @@ Result<PlainFiles> read_plain_files(const std::string& directory, const std::str
             if (::lstat(file.c_str(), &info) != 0) return fail_posix(errno, file);
             Entry entry = CFSGATE_TRY(read_plain_entry(file, info));
             const std::string path = file.substr(directory.size() + 1);
-            CFSGATE_TRY(remove_marks(entry, path, is_within(path, wanted), control, files));
+            CFSGATE_TRY(remove_marks(entry, path, is_within(path, wanted), control, filter, files));
             const InodeNumber added = add_plain_entry(tree, std::move(entry), number, name);
             if (S_ISDIR(info.st_mode)) waiting.emplace_back(file, added);
             if (tree.usage().content_bytes > limits::kTreeBytesMax ||

@@ -31,8 +31,8 @@ struct PlainFiles {
 
 /// Skips the virtual files and links of a copy of the mount, and `.git`. Errors: Invalid for any
 /// other link or special file, for an empty or incomplete directory, and for a file within the path
-/// `wanted` whose values are hidden; FileTooBig; system errors.
-/// A file that differs only in hidden comments from that of the daemon at `control` gets its content.
+/// `wanted` whose values remain hidden; FileTooBig; system errors.
+/// The files of the daemon at `control` supply hidden text; see ExportFilter::fill_in().
 Result<PlainFiles> read_plain_files(const std::string& directory, const std::string& wanted,
                                     const std::string& control);
 

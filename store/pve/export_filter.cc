@@ -7,10 +7,12 @@
 #include <array>
 #include <cstdint>
 #include <map>
+#include <unordered_map>
 #include <unordered_set>
 
 #include "store/model/cluster_id.h"
 #include "store/model/digest.h"
+#include "store/model/limits.h"
 #include "store/model/path.h"
 #include "store/pve/text.h"
 
@@ -226,6 +228,8 @@ std::string_view secret_in_line(std::string_view line) {
 struct FileFilter {
     const std::string& hash_key;
     std::string_view file_name;
+    /// If set, it receives the hidden parts of lines, by their marks.
+    std::unordered_map<std::string, std::string>* originals = nullptr;
     Layout layout = Layout::Keys;
     const KeySet* listed = nullptr;
     KeySet named = {};         ///< by export-show
@@ -241,7 +245,10 @@ struct FileFilter {
     }
 
     void hide(std::string_view part, std::string_view key = "") {
-        editor.replace(part, mark(part, key));
+        const std::string replacement = mark(part, key);
+        editor.replace(part, replacement);
+        if (originals != nullptr && part.find('\n') == part.npos)
+            originals->emplace(replacement, part);
     }
 
     /// With `first_line_only`, the caller must hide the further lines of a private key.
@@ -373,6 +380,27 @@ struct FileFilter {
 
 std::string ExportFilter::apply(const std::string& path, std::string_view content) const {
     return FileFilter{key, split_path(path).name}.run(path, content, also_shown);
+}
+
+std::string ExportFilter::fill_in(const std::string& path, std::string exported,
+                                  const std::string& live) const {
+    constexpr std::size_t kMarkBytes = kHiddenSecret.size() + 1 + kHashDigits;
+    std::unordered_map<std::string, std::string> originals;
+    const std::string filtered =
+        FileFilter{key, split_path(path).name, &originals}.run(path, live, also_shown);
+    if (!live.empty() && without_hidden_comments(filtered) == without_hidden_comments(exported))
+        return live;
+    // A hidden line can contain the mark of a known secret, so each replacement is searched again.
+    for (std::size_t at = 0; (at = exported.find(kHiddenSecret, at)) != exported.npos;) {
+        const auto found = originals.find(exported.substr(at, kMarkBytes));
+        if (found == originals.end() ||
+            exported.size() + found->second.size() > limits::kFileBytesMax) {
+            ++at;
+        } else {
+            exported.replace(at, kMarkBytes, found->second);
+        }
+    }
+    return exported;
 }
 
 std::string without_hidden_comments(std::string_view content) {

@@ -27,6 +27,11 @@ struct ExportFilter {
     std::vector<std::string> also_shown = {};
 
     std::string apply(const std::string& path, std::string_view content) const;
+    /// Reverses apply() as far as `live`, the current content of the file, allows. Returns `live` if only
+    /// hidden comments differ. Otherwise it replaces each mark that stands for a text that `live` has
+    /// too, as their equal hashes prove. The other marks remain.
+    std::string fill_in(const std::string& path, std::string exported,
+                        const std::string& live) const;
 };
 
 /// A filtered file without the comments and descriptions that are hidden. Other marks remain.

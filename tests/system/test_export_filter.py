@@ -162,6 +162,32 @@ def test_a_restore_leaves_a_file_alone_that_differs_only_in_hidden_comments(daem
         assert daemon.get(path) == content and "without the notes" not in done.stderr
 
 
+def test_a_restore_fills_in_the_hidden_text_that_the_live_file_has(daemon):
+    planted.plant(daemon.mount)
+    clone = cloned_export(daemon, {})
+    changes = {planted.VM: (b"vmbr0", b"vmbr1"), "user.cfg": (b"group:g:a@pve", b"group:g:b@pve"),
+               "nodes/n1/lxc/200.conf": (b"100000", b"200000"), "domains.cfg": (b" pve", b" new"),
+               "firewall/cluster.fw": (b"+lan", b"+wan")}
+    for path, change in changes.items():
+        assert change[0] in planted.FILES[path]
+        daemon.put(path, planted.FILES[path].replace(*change))
+    # Only the daemon can say where its key is.
+    done = cfs.cfsgate("restore", "--control", daemon.control, "--yes", "--force", "--from", clone,
+                       check=True)
+    assert "without the notes" not in done.stderr
+    assert {path: daemon.get(path) for path in planted.FILES} == planted.FILES
+
+    def is_refused(content):
+        daemon.put("user.cfg", content)
+        done = daemon.client("restore", "--yes", "--force", "--from", clone, "user.cfg",
+                             check=False)
+        return (done.returncode, daemon.get("user.cfg")) == (1, content)
+
+    assert is_refused(planted.FILES["user.cfg"].replace(planted.MARKER, b"another"))
+    os.unlink(f"{daemon.state}/export-key")
+    assert is_refused(planted.FILES["user.cfg"] + b"role:new::\n")
+
+
 def test_an_unfinished_key_in_a_comment_costs_no_setting():
     begin = b"-----BEGIN PRIVATE KEY-----\n"
     note = b"#%s#%s\nmemory: 512\n" % (begin, KEY_BODY)
@@ -176,10 +202,11 @@ def test_an_unfinished_key_in_a_comment_costs_no_setting():
         daemon.put(planted.VM, b"memory: 1024\n")
         daemon.client("restore", "--yes", "--force", "--from", clone, planted.VM)
         assert daemon.get(planted.VM) == b"memory: 512\n"
-        for path, content in refused.items():
+        for path in refused:
+            daemon.put(path, b"changed\n")
             done = daemon.client("restore", "--yes", "--force", "--from", clone, path, check=False)
             assert done.returncode == 1 and HIDDEN.decode() in done.stderr, path
-            assert daemon.get(path) == content
+            assert daemon.get(path) == b"changed\n"
 
 
 def test_lost_notes_are_announced_for_the_files_that_a_restore_adds(daemon):

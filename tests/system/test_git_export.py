@@ -164,8 +164,11 @@ def test_secrets_inside_ordinary_files_are_hidden_and_not_restored(daemon, expor
 
     clone = f"{daemon.base}/clone"
     export.git("clone", "--quiet", export.directory, clone)
+    daemon.put("100.conf", b"cipassword: another\nkeyboard: de\n")
     refused = daemon.client("restore", "--yes", "--from", clone, "100.conf", check=False)
     assert refused.returncode == 1 and hidden.decode() in refused.stderr
+    daemon.put("100.conf", files["100.conf"][0] + b"memory: 512\n")
+    daemon.client("restore", "--yes", "--from", clone, "100.conf")
     daemon.put("plain", b"")
     daemon.client("restore", "--yes", "--from", clone, "plain")
     assert [daemon.get(name) for name in files] == [content for content, _ in files.values()]
