@@ -11,7 +11,6 @@
 #include "gateway/file_system/activity.h"
 #include "gateway/file_system/by_path.h"
 #include "gateway/queries/queries.h"
-#include "store/changeset/diff.h"
 #include "store/history/change_feed.h"
 #include "store/store.h"
 
@@ -72,76 +71,43 @@ constexpr std::chrono::milliseconds kPause{10};
 /// For records that change no entry, and so wake nobody.
 constexpr std::chrono::seconds kSleepMax{1};
 
-/// The changes of a state sync, with paths. Its record has only the numbers of entries. `before_it`: the
-/// record that was told last.
-Result<std::vector<responses::Record>> net_differences(ControlContext& context,
-                                                       const HistoryRecord& takeover,
-                                                       Sequence before_it) {
+/// What a state sync has changed, since its record has only the numbers of entries.
+Result<responses::Differences> net_differences(ControlContext& context, Sequence before,
+                                               Sequence takeover) {
     const MutexLock lock(context.past_mutex);
-    const store::PastState before = CFSGATE_TRY(tree_at(context, store::Position(before_it)));
-    const store::PastState after =
-        CFSGATE_TRY(tree_at(context, store::Position(takeover.sequence)));
-    std::vector<responses::Record> changes;
-    const auto add = [&](const char* what, const std::string& path) {
-        changes.push_back(
-            {{takeover.sequence.value(), takeover.version.value(), takeover.stamp.time, what},
-             path});
-    };
-    const store::PathListing from = CFSGATE_TRY(store::list_tree(before));
-    const store::PathListing to = CFSGATE_TRY(store::list_tree(after));
-    for (const std::string& path : store::differing_paths(from, to)) {
-        if (before.omits(path) || after.omits(path)) continue;
-        const store::ListedEntry* const was = store::entry_at(from, path);
-        if (!to.contains(path)) {
-            add("delete", path);
-        } else if (to.at(path).is_directory()) {
-            add("mkdir", path);
-        } else {
-            add(was == nullptr || was->is_directory() ? "create" : "write", path);
-        }
-    }
-    return changes;
+    const store::PastState from = CFSGATE_TRY(tree_at(context, store::Position(before)));
+    const store::PastState to = CFSGATE_TRY(tree_at(context, store::Position(takeover)));
+    return queries::diff(from, to, {.path = "", .at = "", .names = true});
 }
 
-class Events {
-public:
-    Events(ControlContext& context, const std::vector<std::string>& paths) : context_(context) {
-        for (const std::string& path : paths) paths_.push_back(context.tree.stored_path(path));
-        if (paths_.empty()) paths_.emplace_back();
-    }
+const char* action_of(const responses::Difference& change) {
+    if (!change.after) return "delete";
+    if (change.after->kind == "directory") return "mkdir";
+    return change.before && change.before->kind == "file" ? "write" : "create";
+}
 
-    /// `before`: the last record before this answer.
-    void add(const HistoryRecord& record, Sequence before) {
-        if (!concerns(record, paths_)) return;
-        events_.push_back(queries::describe_change(source_, record));
-        if (record.kind == HistoryRecord::Kind::Takeover) add_replacement(record, before);
-        // The events of one record belong together: only the last one says where to go on.
-        events_.back().cursor =
-            to_string(store::Cursor{record.version, record.sequence, record.stamp.time});
-    }
-    bool empty() const { return events_.empty(); }
-    std::vector<responses::Record> take() { return std::move(events_); }
-
-private:
-    void add_replacement(const HistoryRecord& takeover, Sequence before) {
-        events_.back().what = "replaced";
-        auto changes = net_differences(context_, takeover, before);
-        if (!changes) {
-            events_.back().unknown = changes.error().detail;
-            return;
-        }
-        for (responses::Record& change : *changes) {
+/// `before`: the last record before this answer.
+void add_events(ControlContext& context, const std::vector<std::string>& paths,
+                const HistoryRecord& record, Sequence before,
+                std::vector<responses::Record>& events) {
+    events.push_back(queries::describe_change(query_source(context), record));
+    if (record.kind == HistoryRecord::Kind::Takeover) {
+        const auto found = net_differences(context, before, record.sequence);
+        events.back().what = "replaced";
+        if (!found) events.back().unknown = found.error().detail;
+        for (std::size_t i = 0; found && i < found->changes.size(); ++i) {
             HistoryRecord one;
-            one.path = change.path.value_or("");
-            if (concerns(one, paths_)) events_.push_back(std::move(change));
+            one.path = found->changes[i].path;
+            if (!concerns(one, paths)) continue;
+            events.push_back({{record.sequence.value(), record.version.value(), record.stamp.time,
+                               action_of(found->changes[i])},
+                              one.path});
         }
     }
-
-    ControlContext& context_;
-    const queries::Source source_ = query_source(context_);
-    std::vector<std::string> paths_;
-    std::vector<responses::Record> events_;
-};
+    // The events of one record belong together: only the last one says where to go on.
+    events.back().cursor =
+        to_string(store::Cursor{record.version, record.sequence, record.stamp.time});
+}
 
 }  // namespace
 
@@ -150,7 +116,10 @@ Result<responses::Feed> respond(ControlContext& context, const requests::Watch& 
     using Clock = std::chrono::steady_clock;
     CFSGATE_TRY(check_count(request));
     auto feed = CFSGATE_TRY(open_feed(context, request.since));
-    Events events(context, request.paths);
+    std::vector<std::string> paths = request.paths;
+    for (std::string& path : paths) path = context.tree.stored_path(path);
+    if (paths.empty()) paths.emplace_back();
+    std::vector<responses::Record> events;
     const auto wait = std::min(request.wait_ms, requests::Watch::kWaitMsMax);
     const auto deadline = Clock::now() + std::chrono::milliseconds(request.since ? wait : 0);
     ChangeSignal& changes = Activity(context.files).changes();
@@ -163,7 +132,7 @@ Result<responses::Feed> respond(ControlContext& context, const requests::Watch& 
             CFSGATE_TRY(context.store.sync(present));
             const Sequence before = feed->cursor().record;
             for (const HistoryRecord& record : CFSGATE_TRY(feed->next(present, request.count))) {
-                events.add(record, before);
+                if (concerns(record, paths)) add_events(context, paths, record, before, events);
             }
         }
         is_behind = present > feed->cursor().record;
@@ -174,7 +143,7 @@ Result<responses::Feed> respond(ControlContext& context, const requests::Watch& 
     }
     const std::string cursor = to_string(feed->cursor());
     context.feeds.keep(std::move(feed));
-    return responses::Feed{events.take(), cursor, is_behind};
+    return responses::Feed{std::move(events), cursor, is_behind};
 }
 
 }  // namespace cfsgate::gateway::daemon
