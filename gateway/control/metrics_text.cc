@@ -115,7 +115,7 @@ void add_daemon(const responses::Status& status, MetricsWriter& out) {
                     shadow->gaps);
     }
     if (const auto& audit = status.audit_log) {
-        out.counter("cfsgate_audit_entries_total", "Entries written to the audit log.",
+        out.counter("cfsgate_audit_entries_total", "Entries sent to the audit log.",
                     audit->entries);
         out.counter("cfsgate_audit_dropped_total", "Changes that the audit log has missed.",
                     audit->dropped);

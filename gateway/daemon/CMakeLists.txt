@@ -34,7 +34,6 @@ add_library(cfsgate_daemon STATIC
   control/target_file.cc
   daemon/audit/audit_log.cc
   daemon/audit/entries.cc
-  daemon/audit/position_file.cc
   daemon/certificate_times.cc
   daemon/control_component.cc
   daemon/crash_guard.cc

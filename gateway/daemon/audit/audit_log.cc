@@ -9,12 +9,15 @@
 #include <cerrno>
 #include <cstdlib>
 #include <ctime>
+#include <sstream>
 #include <utility>
 
 #include "gateway/file_system/activity.h"
 #include "gateway/queries/queries.h"
 #include "store/base/contain.h"
 #include "store/base/display.h"
+#include "store/base/files.h"
+#include "store/files/file_io.h"
 #include "store/files/state_file.h"
 
 namespace cfsgate::gateway::daemon {
@@ -29,6 +32,7 @@ constexpr std::chrono::milliseconds kJournalPatience{100};
 constexpr std::chrono::seconds kJournalStalled{3};
 /// Without edits the position must still advance, or it would expire with the history.
 constexpr std::uint64_t kUnsavedRecordsMax = 100'000;
+constexpr const char* kAuditPositionFile = "/audit-position";
 
 /// False if the socket stays full. libsystemd would block indefinitely, and report success if it is missing.
 Result<bool> send_to_journal(const AuditEntry& entry) {
@@ -45,6 +49,30 @@ Result<bool> send_to_journal(const AuditEntry& entry) {
     return fail_posix(error, std::string("cannot write to ") + address.sun_path);
 }
 
+std::string audit_position_text(const AuditPosition& position) {
+    std::string text = "format 1\nstore " + std::to_string(position.store_id) + "\nafter " +
+                       std::to_string(position.due.after.value()) + "\n";
+    for (const Sequence record : position.due.held)
+        text += "held " + std::to_string(record.value()) + "\n";
+    return text;
+}
+
+/// Errors: NotFound; Corrupt, also for a later format.
+Result<AuditPosition> read_audit_position(const std::string& path) {
+    const std::string text = CFSGATE_TRY(store::read_file(path));
+    std::istringstream in(text);
+    AuditPosition position;
+    std::string key;
+    for (std::uint64_t number = 0; in >> key >> number;) {
+        if (key == "store") position.store_id = number;
+        if (key == "after") position.due.after = Sequence(number);
+        if (key == "held" && number > 0 && Sequence(number) <= position.due.after)
+            position.due.held.insert(Sequence(number));
+    }
+    if (text == audit_position_text(position)) return position;
+    return fail(Errno::Corrupt, path + ": corrupt, or written by a newer release");
+}
+
 }  // namespace
 
 AuditLogComponent::AuditLogComponent(FileSystemComponent& core, const Options& options,
@@ -55,7 +83,8 @@ AuditLogComponent::AuditLogComponent(FileSystemComponent& core, const Options& o
       log_(std::move(log)),
       first_(core.store().journal_status().appended) {
     if (options.audit_log == AuditLogUse::Off) {
-        if (const Status removed = remove_audit_position(directory_); !removed)
+        const std::string file = directory_ + kAuditPositionFile;
+        if (const Status removed = exists(file) ? store::remove_file(file) : Status(); !removed)
             log_->warn("{}", removed.error().detail);
         return;
     }
@@ -135,7 +164,7 @@ Status AuditLogComponent::step(bool is_ending) {
 
 Status AuditLogComponent::resume() {
     const std::uint64_t store_id = CFSGATE_TRY(store::read_state_file(directory_)).ids.store;
-    const auto found = read_audit_position(directory_);
+    const auto found = read_audit_position(directory_ + kAuditPositionFile);
     AuditPosition position{store_id, {first_}};
     if (!found) {
         if (found.error().code != Errno::NotFound) note_gap(1, found.error().detail);
@@ -201,7 +230,8 @@ Status AuditLogComponent::save_position(bool is_ending) {
     CFSGATE_TRY(core_.store().check_files());
     // After a power failure, the numbers of records that were not flushed are used again.
     CFSGATE_TRY(core_.store().sync(position.due.after));
-    CFSGATE_TRY(write_audit_position(directory_, position));
+    CFSGATE_TRY(write_file_atomically(directory_ + kAuditPositionFile,
+                                      audit_position_text(position), 0600, Flush::Yes));
     saved_ = std::move(position);
     must_save_ = false;
     return {};

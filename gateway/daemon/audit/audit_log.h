@@ -11,13 +11,21 @@
 #include <vector>
 
 #include "gateway/daemon/audit/entries.h"
-#include "gateway/daemon/audit/position_file.h"
 #include "gateway/daemon/file_system_component.h"
 #include "gateway/lifecycle/component.h"
 #include "store/base/mutex.h"
 #include "store/base/worker.h"
+#include "store/history/saves/edit_follower.h"
 
 namespace cfsgate::gateway::daemon {
+
+/// `audit-position` in the state directory: where the next daemon continues the audit log.
+struct AuditPosition {
+    std::uint64_t store_id = 0;
+    store::FollowPosition due;
+
+    friend bool operator==(const AuditPosition&, const AuditPosition&) = default;
+};
 
 /// Reads the store's files on its own thread, so no change waits for it. Its failures are reported and
 /// retried, and never prevent a start.
