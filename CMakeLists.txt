@@ -17,8 +17,10 @@ set(CFSGATE_SANITIZE "" CACHE STRING "Sanitizers, such as address,undefined")
 find_program(CCACHE ccache)
 if(CCACHE)
   set(CMAKE_C_COMPILER_LAUNCHER ${CCACHE})
-  # ccache stores objects that use a precompiled header only with these settings.
-  set(CMAKE_CXX_COMPILER_LAUNCHER env CCACHE_SLOPPINESS=pch_defines,time_macros ${CCACHE})
+  # ccache stores objects that use a precompiled header only with this sloppiness. In depend mode,
+  # a miss costs no extra run of the preprocessor.
+  set(CMAKE_CXX_COMPILER_LAUNCHER
+    env CCACHE_SLOPPINESS=pch_defines,time_macros CCACHE_DEPEND=1 ${CCACHE})
 endif()
 
 include(cmake/cfsgate.cmake)

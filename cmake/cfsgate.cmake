@@ -28,6 +28,12 @@ if(CFSGATE_SANITIZE)
   target_compile_options(cfsgate_options INTERFACE
     -fsanitize=$<IF:${is_test},${in_tests},${in_product}>
     -fno-sanitize-recover=all -fno-omit-frame-pointer)
+  if(CMAKE_CXX_COMPILER_ID MATCHES Clang AND CFSGATE_SANITIZE MATCHES address)
+    # Unit tests run with detect_stack_use_after_return=0, so they need no code for it.
+    target_compile_options(cfsgate_options INTERFACE
+      -fsanitize-ignorelist=${PROJECT_SOURCE_DIR}/cmake/sanitizer_ignorelist.txt
+      $<${is_test}:-fsanitize-address-use-after-return=never>)
+  endif()
   target_compile_definitions(cfsgate_options INTERFACE _GLIBCXX_ASSERTIONS)
   target_link_options(cfsgate_options INTERFACE -fsanitize=${CFSGATE_SANITIZE})
 elseif(CMAKE_BUILD_TYPE MATCHES "Rel")

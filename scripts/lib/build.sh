@@ -11,8 +11,10 @@ build_preset() {
         printf '%s\n' "$log" "cannot configure build/$preset" >&2
         return 1
     fi
+    # Huge pages spare the compilers most of their page faults.
     # shellcheck disable=SC2086 # a list of words
-    if ! NINJA_STATUS='[%f/%t, %e s] ' cmake --build "build/$preset" --target $targets; then
+    if ! GLIBC_TUNABLES=glibc.malloc.hugetlb=1 NINJA_STATUS='[%f/%t, %e s] ' \
+        cmake --build "build/$preset" --target $targets; then
         echo "build/$preset: the build failed" >&2
         return 1
     fi
