@@ -25,14 +25,16 @@ cfsgate_cold_code(random_acts)
 set_source_files_properties(io_calls.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 
 # A seeded part. Like the simulations, it gets the CPU time that the other tests leave.
-function(cfsgate_random name)
+function(cfsgate_random tier name)
   add_test(NAME random.${name} COMMAND nice -n 19 $<TARGET_FILE:random_acts> ${ARGN})
   set_tests_properties(random.${name} PROPERTIES
     TIMEOUT 5400 LABELS simulation RESOURCE_LOCK simulation COST 10000000)
-  cfsgate_tier(ci random.${name})
+  cfsgate_tier(${tier} random.${name})
 endfunction()
-cfsgate_random(store --sequences 30)
-cfsgate_random(admin --admin --sequences 100)
+cfsgate_random(ci store --sequences 15)
+cfsgate_random(ci admin --admin --sequences 50)
+cfsgate_random(long store_long --sequences 30)
+cfsgate_random(long admin_long --admin --sequences 100)
 # No CONFIGURE_DEPENDS: it stops every dry run of the build at CMake. The scripts always configure.
 file(GLOB regressions regressions/*)
-cfsgate_random(regressions --as-it-is ${regressions})
+cfsgate_random(ci regressions --as-it-is ${regressions})

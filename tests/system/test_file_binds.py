@@ -211,7 +211,7 @@ def test_access_is_checked_against_the_path(daemon, bind):
     assert cfs.in_child(cfs.errno_of, cfs.read, public, user=web) != 0
 
 
-@pytest.mark.parametrize("seed", [1, 2])
+@pytest.mark.parametrize("seed", [1, 2] if cfs.LONG else [1])
 def test_binds_follow_through_saves_restarts_and_crashes(daemon, bind, seed):
     chance = random.Random(seed)
     contents = {f"d/{name}": name.encode() for name in "abc"}

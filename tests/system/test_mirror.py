@@ -276,7 +276,7 @@ def test_a_target_in_the_mount_is_refused(daemon, mirror):
     assert cfs.names(daemon.path("app")) == ["a"]
 
 
-@pytest.mark.parametrize("seed", range(6 if cfs.LONG else 2))
+@pytest.mark.parametrize("seed", range(6 if cfs.LONG else 1))
 def test_it_converges_after_random_changes_and_kills(daemon, mirror, seed):
     chance = random.Random(seed)
     names = ["a", "b", "Tom's file", "line\nbreak", os.fsdecode(b"\xff")]

@@ -434,6 +434,8 @@ def test_exclusive_creation_has_one_winner(folder, uncached, pair):
         if number % 100 == 99:  # keep the directory small
             for name in range(number - 99, number + 1):
                 os.unlink(f"{folder.fuse}/{name}")
+            if not cfs.LONG and number >= 200 and len(winners) == 2:
+                break
     children.kill()
     for fd in starts + ends:
         os.close(fd)
