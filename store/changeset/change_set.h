@@ -1,20 +1,36 @@
 // SPDX-License-Identifier: Apache-2.0
-// The differences between the live tree and the one that a plan leads to.
+// What the stages of make_plan() share: their inputs, and the differences between the live tree and
+// the one that the plan leads to.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <map>
 #include <optional>
 #include <set>
 #include <string>
 #include <string_view>
+#include <vector>
 
-#include "store/changeset/listing.h"
+#include "store/changeset/plan.h"
+#include "store/model/path_rules.h"
+#include "store/pve/user_config.h"
 
 namespace cfsgate::store {
 
+inline constexpr const char* kRealmFile = "domains.cfg";
+inline constexpr const char* kTokenSecretFile = "priv/token.cfg";
+inline constexpr std::array kLoginFiles{pve::kUserFile, kRealmFile, kPasswordFile,
+                                        kTokenSecretFile};
+
 struct ChangeSet {
     const PathListing& now;
+    const PathListing& source;
+    const Proposal& proposal;
+    const ClusterFacts& facts;
+    const GuestPaths guests_now = guest_paths_in(now);
+    const GuestPaths guests_then = guest_paths_in(source);
+
     /// The new entry of each path that changes; none for a deletion.
     std::map<std::string, std::optional<ListedEntry>, std::less<>> targets = {};
     std::map<std::string, std::uint32_t> times = {};  ///< to set afterwards
@@ -41,5 +57,21 @@ struct ChangeSet {
         return tree;
     }
 };
+
+/// Fills `changes` by the rules in store/model/path_rules.h. The result is a valid tree in which each
+/// VMID exists once. Adds to `plan.left` what stays as it is, and to `plan.effects` what gets another
+/// content than the source has.
+void review_proposal(ChangeSet& changes, Plan& plan);
+
+/// Names or refuses what happens to logins, SDN subnets, and anything that another file refers to by
+/// name. References are found as words in any file, so that an unknown kind of reference is named too,
+/// at the price of false matches.
+void check_entries(const ChangeSet& changes, Plan& plan);
+
+/// Each step is possible after those before it. A guest moves by one rename, and so does another file
+/// that is unchanged. Credentials and firewall rules are written before what they protect, and HA
+/// learns of a guest last. Deletions follow the writes, in the opposite order, unless they make room
+/// for one.
+std::vector<Step> order_changes(const ChangeSet& changes);
 
 }  // namespace cfsgate::store

@@ -28,7 +28,6 @@ namespace cfsgate::store {
 namespace {
 
 using RefusedBy = PlanRefusal::Check;
-using GuestPaths = std::map<std::uint32_t, std::string>;
 
 std::optional<pve::Guest> guest_in(const PathListing& tree, const GuestPaths& paths,
                                    std::uint32_t vmid) {
@@ -98,19 +97,7 @@ std::vector<StorageUse> storage_uses(const PathListing& now, const PathListing& 
 
 class EffectFinder {
 public:
-    EffectFinder(const ChangeSet& changes, const PathListing& source, const Proposal& proposal,
-                 const ClusterFacts& facts, Plan& plan)
-        : changes_(changes),
-          now_(changes.now),
-          after_(changes.tree_after()),
-          source_(source),
-          proposal_(proposal),
-          facts_(facts),
-          plan_(plan),
-          guests_now_(guest_paths_in(now_)),
-          guests_after_(guest_paths_in(after_)),
-          guests_then_(guest_paths_in(source_)),
-          ha_now_(pve::ha_states(content_at(now_, pve::kHaResourcesFile))) {}
+    EffectFinder(const ChangeSet& changes, Plan& plan) : changes_(changes), plan_(plan) {}
 
     void run() {
         std::set<std::uint32_t> guests;
@@ -307,7 +294,7 @@ private:
     }
 
     void check_owner(std::uint32_t vmid, const std::string& path) {
-        const auto was = guest_in(source_, guests_then_, vmid);
+        const auto was = guest_in(source_, changes_.guests_then, vmid);
         const auto will_be = guest_in(after_, guests_after_, vmid);
         if (!was || !will_be || !is_other_guest(vmid, *was, *will_be)) return;
         plan_.refuse(RefusedBy::OtherGuest, "this would give guest " + std::to_string(vmid) +
@@ -370,25 +357,22 @@ private:
     }
 
     const ChangeSet& changes_;
-    const PathListing& now_;
-    const PathListing after_;
-    const PathListing& source_;
-    const Proposal& proposal_;
-    const ClusterFacts& facts_;
     Plan& plan_;
-    const GuestPaths guests_now_;
-    const GuestPaths guests_after_;
-    const GuestPaths guests_then_;
-    const std::map<std::uint32_t, pve::HaState> ha_now_;
+    const PathListing& now_ = changes_.now;
+    const PathListing after_ = changes_.tree_after();
+    const PathListing& source_ = changes_.source;
+    const Proposal& proposal_ = changes_.proposal;
+    const ClusterFacts& facts_ = changes_.facts;
+    const GuestPaths& guests_now_ = changes_.guests_now;
+    const GuestPaths guests_after_ = guest_paths_in(after_);
+    const std::map<std::uint32_t, pve::HaState> ha_now_ =
+        pve::ha_states(content_at(now_, pve::kHaResourcesFile));
     std::set<std::uint32_t> unidentified_;
 };
 
 }  // namespace
 
-void name_effects(const ChangeSet& changes, const PathListing& source, const Proposal& proposal,
-                  const ClusterFacts& facts, Plan& plan) {
-    EffectFinder(changes, source, proposal, facts, plan).run();
-}
+void name_effects(const ChangeSet& changes, Plan& plan) { EffectFinder(changes, plan).run(); }
 
 std::map<std::string, std::uint32_t> storages_taken(const ChangeSet& changes) {
     std::map<std::string, std::uint32_t> taken;
@@ -398,18 +382,15 @@ std::map<std::string, std::uint32_t> storages_taken(const ChangeSet& changes) {
     return taken;
 }
 
-std::set<std::uint32_t> vanished_guests(const PathListing& source, const ChangeSet& changes,
-                                        const Proposal& proposal) {
+std::set<std::uint32_t> vanished_guests(const ChangeSet& changes) {
     const PathListing after = changes.tree_after();
-    const GuestPaths guests_then = guest_paths_in(source);
     const GuestPaths guests_after = guest_paths_in(after);
     std::set<std::uint32_t> vanished;
-    for (const auto& entry : guests_then) {
-        const std::uint32_t vmid = entry.first;
+    for (const auto& [vmid, path] : changes.guests_then) {
+        const pve::Guest was = guest_in(changes.source, changes.guests_then, vmid).value();
         const auto will_be = guest_in(after, guests_after, vmid);
-        if (!will_be ||
-            pve::identity_of_guests(guest_in(source, guests_then, vmid).value(), *will_be,
-                                    proposal.trace_of(vmid).identity) == pve::Identity::Other)
+        const pve::Identity recorded = changes.proposal.trace_of(vmid).identity;
+        if (!will_be || pve::identity_of_guests(was, *will_be, recorded) == pve::Identity::Other)
             vanished.insert(vmid);
     }
     return vanished;

@@ -7,10 +7,8 @@
 #include <map>
 #include <set>
 #include <string>
-#include <string_view>
 
 #include "store/changeset/change_set.h"
-#include "store/changeset/plan.h"
 #include "store/pve/file_table.h"
 #include "store/pve/user_config.h"
 #include "store/pve/vzdump_cron.h"
@@ -18,15 +16,13 @@
 namespace cfsgate::store {
 
 /// Sets `plan.guests`, and adds to its effects and refusals.
-void name_effects(const ChangeSet& changes, const PathListing& source, const Proposal& proposal,
-                  const ClusterFacts& facts, Plan& plan);
+void name_effects(const ChangeSet& changes, Plan& plan);
 
 /// The storages that could no longer hold a guest's volumes, each with one such guest.
 std::map<std::string, std::uint32_t> storages_taken(const ChangeSet& changes);
 
-/// The guests of `source` that do not exist afterwards, or whose VMID another guest has then.
-std::set<std::uint32_t> vanished_guests(const PathListing& source, const ChangeSet& changes,
-                                        const Proposal& proposal);
+/// The guests of the source that do not exist afterwards, or whose VMID another guest has then.
+std::set<std::uint32_t> vanished_guests(const ChangeSet& changes);
 
 /// The files that have entries for guests.
 inline constexpr std::array kReferringFiles{pve::kUserFile, pve::kJobsFile, pve::kCronFile,

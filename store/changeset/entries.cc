@@ -1,17 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "store/changeset/entries.h"
-
+// What a change set does to the entries of shared files.
 #include <map>
 #include <set>
 #include <string>
 
-#include "store/model/path_rules.h"
+#include "store/changeset/change_set.h"
 #include "store/pve/firewall.h"
 #include "store/pve/json_references.h"
 #include "store/pve/second_factors.h"
 #include "store/pve/section_config.h"
 #include "store/pve/text.h"
-#include "store/pve/user_config.h"
 
 namespace cfsgate::store {
 namespace {
@@ -66,12 +64,11 @@ void name_references(const PathListing& tree, const std::map<std::string, std::s
     }
 }
 
-void check_logins(const ChangeSet& changes, const Proposal& proposal, const ClusterFacts& facts,
-                  Plan& plan) {
+void check_logins(const ChangeSet& changes, Plan& plan) {
     const auto logins = [&](const auto& content) {
         return pve::working_logins({content(pve::kUserFile), content(kRealmFile),
                                     content(kPasswordFile), content(kTokenSecretFile)},
-                                   facts.time);
+                                   changes.facts.time);
     };
     const auto working = logins([&](const char* path) { return content_at(changes.now, path); });
     // The loss of a whole file revokes nothing.
@@ -86,17 +83,16 @@ void check_logins(const ChangeSet& changes, const Proposal& proposal, const Clus
         plan.effects.push_back("login " + name + " becomes valid");
         if (!unrevoked.contains(name)) revoked += (revoked.empty() ? "" : ", ") + name;
     }
-    if (revoked.empty() || proposal.may_revive_logins) return;
+    if (revoked.empty() || changes.proposal.may_revive_logins) return;
     plan.refuse(PlanRefusal::Check::Logins,
                 "this would enable logins that may have been revoked: " + revoked);
 }
 
 /// Proxmox VE allocates no address in a subnet that its IPAM database lacks, and cannot create a
 /// subnet that it still has.
-void check_subnet(const ChangeSet& changes, const PathListing& source, const std::string& label,
-                  Plan& plan) {
+void check_subnet(const ChangeSet& changes, const std::string& label, Plan& plan) {
     const std::string id = label.substr(label.rfind(' ') + 1);
-    if (pve::has_ipam_subnet(content_at(source, kIpamFile), id) ==
+    if (pve::has_ipam_subnet(content_at(changes.source, kIpamFile), id) ==
         pve::has_ipam_subnet(changes.content_after(kIpamFile), id)) {
         return;
     }
@@ -108,8 +104,7 @@ void check_subnet(const ChangeSet& changes, const PathListing& source, const std
 
 }  // namespace
 
-void check_entries(const ChangeSet& changes, const PathListing& source, const Proposal& proposal,
-                   const ClusterFacts& facts, Plan& plan) {
+void check_entries(const ChangeSet& changes, Plan& plan) {
     std::map<std::string, std::string> removed;
     for (const auto& target : changes.targets) {
         const std::string& path = target.first;
@@ -123,13 +118,13 @@ void check_entries(const ChangeSet& changes, const PathListing& source, const Pr
             const char* const verb = after.contains(label) ? ": adds " : ": removes ";
             if (path == pve::kUserFile || path == kRealmFile)
                 plan.effects.push_back(path + (is_kept ? ": changes " : verb) + label);
-            if (path == kSubnetFile && !is_kept) check_subnet(changes, source, label, plan);
+            if (path == kSubnetFile && !is_kept) check_subnet(changes, label, plan);
             const std::string name = pve::to_lower(label.substr(label.rfind(' ') + 1));
             if (!after.contains(label) && !pve::is_digits(name)) removed[name] = label;
         }
     }
     if (!removed.empty()) name_references(changes.tree_after(), removed, plan);
-    check_logins(changes, proposal, facts, plan);
+    check_logins(changes, plan);
 }
 
 }  // namespace cfsgate::store

@@ -57,7 +57,8 @@ auto below(ByPath& map, const std::string& directory) {
 }
 
 /// The path of each guest's configuration, by VMID.
-std::map<std::uint32_t, std::string> guest_paths_in(const PathListing& listing);
+using GuestPaths = std::map<std::uint32_t, std::string>;
+GuestPaths guest_paths_in(const PathListing& listing);
 
 /// A file's content, or the constant for a directory. Times and writers do not count.
 using Fingerprint = Digest;

@@ -8,7 +8,6 @@
 #include <utility>
 
 #include "store/changeset/effects.h"
-#include "store/changeset/entries.h"
 #include "store/model/path.h"
 #include "store/model/path_rules.h"
 

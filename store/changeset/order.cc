@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "store/changeset/order.h"
-
+// Turns a reviewed change set into steps.
 #include <algorithm>
 #include <map>
 #include <utility>
 
 #include "store/base/check.h"
+#include "store/changeset/change_set.h"
 #include "store/changeset/diff.h"
 #include "store/model/path.h"
 #include "store/model/path_rules.h"

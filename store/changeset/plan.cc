@@ -6,9 +6,6 @@
 
 #include "store/base/bytes.h"
 #include "store/changeset/effects.h"
-#include "store/changeset/entries.h"
-#include "store/changeset/order.h"
-#include "store/changeset/review.h"
 #include "store/model/digest.h"
 #include "store/model/operation_text.h"
 
@@ -53,9 +50,10 @@ bool Plan::changes_content() const {
 Plan make_plan(const PathListing& now, const PathListing& source, const Proposal& proposal,
                const ClusterFacts& facts) {
     Plan plan;
-    const ChangeSet changes = review_proposal(now, source, proposal, facts, plan);
-    name_effects(changes, source, proposal, facts, plan);
-    check_entries(changes, source, proposal, facts, plan);
+    ChangeSet changes{now, source, proposal, facts};
+    review_proposal(changes, plan);
+    name_effects(changes, plan);
+    check_entries(changes, plan);
     plan.steps = order_changes(changes);
     return plan;
 }

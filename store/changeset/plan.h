@@ -4,10 +4,10 @@
 // undo, restore, try, merge and edits of config.db each supply a Proposal. make_plan() is pure, and
 // has three stages:
 //
-// 1. review.h decides which paths change and which are left alone.
-// 2. effects.h names what that does to guests, entries.h what it does to logins and references, and
+// 1. review.cc decides which paths change and which are left alone.
+// 2. effects.cc names what that does to guests, entries.cc what it does to logins and references, and
 //    both say what is refused.
-// 3. order.h turns it into steps.
+// 3. order.cc turns it into steps.
 //
 // Each step is atomic and leaves a tree that Proxmox VE can use: no file is partly written, no guest
 // that moves is absent, and no file arrives before one that protects it. A step applies only to the

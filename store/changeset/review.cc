@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "store/changeset/review.h"
-
+// Decides which of the proposed paths change.
 #include <algorithm>
 #include <map>
 #include <set>
@@ -9,7 +8,6 @@
 
 #include "store/changeset/diff.h"
 #include "store/changeset/effects.h"
-#include "store/changeset/entries.h"
 #include "store/model/corosync_conf.h"
 #include "store/model/limits.h"
 #include "store/model/name.h"
@@ -49,20 +47,9 @@ std::set<std::string> members_of(const PathListing& now, const ClusterFacts& fac
 
 class Reviewer {
 public:
-    Reviewer(const PathListing& now, const PathListing& source, const Proposal& proposal,
-             const ClusterFacts& facts, Plan& plan)
-        : now_(now),
-          source_(source),
-          proposal_(proposal),
-          facts_(facts),
-          plan_(plan),
-          members_(members_of(now, facts)),
-          guests_now_(guest_paths_in(now)),
-          guests_then_(guest_paths_in(source)),
-          named_(proposal.named),
-          changes_{now} {}
+    Reviewer(ChangeSet& changes, Plan& plan) : changes_(changes), plan_(plan) {}
 
-    ChangeSet run() {
+    void run() {
         for (const std::string& path : proposal_.paths) propose(path, entry_at(source_, path));
         if (!proposal_.is_verbatim) {
             place_guests();
@@ -84,7 +71,6 @@ public:
         for (const auto& [path, why] : left_) {
             if (!why.empty()) plan_.left.push_back({path, why});
         }
-        return std::move(changes_);
     }
 
 private:
@@ -324,7 +310,7 @@ private:
 
     /// Their rules, permissions and jobs would apply to the next guest with that VMID.
     void forget_vanished_guests() {
-        for (const std::uint32_t vmid : vanished_guests(source_, changes_, proposal_)) {
+        for (const std::uint32_t vmid : vanished_guests(changes_)) {
             const std::string id = std::to_string(vmid);
             const bool is_reused = guests_now_.contains(vmid);
             leave(pve::firewall_file_of(id),
@@ -487,24 +473,21 @@ private:
         }
     }
 
-    const PathListing& now_;
-    const PathListing& source_;
-    const Proposal& proposal_;
-    const ClusterFacts& facts_;
+    ChangeSet& changes_;
     Plan& plan_;
-    const std::set<std::string> members_;
-    const std::map<std::uint32_t, std::string> guests_now_;
-    const std::map<std::uint32_t, std::string> guests_then_;
-    std::set<std::string> named_;  ///< with the companions of named paths
+    const PathListing& now_ = changes_.now;
+    const PathListing& source_ = changes_.source;
+    const Proposal& proposal_ = changes_.proposal;
+    const ClusterFacts& facts_ = changes_.facts;
+    const GuestPaths& guests_now_ = changes_.guests_now;
+    const GuestPaths& guests_then_ = changes_.guests_then;
+    const std::set<std::string> members_ = members_of(now_, facts_);
+    std::set<std::string> named_ = proposal_.named;  ///< with the companions of named paths
     std::map<std::string, std::string> left_;
-    ChangeSet changes_;
 };
 
 }  // namespace
 
-ChangeSet review_proposal(const PathListing& now, const PathListing& source,
-                          const Proposal& proposal, const ClusterFacts& facts, Plan& plan) {
-    return Reviewer(now, source, proposal, facts, plan).run();
-}
+void review_proposal(ChangeSet& changes, Plan& plan) { Reviewer(changes, plan).run(); }
 
 }  // namespace cfsgate::store
