@@ -8,27 +8,12 @@
 #include "store/pve/text.h"
 
 namespace cfsgate::gateway::daemon {
+namespace {
 
 using ActivityState = store::GuestActivity::State;
 
-GuestActivities::GuestActivities(std::string_view metrics, std::string_view cluster_log) {
-    for (const std::string_view line : pve::split_lines(metrics)) read_report(line);
-    const auto log = nlohmann::json::parse(cluster_log, nullptr, false);
-    const auto entries = log.find("data");
-    if (entries == log.end()) return;
-    for (const nlohmann::json& entry : *entries) {
-        const auto message = entry.find("msg");
-        const auto time = entry.find("time");
-        if (message == entry.end() || time == entry.end() || !message->is_string() ||
-            !time->is_number_unsigned()) {
-            continue;
-        }
-        read_task(message->get_ref<const std::string&>(), time->get<std::uint32_t>());
-    }
-}
-
 /// "FORMAT/VMID:UPTIME:NAME:STATUS:TEMPLATE:TIME:…"
-void GuestActivities::read_report(std::string_view line) {
+void read_guest_report(std::string_view line, store::GuestActivities& guests) {
     constexpr std::size_t kTimeField = 5;
     const auto fields = pve::split_fields(pve::trim(line), ':');
     const auto key = pve::split_fields(fields.front(), '/');
@@ -40,7 +25,7 @@ void GuestActivities::read_report(std::string_view line) {
     const std::uint32_t time = fields.size() > kTimeField
                                    ? parse_number<std::uint32_t>(fields[kTimeField]).value_or(0)
                                    : 0;
-    store::GuestActivity& report = reports_[*vmid];
+    store::GuestActivity& report = guests[*vmid];
     // After a change of format, the last report with the former key stays for five minutes.
     if (report.state == ActivityState::Running || (uptime == 0 && time < report.reported)) return;
     report = {uptime > 0 ? ActivityState::Running : ActivityState::Stopped,
@@ -48,7 +33,7 @@ void GuestActivities::read_report(std::string_view line) {
 }
 
 /// "starting task UPID:NODE:PID:START:TIME:TYPE:VMID:USER:", or "end task …"
-void GuestActivities::read_task(std::string_view id, std::uint32_t time) {
+void read_guest_task(std::string_view id, std::uint32_t time, store::GuestActivities& guests) {
     constexpr std::size_t kTypeField = 5;
     const auto fields = pve::split_fields(id, ':');
     if (fields.size() <= kTypeField + 1 || !fields.front().ends_with("task UPID")) return;
@@ -56,13 +41,29 @@ void GuestActivities::read_task(std::string_view id, std::uint32_t time) {
     const auto vmid = parse_number<std::uint32_t>(fields[kTypeField + 1]);
     if ((type != "qmstart" && type != "vzstart") || !vmid) return;
     // An uptime of less than a second is reported as 0. Without a report, every start counts.
-    store::GuestActivity& report = reports_[*vmid];
+    store::GuestActivity& report = guests[*vmid];
     if (time + 1 >= report.reported) report.state = ActivityState::Starting;
 }
 
-store::GuestActivity GuestActivities::operator()(std::uint32_t vmid) const {
-    const auto found = reports_.find(vmid);
-    return found == reports_.end() ? store::GuestActivity() : found->second;
+}  // namespace
+
+store::GuestActivities read_guest_activities(std::string_view metrics,
+                                             std::string_view cluster_log) {
+    store::GuestActivities guests;
+    for (const std::string_view line : pve::split_lines(metrics)) read_guest_report(line, guests);
+    const auto log = nlohmann::json::parse(cluster_log, nullptr, false);
+    const auto entries = log.find("data");
+    if (entries == log.end()) return guests;
+    for (const nlohmann::json& entry : *entries) {
+        const auto message = entry.find("msg");
+        const auto time = entry.find("time");
+        if (message == entry.end() || time == entry.end() || !message->is_string() ||
+            !time->is_number_unsigned()) {
+            continue;
+        }
+        read_guest_task(message->get_ref<const std::string&>(), time->get<std::uint32_t>(), guests);
+    }
+    return guests;
 }
 
 }  // namespace cfsgate::gateway::daemon

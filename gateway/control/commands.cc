@@ -146,7 +146,7 @@ store::ClusterFacts collect_facts(const ControlContext& context, const OptionalP
     // The text of .rrd can be two seconds old.
     const std::string metrics =
         parts.read_from_pmxcfs ? read(".rrd") : context.values.current_metrics();
-    return {context.node, GuestActivities(metrics, read(".clusterlog")),
+    return {context.node, read_guest_activities(metrics, read(".clusterlog")),
             parts.stray_guests ? parts.stray_guests() : std::map<std::uint32_t, std::string>()};
 }
 

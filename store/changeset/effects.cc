@@ -114,7 +114,7 @@ public:
 
 private:
     GuestActivity activity_of(std::uint32_t vmid) const {
-        return facts_.activity ? facts_.activity(vmid) : GuestActivity();
+        return facts_.activity.contains(vmid) ? facts_.activity.at(vmid) : GuestActivity();
     }
 
     /// "running", "possibly running" or nothing.

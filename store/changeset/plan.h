@@ -82,12 +82,13 @@ struct GuestActivity {
     std::uint32_t since = 0;     ///< of a running one
     std::uint32_t reported = 0;  ///< the time of pvestatd's report
 };
+using GuestActivities = std::map<std::uint32_t, GuestActivity>;
 
 /// What the tree itself does not show.
 struct ClusterFacts {
     std::string node = {};  ///< this one
-    /// May be empty. On a node that runs Proxmox VE, an unknown state counts as possibly running.
-    std::function<GuestActivity(std::uint32_t vmid)> activity = {};
+    /// On a node that runs Proxmox VE, an unknown state counts as possibly running.
+    GuestActivities activity = {};
     /// Guests that run on a node that lacks their configuration, with that node.
     std::map<std::uint32_t, std::string> stray_guests = {};
     std::int64_t time = 0;  ///< now, in seconds since 1970

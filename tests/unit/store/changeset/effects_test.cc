@@ -35,9 +35,7 @@ protected:
         return plan("", then, std::move(proposal));
     }
     void run_guests_since(std::uint32_t time) {
-        facts.activity = [time](std::uint32_t) {
-            return GuestActivity{GuestActivity::State::Running, time};
-        };
+        facts.activity[100] = {GuestActivity::State::Running, time};
     }
     std::string text(const std::string& path) const { return test::content_of(*store, path); }
 };
@@ -65,9 +63,7 @@ TEST_F(EffectsTest, AReportFromBeforeAMoveDoesNotShowThatAGuestIsStopped) {
     put(kWeb, "memory: 32\n");
     const Sequence then = last();
     apply(Rename{kWeb, "nodes/n2/qemu-server/100.conf"});
-    facts.activity = [](std::uint32_t) {
-        return GuestActivity{GuestActivity::State::Stopped, 0, 1000};
-    };
+    facts.activity[100] = {GuestActivity::State::Stopped, 0, 1000};
     EXPECT_EQ(reasons(plan("", then, {.move_guests = true, .move_time = 1000})),
               Lines{"this would move guest 100 (possibly running)"});
     EXPECT_EQ(reasons(plan("", then, {.move_guests = true, .move_time = 990})), Lines{});
@@ -97,7 +93,7 @@ TEST_F(EffectsTest, AStrayGuestMovesOnlyToTheNodeWhereItRuns) {
     apply(Rename{kWeb, "nodes/n2/qemu-server/100.conf"});
     const auto refusals = [&](const std::string& runs_on, GuestActivity activity) {
         facts.stray_guests = {{100, runs_on}};
-        facts.activity = [activity](std::uint32_t) { return activity; };
+        facts.activity[100] = activity;
         return reasons(plan("", then, {.move_guests = true, .move_time = 1000}));
     };
     EXPECT_EQ(refusals("n3", {GuestActivity::State::Stopped, 0, 1100}),
