@@ -30,7 +30,7 @@ struct ChangeProgress {
     std::atomic<std::uint64_t> total{0};
 };
 
-/// The functions may be empty. Threads: any.
+/// The functions may be empty, except that a Trial needs `require_current_tree`. Threads: any.
 struct ChangeContext {
     store::Store& store;
     replication::Sequencer& sequencer;

@@ -7,7 +7,6 @@
 
 #include "gateway/changes/file_locks.h"
 #include "gateway/changes/sources.h"
-#include "gateway/changes/trial_notices.h"
 #include "store/base/display.h"
 #include "store/files/file_io.h"
 #include "store/files/layout.h"
@@ -29,10 +28,6 @@ constexpr std::size_t kRollbackNotesMax = 20;
 constexpr const char* kTrialLock = "cfsgate-trial";
 
 std::uint64_t seconds_since_1970() { return static_cast<std::uint64_t>(std::time(nullptr)); }
-
-Status require_current_tree(const ChangeContext& context) {
-    return context.require_current_tree ? context.require_current_tree() : Status();
-}
 
 bool is_shown(const TrialNotice& notice) {
     return notice.state == NoticeState::Pending ||
@@ -151,7 +146,7 @@ Result<responses::Trial> Trial::begin(const std::vector<std::string>& paths,
         return fail(Errno::Busy, "a trial of " + joined(other->record.paths) +
                                      " is pending; run cfsgate confirm, or wait for its rollback");
     }
-    if (const Status current = require_current_tree(context_); !current) {
+    if (const Status current = context_.require_current_tree(); !current) {
         return fail(current.error().code,
                     "cannot start a trial: " + current.error().detail + "; see cfsgate status");
     }
@@ -226,7 +221,7 @@ Result<responses::Trial> Trial::end(Ending ending, const std::optional<std::stri
 }
 
 Result<TrialNotice> Trial::decide(Ending ending, const std::string& node) {
-    CFSGATE_TRY(require_current_tree(context_));
+    CFSGATE_TRY(context_.require_current_tree());
     TreeWriter writer(context_, "cfsgate try", stop_.get_token());
     FileLocks lock(writer);
     CFSGATE_TRY(lock.take({kTrialLock}, kTrialLockWait));
@@ -293,7 +288,7 @@ Status Trial::follow_notice() {
     if (const auto own = pending()) {
         if (own->record.paths.empty()) return {};
         if (notice == nullptr || notice->record.snapshot != own->record.snapshot) {
-            CFSGATE_TRY(require_current_tree(context_));
+            CFSGATE_TRY(context_.require_current_tree());
             if (!CFSGATE_TRY(was_announced(context_, own->record)))
                 return write_trial_notice(context_.store, writer, context_.node,
                                           {{own->record, {}}});
@@ -309,7 +304,7 @@ Status Trial::follow_notice() {
     }
     if (notice == nullptr || (notice->state == NoticeState::RolledBack && is_shown(*notice)))
         return {};
-    CFSGATE_TRY(require_current_tree(context_));
+    CFSGATE_TRY(context_.require_current_tree());
     return write_trial_notice(context_.store, writer, context_.node, {});
 }
 

@@ -3,29 +3,33 @@
 
 #include <algorithm>
 #include <array>
-#include <optional>
 #include <set>
 #include <utility>
 
+#include "gateway/changes/tree_writer.h"
+#include "store/base/display.h"
 #include "store/base/numbers.h"
+#include "store/base/text.h"
+#include "store/model/digest.h"
 #include "store/model/path.h"
 #include "store/model/path_rules.h"
+#include "store/tree/file_text.h"
 
 namespace cfsgate::gateway::daemon {
 namespace {
 
 constexpr std::string_view kTrialMagic = "cfsgate trial 1";
-
+constexpr std::string_view kTrialFieldEnd{"\0", 1};
 constexpr std::string_view kTrialNoticeMagic = "cfsgate trial notice 1";
 constexpr std::array<std::string_view, 3> kTrialStates{"pending", "confirmed", "rolled-back"};
 
-/// None if no NUL follows.
-std::optional<std::string_view> take_trial_field(std::string_view& bytes) {
-    const std::size_t end = bytes.find('\0');
-    if (end == std::string_view::npos) return {};
-    const std::string_view field = bytes.substr(0, end);
-    bytes.remove_prefix(end + 1);
-    return field;
+std::string encode_trial_notice(const TrialNotice& notice) {
+    std::vector<std::string> fields{
+        std::string(kTrialNoticeMagic),
+        std::string(kTrialStates.at(static_cast<std::size_t>(notice.state))),
+        std::to_string(notice.version.value()), std::to_string(notice.notes.size())};
+    fields.insert(fields.end(), notice.notes.begin(), notice.notes.end());
+    return joined(fields, kTrialFieldEnd) + '\0' + encode_trial(notice.record);
 }
 
 }  // namespace
@@ -34,37 +38,22 @@ std::string encode_trial(const TrialRecord& trial) {
     std::vector<std::string> fields{std::string(kTrialMagic), trial.snapshot,
                                     std::to_string(trial.seconds), std::to_string(trial.deadline)};
     fields.insert(fields.end(), trial.paths.begin(), trial.paths.end());
-    std::string bytes;
-    for (const std::string& field : fields) bytes += field + '\0';
-    return bytes;
+    return joined(fields, kTrialFieldEnd) + '\0';
 }
 
 Result<TrialRecord> decode_trial(std::string_view bytes) {
-    std::vector<std::string> fields;
-    while (const auto field = take_trial_field(bytes)) fields.emplace_back(*field);
+    const auto fields = split_fields(bytes, '\0');
     const auto corrupt = fail(Errno::Corrupt, "the record of the trial is corrupt");
-    if (!bytes.empty() || fields.size() < 5 || fields[0] != kTrialMagic) return corrupt;
-    const auto seconds = parse_number(fields[2]);
+    if (!fields.back().empty() || fields.size() < 6 || fields[0] != kTrialMagic) return corrupt;
+    const auto seconds = parse_number<std::uint32_t>(fields[2]);
     const auto deadline = parse_number(fields[3]);
-    auto paths = trial_paths({fields.begin() + 4, fields.end()});
-    if (!seconds || *seconds > UINT32_MAX || !deadline || !paths) return corrupt;
-    return TrialRecord{fields[1], static_cast<std::uint32_t>(*seconds), *deadline,
-                       std::move(*paths)};
-}
-
-std::string encode_trial_notice(const TrialNotice& notice) {
-    std::vector<std::string> fields{
-        std::string(kTrialNoticeMagic),
-        std::string(kTrialStates.at(static_cast<std::size_t>(notice.state))),
-        std::to_string(notice.version.value()), std::to_string(notice.notes.size())};
-    fields.insert(fields.end(), notice.notes.begin(), notice.notes.end());
-    std::string bytes;
-    for (const std::string& field : fields) bytes += field + '\0';
-    return bytes + encode_trial(notice.record);
+    auto paths = trial_paths(std::vector<std::string>(fields.begin() + 4, fields.end() - 1));
+    if (!seconds || !deadline || !paths) return corrupt;
+    return TrialRecord{std::string(fields[1]), *seconds, *deadline, std::move(*paths)};
 }
 
 Result<TrialNotice> decode_trial_notice(std::string_view bytes) {
-    const auto next = [&] { return take_trial_field(bytes).value_or(""); };
+    const auto next = [&] { return take_until(bytes, '\0'); };
     const bool has_magic = next() == kTrialNoticeMagic;
     const auto* const state = std::ranges::find(kTrialStates, next());
     const auto version = parse_number(next());
@@ -100,6 +89,53 @@ Result<std::vector<std::string>> trial_paths(const std::vector<std::string>& pat
     }
     if (distinct.empty()) return fail(Errno::Invalid, "a trial needs at least one path");
     return distinct;
+}
+
+Result<std::map<std::string, TrialNotice>> read_trial_notices(const store::Store& store) {
+    const SplitPath prefix = split_path(kTrialNoticePrefix);
+    const auto view = CFSGATE_TRY(store.read());
+    std::map<std::string, TrialNotice> notices;
+    const auto directory = view->resolve(prefix.directory);
+    if (!directory && directory.error().code == Errno::NotFound) return notices;
+    if (!CFSGATE_TRY(view->inode(CFSGATE_TRY(Result<InodeNumber>(directory)))).is_directory())
+        return notices;
+    std::vector<Inode> files;
+    CFSGATE_TRY(view->headers(*directory, kRootInode, [&](const Inode& file) {
+        if (file.name.starts_with(prefix.name) && !is_temporary_name(file.name))
+            files.push_back(file);
+        return true;
+    }));
+    for (const Inode& file : files) {
+        if (auto notice = decode_trial_notice(CFSGATE_TRY(view->content(file))))
+            notices.emplace(file.name.substr(prefix.name.size()), std::move(*notice));
+    }
+    return notices;
+}
+
+std::vector<std::string> paths_on_trial(const store::PathListing& fork,
+                                        const store::PathListing& cluster) {
+    std::vector<std::string> paths;
+    for (const auto& [path, entry] : fork) {
+        if (!path.starts_with(kTrialNoticePrefix) ||
+            entry.content == store::content_at(cluster, path))
+            continue;
+        const auto notice = decode_trial_notice(entry.content);
+        if (notice && notice->state != TrialNotice::State::Confirmed)
+            paths.insert(paths.end(), notice->record.paths.begin(), notice->record.paths.end());
+    }
+    return paths;
+}
+
+Status write_trial_notice(const store::Store& store, TreeWriter& writer, const std::string& node,
+                          const std::optional<TrialNotice>& notice) {
+    const std::string path = std::string(kTrialNoticePrefix) + node;
+    const store::FileText text = CFSGATE_TRY(store::file_text(*CFSGATE_TRY(store.read()), path));
+    const auto present = text ? std::optional(Sha256::of(*text)) : std::nullopt;
+    if (!notice) return text ? writer.perform({Delete{path}, present}) : Status();
+    if (const std::string directory(split_path(path).directory); !writer.exists(directory))
+        CFSGATE_TRY(writer.perform({MakeDirectory{directory}}));
+    CFSGATE_TRY(writer.perform({WriteFile{path, encode_trial_notice(*notice), 0, true}, present}));
+    return writer.sync();
 }
 
 }  // namespace cfsgate::gateway::daemon

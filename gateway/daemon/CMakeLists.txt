@@ -10,7 +10,6 @@ add_library(cfsgate_daemon STATIC
   changes/tree_writer.cc
   changes/trial.cc
   changes/trial_file.cc
-  changes/trial_notices.cc
   control/change_reports.cc
   control/commands.cc
   control/commands/cluster.cc

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "gateway/changes/past_trees.h"
-#include "gateway/changes/trial_notices.h"
+#include "gateway/changes/trial_file.h"
 #include "gateway/control/change_reports.h"
 #include "gateway/control/command.h"
 #include "gateway/file_system/by_path.h"
