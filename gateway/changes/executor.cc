@@ -2,7 +2,6 @@
 #include "gateway/changes/executor.h"
 
 #include <algorithm>
-#include <atomic>
 #include <ctime>
 #include <set>
 #include <utility>
@@ -98,36 +97,8 @@ Status perform_steps(ChangeContext& context, const ChangeOrder& order, const sto
     return plan.steps.empty() ? Status() : writer.sync();
 }
 
-/// Admits one order at a time, from its first plan to its end.
-class RunningOrder {
-public:
-    explicit RunningOrder(std::atomic<bool>& flag) : flag_(flag), is_alone_(!flag.exchange(true)) {}
-    ~RunningOrder() {
-        if (is_alone_) flag_ = false;
-    }
-    RunningOrder(const RunningOrder&) = delete;
-    RunningOrder& operator=(const RunningOrder&) = delete;
-    bool is_alone() const { return is_alone_; }
-
-private:
-    std::atomic<bool>& flag_;
-    const bool is_alone_;
-};
-
-}  // namespace
-
-Result<ChangeOutcome> execute(ChangeContext& context, const ChangeOrder& order,
-                              const std::stop_token& stop) {
-    for (const std::string& name : order.allow) {
-        if (std::ranges::count(store::PlanRefusal::kNames, name) > 0) continue;
-        return fail(Errno::Invalid, "invalid value '" + name +
-                                        "' for --allow: expected the name that a refusal gives");
-    }
-    std::optional<RunningOrder> running;
-    if (!order.dry_run && !running.emplace(context.progress.running).is_alone()) {
-        return fail(Errno::Busy,
-                    "another restore is in progress; cfsgate status --all shows its progress");
-    }
+Result<ChangeOutcome> plan_and_perform(ChangeContext& context, const ChangeOrder& order,
+                                       const std::stop_token& stop) {
     TreeWriter writer(context, "cfsgate " + order.command, stop);
     FileLocks locks(writer);
     ChangeOutcome outcome = CFSGATE_TRY(plan_under_locks(context, order, locks));
@@ -138,13 +109,31 @@ Result<ChangeOutcome> execute(ChangeContext& context, const ChangeOrder& order,
     context.progress.done = 0;
     context.progress.total = outcome.plan.steps.size();
     context.progress.ever = true;
-    CFSGATE_TRY(contain("changing files", [&]() -> Status {
-        if (order.keeps_present && !outcome.plan.steps.empty()) {
-            outcome.snapshot = CFSGATE_TRY(store::snapshot_with_free_name(
-                context.store.past(), "before-restore-" + time_suffix()));
-        }
-        return perform_steps(context, order, outcome.plan, writer, locks);
-    }));
+    if (order.keeps_present && !outcome.plan.steps.empty()) {
+        outcome.snapshot = CFSGATE_TRY(store::snapshot_with_free_name(
+            context.store.past(), "before-restore-" + time_suffix()));
+    }
+    CFSGATE_TRY(perform_steps(context, order, outcome.plan, writer, locks));
+    return outcome;
+}
+
+}  // namespace
+
+Result<ChangeOutcome> execute(ChangeContext& context, const ChangeOrder& order,
+                              const std::stop_token& stop) {
+    for (const std::string& name : order.allow) {
+        if (std::ranges::count(store::PlanRefusal::kNames, name) > 0) continue;
+        return fail(Errno::Invalid, "invalid value '" + name +
+                                        "' for --allow: expected the name that a refusal gives");
+    }
+    if (order.dry_run) return plan_and_perform(context, order, stop);
+    if (context.progress.running.exchange(true)) {
+        return fail(Errno::Busy,
+                    "another restore is in progress; cfsgate status --all shows its progress");
+    }
+    auto outcome =
+        contain("changing files", [&] { return plan_and_perform(context, order, stop); });
+    context.progress.running = false;
     return outcome;
 }
 

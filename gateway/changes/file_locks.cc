@@ -44,21 +44,16 @@ LockNames locks_for(const std::vector<store::Step>& steps) {
 }
 
 bool FileLocks::holds(const LockNames& names) const {
-    return std::ranges::all_of(names, [this](const std::string& name) {
-        return held_.contains(name) || unneeded_.contains(name);
-    });
+    return is_unneeded_ || std::ranges::includes(held_, names);
 }
 
 Result<bool> FileLocks::try_take(const LockNames& names) {
     if (held_.empty()) renewed_ = std::chrono::steady_clock::now();
-    const bool has_directory = writer_.exists(kLockDirectory);
+    is_unneeded_ = !writer_.exists(kLockDirectory);
+    if (is_unneeded_) return true;
     for (const std::string& name : names) {
         if (held_.contains(name)) continue;
         const std::string path = join_path(kLockDirectory, name);
-        if (!has_directory) {
-            unneeded_.insert(name);
-            continue;
-        }
         const Status made =
             writer_.exists(path) ? fail(Errno::Exists) : writer_.submit(MakeDirectory{path});
         if (made) {

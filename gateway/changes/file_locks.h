@@ -43,7 +43,7 @@ private:
 
     TreeWriter& writer_;
     LockNames held_;
-    LockNames unneeded_;
+    bool is_unneeded_ = false;
     std::string contended_;
     std::chrono::steady_clock::time_point renewed_;
 };

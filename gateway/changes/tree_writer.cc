@@ -20,18 +20,14 @@ namespace {
 /// The largest write that pmxcfs itself sends.
 constexpr std::size_t kSaveWriteBytes = 128U << 10U;
 
-Result<std::optional<store::Fingerprint>> fingerprint_in(const store::ReadView& tree,
-                                                         const std::string& path) {
-    const auto number = tree.resolve(path);
-    if (!number && number.error().code == Errno::NotFound) return store::fingerprint_of(nullptr);
-    const Inode inode = CFSGATE_TRY(tree.inode(CFSGATE_TRY(Result<InodeNumber>(number))));
-    const store::ListedEntry entry = store::list_entry(inode, CFSGATE_TRY(tree.content(inode)));
-    return store::fingerprint_of(&entry);
-}
-
 Status require_entry(const store::ReadView& tree, const std::string& path,
                      const std::optional<store::Fingerprint>& expected) {
-    if (CFSGATE_TRY(fingerprint_in(tree, path)) == expected) return {};
+    std::optional<store::ListedEntry> entry;
+    if (auto number = tree.resolve(path); number || number.error().code != Errno::NotFound) {
+        const Inode inode = CFSGATE_TRY(tree.inode(CFSGATE_TRY(std::move(number))));
+        entry = store::list_entry(inode, CFSGATE_TRY(tree.content(inode)));
+    }
+    if (store::fingerprint_of(entry ? &*entry : nullptr) == expected) return {};
     return fail(Errno::Busy, path + " has just been changed by another process");
 }
 
