@@ -27,6 +27,7 @@ public:
         for (const auto& [path, entry] : tree_) {
             if (!is_base(path, &entry)) edited_.insert(path);
         }
+        find_moves();
     }
 
     const std::set<std::string>& edited() const { return edited_; }
@@ -36,21 +37,23 @@ public:
         store::PathListing source = now;
         store::Proposal proposal{.may_revive_logins = true, .is_verbatim = true};
         std::vector<store::LeftPath> conflicts;
-        const std::map<std::string, std::string> moves = moves_in(now);
         std::set<std::string> moved;
-        for (const auto& [to, from] : moves) moved.insert(from);
+        for (const auto& [to, from] : moves_) {
+            if (now.contains(from) && !now.at(from).is_directory() && !now.contains(to))
+                moved.insert(from);
+        }
         for (const std::string& path : edited_) {
-            const auto move = moves.find(path);
+            const std::string from = moves_.contains(path) ? moves_.at(path) : "";
             const store::ListedEntry* const is = store::entry_at(now, path);
             // A later change of the content moves along.
             const store::ListedEntry* const wanted =
-                move == moves.end() ? store::entry_at(tree_, path) : &now.at(move->second);
+                moved.contains(from) ? &now.at(from) : store::entry_at(tree_, path);
             if (store::is_same_entry(is, wanted)) continue;
             source.erase(path);
             if (wanted != nullptr) source.emplace(path, *wanted);
             if (is_base(path, is) || moved.contains(path)) {
                 proposal.paths.insert(path);
-            } else if (!has_moved_already(path, now)) {
+            } else if (from.empty() || now.contains(from)) {
                 conflicts.push_back({path, "it has changed since"});
             }
         }
@@ -67,41 +70,25 @@ private:
                row->second->digest == store::short_digest(entry->content);
     }
 
-    /// For each file whose row has only a new place: its old path, by the new one.
-    std::map<std::string, std::string> moved_rows() const {
+    void find_moves() {
         std::map<InodeNumber, std::string> vanished;
         for (const std::string& path : edited_) {
             if (!tree_.contains(path)) vanished.emplace(base_.at(path)->inode.number, path);
         }
-        std::map<std::string, std::string> moves;
         for (const std::string& path : edited_) {
             const store::ListedEntry* const entry = store::entry_at(tree_, path);
             if (entry == nullptr || entry->is_directory() || base_.contains(path)) continue;
             const auto from = vanished.find(entry->inode.number);
             if (from != vanished.end() && is_base(from->second, entry))
-                moves.emplace(path, from->second);
+                moves_.emplace(path, from->second);
         }
-        return moves;
-    }
-
-    std::map<std::string, std::string> moves_in(const store::PathListing& now) const {
-        std::map<std::string, std::string> moves = moved_rows();
-        std::erase_if(moves, [&](const auto& move) {
-            const store::ListedEntry* const source = store::entry_at(now, move.second);
-            return source == nullptr || source->is_directory() || now.contains(move.first);
-        });
-        return moves;
-    }
-
-    bool has_moved_already(const std::string& path, const store::PathListing& now) const {
-        const auto moves = moved_rows();
-        const auto move = moves.find(path);
-        return move != moves.end() && !now.contains(move->second);
     }
 
     store::PathListing tree_;
     std::map<std::string, const store::BaseRow*> base_;
     std::set<std::string> edited_;
+    /// For each file whose row has only a new place: its old path, by the new one.
+    std::map<std::string, std::string> moves_;
 };
 
 }  // namespace
