@@ -5,6 +5,7 @@
 
 #include "store/base/json.h"
 #include "store/base/numbers.h"
+#include "store/model/origin.h"
 #include "store/pve/text.h"
 
 namespace cfsgate::gateway::daemon {
@@ -32,14 +33,11 @@ void read_guest_report(std::string_view line, store::GuestActivities& guests) {
               time > uptime ? time - uptime : UINT32_MAX, time};
 }
 
-/// "starting task UPID:NODE:PID:START:TIME:TYPE:VMID:USER:", or "end task …"
-void read_guest_task(std::string_view id, std::uint32_t time, store::GuestActivities& guests) {
-    constexpr std::size_t kTypeField = 5;
-    const auto fields = pve::split_fields(id, ':');
-    if (fields.size() <= kTypeField + 1 || !fields.front().ends_with("task UPID")) return;
-    const std::string_view type = fields[kTypeField];
-    const auto vmid = parse_number<std::uint32_t>(fields[kTypeField + 1]);
-    if ((type != "qmstart" && type != "vzstart") || !vmid) return;
+void read_guest_task(std::string_view message, std::uint32_t time, store::GuestActivities& guests) {
+    const auto task =
+        store::parse_task_id(message, message.starts_with("end") ? "end task " : "starting task ");
+    const auto vmid = task ? parse_number<std::uint32_t>(task->subject) : std::nullopt;
+    if (!vmid || (task->type != "qmstart" && task->type != "vzstart")) return;
     // An uptime of less than a second is reported as 0. Without a report, every start counts.
     store::GuestActivity& report = guests[*vmid];
     if (time + 1 >= report.reported) report.state = ActivityState::Starting;

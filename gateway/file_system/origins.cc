@@ -102,13 +102,13 @@ store::OperationMark mark_of_process(const std::optional<ProcessStat>& stat,
             static_cast<std::uint32_t>(std::max<std::int64_t>(wall_seconds() - age, 0))};
 }
 
-void join_task(const TaskTitle& task, store::Origin& origin) {
+void join_task(const store::TaskId& task, store::Origin& origin) {
     origin.user = task.user;
     if (origin.program.starts_with("task UPID:")) origin.program = "task " + task.type;
     // A shell in the browser is a task too, but its commands are unrelated.
     if (task.type.ends_with("shell")) return;
-    const std::uint64_t id = identity_of(task.id);
-    origin.mark = {store::OperationMark::Extent::Operation, id, id, task.began, task.id};
+    const std::uint64_t id = identity_of(task.text);
+    origin.mark = {store::OperationMark::Extent::Operation, id, id, task.began, task.text};
 }
 
 }  // namespace

@@ -7,31 +7,21 @@
 #include <sys/types.h>
 
 #include <chrono>
-#include <cstdint>
 #include <optional>
 #include <string>
-#include <string_view>
 
 #include "store/base/task_thread.h"
+#include "store/model/origin.h"
 
 namespace cfsgate::gateway {
-
-/// From the title of a Proxmox VE task, "task UPID:NODE:PID:START:TIME:TYPE:ID:USER:".
-struct TaskTitle {
-    std::string id;  ///< the UPID
-    std::uint32_t began = 0;
-    std::string type;
-    std::string user;
-};
-std::optional<TaskTitle> parse_task_title(std::string_view title);
 
 /// Threads: any.
 class ProcessTexts {
 public:
     struct Texts {
-        std::string login;              ///< who has called sudo
-        std::string title;              ///< its first argument
-        std::optional<TaskTitle> task;  ///< that the process is, or was started by
+        std::string login;                  ///< who has called sudo
+        std::string title;                  ///< its first argument
+        std::optional<store::TaskId> task;  ///< that the process is, or was started by
     };
 
     ProcessTexts(std::string proc, std::chrono::milliseconds patience)

@@ -13,7 +13,6 @@
 #include "store/model/path_rules.h"
 #include "store/pve/guest_progress.h"
 #include "store/pve/ha_config.h"
-#include "store/pve/text.h"
 
 namespace cfsgate::store {
 namespace {
@@ -232,10 +231,8 @@ private:
     }
 
     void check_task(Plan& plan) const {
-        constexpr std::size_t kTypeField = 5;
-        const auto fields = pve::split_fields(edit_.origin.mark.task, ':');
-        if (!edit_.origin.mark.is_task() || fields.size() <= kTypeField) return;
-        const std::string type(fields[kTypeField]);
+        if (!edit_.origin.mark.is_task()) return;
+        const std::string type = parse_task_id(edit_.origin.mark.task).value_or(TaskId()).type;
         if (std::ranges::count(kHarmlessTasks, type) > 0 ||
             (std::ranges::count(kTasksOnVolumes, type) > 0 &&
              std::ranges::none_of(plan.guests, &GuestChange::has_volumes))) {

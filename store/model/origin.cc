@@ -8,6 +8,8 @@
 #include "store/model/origin.h"
 
 #include "store/base/bytes.h"
+#include "store/base/numbers.h"
+#include "store/base/text.h"
 
 namespace cfsgate::store {
 namespace {
@@ -61,6 +63,17 @@ std::string_view to_string(Door door) {
         case Door::P9: return "9p";
     }
     return "";
+}
+
+std::optional<TaskId> parse_task_id(std::string_view text, std::string_view prefix) {
+    enum : std::uint8_t { kTime = 4, kType, kSubject, kUser, kRest };
+    if (!text.starts_with(prefix) || !text.substr(prefix.size()).starts_with("UPID:")) return {};
+    const auto fields = split_fields(text.substr(prefix.size()), ':');
+    if (fields.size() <= kRest) return {};
+    return TaskId{std::string(fields.front().begin(), fields[kRest].begin()),
+                  parse_number<std::uint32_t>(fields[kTime], 16).value_or(0),
+                  std::string(fields[kType]), std::string(fields[kSubject]),
+                  std::string(fields[kUser])};
 }
 
 std::string encode_change_note(const ChangeNote& note) {

@@ -6,6 +6,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -22,6 +23,17 @@ enum class Door : std::uint8_t {
     P9 = 4,
 };
 std::string_view to_string(Door door);
+
+/// Of a Proxmox VE task: "UPID:NODE:PID:START:TIME:TYPE:SUBJECT:USER:".
+struct TaskId {
+    std::string text;
+    std::uint32_t began = 0;
+    std::string type;
+    std::string subject;  ///< such as a VMID
+    std::string user;
+};
+/// None unless `text` begins with `prefix` and such an ID.
+std::optional<TaskId> parse_task_id(std::string_view text, std::string_view prefix = {});
 
 /// The changes of one node with the same `operation` belong to one edit.
 struct OperationMark {

@@ -48,6 +48,9 @@ protected:
 };
 
 TEST(UserOfTask, StandsInTheTitle) {
+    const auto parse_task_title = [](const char* title) {
+        return store::parse_task_id(title, "task ");
+    };
     EXPECT_EQ(parse_task_title("task UPID:n1:00001F2A:00B4C5D6:5F3E2D1C:qmstart:100:kim@pve:")
                   .value()
                   .user,
