@@ -129,8 +129,7 @@ ChangeSource undo_source(const ChangeContext& context, UndoChoice choice, store:
         return Planner([choice, edit, earlier, &undone](
                            const store::PathListing& now,
                            const store::ClusterFacts& facts) -> Result<store::Plan> {
-            auto rest =
-                earlier ? store::plan_undo(now, *earlier, true, facts) : fail(Errno::Invalid);
+            auto rest = earlier ? store::plan_undo(now, *earlier, {}, facts) : fail(Errno::Invalid);
             undone = rest ? *earlier : edit;
             if (choice.expected && *choice.expected != undone.sequence) {
                 return fail(Errno::Busy,
@@ -141,11 +140,10 @@ ChangeSource undo_source(const ChangeContext& context, UndoChoice choice, store:
                 rest->effects.emplace_back("this finishes an undo that was interrupted");
                 return rest;
             }
-            auto plan = store::plan_undo(now, edit, choice.version.has_value(), facts);
-            if (plan && !choice.version)
-                store::protect_unselected_guests(edit, choice.query.path, choice.query.guest,
-                                                 *plan);
-            return plan;
+            const store::UndoSelection selects = [&](const std::string& path) {
+                return choice.query.selects(path);
+            };
+            return store::plan_undo(now, edit, choice.version ? nullptr : selects, facts);
         });
     };
 }

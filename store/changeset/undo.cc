@@ -41,6 +41,8 @@ std::string restore_command(const FileEdit& file) {
            shell_quote(earlier_path(file) + "@#" + std::to_string(file.previous.value()));
 }
 
+std::string removal_command(const std::string& path) { return "cfsgate rm " + shell_quote(path); }
+
 /// A guest's lock belongs to another operation, which may have begun or ended since.
 bool holds(const PathListing& tree, const std::string& path,
            const std::optional<SavedEntry>& state) {
@@ -54,7 +56,8 @@ bool holds(const PathListing& tree, const std::string& path,
 
 class UndoPlanner {
 public:
-    UndoPlanner(const PathListing& now, const Edit& edit) : now_(now), edit_(edit), source_(now) {
+    UndoPlanner(const PathListing& now, const Edit& edit, const UndoSelection& selects)
+        : now_(now), edit_(edit), selects_(selects), source_(now) {
         proposal_.move_guests = true;
         proposal_.restores_times = true;
         proposal_.may_revive_logins = true;
@@ -69,9 +72,9 @@ public:
             proposal_.move_time = edit.time;
     }
 
-    Result<Plan> run(bool is_chosen, const ClusterFacts& facts) {
+    Result<Plan> run(const ClusterFacts& facts) {
         for (const FileEdit& file : edit_.files) CFSGATE_TRY(check_is_reversible(file));
-        CFSGATE_TRY(check_boundaries(is_chosen));
+        CFSGATE_TRY(check_boundaries());
         for (const FileEdit& file : edit_.files) CFSGATE_TRY(reverse(file));
         proposal_.named = proposal_.paths;
         Plan plan = make_plan(now_, source_, proposal_, facts);
@@ -99,7 +102,7 @@ private:
         return fail(code, "cannot undo edit " + std::to_string(edit_.version.value()) + ": " + why);
     }
 
-    Status check_boundaries(bool is_chosen) const {
+    Status check_boundaries() const {
         if (edit_.is_partial) {
             return refuse(Errno::Invalid,
                           "too much was written around it to find its beginning; choose a version "
@@ -112,7 +115,7 @@ private:
                 "on a node that was online, or return to what this node had before: " +
                     restore_command(edit_.files.front()));
         }
-        if (edit_.other_beginnings.empty() || is_chosen) return {};
+        if (edit_.other_beginnings.empty() || !selects_) return {};
         std::string text =
             "it may be only part of a save, or more than one; choose one beginning. ";
         text += "As history shows it: cfsgate undo --edit " + std::to_string(edit_.version.value());
@@ -186,17 +189,31 @@ private:
         return {};
     }
 
+    bool is_selected(const FileEdit& file) const {
+        return !selects_ || selects_(file.path) || selects_(earlier_path(file));
+    }
+
+    /// A script may have saved unrelated files in one edit.
+    std::string advice_for_single_files() const {
+        std::string advice;
+        std::size_t advised = 0;
+        for (const FileEdit& file : edit_.files) {
+            if (!is_selected(file) || !holds(now_, file.path, file.after)) continue;
+            advice += "; for " + earlier_path(file) + " alone: " +
+                      (file.before ? restore_command(file) : removal_command(file.path));
+            if (++advised == kAdvisedFilesMax) break;
+        }
+        return advice;
+    }
+
     tl::unexpected<Error> refuse_changed(const FileEdit& file) const {
         std::string advice = "undo the later edits first";
         if (const auto guest = parse_guest_path(file.path))
             advice = "see cfsgate history --guest " + std::to_string(guest->vmid);
         if (file.before) advice += ", or overwrite them with " + restore_command(file);
-        std::size_t advised = 0;
-        for (const FileEdit& other : edit_.files) {
-            if (other.path == file.path || !other.before || ++advised > kAdvisedFilesMax) continue;
-            advice += "; for " + earlier_path(other) + " alone: " + restore_command(other);
-        }
-        return refuse(Errno::Busy, file.path + " has changed since; " + advice);
+        const std::string role = is_selected(file) ? "" : " is part of the same edit, and";
+        return refuse(Errno::Busy, file.path + role + " has changed since; " + advice +
+                                       advice_for_single_files());
     }
 
     /// Proxmox VE changes the storage together with these files. An editor does not.
@@ -205,6 +222,11 @@ private:
             return parse_guest_path(one.path) && guest_of(one.path) == guest.vmid;
         });
         if (file == edit_.files.end() || !guest.has_volumes) return;
+        if (guest.kind == GuestChange::Kind::Deleted && !is_selected(*file)) {
+            plan.refuse(PlanRefusal::Check::Storage,
+                        "this would also delete guest " + std::to_string(guest.vmid) +
+                            ", which has disks" + advice_for_single_files());
+        }
         const bool is_operation = edit_.origin.mark.is_task() || !file->guest_lock.empty();
         const bool is_request = !file->is_in_place && edit_.origin.door != Door::Command;
         if (!is_operation && !(is_request && guest.needs_other_storage)) return;
@@ -246,40 +268,16 @@ private:
 
     const PathListing& now_;
     const Edit& edit_;
+    const UndoSelection& selects_;
     PathListing source_;  ///< the present tree with the edit reversed
     Proposal proposal_;
 };
 
 }  // namespace
 
-Result<Plan> plan_undo(const PathListing& now, const Edit& edit, bool is_chosen,
+Result<Plan> plan_undo(const PathListing& now, const Edit& edit, const UndoSelection& selects,
                        const ClusterFacts& facts) {
-    return UndoPlanner(now, edit).run(is_chosen, facts);
-}
-
-void protect_unselected_guests(const Edit& edit, const std::string& path,
-                               std::optional<std::uint32_t> vmid, Plan& plan) {
-    const auto is_selected = [&](const FileEdit& file) {
-        return (is_within(file.path, path) || is_within(earlier_path(file), path)) &&
-               (!vmid || guest_of(file.path) == vmid);
-    };
-    const auto own = std::ranges::find_if(edit.files, is_selected);
-    for (const GuestChange& guest : plan.guests) {
-        const auto selects_guest = [&](const FileEdit& file) {
-            return parse_guest_path(file.path) && guest_of(file.path) == guest.vmid &&
-                   is_selected(file);
-        };
-        if (guest.kind != GuestChange::Kind::Deleted || !guest.has_volumes ||
-            std::ranges::any_of(edit.files, selects_guest))
-            continue;
-        std::string why =
-            "this would also delete guest " + std::to_string(guest.vmid) + ", which has disks";
-        if (own != edit.files.end()) {
-            why += "; for " + own->path + " alone: " +
-                   (own->before ? restore_command(*own) : "cfsgate rm " + shell_quote(own->path));
-        }
-        plan.refuse(PlanRefusal::Check::Storage, why);
-    }
+    return UndoPlanner(now, edit, selects).run(facts);
 }
 
 }  // namespace cfsgate::store

@@ -8,16 +8,14 @@
 
 namespace cfsgate::store {
 
-/// All files of the edit get their earlier state, or none does. Those that have it already are
-/// skipped, so that an interrupted undo can be finished. `is_chosen`: the administrator has named the
-/// edit, which settles any doubt about where it begins.
-/// Errors: Invalid or Busy, with the reason and what to run instead; NotFound for purged content.
-Result<Plan> plan_undo(const PathListing& now, const Edit& edit, bool is_chosen,
-                       const ClusterFacts& facts);
+/// Whether the administrator has asked for this path. Empty if they have named the whole edit, which
+/// also settles any doubt about where it begins.
+using UndoSelection = std::function<bool(const std::string& path)>;
 
-/// Refuses the plan of an edit that was found by `path` and `vmid`, if it deletes a guest with
-/// volumes that those do not select. A script may have created it along with another change.
-void protect_unselected_guests(const Edit& edit, const std::string& path,
-                               std::optional<std::uint32_t> vmid, Plan& plan);
+/// All files of the edit get their earlier state, or none does. Those that have it already are
+/// skipped, so that an interrupted undo can be finished.
+/// Errors: Invalid or Busy, with the reason and what to run instead; NotFound for purged content.
+Result<Plan> plan_undo(const PathListing& now, const Edit& edit, const UndoSelection& selects,
+                       const ClusterFacts& facts);
 
 }  // namespace cfsgate::store

@@ -2,6 +2,7 @@
 """What undo and restore refuse or name: tasks, reused VMIDs, logins, references and SDN."""
 import json
 import os
+import shlex
 
 import pytest
 
@@ -40,6 +41,10 @@ class Host:
         said = self.run(*words, code=1)
         assert f"--allow {check}" in said and self.daemon.checksum() == before, said
         return said
+
+    def follow(self, said, label):
+        """Runs the command after this label in a message."""
+        self.run(*shlex.split(said.split(label)[1].split(";")[0])[1:])
 
     def snapshot(self):
         self.daemon.request("snapshot-create", name="then")
@@ -91,6 +96,19 @@ def test_the_undo_of_one_file_deletes_no_guest_with_disks(host):
     said = host.refuses("undo", "datacenter.cfg", check="storage")
     assert "also delete guest 100" in said and "cfsgate restore 'datacenter.cfg@" in said
     assert "also delete" not in host.run("undo", "--guest", "100", "--dry-run")
+
+
+def test_a_later_change_of_a_scripts_other_file_names_the_command_for_this_one(host):
+    host.put("old", "before\n")
+    cfs.run("perl", "-e", 'for (qw(old new other)) { open F, ">$_"; print F "script\\n"; close F }',
+            cwd=host.daemon.mount, check=True)
+    host.put("other", "later\n")
+    for path in ("old", "new"):
+        said = host.run("undo", path, code=1)
+        assert "other is part of the same edit" in said and said.count(" alone: ") == 1
+        host.follow(said, f"for {path} alone: ")
+    assert host.text("old") == "before\n" and host.text("other") == "later\n"
+    host.run("cat", "new", code=1)
 
 
 def test_history_tells_a_reused_vmid_from_a_guest_that_came_back(host):

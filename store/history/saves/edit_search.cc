@@ -22,9 +22,7 @@ constexpr std::int64_t kEditSecondsMax = 24LL * 3600;
 SaveFilter filter_for(const EditQuery& query, const IgnoredPaths& ignored) {
     return {.path =
                 [query, ignored](const std::string& path) {
-                    return !path.empty() && is_within(path, query.path) &&
-                           (!query.guest || guest_of(path) == query.guest) &&
-                           !ignored.contains(path);
+                    return !path.empty() && query.selects(path) && !ignored.contains(path);
                 },
             .save =
                 [query](const Save& save) {
@@ -40,6 +38,10 @@ Status require_no_gap(const FoundEdits& found) {
 }
 
 }  // namespace
+
+bool EditQuery::selects(const std::string& file) const {
+    return is_within(file, path) && (!guest || guest_of(file) == guest);
+}
 
 Result<EditSearch> EditSearch::open(const SaveSource& source, const EditQuery& query,
                                     std::optional<Sequence> near) {

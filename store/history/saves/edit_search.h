@@ -24,6 +24,7 @@ struct EditQuery {
     Sequence after = {};
     Sequence before = Sequence(UINT64_MAX);
 
+    bool selects(const std::string& file) const;
     friend bool operator==(const EditQuery&, const EditQuery&) = default;
 };
 
