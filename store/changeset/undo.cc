@@ -116,15 +116,19 @@ private:
                     restore_command(edit_.files.front()));
         }
         if (edit_.other_beginnings.empty() || !selects_) return {};
-        std::string text =
-            "it may be only part of a save, or more than one; choose one beginning. ";
+        const OtherBeginning& first = edit_.other_beginnings.front();
+        std::string text = first.path + " " + std::string(first.why) +
+                           ", so the beginning of the edit is uncertain; choose one. ";
         text += "As history shows it: cfsgate undo --edit " + std::to_string(edit_.version.value());
         for (const OtherBeginning& other : edit_.other_beginnings) {
             const auto file = std::ranges::find(edit_.files, other.path, &FileEdit::path);
             if (file != edit_.files.end() && !file->before) text += " (deletes " + other.path + ")";
         }
-        for (const OtherBeginning& other : edit_.other_beginnings)
-            text += "; if it began at another save: " + restore_command(other.path, other.version);
+        for (const OtherBeginning& other : edit_.other_beginnings) {
+            text += "; if it began at another save: " +
+                    (other.has_file ? restore_command(other.path, other.version)
+                                    : removal_command(other.path));
+        }
         return refuse(Errno::Invalid, text);
     }
 

@@ -226,6 +226,25 @@ def test_each_save_of_an_editor_is_an_edit(host):
     assert host.text("f") == "b\n"
 
 
+@pytest.mark.parametrize("script, reason, earliest", [
+    ("echo 2 >>f; echo 3 >>f", "f was appended to within 2 s", "1\n"),
+    ("sed -i s/1/2/ f; echo 3 >>f", "f was appended to within 2 s", "1\n"),
+    ("rm f; echo 2 >f", "f had been missing", "1\n"),
+    ("echo 2 >f; echo 3 >>f", "f was appended to within 2 s", None)])
+def test_a_passing_state_is_refused_with_its_reason_and_both_commands(host, script, reason,
+                                                                      earliest):
+    if earliest:
+        host.save("f", earliest)
+    cfs.run("bash", "-ec", script, cwd=host.daemon.mount, check=True)
+    said = host.run("undo", "f", code=1)
+    assert reason in said and "cfsgate undo --edit" in said
+    host.follow(said, "if it began at another save: ")
+    if earliest:
+        assert host.text("f") == earliest
+    else:
+        host.run("cat", "f", code=1)
+
+
 def test_a_file_of_many_writes_is_one_save(host):
     host.put("f", "old\n")
     with open(host.daemon.path("f"), "wb", buffering=0) as file:

@@ -7,7 +7,6 @@
 #include <numeric>
 #include <optional>
 #include <set>
-#include <string_view>
 #include <unordered_map>
 #include <utility>
 
@@ -83,20 +82,26 @@ bool is_known_complete(const Save& save) {
     return save.hints.writer_pid != 0 || save.origin.door == Door::Command;
 }
 
-/// Whether the state between two saves of a file may be the middle of one way to save it.
-bool is_passing_state(const Save& previous, const Save& save) {
+/// Why the state between two saves of a file may be the middle of one way to save it; empty if it is
+/// a finished one.
+std::string_view sign_of_passing_state(const Save& previous, const Save& save) {
     if (is_known_complete(previous) || is_known_complete(save) || !save.after ||
         save.after->is_directory() || previous.kind == SaveKind::Transferred) {
-        return false;
+        return {};
     }
     // A file or a guest that is moved back was not being replaced.
     const bool is_back =
         !save.before && previous.before && previous.before->inode == save.after->inode;
-    if (is_back || (!save.before && parse_guest_path(save.other_path))) return false;
     const std::int64_t seconds = seconds_between(previous, save);
-    if (!save.before || is_blank(save.before)) return seconds < kNextStepSeconds;
-    return save.kind == SaveKind::Partial && save.after->size > save.before->size &&
-           seconds <= kNextCallSeconds;
+    if (is_back || (!save.before && parse_guest_path(save.other_path)) ||
+        seconds >= kNextStepSeconds)
+        return {};
+    if (!save.before) return "had been missing for less than 30 s";
+    if (is_blank(save.before)) return "had been empty for less than 30 s";
+    const bool is_append = save.kind == SaveKind::Partial && save.after->size > save.before->size;
+    return is_append && seconds <= kNextCallSeconds
+               ? "was appended to within 2 s of its last change"
+               : "";
 }
 
 /// Whether `save` is a further write through the open file that made `previous`.
@@ -144,6 +149,12 @@ private:
     struct Run {
         std::size_t first = 0;
         std::size_t last = 0;
+    };
+
+    struct PossibleJoin {
+        std::size_t earlier = 0;
+        std::size_t later = 0;
+        std::string_view why;
     };
 
     void place(const Save& save) {
@@ -215,11 +226,12 @@ private:
             return is_blank(previous.after) && save.origin.mark.began <= previous.stamp.time + 1;
         if (is_blank(previous.after)) {
             if (seconds > kSlowWriterSeconds) return false;
-            if (seconds > kNextCallSeconds) doubt(previous.version);
+            if (seconds > kNextCallSeconds) doubt(previous, "stayed empty for more than 2 s");
             return true;
         }
         if (save.kind != SaveKind::Partial || seconds > kNextCallSeconds) return false;
-        if (previous.after->size % kStdioBufferBytes != 0) doubt(previous.version);
+        if (previous.after->size % kStdioBufferBytes != 0)
+            doubt(previous, "got several writes that may be separate commands");
         return true;
     }
 
@@ -240,11 +252,13 @@ private:
             (before.others == between.others || between.pending.size() > before.pending.size() ||
              after.pending.size() < between.pending.size());
         if (was_unfinished && seconds <= kPendingSeconds) {
-            if (seconds > kNextStepSeconds && !is_marked(save)) doubt(previous.version);
+            if (seconds > kNextStepSeconds && !is_marked(save))
+                doubt(previous, "had unfinished pending changes for more than 30 s");
             return true;
         }
         if (!is_marked(save) && save.hints.writer_pid != 0 && seconds <= kNextCallSeconds)
-            possible_joins_.emplace_back(index_of(previous), at_);
+            possible_joins_.push_back(
+                {index_of(previous), at_, "was saved twice by one process within 2 s"});
         return false;
     }
 
@@ -253,10 +267,11 @@ private:
         if (is_same_content(save.before, save.after)) return;
         const auto [found, is_first] = runs_.try_emplace(save.path, Run{at_, at_});
         Run& run = found->second;
-        if (!is_first && is_passing_state(saves_[run.last], save)) {
-            possible_joins_.emplace_back(run.first, at_);
-        } else {
+        const std::string_view why = is_first ? "" : sign_of_passing_state(saves_[run.last], save);
+        if (why.empty()) {
             run.first = at_;
+        } else {
+            possible_joins_.push_back({run.first, at_, why});
         }
         run.last = at_;
     }
@@ -385,13 +400,9 @@ private:
     bool is_joined_with(const Save& save) { return leader_of(index_of(save)) == at_; }
     void join(std::size_t index) { leader_[leader_of(index)] = at_; }
     void reach_back_to(std::int64_t time) { earliest_[at_] = std::min(earliest_[at_], time); }
-    void doubt(Version version) { doubts_.emplace_back(at_, version); }
-
-    /// The version before the first save of that path in the save's group.
-    Version beginning_of(std::size_t index, const SaveGroup& group) const {
-        const auto first = std::ranges::find(group.saves, saves_[index].path,
-                                             [this](std::size_t one) { return saves_[one].path; });
-        return Version(saves_[*first].version.value() - 1);
+    /// The save that is being placed may also have begun an edit of its own.
+    void doubt(const Save& previous, std::string_view why) {
+        doubts_.push_back({at_, {previous.path, previous.version, true, why}});
     }
 
     std::vector<SaveGroup> collect() {
@@ -402,13 +413,16 @@ private:
             group.saves.push_back(index);
             group.earliest = std::min(group.earliest, earliest_[index]);
         }
-        for (const auto& [index, version] : doubts_)
-            groups.at(leader_of(index)).other_beginnings.push_back({saves_[index].path, version});
-        for (const auto& [earlier, later] : possible_joins_) {
+        for (const auto& [index, other] : doubts_)
+            groups.at(leader_of(index)).other_beginnings.push_back(other);
+        for (const auto& [earlier, later, why] : possible_joins_) {
             if (leader_of(earlier) == leader_of(later)) continue;
+            const Save& first =
+                saves_[*std::ranges::find(groups.at(leader_of(earlier)).saves, saves_[earlier].path,
+                                          [this](std::size_t one) { return saves_[one].path; })];
             groups.at(leader_of(later))
-                .other_beginnings.push_back(
-                    {saves_[later].path, beginning_of(earlier, groups.at(leader_of(earlier)))});
+                .other_beginnings.push_back({first.path, Version(first.version.value() - 1),
+                                             first.before.has_value(), why});
         }
         std::vector<SaveGroup> ordered;
         ordered.reserve(groups.size());
@@ -430,8 +444,8 @@ private:
     std::map<Writer, InferredTask> tasks_;
     std::map<std::uint32_t, std::size_t> guest_locks_;  ///< the saves that set them, by VMID
     std::unordered_map<std::size_t, std::size_t> searched_from_;
-    std::vector<std::pair<std::size_t, Version>> doubts_;
-    std::vector<std::pair<std::size_t, std::size_t>> possible_joins_;
+    std::vector<std::pair<std::size_t, OtherBeginning>> doubts_;
+    std::vector<PossibleJoin> possible_joins_;
 };
 
 }  // namespace

@@ -12,6 +12,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "store/history/saves/save.h"
@@ -22,6 +23,8 @@ namespace cfsgate::store {
 struct OtherBeginning {
     std::string path;
     Version version;
+    bool has_file = true;  ///< in that state
+    std::string_view why;  ///< a constant that follows the path in a sentence
 };
 
 struct SaveGroup {
