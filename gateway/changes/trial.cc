@@ -271,6 +271,11 @@ Status Trial::roll_back(TrialNotice& notice, bool is_own) {
     for (const store::PlanRefusal& refusal : plan.refusals)
         notice.notes.push_back("done despite a warning: " + refusal.text);
     notice.notes.insert(notice.notes.end(), plan.effects.begin(), plan.effects.end());
+    for (const store::Step& step : plan.steps) {
+        const auto* const removal = std::get_if<Delete>(&step.operation);
+        if (removal != nullptr && step.expected != store::kDirectoryFingerprint)
+            notice.notes.push_back("deleted: " + removal->path + " (cfsgate history -p shows it)");
+    }
     log_->warn("trial rolled back: {}", joined(notice.record.paths));
     for (const std::string& note : notice.notes) log_->warn("trial rollback: {}", note);
     if (notice.notes.size() > kRollbackNotesMax) {

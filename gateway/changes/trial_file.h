@@ -41,7 +41,8 @@ struct TrialNotice {
     TrialRecord record;  ///< after a rollback, its deadline is the time of that
     Version version;     ///< at which the trial began; 0 if that is unknown
     State state = State::Pending;
-    std::vector<std::string> notes = {};  ///< what the rollback left alone, or did to guests
+    std::vector<std::string> notes =
+        {};  ///< what the rollback left alone, deleted or did to guests
 
     friend bool operator==(const TrialNotice&, const TrialNotice&) = default;
 };

@@ -19,7 +19,6 @@
 #include "store/pve/guest_resources.h"
 #include "store/pve/ha_config.h"
 #include "store/pve/references.h"
-#include "store/pve/second_factors.h"
 #include "store/pve/storage_config.h"
 #include "store/pve/text.h"
 #include "store/pve/user_config.h"
@@ -281,7 +280,6 @@ private:
         }
         if (path == pve::kHaResourcesFile) return check_ha_states(pve::ha_states(after));
         if (path == pve::kStorageFile) return check_storages();
-        if (path == pve::kUserFile) check_passwords(before, after);
         if (std::ranges::count(pve::kHaPlacementFiles, path) > 0) return check_ha_placement(path);
         if (std::ranges::count(kReferringFiles, path) == 0) return;
         for (const std::uint32_t vmid : pve::vmids_in_difference(before, after)) {
@@ -341,18 +339,6 @@ private:
             }
             if (use.is_redefined)
                 add_effect(use.vmid, "its storage " + use.storage + " is defined differently");
-        }
-    }
-
-    void check_passwords(std::string_view before, std::string_view after) {
-        auto lost = pve::users_with_passwords(content_at(source_, kPasswordFile));
-        for (const std::string& name : pve::users_with_passwords(content_at(after_, kPasswordFile)))
-            lost.erase(name);
-        for (const pve::EnabledUser& user : pve::enabled_users(before)) lost.erase(user.name);
-        for (const pve::EnabledUser& user : pve::enabled_users(after)) {
-            if (!lost.contains(user.name)) continue;
-            plan_.effects.push_back("user " + user.name +
-                                    " comes back without a password; set one with pveum passwd");
         }
     }
 

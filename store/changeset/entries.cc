@@ -4,6 +4,7 @@
 #include <set>
 #include <string>
 
+#include "store/base/display.h"
 #include "store/changeset/change_set.h"
 #include "store/pve/firewall.h"
 #include "store/pve/json_references.h"
@@ -66,26 +67,36 @@ void name_references(const PathListing& tree, const std::map<std::string, std::s
 
 void check_logins(const ChangeSet& changes, Plan& plan) {
     const auto logins = [&](const auto& content) {
-        return pve::working_logins({content(pve::kUserFile), content(kRealmFile),
+        return pve::enabled_logins({content(pve::kUserFile), content(kRealmFile),
                                     content(kPasswordFile), content(kTokenSecretFile)},
                                    changes.facts.time);
     };
-    const auto working = logins([&](const char* path) { return content_at(changes.now, path); });
+    auto present = logins([&](const char* path) { return content_at(changes.now, path); });
     // The loss of a whole file revokes nothing.
-    const auto unrevoked = logins([&](const char* path) {
+    auto unrevoked = logins([&](const char* path) {
         return changes.now.contains(path) ? content_at(changes.now, path)
                                           : changes.content_after(path);
     });
-    std::string revoked;
-    for (const std::string& name :
+    const auto had_password = pve::users_with_passwords(content_at(changes.source, kPasswordFile));
+    std::vector<std::string> revoked;
+    for (const auto& [name, has_secret] :
          logins([&](const char* path) { return changes.content_after(path); })) {
-        if (working.contains(name)) continue;
-        plan.effects.push_back("login " + name + " becomes valid");
-        if (!unrevoked.contains(name)) revoked += (revoked.empty() ? "" : ", ") + name;
+        if (has_secret ? present[name] : present.contains(name)) continue;
+        if (has_secret) {
+            plan.effects.push_back("login " + name + " becomes valid");
+            if (!unrevoked[name]) revoked.push_back(name);
+        } else if (!name.ends_with("@pve")) {
+            plan.effects.push_back(
+                "token " + name +
+                " comes back without its secret; replace it with pveum user token");
+        } else if (had_password.contains(name)) {
+            plan.effects.push_back("user " + name +
+                                   " comes back without a password; set one with pveum passwd");
+        }
     }
     if (revoked.empty() || changes.proposal.may_revive_logins) return;
     plan.refuse(PlanRefusal::Check::Logins,
-                "this would enable logins that may have been revoked: " + revoked);
+                "this would enable logins that may have been revoked: " + joined(revoked));
 }
 
 /// Proxmox VE allocates no address in a subnet that its IPAM database lacks, and cannot create a

@@ -46,7 +46,7 @@ std::set<std::string> users_with_passwords(std::string_view password_config) {
     return users;
 }
 
-std::set<std::string> working_logins(const LoginFiles& files, std::int64_t time) {
+std::map<std::string, bool> enabled_logins(const LoginFiles& files, std::int64_t time) {
     std::set<std::string> with_secret = users_with_passwords(files.passwords);
     for (const std::string_view line : split_lines(files.tokens))
         with_secret.emplace(line.substr(0, line.find(' ')));
@@ -61,15 +61,14 @@ std::set<std::string> working_logins(const LoginFiles& files, std::int64_t time)
         if (expires == 0 || expires >= time) valid.emplace(fields[1]);
     }
     const SectionConfig realms = parse_section_config(files.realms);
-    std::set<std::string> logins;
+    std::map<std::string, bool> logins;
     for (const std::string& name : valid) {
         const std::string realm = name.substr(name.rfind('@') + 1);
         const bool is_token = realm.find('!') != std::string::npos;
         if (is_token && !valid.contains(name.substr(0, name.rfind('!')))) continue;
-        if (is_token || realm == "pve" ? with_secret.contains(name)
-                                       : realm == "pam" || realms.find(realm) != nullptr) {
-            logins.insert(name);
-        }
+        const bool needs_secret = is_token || realm == "pve";
+        if (needs_secret || realm == "pam" || realms.find(realm) != nullptr)
+            logins[name] = !needs_secret || with_secret.contains(name);
     }
     logins.erase("root@pam");
     return logins;

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <set>
 #include <string>
 #include <string_view>
@@ -30,8 +31,8 @@ struct LoginFiles {
     std::string_view passwords;  ///< priv/shadow.cfg
     std::string_view tokens;     ///< priv/token.cfg
 };
-/// The users and API tokens that these files admit at `time`, except root@pam, who needs no entry.
-/// The password of another realm than `pve` is taken to be valid.
-std::set<std::string> working_logins(const LoginFiles& files, std::int64_t time);
+/// The users and API tokens that are enabled at `time`, except root@pam, who needs no entry. Each with
+/// whether it has its password or secret. That of another realm than `pve` is taken to exist.
+std::map<std::string, bool> enabled_logins(const LoginFiles& files, std::int64_t time);
 
 }  // namespace cfsgate::pve

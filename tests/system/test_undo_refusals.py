@@ -156,6 +156,29 @@ def test_a_revoked_login_returns_only_on_request(host):
     host.run("restore", "user.cfg@then")
 
 
+def test_a_token_that_returns_without_its_secret_is_named(host):
+    user = "user:joe@pve:1:0::::::\n"
+    host.put("user.cfg", user + "token:joe@pve!deploy:0:0::\n")
+    host.put("priv/token.cfg", "joe@pve!deploy 11111111-2222-3333-4444-555555555555\n")
+    host.snapshot()
+    host.put("user.cfg", user)
+    assert "without its secret" not in host.run("restore", "user.cfg@then", "--dry-run")
+    host.put("priv/token.cfg", "")
+    said = host.run("restore", "user.cfg@then")
+    assert "token joe@pve!deploy comes back without its secret" in said
+    assert "becomes valid" not in said
+
+
+def test_a_rollback_names_the_files_that_it_deletes(host):
+    host.put("draft.fw", "mine\n")
+    host.put("firewall/other.fw", "kept\n")
+    host.run("try", "firewall")
+    host.run("mv", "draft.fw", "firewall/cluster.fw")
+    said = host.run("try", "--rollback")
+    assert "deleted: firewall/cluster.fw" in said and said.count("deleted") == 1
+    assert "-mine" in host.run("history", "-p", "firewall/cluster.fw")
+
+
 def test_a_realm_returns_with_its_password(host):
     host.put("domains.cfg", "ldap: corp\n\tserver1 ldap.example.org\n")
     host.put("priv/realm/corp.pw", "secret")
