@@ -5,7 +5,7 @@
 #include <ranges>
 
 #include "gateway/changes/past_trees.h"
-#include "store/changeset/effects.h"
+#include "store/changeset/change_set.h"
 #include "store/model/path.h"
 #include "store/model/path_rules.h"
 #include "store/pve/guest_progress.h"

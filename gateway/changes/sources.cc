@@ -51,7 +51,7 @@ Result<store::Plan> plan_restore(const ChangeContext& context, const RestoreScop
     };
     for (const std::string& path : scope.paths) {
         CFSGATE_TRY(tree.require_kept(path));
-        CFSGATE_TRY(require_restorable(now, then, path, scope.removes_absent));
+        CFSGATE_TRY(require_restorable(now, then, path, proposal.is_unattended));
         proposal.paths.merge(store::paths_within(now, then, path));
         if (!path.empty()) proposal.named.insert(path);
     }
@@ -62,7 +62,7 @@ Result<store::Plan> plan_restore(const ChangeContext& context, const RestoreScop
         proposal.traces = CFSGATE_TRY(std::move(traces));
     store::Plan plan = store::make_plan(now, then, proposal, facts);
     // Skipping the only file that was asked for is no success.
-    if (!scope.removes_absent && !plan.changes_content() && plan.left.size() == 1 &&
+    if (!proposal.is_unattended && !plan.changes_content() && plan.left.size() == 1 &&
         proposal.paths.size() == 1 && proposal.named.contains(plan.left.front().path)) {
         return fail(Errno::Invalid,
                     "cannot restore " + plan.left.front().path + ": " + plan.left.front().why);

@@ -20,9 +20,9 @@ struct RestoreScope {
     std::function<Result<store::PastState>()> tree;
     /// Each with all below it; "" is everything. A file among them counts as named.
     std::vector<std::string> paths;
-    store::Proposal options = {};  ///< without paths
-    bool removes_absent = false;   ///< a path that the tree lacks is deleted instead of refused
-    bool is_from_file = false;     ///< so the tree has no place in this node's history
+    /// Without paths. If it is unattended, a path that the tree lacks is deleted instead of refused.
+    store::Proposal options = {};
+    bool is_from_file = false;  ///< so the tree has no place in this node's history
 };
 ChangeSource restore_source(const ChangeContext& context, RestoreScope scope,
                             store::HistoryPoint& position);

@@ -258,8 +258,7 @@ Status Trial::roll_back(TrialNotice& notice, bool is_own) {
                                                       .options = {.credentials = true,
                                                                   .may_revive_logins = true,
                                                                   .restores_times = true,
-                                                                  .is_unattended = true},
-                                                      .removes_absent = true},
+                                                                  .is_unattended = true}},
                                                      position),
                             .force = true,
                             .lock_wait = {}};

@@ -14,7 +14,9 @@
 
 #include "store/changeset/plan.h"
 #include "store/model/path_rules.h"
+#include "store/pve/file_table.h"
 #include "store/pve/user_config.h"
+#include "store/pve/vzdump_cron.h"
 
 namespace cfsgate::store {
 
@@ -22,6 +24,9 @@ inline constexpr const char* kRealmFile = "domains.cfg";
 inline constexpr const char* kTokenSecretFile = "priv/token.cfg";
 inline constexpr std::array kLoginFiles{pve::kUserFile, kRealmFile, kPasswordFile,
                                         kTokenSecretFile};
+/// The files that have entries for guests.
+inline constexpr std::array kReferringFiles{pve::kUserFile, pve::kJobsFile, pve::kCronFile,
+                                            pve::kReplicationFile};
 
 struct ChangeSet {
     const PathListing& now;
@@ -63,6 +68,10 @@ struct ChangeSet {
 /// content than the source has.
 void review_proposal(ChangeSet& changes, Plan& plan);
 
+/// Sets `plan.guests`, whose disks and processes no file can roll back, and adds to its effects and
+/// refusals.
+void name_effects(const ChangeSet& changes, Plan& plan);
+
 /// Names or refuses what happens to logins, SDN subnets, and anything that another file refers to by
 /// name. References are found as words in any file, so that an unknown kind of reference is named too,
 /// at the price of false matches.
@@ -73,5 +82,15 @@ void check_entries(const ChangeSet& changes, Plan& plan);
 /// learns of a guest last. Deletions follow the writes, in the opposite order, unless they make room
 /// for one.
 std::vector<Step> order_changes(const ChangeSet& changes);
+
+/// The storages that could no longer hold a guest's volumes, each with one such guest.
+std::map<std::string, std::uint32_t> storages_taken(const ChangeSet& changes);
+
+/// The guests of the source that do not exist afterwards, or whose VMID another guest has then.
+std::set<std::uint32_t> vanished_guests(const ChangeSet& changes);
+
+/// Whether the file has firewall rules, permissions or jobs for the guest. A reference whose meaning
+/// is unclear counts.
+bool refers_to_guest(const PathListing& tree, const std::string& path, std::uint32_t vmid);
 
 }  // namespace cfsgate::store

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "store/changeset/effects.h"
-
+// What a change set does to guests.
 #include <algorithm>
 #include <map>
 #include <optional>
@@ -9,7 +8,7 @@
 #include <vector>
 
 #include "store/base/display.h"
-#include "store/changeset/diff.h"
+#include "store/changeset/change_set.h"
 #include "store/model/corosync_conf.h"
 #include "store/model/path.h"
 #include "store/model/path_rules.h"

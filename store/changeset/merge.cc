@@ -7,7 +7,7 @@
 #include <set>
 #include <utility>
 
-#include "store/changeset/effects.h"
+#include "store/changeset/change_set.h"
 #include "store/model/path.h"
 #include "store/model/path_rules.h"
 

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "store/base/bytes.h"
-#include "store/changeset/effects.h"
+#include "store/changeset/change_set.h"
 #include "store/model/digest.h"
 #include "store/model/operation_text.h"
 

@@ -6,8 +6,8 @@
 #include <utility>
 #include <vector>
 
+#include "store/changeset/change_set.h"
 #include "store/changeset/diff.h"
-#include "store/changeset/effects.h"
 #include "store/model/corosync_conf.h"
 #include "store/model/limits.h"
 #include "store/model/name.h"

@@ -62,7 +62,6 @@ ChangeOrder restore_order(const ControlContext& context, const requests::Restore
                                      {[&] { return tree_to_restore(context, request); },
                                       {path},
                                       options,
-                                      false,
                                       request.file.has_value()},
                                      position),
             .keeps_present = request.all,

@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 // What a plan does to guests and users, and when it needs --force.
-#include "store/changeset/effects.h"
-
 #include <algorithm>
 #include <utility>
 
