@@ -179,6 +179,18 @@ def test_a_rollback_names_the_files_that_it_deletes(host):
     assert "-mine" in host.run("history", "-p", "firewall/cluster.fw")
 
 
+def test_both_notification_files_are_undone_and_restored_together(host):
+    paths = ("notifications.cfg", "priv/notifications.cfg")
+    for path in paths:
+        host.put(path, "old\n")
+    host.snapshot()
+    for revert in (("undo", paths[0]), ("restore", paths[0] + "@then")):
+        for path in paths:
+            cfs.replace(host.daemon.path(path), b"new\n")
+        host.run(*revert)
+        assert [host.text(path) for path in paths] == ["old\n", "old\n"]
+
+
 def test_a_realm_returns_with_its_password(host):
     host.put("domains.cfg", "ldap: corp\n\tserver1 ldap.example.org\n")
     host.put("priv/realm/corp.pw", "secret")

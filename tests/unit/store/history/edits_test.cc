@@ -2,6 +2,7 @@
 // Edits: what the programs of a Proxmox VE host do to a file appears as one entry.
 #include <utility>
 
+#include "store/changeset/undo.h"
 #include "tests/support/prng.h"
 #include "tests/unit/store/history/recording_fixture.h"
 
@@ -128,6 +129,15 @@ TEST_P(EditsTest, AStateThatLastedOnlyAMomentIsAnotherReading) {
         change(WriteFile{"f", "new"});
         const auto others = last_edit("f").other_beginnings;
         EXPECT_EQ(others.empty() ? Version() : others[0].version, seconds < 30 ? whole : Version());
+    }
+}
+
+TEST_P(EditsTest, AnAppendThatFollowsAtOnceHasAnotherReading) {
+    for (const std::uint32_t seconds : {2U, 3U}) {
+        save("f", "a");
+        change(WriteFile{"f", "b", 1}, 60);
+        change(WriteFile{"f", "c", 2}, seconds);
+        EXPECT_EQ(last_edit("f").other_beginnings.size(), seconds == 2 ? 1U : 0U);
     }
 }
 
@@ -275,6 +285,32 @@ TEST_F(SavesTest, AJournalThatExceedsOneSliceIsListedWhole) {
         more = found.more;
     }
     EXPECT_EQ(left, 0U);
+}
+
+/// Each write weighs twice the file's size, so together they exceed the 256 MiB that undo holds.
+class ManyWritesTest : public SavesTest {
+protected:
+    Result<Plan> undo_writes_to_a_file_of(std::size_t bytes) {
+        begin_anew(16U << 20U, UINT32_MAX, 256U << 20U);
+        save("f", "old");
+        change(WriteFile{"f", std::string(bytes, 'x'), 0, true}, 600);
+        for (std::uint32_t offset = 1; offset <= 140; ++offset) change(WriteFile{"f", "y", offset});
+        const Edit edit = test::take(find_last_edit(source(), {.path = "f"}));
+        const auto view = test::take(store->read());
+        return plan_undo(test::take(list_tree(*view)), edit, {}, {});
+    }
+};
+
+TEST_F(ManyWritesTest, ThoseOfOneOpenFileNeedNoMemory) {
+    const Plan plan = test::take(undo_writes_to_a_file_of(1U << 20U));
+    EXPECT_EQ(std::get<WriteFile>(plan.steps.at(0).operation).data, "old");
+}
+
+TEST_F(ManyWritesTest, TheMemoryLimitRefusesEvenAChosenEdit) {
+    // No output buffer ends at this size, so the writes are not known to be one save.
+    const auto plan = undo_writes_to_a_file_of((1U << 20U) - 1);
+    ASSERT_FALSE(plan);
+    EXPECT_NE(plan.error().detail.find("too much was written"), std::string::npos);
 }
 
 }  // namespace
