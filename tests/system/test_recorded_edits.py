@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Each recorded operation is one edit, which undo reverses or refuses: on the writing node, on
 another node, and in shadow mode."""
-import contextlib
 import dataclasses
 import os
 import time
@@ -12,7 +11,7 @@ import cfs
 import cluster
 import machines
 from harness import forks, prerequisites, recorded_undo, recordings
-from harness.shadows import NodeShadow, Shadow
+from harness.shadows import Shadow, beside_pmxcfs
 from harness.sqlite_writer import SqliteWriter
 from ipc_client import Client
 
@@ -106,24 +105,13 @@ def test_in_shadow_mode():
 @pytest.mark.pmxcfs
 @pytest.mark.needs(machines.why_not, prerequisites.pmxcfs)
 def test_beside_pmxcfs():
-    with cluster.Cluster(1, daemon_command=cluster.forking(os.environ["CFSGATE_PEER"]),
-                         agents=False) as ring:
-        ring.start_daemons()
-
-        def is_writable():
-            with contextlib.suppress(OSError):
-                os.makedirs(f"{ring[1].tree}/priv/lock", exist_ok=True)
-                return True
-            return False
-        cfs.wait_for(is_writable, "pmxcfs has quorum", 60, every=0.2)
-        shadow = NodeShadow(ring[1])
-
+    with beside_pmxcfs() as shadow:
         def settle():
             shadow.await_recording()
             # Without recorded boundaries, writes in place are told apart by their times.
             time.sleep(1.1)
-        recorded_undo.check_all(ring[1].tree, lambda *words: shadow.client(*words, check=False),
-                                settle, pid_namespace=ring[1].init.pid)
+        recorded_undo.check_all(shadow.node.tree, lambda *words: shadow.client(*words, check=False),
+                                settle, pid_namespace=shadow.node.init.pid)
 
 
 def test_the_cluster_log_names_the_web_user_of_one_request():

@@ -1,16 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
 """After real tools, undo returns to the state before the last command, or refuses."""
 import collections
-import contextlib
-import os
 
 import pytest
 
 import cfs
-import cluster
 import machines
 from harness import file_tools, prerequisites
-from harness.shadows import NodeShadow
+from harness.shadows import beside_pmxcfs
 
 pytestmark = pytest.mark.needs(*map(prerequisites.program,
                                     ("ed", "git", "patch", "rsync", "sudo", "unzip", "vim")))
@@ -18,6 +15,7 @@ pytestmark = pytest.mark.needs(*map(prerequisites.program,
 # Each tool is the last one of one sequence.
 ROUND = len(file_tools.TOOLS + file_tools.LAST_TOOLS)
 ASKING = sum(tool.may_ask for tool in file_tools.TOOLS)
+SHARD = 250
 
 
 def on_a_mount(seeds, pauses=False):
@@ -36,10 +34,11 @@ def test_each_tool():
 
 
 @pytest.mark.long
-@pytest.mark.seconds(3600)
-def test_many_sequences():
+@pytest.mark.seconds(900)
+@pytest.mark.parametrize("start", range(0, 2000, SHARD), ids="from_{:04}".format)
+def test_many_sequences(start):
     counts, wrong = collections.Counter(), []
-    for first in range(0, 2000, 25):
+    for first in range(start, start + SHARD, 25):
         more, described = on_a_mount(range(first, first + 25), pauses=True)
         counts += more
         wrong += described
@@ -51,24 +50,14 @@ def test_many_sequences():
 @pytest.mark.seconds(1200)
 @pytest.mark.needs(machines.why_not, prerequisites.pmxcfs)
 def test_in_shadow_mode():
-    with cluster.Cluster(1, daemon_command=cluster.forking(os.environ["CFSGATE_PEER"]),
-                         agents=False) as ring:
-        ring.start_daemons()
-
-        def is_writable():
-            with contextlib.suppress(OSError):
-                os.makedirs(f"{ring[1].tree}/priv/lock", exist_ok=True)
-                return True
-            return False
-        cfs.wait_for(is_writable, "pmxcfs has quorum", 60, every=0.2)
-        shadow = NodeShadow(ring[1])
-
+    with beside_pmxcfs() as shadow:
         def undo(path):
             shadow.await_recording()
             return shadow.client("undo", path, check=False)
         counts, wrong = file_tools.run_sequences(
-            range(3 * ROUND), "/etc/pve", lambda script: ring[1].exec("bash", "-c", script).stdout,
-            undo, is_marked=False, pauses=True)
+            range(3 * ROUND), shadow.node.tree,
+            lambda script: shadow.node.exec("bash", "-c", script).stdout, undo, mount="/etc/pve",
+            is_marked=False, pauses=True)
     print(dict(counts))
     assert not wrong
     assert counts["right"] > counts["refused"]

@@ -5,6 +5,8 @@ A sequence runs in a directory of its own, where the file is `f`. `$W/new` has i
 """
 import collections
 import dataclasses
+import hashlib
+import pathlib
 import random
 import shlex
 import sys
@@ -90,20 +92,28 @@ def states_in(output):
             for part in output.split("end\n")[:-1]]
 
 
+def state_of(directory):
+    """As PRINT_STATE shows it."""
+    return {f"./{path.relative_to(directory)}": hashlib.md5(path.read_bytes()).hexdigest()
+            for path in directory.rglob("*[!~]") if path.is_file()}
+
+
 def script_of(seed, directory, tools, choose):
     whole, each = PARENTS[choose.choice(sorted(PARENTS))]
-    lines = ["echo first >f.tmp.1; mv f.tmp.1 f", PRINT_STATE]
+    lines = ["echo first >f.tmp.1; mv f.tmp.1 f"]
     for number, tool in enumerate(tools):
         count = choose.choices((2, 30, 300, 1500), (8, 8, 3, 1))[0]
         lines += [f"seq -f '{number} {seed} line %g' {count} >$W/new", tool.setup,
-                  each.format(tool.command, quoted=shlex.quote(tool.command)), PRINT_STATE]
+                  each.format(tool.command, quoted=shlex.quote(tool.command))]
+    lines[-1:] = [PRINT_STATE, lines[-1], PRINT_STATE]
     return (f"export W=$(mktemp -d); trap 'rm -r $W' EXIT; mkdir {directory}; cd {directory}\n"
             + whole.format("\n".join(lines)))
 
 
-def run_sequences(seeds, mount, sh, undo, is_marked=True, pauses=False):
-    """`sh` returns the output of a script, and `undo` the finished command for a path. Returns how
-    many undos were right and refused, and a description of each wrong one."""
+def run_sequences(seeds, tree, sh, undo, mount=None, is_marked=True, pauses=False):
+    """`sh` returns the output of a script, and `undo` the finished command for a path. `mount` is
+    the script's path to `tree`, if that differs. Returns how many undos were right and refused, and
+    a description of each wrong one."""
     counts, wrong = collections.Counter(), []
     for seed in seeds:
         choose = random.Random(seed)
@@ -113,16 +123,15 @@ def run_sequences(seeds, mount, sh, undo, is_marked=True, pauses=False):
             slow = choose.choice(SLOW_TOOLS)
             tools[-1] = slow if choose.random() < 0.5 else dataclasses.replace(
                 tools[-1], setup=f"{tools[-1].setup}; sleep 3")
-        directory = f"{mount}/d{seed}"
-        *_, earlier, later = states_in(sh(script_of(seed, directory, tools, choose)))
+        directory = f"{mount or tree}/d{seed}"
+        earlier, later = states_in(sh(script_of(seed, directory, tools, choose)))
         assert earlier.get("./f") != later.get("./f"), f"{tools[-1]} has changed nothing"
 
         def compared(state, is_whole=is_marked and not tools[-1].is_several):
             return state if is_whole else state.get("./f")
 
-        def undone(path=f"d{seed}/f", directory=directory):
-            done = undo(path)
-            return done, states_in(sh(f"cd {directory}; {PRINT_STATE}"))[0]
+        def undone(name=f"d{seed}"):
+            return undo(f"{name}/f"), state_of(pathlib.Path(tree, name))
         done, state = undone()
         if done.returncode != 0:
             outcome = "refused"

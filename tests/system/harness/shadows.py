@@ -1,11 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
 """cfsgated in shadow mode, on directories of its own or on a node of a cluster."""
+import contextlib
 import json
 import os
 import pathlib
 import shutil
 
 import cfs
+import cluster
 
 STORE = "/var/lib/cfsgate-shadow"
 
@@ -70,3 +72,19 @@ class NodeShadow:
     def counts(self):
         self.await_recording()
         return json.loads(self.client("shadow", "status", "--json").stdout)
+
+
+@contextlib.contextmanager
+def beside_pmxcfs():
+    """A NodeShadow on the only node of a cluster, once that accepts writes."""
+    with cluster.Cluster(1, daemon_command=cluster.forking(os.environ["CFSGATE_PEER"]),
+                         agents=False) as ring:
+        ring.start_daemons()
+
+        def is_writable():
+            with contextlib.suppress(OSError):
+                os.makedirs(f"{ring[1].tree}/priv/lock", exist_ok=True)
+                return True
+            return False
+        cfs.wait_for(is_writable, "pmxcfs has quorum", 60, every=0.2)
+        yield NodeShadow(ring[1])
