@@ -5,10 +5,12 @@
 Needs root, and the variables and packages of the proxmox tier.
 """
 import argparse
+import shutil
 
 from harness import prerequisites, pve_cluster, recorded_operations, recorder, recordings
 
 NEEDS = (*pve_cluster.NEEDS, *map(prerequisites.program, ("strace", "vim", "nano", "jq", "curl")))
+LXC = ("lxc-start", "lxc-info")
 VERSIONS = {"pve-manager": "perl -MPVE::pvecfg -e 'print PVE::pvecfg::version()'",
             **{name: f"{name} --version"
                for name in ("vim", "nano", "sed", "cp", "bash", "strace")}}
@@ -35,19 +37,38 @@ def capture(pve, operation):
     return recorder.capture({name: node.sh for name, node in nodes.items()}, operation)
 
 
+def record(pve, operations, location):
+    recorded = []
+    for operation in operations:
+        print(operation.name, flush=True)
+        recorded.append(recorder.recording_of(operation, capture(pve, operation)))
+    recordings.write(location, versions(pve[1]), recorded[0].before, recorded)
+
+
+def record_running_container():
+    with pve_cluster.PveCluster("pmxcfs", 1) as pve:
+        pve.form()
+        # The node has stand-ins under these names.
+        for name in LXC:
+            shutil.copy(shutil.which(name), f"{pve.directory}/shared")
+        record(pve, recorded_operations.RUNNING_CONTAINER, recordings.RUNNING_CONTAINER)
+
+
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.parse_args()
-    missing = [name for check in NEEDS if (name := check())]
+    parser.add_argument("--running-container", action="store_true",
+                        help="record only that series, which needs Debian's lxc")
+    is_container = parser.parse_args().running_container
+    needs = (*NEEDS, prerequisites.program(LXC[0], "lxc")) if is_container else NEEDS
+    missing = [name for check in needs if (name := check())]
     if missing:
         parser.error(f"cannot record without {', '.join(missing)}")
-    recorded = []
+    if is_container:
+        record_running_container()
+        return
     with pve_cluster.PveCluster("pmxcfs", 2) as pve:
         form(pve)
-        for operation in recorded_operations.OPERATIONS:
-            print(operation.name, flush=True)
-            recorded.append(recorder.recording_of(operation, capture(pve, operation)))
-        recordings.write(recordings.LOCATION, versions(pve[1]), recorded[0].before, recorded)
+        record(pve, recorded_operations.OPERATIONS, recordings.LOCATION)
 
 
 if __name__ == "__main__":

@@ -11,6 +11,7 @@ import cfs
 import cluster
 import machines
 from harness import forks, prerequisites, recorded_undo, recordings
+from harness.recorded_operations import RUNNING_CONTAINER
 from harness.shadows import Shadow, beside_pmxcfs
 from harness.sqlite_writer import SqliteWriter
 from ipc_client import Client
@@ -112,6 +113,18 @@ def test_beside_pmxcfs():
             time.sleep(1.1)
         recorded_undo.check_all(shadow.node.tree, lambda *words: shadow.client(*words, check=False),
                                 settle, pid_namespace=shadow.node.init.pid)
+
+
+def test_the_edits_of_a_running_container_need_no_override():
+    service = f"cfsgate-edits-{os.getpid()}"
+    with cfs.Daemon(node_name="n1", arguments=["--ipc", service]) as daemon, \
+            Client(service) as pvestatd:
+        pvestatd.set("rrd/pve-vm-9.0/200", "3600:ct:running:0:1798000000:1")
+        edits = recorded_undo.check_all(
+            daemon.mount, lambda *words: daemon.client(*words, check=False),
+            location=recordings.RUNNING_CONTAINER)
+        assert list(edits) == [operation.name for operation in RUNNING_CONTAINER]
+        assert "(running)" in daemon.client("undo", "--guest", "200", "--dry-run").stdout
 
 
 def test_the_cluster_log_names_the_web_user_of_one_request():

@@ -154,3 +154,29 @@ OPERATIONS = [
               node="n2", reboots=True),
     Operation("ha-heartbeats", "sleep 25", node="n2"),
 ]
+
+# A series of its own, on one node. `pct start` needs cgroups, which a test host must not change, so
+# LXC starts the container without them. That rules out options such as `memory`.
+RUNNING_CONTAINER_SETUP = STAND_INS + CONTAINER_TEMPLATE + """
+pvesm set shared --content images,rootdir
+pveum user add kim@pve --password test-password
+pveum acl modify / --users kim@pve --roles Administrator
+pct create 200 local:vztmpl/empty.tar.gz --ostype unmanaged --arch amd64 --unprivileged 0 \\
+    --rootfs shared:0
+root=/var/lib/shared/images/200/subvol-200-disk-0.subvol
+mkdir -p $root/{usr,dev,proc}
+ln -s usr/lib usr/lib64 $root
+cp --remove-destination /var/lib/shared/lxc-* /usr/bin
+lxc-start -n 200 -f /dev/null -s lxc.rootfs.path=$root -s 'lxc.mount.entry=/usr usr none bind,ro' \\
+    -s lxc.net.0.type=empty -s lxc.apparmor.profile=unchanged -- /usr/bin/sleep infinity
+systemctl start pvedaemon pveproxy
+login kim@pve test-password
+"""
+CONTAINER_CONFIG = "/nodes/n1/lxc/200/config"
+RUNNING_CONTAINER = [
+    Operation("pct-set-running", "pct set 200 --cores 2 --onboot 1 --features nesting=1",
+              setup=RUNNING_CONTAINER_SETUP),
+    Operation("web-container-pending", f"web PUT {CONTAINER_CONFIG} tty=4 cmode=shell"),
+    Operation("web-container-notes", f"web PUT {CONTAINER_CONFIG} description=notes tags=test"),
+    Operation("web-container-revert-pending", f"web PUT {CONTAINER_CONFIG} revert=tty"),
+]

@@ -66,12 +66,12 @@ def check_undo(recording, entries, run, *options):
     return True
 
 
-def check_all(mount, run, settle=lambda: None, pid_namespace=None):
+def check_all(mount, run, settle=lambda: None, pid_namespace=None, location=recordings.LOCATION):
     """Replays each recording on `mount`, and undoes it with `run`, which may be another node's
     cfsgate. Returns the entries of each edit by name."""
     edits = {}
     with replay.Player(mount, pid_namespace) as player:
-        for recording in map(recordings.load, recordings.names()):
+        for recording in recordings.series(location).values():
             replay.prepare(mount, recording.before)
             settle()
             before = listed_edits(run)

@@ -14,6 +14,7 @@ import cfs
 
 FORMAT = 1
 LOCATION = pathlib.Path(cfs.DATA, "recordings")
+RUNNING_CONTAINER = LOCATION / "running-container"
 START = "start.json"
 DIRECTORY = "directory"
 LINE_COLUMNS = 160
@@ -33,11 +34,11 @@ class Recording:
 
 def names():
     """In the order of recording."""
-    return list(_all())
+    return list(series())
 
 
 def load(name):
-    return _all()[name]
+    return series()[name]
 
 
 def differences(old, new):
@@ -81,10 +82,11 @@ def _raise(error):
 
 
 @functools.cache
-def _all():
-    state = _changed({}, _read(LOCATION / START)["files"])
+def series(location=LOCATION):
+    """The recordings of one directory by name, in their order."""
+    state = _changed({}, _read(location / START)["files"])
     recordings = {}
-    for path in sorted(LOCATION.glob("[0-9][0-9]-*.json")):
+    for path in sorted(location.glob("[0-9][0-9]-*.json")):
         stored = _read(path)
         before = _changed(state, stored["setup"])
         for name, change in stored["changes"].items():
