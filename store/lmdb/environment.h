@@ -133,7 +133,7 @@ public:
     Transaction& operator=(const Transaction&) = delete;
 
     Result<std::optional<std::string_view>> get(Table table, std::string_view key) const;
-    /// Errors: NoSpace where the map is full.
+    /// Errors: NoSpace where the map is full; for Table::Content, commit() may be the one to tell.
     Status put(Table table, std::string_view key, std::string_view value);
     /// The key must exist: Corrupt if not.
     Status erase(Table table, std::string_view key);
@@ -187,9 +187,10 @@ private:
     MDB_txn* txn_ = nullptr;
     Kind kind_;
     Reader reader_;
-    Layers layers_;  ///< of those who read, and of a writer in memory
+    Layers layers_;  ///< a writer of the file has only the contents that it holds back
     std::uint64_t writer_ = 0;
-    std::vector<std::shared_ptr<const MemoryRecord>> put_;  ///< by a writer in memory
+    /// This writer's records in `layers_`. One expires when its key is changed again.
+    std::vector<std::weak_ptr<const MemoryRecord>> put_;
 };
 
 }  // namespace cfsgate::store::lmdb

@@ -18,6 +18,15 @@ std::optional<std::string_view> value_of(const MemoryRecord& record) {
     return std::optional<std::string_view>(record.value);
 }
 
+std::vector<std::shared_ptr<const MemoryRecord>> latest_of(
+    std::vector<std::weak_ptr<const MemoryRecord>> records) {
+    std::vector<std::shared_ptr<const MemoryRecord>> latest;
+    for (const auto& record : records) {
+        if (auto alive = record.lock()) latest.push_back(std::move(alive));
+    }
+    return latest;
+}
+
 class TableCursor {
 public:
     ~TableCursor() {
@@ -154,16 +163,25 @@ void Transaction::keep(Table table, std::string_view key, std::optional<std::str
 }
 
 Status Transaction::write_record(const MemoryRecord& record) {
-    if (record.value) return put(record.table, record.key, *record.value);
     MDB_val key = to_val(record.key);
+    if (record.value) {
+        MDB_val value = to_val(*record.value);
+        const int code = mdb_put(txn_, id_of(record.table), &key, &value, 0);
+        if (code != 0) return environment_.fail_to_write(code, "put");
+        return {};
+    }
     const int code = mdb_del(txn_, id_of(record.table), &key, nullptr);
     // It may have come and gone since the last checkpoint.
     if (code != 0 && code != MDB_NOTFOUND) return fail_to("delete", code);
     return {};
 }
 
+/// LMDB rarely reuses the pages that a transaction has freed, and each write to a file stores all of
+/// it. So from the first content that it replaces or erases, a writer of the file holds contents back,
+/// and commit() writes only the last of each key.
 Status Transaction::put(Table table, std::string_view key, std::string_view value) {
-    if (kind_ == Kind::WriteMemory) {
+    if (kind_ == Kind::WriteMemory ||
+        (table == Table::Content && (!layers_.empty() || CFSGATE_TRY(get(table, key))))) {
         keep(table, key, value);
         return {};
     }
@@ -178,7 +196,7 @@ Status Transaction::erase(Table table, std::string_view key) {
     const auto fail_missing = [this] {
         return fail(Errno::Corrupt, handle_->file + ": a key is missing");
     };
-    if (kind_ == Kind::WriteMemory) {
+    if (kind_ == Kind::WriteMemory || table == Table::Content) {
         if (!CFSGATE_TRY(get(table, key))) return fail_missing();
         keep(table, key, {});
         return {};
@@ -252,16 +270,19 @@ Status Transaction::commit_to_file() {
     handle_.reset();  // should the file have to be opened anew
     CFSGATE_TRY(environment_.checkpoint());
     const auto txn = CFSGATE_TRY(write(environment_));
-    for (const auto& record : put_) CFSGATE_TRY(txn->write_record(*record));
+    txn->put_ = std::move(put_);
     return txn->commit();
 }
 
 Status Transaction::commit() {
     if (kind_ == Kind::WriteMemory) {
         if (!environment_.has_room_beyond(layers_.newer)) return commit_to_file();
-        handle_->memory->commit(std::move(layers_), put_, writer_);
+        handle_->memory->commit(std::move(layers_), latest_of(std::move(put_)), writer_);
         return {};
     }
+    auto held_back = latest_of(std::move(put_));
+    layers_ = {};  // so that each record is freed once LMDB has its copy
+    for (auto& record : held_back) CFSGATE_TRY(write_record(*std::exchange(record, nullptr)));
     MDB_txn* txn = txn_;
     txn_ = nullptr;
     if (const int code = mdb_txn_commit(txn)) {

@@ -147,6 +147,7 @@ cfsgate_test(store_test PROGRAM store_faults
 
 cfsgate_test(store_recovery_test PROGRAM store
   SOURCES
+    store/live/small_writes_test.cc
     store/recovery/deletion_test.cc
     store/recovery/leftovers_test.cc
     store/recovery/plan_test.cc
