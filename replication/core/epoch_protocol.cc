@@ -156,12 +156,13 @@ EpochProtocol::Output EpochProtocol::on_event(const EpochEvent& event) {
         payload.put(flushed->version.value());
         payload.put(flushed->confirmed.value());
         if (flushed->is_own_change) {
-            on_report(self_, payload.bytes(), output);
+            on_report(self_, payload.bytes(), false, output);
         } else {
             output.asides.push_back(aside(AsideKind::Report, payload));
         }
     } else if (const auto* const seal = std::get_if<SealWanted>(&event); is_current(seal)) {
         payload.put(seal->version.value());
+        if (progress_.contains(self_)) payload.put(progress_.at(self_).flushed.value());
         output.asides.push_back(aside(AsideKind::Seal, payload));
     } else if (std::holds_alternative<CommitRefused>(event)) {
         std::set<NodeId> others = current_ ? current_->nodes() : std::set<NodeId>();
@@ -175,7 +176,7 @@ EpochProtocol::Output EpochProtocol::on_aside(const Member& from, const Aside& a
     Output output;
     if (!current_ || current_->id != aside.id || !current_->members.contains(from)) return output;
     switch (aside.kind) {
-        case AsideKind::Report: on_report(from, aside.payload, output); break;
+        case AsideKind::Report: on_report(from, aside.payload, true, output); break;
         case AsideKind::Seal: on_seal(from, aside.payload, output); break;
         case AsideKind::Renew: on_renew(aside.payload, output); break;
         // Members that run e0897f6 apply it. This node gets the result by a state sync.
@@ -203,13 +204,15 @@ Version EpochProtocol::majority_version(Version Progress::* field) const {
 
 /// A majority of flushes is not enough. A member that has missed a change can apply later ones of its
 /// own before it notices the partition, and would then win by its version.
-void EpochProtocol::on_report(const Member& from, std::string_view payload, Output& output) {
+void EpochProtocol::on_report(const Member& from, std::string_view payload, bool is_sent,
+                              Output& output) {
     ByteReader in(payload);
     const Version flushed(in.take<std::uint64_t>());
     const Version confirmed(in.take<std::uint64_t>());
     if (in.failed() || !current_->is_majority()) return;
     Progress& progress = progress_[from];
-    progress = {std::max(progress.flushed, flushed), std::max(progress.confirmed, confirmed)};
+    progress = {std::max(progress.flushed, flushed), std::max(progress.confirmed, confirmed),
+                std::max(progress.announced, is_sent ? flushed : Version())};
     seal_if_due(output);
     const Version sealed = majority_version(&Progress::confirmed);
     if (sealed == Version()) return;
@@ -219,8 +222,22 @@ void EpochProtocol::on_report(const Member& from, std::string_view payload, Outp
                                           majority_version(&Progress::flushed)});
 }
 
+/// It uses only delivered reports, so it has the same result on every member, including the writer.
+bool EpochProtocol::have_others_flushed(const Member& writer, Version version) const {
+    return std::ranges::all_of(current_->members, [&](const Member& member) {
+        const auto found = progress_.find(member);
+        return member == writer || (found != progress_.end() && found->second.announced >= version);
+    });
+}
+
+/// The last reports often overtake the request. on_report() has then confirmed the version to the writer.
 void EpochProtocol::on_seal(const Member& from, std::string_view payload, Output& output) {
-    to_seal_ = std::max(to_seal_, Version(ByteReader(payload).take<std::uint64_t>()));
+    ByteReader in(payload);
+    const Version wanted(in.take<std::uint64_t>());
+    const Version flushed(in.take<std::uint64_t>());  // 0 from an older member
+    const bool is_confirmed = flushed >= wanted && have_others_flushed(from, wanted) &&
+                              majority_version(&Progress::confirmed) != Version();
+    if (!is_confirmed) to_seal_ = std::max(to_seal_, wanted);
     const bool confirms_quorum = from == self_ && std::exchange(awaits_echo_, false);
     seal_if_due(output);
     if (from == self_ && !confirms_quorum) output.effects.emplace_back(SealEchoed());

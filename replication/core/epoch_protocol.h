@@ -85,11 +85,13 @@ private:
     struct Progress {
         Version flushed;
         Version confirmed;
+        Version announced;  ///< `flushed`, without what only that member itself has counted
     };
 
-    void on_report(const Member& from, std::string_view payload, Output& output);
+    void on_report(const Member& from, std::string_view payload, bool is_sent, Output& output);
     void on_seal(const Member& from, std::string_view payload, Output& output);
     void on_renew(std::string_view payload, Output& output);
+    bool have_others_flushed(const Member& writer, Version version) const;
     void seal_if_due(Output& output);
     Version majority_version(Version Progress::* field) const;
     std::string aside(AsideKind kind, ByteWriter& payload) const;

@@ -10,8 +10,10 @@ namespace {
 
 /// The wait for the last member, after which a majority is asked to seal. That costs another flush.
 constexpr std::chrono::milliseconds kWaitForAll{100};
-/// The same once a majority has flushed.
+/// The shortest such wait once a majority has flushed.
 constexpr std::chrono::milliseconds kWaitAfterMajority{5};
+/// A seal takes a round for the request and one for the reports, so asking sooner would gain little.
+constexpr int kRoundsOfSeal = 2;
 constexpr std::chrono::seconds kWaitForMajority{2};
 /// The first can return to a node that was cut off after sending it. The second cannot.
 constexpr unsigned kProbesOfTheRing = 2;
@@ -55,6 +57,7 @@ void MajorityGate::suspend() {
     reported_ = seal_asked_ = {};
     echoes_due_ = probes_ = 0;
     stalled_at_.reset();
+    sealed_.reset();
     has_slow_member_ = is_recorded_ = false;
 }
 
@@ -92,7 +95,9 @@ void MajorityGate::release(Version upto) {
             waiters_.push_back(std::move(waiter));
         } else {
             probes_ = 0;
-            has_slow_member_ = waiter.version > confirmed_.by_all;
+            const bool is_sealed = waiter.version > confirmed_.by_all;
+            has_slow_member_ = has_slow_member_ && is_sealed;
+            if (is_sealed && !sealed_) sealed_ = {waiter.version, waiter.since, waiter.seal_at, {}};
             waiter.answer({});
         }
     }
@@ -111,7 +116,23 @@ void MajorityGate::fail_all(const std::string& reason) {
     fail_waiters([](const Waiter&) { return true; }, reason);
 }
 
+/// This decides only when a seal is requested, never whether a change is confirmed.
+void MajorityGate::time_reports(SteadyTime now) {
+    if (confirmed_.id != begun_.id) return;
+    for (Waiter& waiter : waiters_) {
+        if (waiter.version > confirmed_.by_majority) continue;
+        const auto wait = std::max<SteadyTime::duration>(kWaitAfterMajority,
+                                                         kRoundsOfSeal * (now - waiter.since));
+        waiter.seal_at = std::min(waiter.seal_at, now + wait);
+    }
+    if (sealed_ && now >= sealed_->seal_at) sealed_.reset();
+    if (!sealed_ || confirmed_.by_all < sealed_->version) return;
+    sealed_.reset();
+    has_slow_member_ = false;
+}
+
 std::vector<EpochEvent> MajorityGate::advance(const Conditions& conditions) {
+    time_reports(conditions.now);
     if (unconfirmed_.empty() && waiters_.empty()) return {};
     const bool is_current = current_ == begun_.id;
     if (is_current && has_majority_ && confirmed_.id == begun_.id) release(confirmed_.version);
@@ -137,15 +158,10 @@ std::vector<EpochEvent> MajorityGate::ask_group(const Conditions& conditions) {
             Flushed{.id = begun_.id, .version = newest, .confirmed = {}, .is_own_change = true});
     reported_ = std::max(reported_, newest);
 
-    const Confirmed known = confirmed_.id == begun_.id ? confirmed_ : Confirmed();
-    for (Waiter& waiter : waiters_) {
-        if (waiter.version <= known.by_majority)
-            waiter.seal_at = std::min(waiter.seal_at, conditions.now + kWaitAfterMajority);
-    }
     const auto waited = conditions.now - waiters_.front().since;
-    const bool has_laggard = has_slow_member_ || known.by_all < seal_asked_;
     const auto due = next_due();
-    const bool must_seal = due && (has_laggard || conditions.now >= *due);
+    if (due && conditions.now >= *due) has_slow_member_ = true;
+    const bool must_seal = due && has_slow_member_;
     const bool must_probe =
         conditions.may_fall_back && waited >= kWaitForMajority && echoes_due_ == 0;
     if (!must_seal && !must_probe) return events;

@@ -62,6 +62,7 @@ private:
         Answer answer;
     };
 
+    void time_reports(SteadyTime now);
     void release(Version upto);
     void fail_waiters(const std::function<bool(const Waiter&)>& which, const std::string& reason);
     void note_lost(Sequence record);
@@ -86,8 +87,9 @@ private:
     Confirmed confirmed_;
     Version reported_;
     Version seal_asked_;
-    /// The last change was sealed before all members had flushed it, so the next does not wait for them.
+    /// A member has reported too late, so changes do not wait for all until one shows that it is in time.
     bool has_slow_member_ = false;
+    std::optional<Waiter> sealed_;  ///< already answered; its last report may still come in time
     unsigned echoes_due_ = 0;
     unsigned probes_ = 0;
     std::optional<Version> stalled_at_;

@@ -185,6 +185,7 @@ cfsgate_test(replication_core_test PROGRAM replication
     replication/core/operation_codec_test.cc
     replication/core/packing_test.cc
     replication/core/reconciliation_test.cc
+    replication/core/seal_request_test.cc
     replication/core/state_steps_test.cc
     replication/core/state_sync_test.cc
     replication/core/winner_test.cc

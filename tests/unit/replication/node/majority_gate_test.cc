@@ -6,6 +6,10 @@
 namespace cfsgate::replication {
 namespace {
 
+bool asks_for_seal(const std::vector<EpochEvent>& events) {
+    return !events.empty() && std::holds_alternative<SealWanted>(events.back());
+}
+
 /// In the epoch 1, which has a majority. A change's record and version are the same number.
 class MajorityGateTest : public testing::Test {
 protected:
@@ -35,6 +39,19 @@ protected:
     void confirm(std::uint64_t version) {
         gate.confirm({epoch_, Version(version), Version(version)});
         pass(0);
+    }
+    /// After this time, a majority has sealed and flushed these versions, and all have flushed `by_all`.
+    std::vector<EpochEvent> hear(int milliseconds, std::uint64_t sealed, std::uint64_t by_majority,
+                                 std::uint64_t by_all) {
+        gate.confirm(
+            {epoch_, Version(std::max(sealed, by_all)), Version(by_all), Version(by_majority)});
+        return pass(milliseconds);
+    }
+    void seal_11_for_a_slow_member() {
+        save(11);
+        hear(0, 10, 11, 10);
+        ASSERT_TRUE(asks_for_seal(pass(5)));
+        hear(1, 11, 11, 10);
     }
     std::vector<EpochEvent> pass(int milliseconds) {
         conditions.now += std::chrono::milliseconds(milliseconds);
@@ -75,9 +92,6 @@ TEST_F(MajorityGateTest, ReportsAtOnceAndAsksForASealIfAMemberIsLate) {
 }
 
 TEST_F(MajorityGateTest, DoesNotWaitForAMemberThatWasSlowerThanASeal) {
-    const auto asks_for_seal = [](const std::vector<EpochEvent>& events) {
-        return !events.empty() && std::holds_alternative<SealWanted>(events.back());
-    };
     save(11);
     gate.confirm({1, Version(10), Version(10), Version(11)});
     EXPECT_FALSE(asks_for_seal(pass(0)));
@@ -92,6 +106,48 @@ TEST_F(MajorityGateTest, DoesNotWaitForAMemberThatWasSlowerThanASeal) {
     save(13);
     EXPECT_FALSE(asks_for_seal(pass(0))) << "it was faster than the last seal";
     EXPECT_EQ(acknowledged, (Numbers{11, 12}));
+}
+
+TEST_F(MajorityGateTest, WaitsLongerForTheLastMemberIfTheMajorityTookLong) {
+    save(11);
+    EXPECT_FALSE(asks_for_seal(hear(10, 10, 11, 10)));
+    EXPECT_FALSE(asks_for_seal(hear(19, 10, 11, 10)));
+    EXPECT_TRUE(asks_for_seal(pass(1)));
+    EXPECT_EQ(acknowledged, Numbers()) << "a majority of flushes confirms nothing";
+}
+
+TEST_F(MajorityGateTest, StopsSealingOnceTheLastReportIsInTime) {
+    seal_11_for_a_slow_member();
+    save(12);
+    EXPECT_TRUE(asks_for_seal(pass(0)));
+    hear(1, 12, 12, 11);
+    EXPECT_EQ(acknowledged, (Numbers{11, 12}));
+    hear(4, 12, 12, 12);
+    save(13);
+    EXPECT_FALSE(asks_for_seal(pass(0)));
+}
+
+TEST_F(MajorityGateTest, KeepsSealingWhileTheLastReportIsLate) {
+    seal_11_for_a_slow_member();
+    for (std::uint64_t number = 12; number < 15; ++number) {
+        save(number);
+        EXPECT_TRUE(asks_for_seal(pass(0))) << number;
+        hear(1, number, number, number - 1);
+        hear(5, number, number, number);
+    }
+}
+
+TEST_F(MajorityGateTest, OverlappingChangesDoNotKeepEachOtherSealing) {
+    seal_11_for_a_slow_member();
+    save(12);
+    pass(0);
+    save(13);
+    EXPECT_TRUE(asks_for_seal(pass(1)));
+    hear(1, 11, 12, 12);
+    hear(1, 13, 13, 12);
+    save(14);
+    EXPECT_FALSE(asks_for_seal(pass(0)));
+    EXPECT_EQ(acknowledged, (Numbers{11, 12, 13}));
 }
 
 TEST_F(MajorityGateTest, FailsAtTheDeadline) {
