@@ -21,17 +21,6 @@ from servers import cfs, say, wait_for
 GUESTS = 10_000
 LOG_ENTRIES = 1000
 MISSED_CHANGES = 100
-QUIET_BYTES_PER_NODE = 4000  # in 0.25 s; an idle corosync sends less
-
-
-def await_quiet(ring):
-    """Returns the bytes sent until the network became quiet."""
-    def sample():
-        before = rings.sent_bytes(ring)
-        time.sleep(0.25)
-        is_quiet = rings.sent_bytes(ring) - before < QUIET_BYTES_PER_NODE * len(ring.nodes)
-        return is_quiet and before
-    return wait_for(sample, 300, "the network is quiet", every=0)
 
 
 def has_online(node, count):
@@ -41,18 +30,18 @@ def has_online(node, count):
 def restart(ring, changes):
     """Returns the bytes of leaving and joining, without those of the changes in between."""
     node, count = ring.nodes[-1], len(ring.nodes)
-    begin = await_quiet(ring)
+    begin = rings.await_quiet(ring)
     node.stop_daemon()
     wait_for(lambda: has_online(ring[1], count - 1), 300, "the node has left")
-    leaving = await_quiet(ring) - begin
+    leaving = rings.await_quiet(ring) - begin
     for number in range(changes):
         cfs.replace(f"{ring[1].tree}/nodes/n1/qemu-server/{100 + number * count}.conf",
                     os.urandom(150).hex().encode())
-    begin = await_quiet(ring)
+    begin = rings.await_quiet(ring)
     node.start_daemon()
     wait_for(lambda: has_online(node, count), 300, "the node has joined")
     wait_for(lambda: rings.is_writable(node), 300, "the node can write")
-    return leaving + await_quiet(ring) - begin
+    return leaving + rings.await_quiet(ring) - begin
 
 
 def longest_wait_ms(ring):
@@ -93,17 +82,12 @@ def main():
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     servers.add_options(parser)
     parser.add_argument("--nodes", type=int, nargs="+", default=[3, 7, 16])
-    parser.add_argument("--old", default=os.environ.get("CFSGATE_OLD"),
-                        help="another cfsgated to compare with (default: $CFSGATE_OLD)")
+    servers.add_old_option(parser)
     options = parser.parse_args()
     servers.in_own_mounts()
     servers.check_options(options)
-    commands = {"cfsgate": rings.cfsgated(options),
-                "relaxed": rings.cfsgated(options, "--ack", "delivery", "--durability", "relaxed")}
-    if options.old:
-        commands["other cfsgate"] = [options.old, *rings.cfsgated(options)[1:]]
-    if options.peer:
-        commands[rings.PMXCFS] = rings.pmxcfs(options)
+    commands = rings.builds(options) | {
+        "relaxed": rings.cfsgated(options, "--ack", "delivery", "--durability", "relaxed")}
     text = report.Report(options, "Membership changes")
     rows = []
     for count in options.nodes[:1] if options.quick else options.nodes:

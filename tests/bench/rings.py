@@ -6,12 +6,14 @@ import os
 import shutil
 import subprocess
 import tempfile
+import time
 
 import ipc
 from servers import cfs, cluster_lab, wait_for
 
 PMXCFS = "pmxcfs"
 MEMBER = os.path.join(os.path.dirname(os.path.abspath(__file__)), "member.py")
+QUIET_BYTES_PER_NODE = 4000  # in 0.25 s; an idle corosync sends less
 
 
 def cfsgated(options, *arguments):
@@ -20,6 +22,14 @@ def cfsgated(options, *arguments):
 
 def pmxcfs(options):
     return cluster_lab.forking(options.peer)
+
+
+def builds(options):
+    """This build, and those of --old and --peer if they are set."""
+    commands = {"cfsgate": cfsgated(options)}
+    if options.old:
+        commands["other cfsgate"] = [os.path.abspath(options.old), *cfsgated(options)[1:]]
+    return commands | ({PMXCFS: pmxcfs(options)} if options.peer else {})
 
 
 def commands_for(options, count):
@@ -116,3 +126,18 @@ def sent_bytes(ring):
     return sum(int(line.split()[9]) for node in ring.nodes
                for line in cfs.read(f"/proc/{node.init.pid}/net/dev").decode().splitlines()[2:]
                if not line.strip().startswith("lo:"))
+
+
+def await_quiet(ring):
+    """Returns the bytes sent until the network became quiet."""
+    def sample():
+        before = sent_bytes(ring)
+        time.sleep(0.25)
+        is_quiet = sent_bytes(ring) - before < QUIET_BYTES_PER_NODE * len(ring.nodes)
+        return is_quiet and before
+    return wait_for(sample, 300, "the network is quiet", every=0)
+
+
+def totem_counter(node, name):
+    shown = node.exec("corosync-cmapctl", "-m", "stats", "-g", f"stats.srp.{name}", check=True)
+    return int(shown.stdout.split()[-1])

@@ -46,8 +46,7 @@ def delayed_network(ring, milliseconds):
 
 
 def multicasts(node):
-    shown = node.exec("corosync-cmapctl", "-m", "stats", "-g", "stats.srp.mcast_tx", check=True)
-    return int(shown.stdout.split()[-1])
+    return rings.totem_counter(node, "mcast_tx")
 
 
 def measure(options, count, flush_ms, delay_ms):

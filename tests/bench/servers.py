@@ -47,6 +47,11 @@ def add_options(parser):
                         help="smoke test; the results are not meaningful")
 
 
+def add_old_option(parser):
+    parser.add_argument("--old", default=os.environ.get("CFSGATE_OLD"),
+                        help="another cfsgated to compare with (default: $CFSGATE_OLD)")
+
+
 def check_options(options):
     if os.geteuid() != 0:
         sys.exit("root is required, for namespaces and mounts")
