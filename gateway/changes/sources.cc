@@ -86,8 +86,10 @@ Result<store::Edit> edit_with_version(const store::History& history,
 
 Result<store::Edit> last_whole_edit(const store::SaveSource& source,
                                     const store::EditQuery& query) {
-    const store::FileEdit last = CFSGATE_TRY(store::find_last_edit(source, query)).files.back();
-    return store::find_whole_edit(source, last.sequence, last.path);
+    store::SharedReplay replay;
+    const store::FileEdit last =
+        CFSGATE_TRY(store::find_last_edit(source, query, &replay)).files.back();
+    return store::find_whole_edit(source, last.sequence, last.path, &replay);
 }
 
 /// None unless `edit` is an undo that was interrupted, and whose own edit the history still has.

@@ -23,6 +23,9 @@
 namespace cfsgate::store {
 namespace {
 
+/// A query replays the records since the last snapshot, and its cost depends on their number more
+/// than on their size. So many make a snapshot due, once they are also as large as the last one.
+constexpr std::uint64_t kSnapshotAfterRecords = 16384;
 constexpr std::size_t kGuardSnapshotsKept = 4;
 constexpr std::size_t kLostTreesKept = 4;  // of each kind
 /// A host can boot with a clock that is wrong by months. After so long somebody has set it.
@@ -116,6 +119,7 @@ Status PastImpl::begin(Journal& journal, bool needs_snapshot) {
     const std::uint64_t after = options_.snapshot_after_bytes;
     const std::uint64_t gathered = std::min(after, finished_bytes_behind(segments, newest));
     snapshot_at_bytes_ = needs_snapshot ? 0 : after - gathered;
+    early_at_record_ = newest.value() + kSnapshotAfterRecords;
     saves_.begin(journal.appended());
     return {};
 }
@@ -133,17 +137,23 @@ Result<std::string> PastImpl::save(const TreeReader& tree, std::string name) {
     return file;
 }
 
-bool PastImpl::needs_snapshot() const { return journal_->bytes_written() >= snapshot_at_bytes_; }
+bool PastImpl::needs_snapshot() const {
+    const std::uint64_t written = journal_->bytes_written();
+    return written >= snapshot_at_bytes_ ||
+           (written >= early_at_bytes_ && journal_->appended().value() >= early_at_record_);
+}
 
 Result<std::string> PastImpl::save_automatic() {
     // If it fails, the next attempt is not the next change.
-    snapshot_at_bytes_ = journal_->bytes_written() + options_.segment_bytes;
+    snapshot_at_bytes_ = early_at_bytes_ = journal_->bytes_written() + options_.segment_bytes;
     const auto view = CFSGATE_TRY(tree_.read());
     // After a power failure, the lineage would take missing heartbeats for unknown changes. Only the
     // snapshot that replaces a failed journal may be ahead of it.
     if (!journal_->failed() && journal_->synced() < view->journal()) CFSGATE_TRY(journal_->sync());
     std::string name = CFSGATE_TRY(save(*view));
     snapshot_at_bytes_ = journal_->bytes_written() + options_.snapshot_after_bytes;
+    early_at_record_ = view->journal().value() + kSnapshotAfterRecords;
+    early_at_bytes_ = journal_->bytes_written() + file_bytes(options_.directory + "/" + name);
     return name;
 }
 

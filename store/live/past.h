@@ -44,7 +44,7 @@ public:
     Result<std::string> keep_tree(bool diverged) CFSGATE_EXCLUDES(mutex_);
     /// As write_snapshot(), unless another thread has done that while this one waited for it.
     Status write_due_snapshot() CFSGATE_EXCLUDES(mutex_);
-    /// Enough was written since the last one.
+    /// Enough bytes or enough records were written since the last one.
     bool needs_snapshot() const;
     /// A snapshot has been due for another whole interval, and its retention run has not finished.
     bool is_retention_behind() const;
@@ -90,6 +90,9 @@ private:
     Journal* journal_ = nullptr;
     Mutex mutex_;  ///< one snapshot at a time; nothing that is purged is read meanwhile
     std::atomic<std::uint64_t> snapshot_at_bytes_{0};
+    /// A snapshot is due earlier once the journal has reached both of these.
+    std::atomic<std::uint64_t> early_at_record_{0};
+    std::atomic<std::uint64_t> early_at_bytes_{0};
     std::atomic<std::uint64_t> retention_at_bytes_{0};  ///< when the last finished attempt began
     std::atomic<bool> retention_deferred_{false};
     LiveSaves saves_;

@@ -39,7 +39,8 @@ includes flushes, checkpoints, `config.db` updates and a final `sync`. A day is 
 minutes, plus the work that is too rare to appear in one:
 
 - *Segments*: each byte of the journal is first written as a zero, when its segment is allocated.
-- *Snapshots*: one measured snapshot per 64 MiB of journal, rounded up.
+- *Snapshots*: one measured snapshot per 64 MiB of journal, rounded up. This build writes one as
+  soon as the journal is as large as a snapshot, because these records are small.
 - *Full copies*: 24 times the size of `config.db`, if the save did not reach that file.
 
 The WAL checkpoints of pmxcfs are left out, so its figure is a lower bound.
@@ -178,8 +179,11 @@ class WriteMeter:
             day["copies"] = 24 * os.stat(self.database).st_size
         before = self.disk.written()
         self.subject.node.exec(self.client, "snapshot", check=True)
-        snapshots = math.ceil(day["segments"] / SNAPSHOT_AFTER_BYTES)
-        day["snapshots"] = snapshots * (self.disk.written() - before)
+        snapshot = self.disk.written() - before
+        interval = SNAPSHOT_AFTER_BYTES
+        if self.subject.name == NEW and snapshot > 0:
+            interval = min(interval, snapshot)
+        day["snapshots"] = math.ceil(day["segments"] / interval) * snapshot
         return day
 
 

@@ -161,6 +161,7 @@ cfsgate_test(store_history_test PROGRAM store_faults
     store/changeset/restore_test.cc
     store/history/change_feed_test.cc
     store/history/edit_follower_test.cc
+    store/history/edit_search_test.cc
     store/history/edits_test.cc
     store/history/history_test.cc
     store/history/purge_test.cc

@@ -2,6 +2,7 @@
 #include "store/history/saves/edit_search.h"
 
 #include <algorithm>
+#include <deque>
 #include <iterator>
 #include <utility>
 
@@ -16,6 +17,11 @@ constexpr std::uint64_t kPageBytes = 4ULL << 20;
 /// With more saves than this in memory, the newest edit is returned as a partial one.
 constexpr std::uint64_t kHeldSavesBytes = 12ULL << 20;
 constexpr std::uint64_t kThoroughSavesBytes = 256ULL << 20;
+/// A group is judged with at least so much of the day before it, wherever a snapshot has divided
+/// the history. A save does not always show that an operation was in progress.
+constexpr std::uint64_t kContextBytes = 4ULL << 20;
+/// All held saves are grouped again after a read, so a read may multiply them by this.
+constexpr std::uint64_t kReadGrowth = 8;
 /// How far the saves of an edit are sought outside the requested times.
 constexpr std::int64_t kEditSecondsMax = 24LL * 3600;
 
@@ -44,9 +50,9 @@ bool EditQuery::selects(const std::string& file) const {
 }
 
 Result<EditSearch> EditSearch::open(const SaveSource& source, const EditQuery& query,
-                                    std::optional<Sequence> near) {
+                                    std::optional<Sequence> near, SharedReplay* shared) {
     return EditSearch(CFSGATE_TRY(ReverseSaves::open(source, filter_for(query, source.ignored),
-                                                     near.value_or(query.before))),
+                                                     near.value_or(query.before), shared)),
                       query);
 }
 
@@ -55,16 +61,33 @@ EditSearch& EditSearch::thorough() {
     return *this;
 }
 
+bool EditSearch::has_read(std::int64_t time) const {
+    return reader_.is_at_end() || (reader_.reached() && reader_.reached()->time < time);
+}
+
+bool EditSearch::needs_older(std::uint64_t bytes) const {
+    if (groups_.empty()) return true;
+    const std::int64_t context = bytes < kContextBytes ? kEditSecondsMax : 0;
+    return bytes <= (is_thorough_ ? kThoroughSavesBytes : kHeldSavesBytes) &&
+           !has_read(groups_.back().earliest - context);
+}
+
 Status EditSearch::read_more() {
-    std::vector<Save> saves = CFSGATE_TRY(reader_.read_older());
-    if (saves.empty()) return {};
+    std::deque<Save> older;
+    std::uint64_t bytes = bytes_;
+    do {
+        std::vector<Save> slice = CFSGATE_TRY(reader_.read_older());
+        for (const Save& save : slice) bytes += weight_of(save);
+        older.insert(older.begin(), std::move_iterator(slice.begin()),
+                     std::move_iterator(slice.end()));
+    } while (bytes < kReadGrowth * bytes_ && needs_older(bytes));
+    if (older.empty()) return {};
     std::vector<std::size_t> held;
     for (const SaveGroup& group : groups_)
         held.insert(held.end(), group.saves.begin(), group.saves.end());
     std::ranges::sort(held);
-    saves.reserve(saves.size() + held.size());
-    for (const std::size_t index : held) saves.push_back(std::move(saves_[index]));
-    saves_ = std::move(saves);
+    for (const std::size_t index : held) older.push_back(std::move(saves_[index]));
+    saves_.assign(std::move_iterator(older.begin()), std::move_iterator(older.end()));
     fold_writes(saves_);
     bytes_ = 0;
     for (const Save& save : saves_) bytes_ += weight_of(save);
@@ -73,17 +96,13 @@ Status EditSearch::read_more() {
 }
 
 Result<std::optional<Edit>> EditSearch::next_edit() {
-    const auto is_complete = [this](std::int64_t earliest) {
-        return reader_.is_at_end() || (reader_.reached() && reader_.reached()->time < earliest);
-    };
-    const std::uint64_t held_max = is_thorough_ ? kThoroughSavesBytes : kHeldSavesBytes;
     while (groups_.empty() || saves_[groups_.back().saves.back()].sequence > query_.after) {
         if (groups_.empty() &&
             (reader_.is_at_end() ||
              (reader_.reached() && reader_.reached()->sequence <= query_.after))) {
             break;
         }
-        if (groups_.empty() || (!is_complete(groups_.back().earliest) && bytes_ <= held_max)) {
+        if (needs_older(bytes_)) {
             CFSGATE_TRY(read_more());
             continue;
         }
@@ -91,7 +110,7 @@ Result<std::optional<Edit>> EditSearch::next_edit() {
         groups_.pop_back();
         for (const std::size_t index : group.saves) bytes_ -= weight_of(saves_[index]);
         Edit edit = make_edit(saves_, group);
-        has_overflowed_ = has_overflowed_ || !is_complete(group.earliest);
+        has_overflowed_ = has_overflowed_ || !has_read(group.earliest);
         edit.is_partial = has_overflowed_;
         if (!edit.files.empty() && edit.sequence < query_.before && edit.time >= query_.since &&
             edit.time <= query_.until) {
@@ -136,8 +155,9 @@ Result<FoundEdits> find_edits(const SaveSource& source, const EditQuery& query, 
     return CFSGATE_TRY(EditSearch::open(source, query)).next(most);
 }
 
-Result<Edit> find_last_edit(const SaveSource& source, const EditQuery& query) {
-    EditSearch search = CFSGATE_TRY(EditSearch::open(source, query));
+Result<Edit> find_last_edit(const SaveSource& source, const EditQuery& query,
+                            SharedReplay* shared) {
+    EditSearch search = CFSGATE_TRY(EditSearch::open(source, query, {}, shared));
     FoundEdits found = CFSGATE_TRY(search.thorough().next(1));
     CFSGATE_TRY(require_no_gap(found));
     if (!found.edits.empty()) return std::move(found.edits.front());
@@ -152,14 +172,15 @@ Result<Edit> find_last_edit(const SaveSource& source, const EditQuery& query) {
                                : " has no edit in this node's history" + hint));
 }
 
-Result<Edit> find_whole_edit(const SaveSource& source, Sequence record, const std::string& path) {
+Result<Edit> find_whole_edit(const SaveSource& source, Sequence record, const std::string& path,
+                             SharedReplay* shared) {
     const auto has_record = [&](const FileEdit& file) {
         const bool has_path = path.empty() || file.path == path || file.moved_from == path;
         return has_path && (path.empty() ? file.sequence == record
                                          : file.previous < record && record <= file.sequence);
     };
-    EditSearch search =
-        CFSGATE_TRY(EditSearch::open(source, {.after = Sequence(record.value() - 1)}, record));
+    EditSearch search = CFSGATE_TRY(
+        EditSearch::open(source, {.after = Sequence(record.value() - 1)}, record, shared));
     for (bool more = true; more;) {
         FoundEdits found = CFSGATE_TRY(search.thorough().next(1));
         CFSGATE_TRY(require_no_gap(found));

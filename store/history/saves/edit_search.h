@@ -41,7 +41,8 @@ class EditSearch {
 public:
     /// `near`: no edit of interest ends much later than this record; by default `query.before`.
     static Result<EditSearch> open(const SaveSource& source, const EditQuery& query,
-                                   std::optional<Sequence> near = {});
+                                   std::optional<Sequence> near = {},
+                                   SharedReplay* shared = nullptr);
 
     /// Returns fewer edits if their contents are large, and more so as not to split one record.
     Result<FoundEdits> next(std::size_t most);
@@ -55,6 +56,10 @@ private:
         : reader_(std::move(reader)), query_(std::move(query)) {}
     /// None at the end.
     Result<std::optional<Edit>> next_edit();
+    /// Whether every save from this time on has been read.
+    bool has_read(std::int64_t time) const;
+    /// Whether older saves must be read before the newest group is returned, with `bytes` in memory.
+    bool needs_older(std::uint64_t bytes) const;
     Status read_more();
 
     ReverseSaves reader_;
@@ -71,8 +76,10 @@ Result<FoundEdits> find_edits(const SaveSource& source, const EditQuery& query, 
 
 /// The newest edit that the query finds, with only the files that it selects.
 /// Errors: NotFound; Corrupt if a later part of the history cannot be read.
-Result<Edit> find_last_edit(const SaveSource& source, const EditQuery& query);
+Result<Edit> find_last_edit(const SaveSource& source, const EditQuery& query,
+                            SharedReplay* shared = nullptr);
 /// The edit that this record belongs to, with all of its files. Errors: the same.
-Result<Edit> find_whole_edit(const SaveSource& source, Sequence record, const std::string& path);
+Result<Edit> find_whole_edit(const SaveSource& source, Sequence record, const std::string& path,
+                             SharedReplay* shared = nullptr);
 
 }  // namespace cfsgate::store

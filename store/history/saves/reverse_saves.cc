@@ -17,18 +17,21 @@ namespace cfsgate::store {
 namespace {
 
 constexpr std::uint64_t kSliceBytes = 4ULL << 20;
+/// Usually enough for all saves since the last snapshot, which spares a second replay.
+constexpr std::uint64_t kJournalSliceBytes = 10ULL << 20;
 constexpr std::int64_t kLookAheadSeconds = 24LL * 3600;
 
 /// Keeps the newest of the saves that it is given, and never splits those of one record.
 class NewestSaves {
 public:
-    explicit NewestSaves(const HistoryPoint& start) : start_(start) {}
+    NewestSaves(const HistoryPoint& start, std::uint64_t bytes_max)
+        : start_(start), bytes_max_(bytes_max) {}
 
     void add(Save save) {
         bytes_ += weight_of(save);
         kept_.push_back(std::move(save));
         while (kept_.front().sequence == start_.sequence ||
-               (bytes_ > kSliceBytes && kept_.front().sequence < kept_.back().sequence)) {
+               (bytes_ > bytes_max_ && kept_.front().sequence < kept_.back().sequence)) {
             start_ = {kept_.front().sequence, kept_.front().version, kept_.front().stamp.time};
             bytes_ -= weight_of(kept_.front());
             kept_.pop_front();
@@ -41,25 +44,37 @@ public:
 
 private:
     HistoryPoint start_;
+    std::uint64_t bytes_max_;
     std::deque<Save> kept_;
     std::uint64_t bytes_ = 0;
 };
+
+/// A point that was taken from a snapshot has the tree's mtime, which a program can set to any
+/// value. The saves that end there have the time of the record.
+HistoryPoint with_record_time(const SaveLog& log, const HistoryPoint& point) {
+    const auto part = std::ranges::find(
+        log.parts(), point.sequence, [](const SavesPart& one) { return one.header.end.sequence; });
+    return part == log.parts().end() ? point : part->header.end;
+}
 
 bool is_unreadable(const Error& error) { return error.code == Errno::NotFound || is_damage(error); }
 
 }  // namespace
 
-Result<ReverseSaves> ReverseSaves::open(SaveSource source, SaveFilter filter, Sequence near) {
+Result<ReverseSaves> ReverseSaves::open(SaveSource source, SaveFilter filter, Sequence near,
+                                        SharedReplay* shared) {
     SaveLog log = CFSGATE_TRY(SaveLog::open(source.files));
     ReverseSaves reader(std::move(source), std::move(filter), std::move(log));
+    reader.shared_ = shared;
     std::int64_t latest = INT64_MAX;
     for (const SavesPart& part : reader.log_.parts()) {
         const SavesHeader& header = part.header;
-        if (header.start.sequence >= near && header.start.time > latest) break;
+        const HistoryPoint start = with_record_time(reader.log_, header.start);
+        if (start.sequence >= near && start.time > latest) break;
         if (latest == INT64_MAX && header.end.sequence >= near)
             latest = header.end.time + kLookAheadSeconds;
         reader.parts_.push_back(
-            {reader.source_.files.directory + "/" + part.file, header.start, header.end.sequence});
+            {reader.source_.files.directory + "/" + part.file, start, header.end.sequence});
     }
     if (!reader.parts_.empty() && reader.log_.parts().back().header.end.time > latest)
         reader.journal_ = Journal::Read;
@@ -86,17 +101,32 @@ Result<std::vector<Save>> ReverseSaves::read_older() {
 }
 
 Result<std::vector<Save>> ReverseSaves::read_end_of_journal() {
+    // The store may have condensed more since the other search.
+    if (shared_ != nullptr && shared_->start &&
+        (log_.parts().empty() ||
+         log_.parts().back().header.end.sequence <= shared_->start->sequence)) {
+        std::vector<Save> saves;
+        std::ranges::copy_if(shared_->saves, std::back_inserter(saves),
+                             [this](const Save& save) { return is_wanted(save); });
+        reached_ = shared_->start;
+        journal_ = Journal::Read;
+        return saves;
+    }
     SaveTracker tracker = CFSGATE_TRY(tracker_after(source_.files, log_, source_.ignored));
     const Sequence beginning = tracker.point().sequence;
-    NewestSaves newest(tracker.point());
+    NewestSaves newest(with_record_time(log_, tracker.point()), kJournalSliceBytes);
+    NewestSaves unfiltered = newest;
     const Status read = tracker.advance(source_.current, [&](std::vector<Save>& saves) {
         for (Save& save : saves) {
+            if (shared_ != nullptr) unfiltered.add(save);
             if (is_wanted(save)) newest.add(std::move(save));
         }
         return Status();
     });
     if (!read && !is_unreadable(read.error())) return tl::unexpected(read.error());
     if (!read) gaps_.push_back({source_.current, read.error().detail});
+    if (read && shared_ != nullptr && unfiltered.start().sequence == beginning)
+        *shared_ = {unfiltered.start(), unfiltered.take()};
     reached_ = newest.start();
     journal_ = reached_->sequence == beginning ? Journal::Read : Journal::EndIsRead;
     return newest.take();
@@ -105,7 +135,7 @@ Result<std::vector<Save>> ReverseSaves::read_end_of_journal() {
 Status ReverseSaves::condense_journal() {
     journal_ = Journal::Read;
     SaveTracker tracker = CFSGATE_TRY(tracker_after(source_.files, log_, source_.ignored));
-    SavesHeader header{source_.files.ids.store, tracker.point(), {}};
+    SavesHeader header{source_.files.ids.store, with_record_time(log_, tracker.point()), {}};
     std::vector<Save> slice;
     std::uint64_t bytes = 0;
     const auto write_part = [&]() -> Status {
@@ -138,7 +168,7 @@ Result<std::vector<Save>> ReverseSaves::read_end_of(Part& part) {
     const auto is_unread = [&](const Save& save) {
         return save.sequence <= part.end && filter_.save(save);
     };
-    NewestSaves newest(part.start);
+    NewestSaves newest(part.start, kSliceBytes);
     const auto measure = [&](const Save& save) {
         if (is_unread(save)) newest.add(save);
         return false;

@@ -27,11 +27,20 @@ struct SaveGap {
     std::string why;
 };
 
+/// One replay of the journal, for several searches of one SaveSource. It has contents, so keep it
+/// only while no purge can run.
+struct SharedReplay {
+    std::optional<HistoryPoint> start;  ///< none until a search has found that all saves fit
+    std::vector<Save> saves;
+};
+
 /// The work is linear in the length of the history that is read. Threads: one at a time.
 class ReverseSaves {
 public:
     /// Starts at the present, or at least a day after the record `near`. `filter` must not accept jumps.
-    static Result<ReverseSaves> open(SaveSource source, SaveFilter filter, Sequence near);
+    /// Borrows `shared`, which may be null and changes no result.
+    static Result<ReverseSaves> open(SaveSource source, SaveFilter filter, Sequence near,
+                                     SharedReplay* shared);
 
     /// The saves between reached() and those that were read before, oldest first. There may be none.
     Result<std::vector<Save>> read_older();
@@ -62,6 +71,7 @@ private:
     SaveSource source_;
     SaveFilter filter_;
     SaveLog log_;
+    SharedReplay* shared_ = nullptr;
     Journal journal_ = Journal::Unread;
     std::vector<Part> parts_;  ///< what remains to be read, oldest first
     std::optional<HistoryPoint> reached_;
