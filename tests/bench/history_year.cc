@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 // Fills a store with the history of a large cluster, in simulated time. See --help.
-#include <array>
 #include <atomic>
 #include <cstdio>
 #include <cstdlib>
@@ -28,10 +27,14 @@ constexpr std::uint32_t kWholeStatesChecked = 10;
 
 constexpr const char* kUsage =
     "Usage: history_year DIRECTORY DAYS HISTORY_DAYS THINNING\n"
+    "       history_year DIRECTORY GUESTS SAVES SECONDS RECENT_SAVES\n"
     "\n"
     "Creates a store in the empty DIRECTORY and simulates DAYS days, ending now, of 16 nodes with\n"
     "500 HA guests and 1,000 configuration saves a day. Of the HA status updates, one in THINNING\n"
-    "is written. Then verifies every save of the last HISTORY_DAYS days and prints JSON.\n";
+    "is written. Then verifies every save of the last HISTORY_DAYS days and prints JSON.\n"
+    "\n"
+    "The second form saves the configurations of GUESTS guests in turn, SAVES times in the last\n"
+    "SECONDS seconds and without HA. It takes a snapshot before the last RECENT_SAVES of them.\n";
 
 template <class T>
 T need(Result<T> result) {
@@ -94,8 +97,9 @@ private:
 
 class Cluster {
 public:
-    Cluster(const std::string& directory, std::uint32_t days, std::uint32_t history_days)
-        : now_(system_wall_clock()() - days * kDaySeconds) {
+    Cluster(const std::string& directory, std::uint32_t guests, std::uint32_t seconds,
+            std::uint32_t history_days)
+        : now_(system_wall_clock()() - seconds), guests_(guests) {
         store::StoreOptions options;
         options.directory = directory;
         options.durability = store::Durability::Relaxed;
@@ -108,7 +112,7 @@ public:
             apply(
                 {MakeDirectory{node_path(node)}, MakeDirectory{node_path(node) + "/qemu-server"}});
         }
-        for (std::uint32_t i = 0; i < kGuests; ++i) {
+        for (std::uint32_t i = 0; i < guests; ++i) {
             files_.emplace_back(node_path(1 + i % kNodes) + "/qemu-server/" +
                                     std::to_string(kFirstVmid + i) + ".conf",
                                 texts_.guest(kFirstVmid + i));
@@ -132,11 +136,16 @@ public:
                 }
             }
             // One save in ten is of a large file that all nodes share.
-            const std::size_t file =
-                random_.one_in(10) ? kGuests + random_.below(3) : random_.below(kGuests);
-            const std::string text = files_[file].second + "cores: " + texts_.number(64) +
-                                     "\ndescription: " + texts_.hex(12) + "\n";
-            saves_[save(files_[file].first, text)] = {file, std::hash<std::string>()(text), now_};
+            edit(random_.one_in(10) ? guests_ + random_.below(3) : random_.below(guests_));
+        }
+    }
+
+    void run_saves(std::uint32_t count, std::uint32_t seconds, std::uint32_t recent) {
+        const std::uint32_t start = now_;
+        for (std::uint32_t i = 0; i < count; ++i) {
+            now_ = start + static_cast<std::uint32_t>(std::uint64_t{i} * seconds / count);
+            if (count - i == recent) need(store_->past().write_snapshot());
+            edit(i % guests_);
         }
     }
 
@@ -197,6 +206,12 @@ private:
         }
     }
 
+    void edit(std::size_t file) {
+        const std::string text = files_[file].second + "cores: " + texts_.number(64) +
+                                 "\ndescription: " + texts_.hex(12) + "\n";
+        saves_[save(files_[file].first, text)] = {file, std::hash<std::string>()(text), now_};
+    }
+
     Version apply(const std::vector<Operation>& operations) {
         const auto batch = need(store_->begin());
         Version version;
@@ -214,6 +229,7 @@ private:
     }
 
     std::atomic<std::uint32_t> now_;
+    std::uint32_t guests_;
     std::unique_ptr<store::Store> store_;
     test::Prng random_{2};
     Texts texts_;
@@ -225,19 +241,26 @@ private:
 };
 
 int run(const std::vector<std::string>& words) {
-    std::array<std::uint32_t, 3> numbers{};
-    for (std::size_t i = 0; i < numbers.size(); ++i) {
-        const auto number = words.size() == 4 ? parse_number(words[i + 1]) : std::nullopt;
-        if (!number || *number == 0 || *number > 10000) {
-            std::fputs(kUsage, stderr);
-            return 2;
-        }
-        numbers[i] = static_cast<std::uint32_t>(*number);
+    constexpr std::uint32_t kDaysMax = 10000;
+    const std::uint32_t most = words.size() == 4 ? kDaysMax : kDaysMax * kDaySeconds;
+    std::vector<std::uint32_t> numbers;
+    for (std::size_t i = 1; i < words.size(); ++i) {
+        const std::uint32_t number = parse_number<std::uint32_t>(words[i]).value_or(0);
+        if (number > 0 && number <= most) numbers.push_back(number);
     }
-    const auto [days, history_days, thinning] = numbers;
-    Cluster cluster(words[0], days, history_days);
-    for (std::uint32_t day = 0; day < days; ++day) cluster.run_day(thinning);
-    return cluster.verify(words[0], history_days) > 0 ? 0 : 1;
+    if (numbers.size() + 1 != words.size() || numbers.size() < 3 || numbers.size() > 4) {
+        std::fputs(kUsage, stderr);
+        return 2;
+    }
+    if (numbers.size() == 4) {
+        Cluster cluster(words[0], numbers[0], numbers[2], kDaysMax);
+        cluster.run_saves(numbers[1], numbers[2], numbers[3]);
+        return cluster.verify(words[0], kDaysMax) > 0 ? 0 : 1;
+    }
+    const std::uint32_t days = numbers[0];
+    Cluster cluster(words[0], kGuests, days * kDaySeconds, numbers[1]);
+    for (std::uint32_t day = 0; day < days; ++day) cluster.run_day(numbers[2]);
+    return cluster.verify(words[0], numbers[1]) > 0 ? 0 : 1;
 }
 
 }  // namespace
