@@ -9,6 +9,10 @@ cmake_minimum_required(VERSION 3.25)
 
 # `git archive` replaces this by the commit's time and hash; see .gitattributes.
 set(archived_commit "$Format:%ct %H$")
+# scripts/release adds this file to its archive, with the result of ordered_commit().
+if(EXISTS "${SOURCE}/cmake/released_commit")
+  file(READ "${SOURCE}/cmake/released_commit" archived_commit)
+endif()
 # Everything that goes into a package.
 set(packaged ARCHITECTURE.md CHANGELOG.md CMakeLists.txt CMakePresets.json
   clients cmake docs etc gateway replication scripts store)
@@ -20,6 +24,24 @@ function(git result)
   execute_process(COMMAND ${GIT} -c "safe.directory=${SOURCE}" --no-optional-locks ${ARGN}
     WORKING_DIRECTORY "${SOURCE}" OUTPUT_VARIABLE output COMMAND_ERROR_IS_FATAL ANY)
   set(${result} "${output}" PARENT_SCOPE)
+endfunction()
+
+# "TIME HASH" of HEAD. Each commit counts as at least one second later than its parents, because a
+# rebase gives many commits the same time, and clocks can be wrong.
+function(ordered_commit result)
+  git(log log --topo-order --reverse --no-show-signature "--format=%ct %H %P")
+  string(REGEX MATCHALL "[^\n]+" commits "${log}")
+  foreach(commit IN LISTS commits)
+    string(REGEX MATCHALL "[^ ]+" parents "${commit}")
+    list(POP_FRONT parents time hash)
+    foreach(parent IN LISTS parents)
+      if(time LESS_EQUAL time_${parent})
+        math(EXPR time "${time_${parent}} + 1")
+      endif()
+    endforeach()
+    set(time_${hash} ${time})
+  endforeach()
+  set(${result} "${time} ${hash}" PARENT_SCOPE)
 endfunction()
 
 # The last modification of any packaged file, in seconds since 1970.
@@ -49,7 +71,7 @@ file(REAL_PATH "${SOURCE}" SOURCE)
 find_program(GIT git)
 # Without its own .git, the source could be taken for part of an enclosing repository.
 if(GIT AND EXISTS "${SOURCE}/.git")
-  git(commit log -1 --no-show-signature "--format=%ct %H")
+  ordered_commit(commit)
   git(changes status --porcelain --untracked-files=no -- ${packaged})
 else()
   set(commit "${archived_commit}")
@@ -74,7 +96,10 @@ else()
   set(version ${RELEASE}+${time}.unknown)
 endif()
 
-file(CONFIGURE OUTPUT "${OUTPUT}.cmake" CONTENT "set(CPACK_PACKAGE_VERSION @version@)\n" @ONLY)
+file(CONFIGURE OUTPUT "${OUTPUT}.cmake" CONTENT [[
+set(CPACK_PACKAGE_VERSION @version@)
+set(CFSGATE_COMMIT_TIME @committed@)
+]] @ONLY)
 file(CONFIGURE OUTPUT "${OUTPUT}.cc" CONTENT [[
 #include "store/base/build_version.h"
 

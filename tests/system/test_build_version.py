@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """The version identifies the build, and apt takes a later build for an upgrade."""
+import functools
 import gzip
 import os
 import re
@@ -8,7 +9,7 @@ import shutil
 import pytest
 
 import cfs
-from harness import checkout, packages
+from harness import checkout, packages, released_build
 
 COMMITTED = 1798321500
 COMMITTED_TEXT = "20261226214500"
@@ -48,11 +49,12 @@ def make_source(tmp_path):
     return source
 
 
-def version_of(source):
+def version_of(source, scripts=None):
     output = source / "build/version"
     # Packagers set this variable. It must not make all builds equal.
     cfs.run("env", "SOURCE_DATE_EPOCH=1", "cmake", f"-DSOURCE={source}", f"-DRELEASE={RELEASE}",
-            f"-DOUTPUT={output}", "-P", source / "cmake/build_version.cmake", check=True)
+            f"-DOUTPUT={output}", "-P", f"{scripts or source}/cmake/build_version.cmake",
+            check=True)
     version = re.search(r'return "(.*)"', output.with_suffix(".cc").read_text())[1]
     assert f" {version})" in output.with_suffix(".cmake").read_text()
     return version
@@ -100,6 +102,37 @@ def test_later_sources_are_upgrades(source, tmp_path):
     versions.append(version_of(source))
     assert versions[-1] == f"{RELEASE}+20261226214530.unknown"
     assert_upgrades(*RELEASED_PACKAGES, *(f"{version}-1+deb12" for version in versions))
+
+
+def test_a_commit_is_an_upgrade_whatever_its_time(source):
+    versions = [version_of(source)]
+    for seconds in (0, -3600, 1, 4):
+        git(source, "commit", "--allow-empty", "-m", "change", time=COMMITTED + seconds)
+        versions.append(version_of(source))
+    git(source, "checkout", "-b", "other", "HEAD~4")
+    git(source, "merge", "--no-ff", "-m", "merge", "@{-1}")
+    versions.append(version_of(source))
+    assert [version.partition(".g")[0] for version in versions] == [
+        f"{RELEASE}+{int(COMMITTED_TEXT) + seconds}" for seconds in range(6)]
+    assert_upgrades(*versions)
+
+
+@pytest.mark.long
+@pytest.mark.seconds(1800)
+@pytest.mark.needs(lambda: released_build.missing_source(released_build.FIRST))
+def test_each_commit_since_the_last_release_is_an_upgrade(tmp_path):
+    clone = tmp_path / "clone"
+    git(tmp_path, "-c", "safe.directory=*", "clone", "--no-checkout", checkout.REPOSITORY, clone)
+
+    @functools.cache
+    def version_at(name):
+        git(clone, "update-ref", "--no-deref", "HEAD", name)
+        return version_of(clone, checkout.REPOSITORY).partition("+dirty")[0] + "-1+deb12"
+
+    for line in git(clone, "rev-list", "--parents", f"{released_build.LATEST}..HEAD").splitlines():
+        name, *parents = line.split()
+        for earlier in (RELEASED_PACKAGES[-1], *map(version_at, parents)):
+            assert_upgrades(earlier, version_at(name))
 
 
 def test_an_unchanged_version_causes_no_rebuild(source):
