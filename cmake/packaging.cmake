@@ -13,6 +13,8 @@ endif()
 set(CFSGATE_PACKAGE_RELEASE ${revision} CACHE STRING "Debian revision of the packages")
 set(CFSGATE_MAINTAINER "cfsgate maintainers <cfsgate@localhost.localdomain>" CACHE STRING
   "Maintainer of the packages: NAME <ADDRESS>")
+set(CFSGATE_HOMEPAGE "" CACHE STRING "URL of the project's home page")
+set(CFSGATE_CONTACT "" CACHE STRING "URL or mail address for bug reports")
 
 set(unit_folder lib/systemd/system)
 set(generated ${PROJECT_BINARY_DIR}/etc)
@@ -103,6 +105,7 @@ list(TRANSFORM man_files PREPEND ${man_folder}/)
 add_custom_command(OUTPUT ${man_files} ${man_folder}/pvecm.1.gz
   COMMAND ${Python3_EXECUTABLE} -B ${man_tool} build --output ${man_folder}
     --cfsgate $<TARGET_FILE:cfsgate> --cfsgated $<TARGET_FILE:cfsgated> --version ${PROJECT_VERSION}
+    "--emulator=${CMAKE_CROSSCOMPILING_EMULATOR}"
   DEPENDS cfsgate cfsgated ${man_tool} ${PROJECT_SOURCE_DIR}/scripts/lib/cli_reference.py
     ${man_sources} COMMENT "Generating man pages" VERBATIM)
 add_custom_target(man ALL DEPENDS ${man_files})
@@ -148,7 +151,11 @@ install(FILES ARCHITECTURE.md DESTINATION ${CMAKE_INSTALL_DOCDIR} COMPONENT cfsg
 string(TIMESTAMP package_date "%a, %d %b %Y %H:%M:%S +0000" UTC)
 # Sets CPACK_PACKAGE_VERSION. Each build updates it, together with the version of the programs.
 set(version_file ${PROJECT_BINARY_DIR}/build_version.cmake)
-configure_file(etc/deb/copyright ${generated}/deb/copyright COPYONLY)
+set(upstream_contact "")
+if(CFSGATE_CONTACT)
+  set(upstream_contact "\nUpstream-Contact: ${CFSGATE_CONTACT}")
+endif()
+configure_file(etc/deb/copyright ${generated}/deb/copyright @ONLY)
 add_custom_command(OUTPUT ${generated}/deb/changelog.gz ${generated}/deb/changelog.Debian.gz
   COMMAND ${GZIP} -9nc ${PROJECT_SOURCE_DIR}/CHANGELOG.md > ${generated}/deb/changelog.gz
   COMMAND ${CMAKE_COMMAND} -DVERSION_FILE=${version_file}
@@ -186,6 +193,9 @@ set(CPACK_DEB_COMPONENT_INSTALL ON)
 set(CPACK_DEBIAN_FILE_NAME DEB-DEFAULT)
 set(CPACK_DEBIAN_PACKAGE_RELEASE ${CFSGATE_PACKAGE_RELEASE})
 set(CPACK_DEBIAN_PACKAGE_MAINTAINER ${CFSGATE_MAINTAINER})
+if(CFSGATE_HOMEPAGE)
+  set(CPACK_DEBIAN_PACKAGE_HOMEPAGE ${CFSGATE_HOMEPAGE})
+endif()
 set(CPACK_DEBIAN_PACKAGE_CONTROL_STRICT_PERMISSION ON)
 
 # apt resolves an unsatisfied dependency by removing the package that has it, and removing

@@ -130,12 +130,13 @@ def main() -> int:
                         help="path of cfsgate (default: the release build)")
     parser.add_argument("--cfsgated", default=REPOSITORY / "build/release/gateway/cfsgated",
                         help="path of cfsgated (default: the release build)")
+    parser.add_argument("--emulator", default="", help="program that runs both, in a cross build")
     parser.add_argument("--version", default="0", help="version to print in the man pages")
     parser.add_argument("--output", type=pathlib.Path, help="directory for the man pages")
     arguments = parser.parse_args()
     if arguments.action == "build" and not arguments.output:
         parser.error("build requires --output")
-    interface = cli_reference.load(arguments.cfsgate, arguments.cfsgated)
+    interface = cli_reference.load(arguments.cfsgate, arguments.cfsgated, arguments.emulator)
     found = []
     if arguments.action == "build":
         build(arguments.output, interface, arguments.version)

@@ -69,18 +69,19 @@ def section_of(option: Option) -> str:
     return option.file_key.rpartition(".")[0]
 
 
-def help_json(program: str) -> Any:
-    return json.loads(subprocess.run([program, "--help-json"], stdout=subprocess.PIPE, timeout=60,
+def help_json(program: str, emulator: str) -> Any:
+    command = [emulator, program] if emulator else [program]
+    return json.loads(subprocess.run([*command, "--help-json"], stdout=subprocess.PIPE, timeout=60,
                                      check=True).stdout)
 
 
-def load(cfsgate: str, cfsgated: str) -> Interface:
+def load(cfsgate: str, cfsgated: str, emulator: str) -> Interface:
     commands = []
-    for fields in help_json(cfsgate):
+    for fields in help_json(cfsgate, emulator):
         for key in ("options", "global_options"):
             fields[key] = [Option(**option) for option in fields[key]]
         commands.append(Command(**fields))
-    return Interface(commands, [Option(**option) for option in help_json(cfsgated)])
+    return Interface(commands, [Option(**option) for option in help_json(cfsgated, emulator)])
 
 
 def sentence(text: str) -> str:

@@ -9,6 +9,8 @@ packages_to_build="cmake g++ libboost-dev libboost-program-options-dev libcmap-d
 packages_to_run="fuse3 mount"
 # scripts/package.
 packages_to_package="dpkg-dev file git gzip python3"
+# scripts/repository.
+packages_to_publish="apt-utils gpg gpg-agent"
 # The default tier: its frameworks, the checks, and the tools whose behaviour on the mount it tests.
 packages_to_test="ansible-core btrfs-progs clang-format-22 corosync corosync-qdevice corosync-qnetd curl e2fsprogs ed git
     groff-base iproute2 libgmock-dev libgtest-dev libqb-dev nano openssl patch procps
@@ -21,7 +23,7 @@ packages_to_sanitize="clang-22 libclang-rt-22-dev llvm-22 mold"
 # scripts/lint; ESLint comes from npm.
 packages_to_lint="clang-tidy-22 flake8 git mypy python3 shellcheck"
 # Only the tiers package and suites.
-packages_for_package_tier="crun libnfs-utils lintian podman"
+packages_for_package_tier="$packages_to_publish crun gpgv libnfs-utils lintian podman"
 packages_for_suites_tier="dbench stress-ng"
 # Only the tier proxmox: what the Proxmox VE services run and load.
 packages_for_proxmox_tier="faketime openssh-server qemu-system-x86 qemu-utils rrdcached socat zstd
@@ -37,6 +39,28 @@ packages_for_proxmox_tier="faketime openssh-server qemu-system-x86 qemu-utils rr
     libyaml-libyaml-perl"
 # Only scripts/bench: the plots of its report.
 packages_to_bench="python3-matplotlib"
+
+# Prints the packages that a cross build for arm64 needs in place of these.
+for_arm64() {
+    for package; do
+        case $package in
+            # rpcgen runs cpp.
+            g++) echo cpp g++-aarch64-linux-gnu qemu-user ;;
+            libexpected-dev) echo "$package" ;;
+            lib*-dev | pkg-config) echo "$package:arm64" ;;
+            *) echo "$package" ;;
+        esac
+    done
+}
+
+# Prints the codename of a supported Debian release, and fails for any other.
+codename_of() {
+    case $1 in
+        12) echo bookworm ;;
+        13) echo trixie ;;
+        *) return 1 ;;
+    esac
+}
 
 # Prints those of the packages that are not installed.
 missing_packages() {

@@ -825,5 +825,5 @@ def test_lintian_finds_no_errors():
     # The address is whoever's who builds packages for others (CFSGATE_MAINTAINER).
     done = cfs.run("lintian", "--fail-on", "error", "--suppress-tags",
                    "bogus-mail-host,bogus-mail-host-in-debian-changelog",
-                   packages.find("cfsgate"), packages.find("cfsgate-pmxcfs"), timeout=600)
+                   *map(packages.find, packages.NAMES), timeout=600)
     assert done.returncode == 0, done.stdout
