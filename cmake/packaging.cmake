@@ -133,6 +133,9 @@ install(FILES ${generated}/pve-cluster.service ${generated}/pve-cluster/srv-pve.
   DESTINATION ${unit_folder} COMPONENT pmxcfs)
 install(PROGRAMS etc/unit/alias-generator
   DESTINATION lib/systemd/system-generators RENAME cfsgate-alias-generator COMPONENT pmxcfs)
+install(FILES etc/apt/50cfsgate-pmxcfs DESTINATION ${CMAKE_INSTALL_FULL_SYSCONFDIR}/apt/apt.conf.d
+  COMPONENT pmxcfs)
+install(PROGRAMS etc/apt/apt-hook DESTINATION lib/cfsgate COMPONENT pmxcfs)
 # By this name the program has the defaults of pmxcfs: for the question whether it could take its place.
 file(CREATE_LINK ../../bin/cfsgated ${generated}/pmxcfs/check/pmxcfs SYMBOLIC)
 install(FILES ${generated}/pmxcfs/check/pmxcfs DESTINATION lib/cfsgate COMPONENT cfsgate)
@@ -243,6 +246,7 @@ the pve-cluster package are diverted while this package is installed.
 config.db is imported at the first start and written back when this package
 is removed.")
 set(CPACK_DEBIAN_PMXCFS_PACKAGE_CONTROL_EXTRA
+  ${PROJECT_SOURCE_DIR}/etc/deb/cfsgate-pmxcfs/conffiles
   ${PROJECT_SOURCE_DIR}/etc/deb/cfsgate-pmxcfs/preinst
   ${PROJECT_SOURCE_DIR}/etc/deb/cfsgate-pmxcfs/postinst
   ${PROJECT_SOURCE_DIR}/etc/deb/cfsgate-pmxcfs/prerm

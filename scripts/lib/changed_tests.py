@@ -34,7 +34,7 @@ def system(*files: str) -> list[str]:
 # Any C++ change needs these, because only that build has assertions and warnings as errors.
 SANITIZED = ["asan.*"]
 HOSTS = system("hosts_*")
-PACKAGES = HOSTS + system("build_version")
+PACKAGES = HOSTS + system("apt_hook", "build_version")
 NFS = SANITIZED + ["random.*"] + system(
     "nfs_*", "guarantees", "differences", "compat_*", "exceptions", "findings")
 P9 = SANITIZED + system("9p_*", "guarantees", "differences", "compat_*")
@@ -49,7 +49,7 @@ HISTORY = SANITIZED + system(
     "history_benchmark",
     "recorded_edits", "watch", "who")
 # These run or compare text of the manual.
-MANUAL = HOSTS + system("backup_job", "cluster", "differences", "findings", "metrics",
+MANUAL = HOSTS + system("apt_hook", "backup_job", "cluster", "differences", "findings", "metrics",
                         "pvecm_output", "recovery", "watch")
 
 # A file, or a directory without its subdirectories, and the names of the CTest entries it needs.
@@ -76,6 +76,7 @@ NEEDS: dict[str, list[str]] = {
     "replication/lineage": REPLICATION,
     "replication/node": REPLICATION,
     "replication/values": REPLICATION,
+    "etc/apt": PACKAGES,
     "etc/deb": PACKAGES,
     "etc/deb/cfsgate": PACKAGES,
     "etc/deb/cfsgate-pmxcfs": PACKAGES,
@@ -94,7 +95,9 @@ NEEDS: dict[str, list[str]] = {
     # Only the default tier's checks read these.
     "ARCHITECTURE.md": [],
     "CHANGELOG.md": [],
+    "CONTRIBUTING.md": [],
     "README.md": [],
+    "SECURITY.md": [],
     "docs/console": [],
     "docs/internals": [],
 }
