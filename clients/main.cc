@@ -32,7 +32,7 @@ int run(const Command& command, const std::vector<std::string>& words) {
     auto& arguments = std::get<Arguments>(parsed);
     const Selection selection = select_instance(command, arguments);
     if (selection.refusal) return report(*selection.refusal);
-    const int code = command.run(arguments);
+    const int code = run_command(command, arguments);
     if (!selection.outdated) return code;
     std::fflush(stdout);
     return report({code == kOk ? kLost : static_cast<ExitCode>(code),

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <string>
 #include <string_view>
@@ -13,6 +14,7 @@
 
 #include "store/base/default_paths.h"
 #include "store/base/early_exit.h"
+#include "store/base/result.h"
 
 namespace cfsgate::clients {
 
@@ -122,7 +124,8 @@ struct Command {
         {};  ///< one paragraph; states the effect of a command that changes something
     std::vector<std::string> examples = {};  ///< complete command lines
     std::vector<Option> options = {};
-    int (*run)(const Arguments&) = nullptr;  ///< prints its own messages, returns an ExitCode
+    /// Returns an ExitCode after printing its own messages, or an Error for run_command().
+    std::function<Result<int>(const Arguments&)> run = {};
     Common common = Common::Daemon;
     /// Called instead of `run` if the command needs current data, and the selected shadow lacks it.
     void (*note_refusal)(const Arguments&) = nullptr;

@@ -29,9 +29,8 @@ Status mount_control_file_system(const MountTable& table) {
     return fail_posix(errno, std::string(kFuseConnections) + ": mount fusectl");
 }
 
-/// Returns the number of the connection that was cut.
-Result<std::uint32_t> abort_mount(const std::string& path) {
-    const std::string place = CFSGATE_TRY(to_mount_point(path));
+Result<int> run_abort(const Arguments& arguments) {
+    const std::string place = CFSGATE_TRY(to_mount_point(arguments.mount));
     const MountTable table = CFSGATE_TRY(read_mount_table());
     const MountEntry* mount = find_mount(table, place);
     if (mount == nullptr) return fail(Errno::NotFound, "cannot abort " + place + ": not mounted");
@@ -42,17 +41,12 @@ Result<std::uint32_t> abort_mount(const std::string& path) {
     CFSGATE_TRY(mount_control_file_system(table));
     const std::uint32_t number = mount->device_minor;
     CFSGATE_TRY(cut_fuse_connection(number));
-    return number;
-}
 
-int run_abort(const Arguments& arguments) {
-    const auto number = abort_mount(arguments.mount);
-    if (!number) return report({kFailed, number.error().detail});
     if (arguments.json) {
-        const nlohmann::json done = {{"ok", true}, {"fuse_connection", *number}};
+        const nlohmann::json done = {{"ok", true}, {"fuse_connection", number}};
         print_json(done);
     } else {
-        std::printf("%s: aborted FUSE connection %u\n", arguments.mount.c_str(), *number);
+        std::printf("%s: aborted FUSE connection %u\n", arguments.mount.c_str(), number);
     }
     return kOk;
 }

@@ -11,7 +11,7 @@
 namespace cfsgate::clients {
 namespace {
 
-Result<std::vector<std::string>> acknowledge_notices(const Arguments& arguments) {
+Result<int> run_acknowledge(const Arguments& arguments) {
     const std::string& directory = arguments.state;
     std::vector<std::string> ids = arguments.operands;
     const auto notices = CFSGATE_TRY(store::list_notices(directory));
@@ -19,16 +19,11 @@ Result<std::vector<std::string>> acknowledge_notices(const Arguments& arguments)
         for (const store::Notice& notice : notices) ids.push_back(notice.id);
     }
     for (const std::string& id : ids) CFSGATE_TRY(store::acknowledge_notice(directory, id));
-    return ids;
-}
 
-int run_acknowledge(const Arguments& arguments) {
-    const auto ids = acknowledge_notices(arguments);
-    if (!ids) return report({kFailed, ids.error().detail});
     if (arguments.json) {
-        print_json({{"ok", true}, {"acknowledged", *ids}});
+        print_json({{"ok", true}, {"acknowledged", ids}});
     } else {
-        print_line(ids->empty() ? "no notices to acknowledge" : "acknowledged " + joined(*ids));
+        print_line(ids.empty() ? "no notices to acknowledge" : "acknowledged " + joined(ids));
     }
     return kOk;
 }

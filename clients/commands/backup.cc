@@ -57,22 +57,20 @@ int save(const Arguments& arguments, const std::string& file, const std::string&
     return damaged ? kLost : kOk;
 }
 
-int look_at(const Arguments& arguments, const std::string& file) {
-    const auto backup = open_backup(arguments, file);
-    if (!backup) return report({kFailed, backup.error().detail});
-    json answer = to_json(backup->header);
+Result<int> look_at(const Arguments& arguments, const std::string& file) {
+    const auto backup = CFSGATE_TRY(open_backup(arguments, file));
+    json answer = to_json(backup.header);
     answer["file"] = file;
-    answer["checksum"] = to_hex(backup->tree.checksum());
-    if (const Status consistent = require_consistent(*backup, file); !consistent)
-        return report({kFailed, consistent.error().detail});
-    const auto host = decode_host_files(backup->host_files);
+    answer["checksum"] = to_hex(backup.tree.checksum());
+    CFSGATE_TRY(require_consistent(backup, file));
+    const auto host = decode_host_files(backup.host_files);
     if (!host) return report({kFailed, file + ": " + host.error().detail});
     describe_host_files(*host, answer);
     print_backup(arguments, answer, "intact");
     return report_unreadable(*host);
 }
 
-int run_backup(const Arguments& arguments) {
+Result<int> run_backup(const Arguments& arguments) {
     std::error_code error;
     const std::string& operand = arguments.operands[0];
     if (arguments.has(kCheck)) return look_at(arguments, operand);
@@ -85,8 +83,7 @@ int run_backup(const Arguments& arguments) {
     if (operand == "-")
         return report({kUsage, "cannot write backup to standard output; specify a file"});
     const std::string file = std::filesystem::absolute(operand, error).lexically_normal();
-    if (const Status outside = require_outside_mount(arguments, file); !outside)
-        return report({kFailed, outside.error().detail});
+    CFSGATE_TRY(require_outside_mount(arguments, file));
     HostFiles host;
     Answer answer = take_backup(arguments, host);
     if (!answer.response) return report(answer.error);

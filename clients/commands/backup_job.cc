@@ -136,7 +136,7 @@ std::string destination(const Arguments& arguments, const Option& option, const 
     return is_replaced ? "" : arguments.text(option);
 }
 
-int back_up_once(const Arguments& arguments) {
+Result<int> back_up_once(const Arguments& arguments) {
     const std::string directory = destination(arguments, kDirectory, kTakenBy);
     const std::string command = destination(arguments, kTakenBy, kDirectory);
     if (directory.empty() == command.empty()) {
@@ -149,10 +149,8 @@ int back_up_once(const Arguments& arguments) {
                        "backup.certificate is not set; it is required because backups contain keys "
                        "and passwords; see /usr/share/doc/cfsgate/backup.md"});
     }
-    if (const Status outside = require_outside_mount(arguments, directory); !outside)
-        return report({kFailed, outside.error().detail});
-    const auto certificate = read_pem_file(arguments.text(kCertificate));
-    if (!certificate) return report({kFailed, certificate.error().detail});
+    CFSGATE_TRY(require_outside_mount(arguments, directory));
+    const auto certificate = CFSGATE_TRY(read_pem_file(arguments.text(kCertificate)));
     HostFiles host;
     Answer backup = take_backup(arguments, host);
     if (!backup.response) return report(backup.error);
@@ -161,7 +159,7 @@ int back_up_once(const Arguments& arguments) {
                                     ": backup skipped because the store is corrupt; existing "
                                     "backups were kept. Run 'cfsgate repair --dry-run'"});
     }
-    const auto sealed = encrypt_for(*certificate, backup.body);
+    const auto sealed = encrypt_for(certificate, backup.body);
     if (!sealed) {
         return report({kFailed, arguments.text(kCertificate) + ": " + sealed.error().detail});
     }
@@ -173,16 +171,12 @@ int back_up_once(const Arguments& arguments) {
     const std::string name = begin + time_name(taken_from.time) + kEnding;
     std::size_t removed = 0;
     if (directory.empty()) {
-        const Status taken = hand_to(command, name, *sealed);
-        if (!taken) return report({kFailed, taken.error().detail});
+        CFSGATE_TRY(hand_to(command, name, *sealed));
     } else {
-        const auto put = put_into(directory, name, begin, *sealed, arguments.number(kKept));
-        if (!put) return report({kFailed, put.error().detail});
-        removed = *put;
+        removed = CFSGATE_TRY(put_into(directory, name, begin, *sealed, arguments.number(kKept)));
     }
     const std::string noted = arguments.state + "/" + kLastBackupFile;
-    const Status kept = write_file_atomically(noted, name + "\n", 0600, Flush::Yes);
-    if (!kept) return report({kFailed, kept.error().detail});
+    CFSGATE_TRY(write_file_atomically(noted, name + "\n", 0600, Flush::Yes));
     answer["name"] = name;
     answer["removed"] = removed;
     if (arguments.json) {
@@ -221,10 +215,10 @@ UniqueFd mark_started(const Arguments& arguments) {
     return {};
 }
 
-int run_backup_job(const Arguments& arguments) {
+Result<int> run_backup_job(const Arguments& arguments) {
     const UniqueFd marker = mark_started(arguments);
     const int settings_code = check_backup_section(arguments);
-    if (const int code = back_up_once(arguments); code != kOk) return code;
+    if (const int code = CFSGATE_TRY(back_up_once(arguments)); code != kOk) return code;
     if (settings_code != kOk || !marker.valid()) return settings_code;
     const Status removed = store::remove_file(backup_marker_path(arguments.state));
     return removed ? kOk : report({kFailed, removed.error().detail});

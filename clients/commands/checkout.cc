@@ -36,7 +36,7 @@ int check_out(const Arguments& arguments, const store::MemoryTree& tree,
     return kOk;
 }
 
-int run_checkout(const Arguments& arguments) {
+Result<int> run_checkout(const Arguments& arguments) {
     if (arguments.operands.size() != (has_from(arguments) ? 1U : 2U)) {
         return report(
             {kUsage,
@@ -51,19 +51,17 @@ int run_checkout(const Arguments& arguments) {
                          ", where private files would become readable; name another directory"});
     }
     if (has_from(arguments)) {
-        const auto backup = open_source(arguments);
-        if (!backup) return report({kFailed, backup.error().detail});
-        const TreeHead& head = backup->header.head;
-        return check_out(arguments, backup->tree,
+        const auto backup = CFSGATE_TRY(open_source(arguments));
+        const TreeHead& head = backup.header.head;
+        return check_out(arguments, backup.tree,
                          {{"position", {{"version", head.version.value()}, {"time", head.mtime}}}});
     }
     const auto position = daemon_position(arguments, arguments.operands[0]);
     if (!position) return report({kUsage, position.error().detail});
     const Answer answer = ask(arguments.control, requests::Checkout{*position});
     if (!answer.response) return report(answer.error);
-    const auto state = store::decode_backup(answer.body, "the daemon's response");
-    if (!state) return report({kFailed, state.error().detail});
-    return check_out(arguments, state->tree, *answer.response);
+    const auto state = CFSGATE_TRY(store::decode_backup(answer.body, "the daemon's response"));
+    return check_out(arguments, state.tree, *answer.response);
 }
 
 }  // namespace

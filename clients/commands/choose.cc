@@ -55,7 +55,7 @@ Result<std::string> choose_among_leftovers(const std::string& directory, store::
            (folder.empty() ? "" : "; the other files are in " + folder + " and contain secrets");
 }
 
-int run_choose(const Arguments& arguments) {
+Result<int> run_choose(const Arguments& arguments) {
     const std::string& word = arguments.operands[0];
     const store::StartupChoice choice = store::parse_startup_choice(word);
     const bool is_about_leftovers = word == "archive" || word == "newest";
@@ -66,13 +66,13 @@ int run_choose(const Arguments& arguments) {
     const OfflineAccess access = lock_state(arguments);
     if (!access.lock) return report(access.error);
     const store::Keep keep = word == "archive" ? store::Keep::Archive : store::Keep::Newest;
-    const auto effect = is_about_leftovers ? choose_among_leftovers(arguments.state, keep)
-                                           : record_startup_choice(arguments.state, choice);
-    if (!effect) return report({kFailed, effect.error().detail});
+    const auto effect =
+        CFSGATE_TRY(is_about_leftovers ? choose_among_leftovers(arguments.state, keep)
+                                       : record_startup_choice(arguments.state, choice));
     if (arguments.json) {
         print_json({{"ok", true}, {"choice", word}});
     } else {
-        print_line(arguments.state + ": " + *effect);
+        print_line(arguments.state + ": " + effect);
     }
     return kOk;
 }

@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "clients/cli/help.h"
+#include "clients/instance/control_client.h"
 #include "store/base/help_text.h"
 
 namespace cfsgate::clients {
@@ -112,6 +113,11 @@ const Command* find_command(std::string_view name) {
         if (command->name == name || (!name.empty() && command->alias == name)) return command;
     }
     return nullptr;
+}
+
+int run_command(const Command& command, const Arguments& arguments) {
+    const Result<int> code = command.run(arguments);
+    return code ? *code : report({kFailed, code.error().detail});
 }
 
 std::vector<std::string> similar_commands(std::string_view name) {

@@ -23,6 +23,9 @@ bool is_command_group(std::string_view word);
 
 /// Looks a command up by its name or its alias. Null if there is none.
 const Command* find_command(std::string_view name);
+
+/// Returns the exit code. An Error of the command is printed, and gives kFailed.
+int run_command(const Command& command, const Arguments& arguments);
 /// The listed commands and groups that an unknown `name` most resembles. Empty if none is close.
 std::vector<std::string> similar_commands(std::string_view name);
 

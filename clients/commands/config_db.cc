@@ -41,27 +41,21 @@ void print_converted(const Arguments& arguments, const std::string& place, const
                 std::to_string(tree.version).c_str(), std::to_string(tree.entries).c_str());
 }
 
-int run_import(const Arguments& arguments) {
+Result<int> run_import(const Arguments& arguments) {
     const std::string& file = arguments.operands[0];
-    const auto database = store::read_config_db(file);
-    if (!database) return report({kFailed, database.error().detail});
-    if (const Status made = make_directory(arguments.state, 0750); !made) {
-        return report({kFailed, made.error().detail});
-    }
+    const auto database = CFSGATE_TRY(store::read_config_db(file));
+    CFSGATE_TRY(make_directory(arguments.state, 0750));
     const OfflineAccess access = lock_state(arguments);
     if (!access.lock) return report(access.error);
-    if (const auto settled = store::settle_directory(arguments.state, null_logger()); !settled) {
-        return report({kFailed, settled.error().detail});
-    }
+    CFSGATE_TRY(store::settle_directory(arguments.state, null_logger()));
     if (store::Store::exists(arguments.state)) {
         return report({kFailed, arguments.state +
                                     ": a store already exists; import into a new directory, or "
                                     "start the daemon with --use=config.db"});
     }
-    const Status done = import_into(arguments.state, *database);
-    if (!done) return report({kFailed, done.error().detail});
+    CFSGATE_TRY(import_into(arguments.state, database));
     print_converted(arguments, arguments.state, "imported",
-                    {database->head.version.value(), database->entries.size()});
+                    {database.head.version.value(), database.entries.size()});
     return kOk;
 }
 
@@ -74,7 +68,7 @@ Result<responses::Exported> export_tree(const std::string& directory, const std:
     return responses::Exported{tree.head.version.value(), tree.entries.size()};
 }
 
-int run_export(const Arguments& arguments) {
+Result<int> run_export(const Arguments& arguments) {
     std::error_code error;
     const std::string file = std::filesystem::absolute(arguments.operands[0], error).string();
     const bool is_own = std::filesystem::equivalent(std::filesystem::path(file).parent_path(),
@@ -95,15 +89,12 @@ int run_export(const Arguments& arguments) {
     } else {
         const Answer answer = ask_holder(arguments, encode(requests::Tree{}), offline.error);
         if (!answer.response) return report(answer.error);
-        auto backup = store::decode_backup(answer.body, "the daemon's response");
-        if (!backup) return report({kFailed, backup.error().detail});
-        state = std::move(*backup);
+        state = CFSGATE_TRY(store::decode_backup(answer.body, "the daemon's response"));
     }
     // A disk that hangs must not keep the store's lock.
     if (!is_own) offline.lock.reset();
-    const auto written = export_tree(arguments.state, file, state);
-    if (!written) return report({kFailed, written.error().detail});
-    print_converted(arguments, file, "wrote", *written);
+    const auto written = CFSGATE_TRY(export_tree(arguments.state, file, state));
+    print_converted(arguments, file, "wrote", written);
     return loses ? kLost : kOk;
 }
 

@@ -64,7 +64,7 @@ int show_last_edit(const Arguments& arguments, const std::string& path) {
     return std::fflush(stdout) == 0 ? kOk : report({kFailed, "cannot write to standard output"});
 }
 
-int run_diff(const Arguments& arguments) {
+Result<int> run_diff(const Arguments& arguments) {
     const auto first = has_from(arguments) ? path_in_backup(arguments)
                                            : resolve_path_at(arguments, arguments.operands[0]);
     const bool has_second = arguments.operands.size() > 1;
@@ -99,15 +99,14 @@ int run_diff(const Arguments& arguments) {
         print_json(*answer.response);
         return code;
     }
-    const auto filter = recorded_export_filter(arguments.state);
-    if (!filter) return report({kFailed, filter.error().detail});
+    const auto filter = CFSGATE_TRY(recorded_export_filter(arguments.state));
     for (responses::Difference& change : found.changes) {
         if (request.names) {
             print_line(change.path + ": " + side_kind(change.before) + " -> " +
                        side_kind(change.after));
             continue;
         }
-        print_patch(arguments.has(kDiffExitCode) && !queries::filter_difference(*filter, change)
+        print_patch(arguments.has(kDiffExitCode) && !queries::filter_difference(filter, change)
                         ? hidden_change_text(change)
                         : difference_text(change, position_label(one.position),
                                           position_label(other.position)));

@@ -39,7 +39,7 @@ bool is_truncated(const Arguments& arguments, const std::string& path, const std
     return !entries.empty() && entries.front().size > content->size();
 }
 
-int run_cat(const Arguments& arguments) {
+Result<int> run_cat(const Arguments& arguments) {
     const std::string path = tree_path(arguments, arguments.operands[0]);
     const auto answer = ask_store(arguments, requests::Get{path});
     if (!answer.response && answer.error.name == "NotFound" &&
@@ -56,12 +56,10 @@ int run_cat(const Arguments& arguments) {
     return print_content(data, path);
 }
 
-int run_put(const Arguments& arguments) {
-    const auto content = read_input("-");
-    if (!content) return report({kFailed, content.error().detail});
+Result<int> run_put(const Arguments& arguments) {
+    const auto content = CFSGATE_TRY(read_input("-"));
     const std::string path = tree_path(arguments, arguments.operands[0]);
-    return report(arguments,
-                  ask(arguments.control, requests::Put{{path}, encode_base64(*content)}));
+    return report(arguments, ask(arguments.control, requests::Put{{path}, encode_base64(content)}));
 }
 
 int run_mkdir(const Arguments& arguments) {

@@ -61,13 +61,12 @@ Result<std::string> free_place(const std::string& directory) {
 }
 
 /// Runs mount(8). `hint` is appended to the message if that fails.
-int run_mount_program(const std::vector<std::string>& command, const std::string& place,
-                      const std::string& hint = "") {
-    const auto code = run_program(command, kMountLimit, Messages::Show);
-    if (!code) return report({kFailed, code.error().detail});
-    if (*code == 0) return kOk;
+Result<int> run_mount_program(const std::vector<std::string>& command, const std::string& place,
+                              const std::string& hint = "") {
+    const auto code = CFSGATE_TRY(run_program(command, kMountLimit, Messages::Show));
+    if (code == 0) return kOk;
     return report(
-        {kFailed, place + ": mount failed (exit code " + std::to_string(*code) + ")" + hint});
+        {kFailed, place + ": mount failed (exit code " + std::to_string(code) + ")" + hint});
 }
 
 // --- NFS ---
@@ -94,9 +93,8 @@ Status probe(const Arguments& arguments) {
                       .timeout_seconds = kProbeSeconds});
 }
 
-int mount(const Arguments& arguments) {
-    const auto place = free_place(arguments.operands[0]);
-    if (!place) return report({kFailed, place.error().detail});
+Result<int> mount(const Arguments& arguments) {
+    const auto place = CFSGATE_TRY(free_place(arguments.operands[0]));
     const auto answered = probe(arguments);
     if (!answered) return report({kNotReachable, answered.error().detail});
     utsname kernel{};
@@ -107,7 +105,7 @@ int mount(const Arguments& arguments) {
                            .options = arguments.texts(kExtraOptions),
                            .kernel_release = kernel.release};
     const std::string hint = has_helper() ? "" : "; install nfs-common, which provides mount.nfs";
-    return run_mount_program(mount_command(from, *place), *place, hint);
+    return run_mount_program(mount_command(from, place), place, hint);
 }
 
 /// -i and -c: no helper that talks to the server, no look at the directory itself.
@@ -131,24 +129,22 @@ bool force(const std::string& place) {
 
 /// With a server as usual, so that what was written reaches it; force would fail what others have
 /// under way. What is still in use leaves the tree and ends with its last user.
-int unmount(const Arguments& arguments) {
-    const auto place = nfs_mount_at(arguments.operands[0]);
-    if (!place) return report({kFailed, place.error().detail});
+Result<int> unmount(const Arguments& arguments) {
+    const auto place = CFSGATE_TRY(nfs_mount_at(arguments.operands[0]));
     const bool answers = probe(arguments).has_value();
-    if (answers && umount(*place, {}, Messages::Hide)) return kOk;
-    if (!answers && force(*place)) {
-        std::printf("%s: server not responding; unmounted by force\n", place->c_str());
+    if (answers && umount(place, {}, Messages::Hide)) return kOk;
+    if (!answers && force(place)) {
+        std::printf("%s: server not responding; unmounted by force\n", place.c_str());
         return kOk;
     }
-    if (!umount(*place, {"-l"}, Messages::Show)) {
-        return report({kFailed, "cannot unmount " + *place + "; run this as root"});
+    if (!umount(place, {"-l"}, Messages::Show)) {
+        return report({kFailed, "cannot unmount " + place + "; run this as root"});
     }
-    std::printf("%s: busy; detached, and will be unmounted when no longer in use\n",
-                place->c_str());
+    std::printf("%s: busy; detached, and will be unmounted when no longer in use\n", place.c_str());
     return kOk;
 }
 
-int run_mount_nfs(const Arguments& arguments) {
+Result<int> run_mount_nfs(const Arguments& arguments) {
     return arguments.has(kUnmount) ? unmount(arguments) : mount(arguments);
 }
 
@@ -179,9 +175,8 @@ std::string p9_mount_options(const Arguments& arguments) {
     return options;
 }
 
-int run_mount_9p(const Arguments& arguments) {
-    const auto place = free_place(arguments.operands[0]);
-    if (!place) return report({kFailed, place.error().detail});
+Result<int> run_mount_9p(const Arguments& arguments) {
+    const auto place = CFSGATE_TRY(free_place(arguments.operands[0]));
     const std::string socket = std::filesystem::path(arguments.control).replace_filename("9p");
     if (const Status served = look_for_server(socket); !served) {
         return report({kNotReachable,
@@ -194,7 +189,7 @@ int run_mount_9p(const Arguments& arguments) {
                        "kernel that includes them, or use 'cfsgate mount-nfs'"});
     }
     return run_mount_program(
-        {"mount", "-t", "9p", "-o", p9_mount_options(arguments), socket, *place}, *place);
+        {"mount", "-t", "9p", "-o", p9_mount_options(arguments), socket, place}, place);
 }
 
 }  // namespace

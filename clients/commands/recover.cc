@@ -152,46 +152,36 @@ Status make_room(const Arguments& arguments, store::RecoverOptions& options) {
     return {};
 }
 
-int recover_store(const Arguments& arguments) {
+Result<int> recover_store(const Arguments& arguments) {
     const std::string& file = arguments.operands[0];
-    auto backup = open_backup(arguments, file);
-    if (!backup) return report({kFailed, backup.error().detail});
-    const store::BackupHeader header = backup->header;
+    auto backup = CFSGATE_TRY(open_backup(arguments, file));
+    const store::BackupHeader header = backup.header;
     const RecoveryFacts facts{
-        .has_host_files = !backup->host_files.empty(),
-        .has_this_node = backup->tree.resolve("nodes/" + host_name()).has_value()};
-    if (arguments.has(kAuthoritative) && store::cluster_of(backup->tree).empty()) {
+        .has_host_files = !backup.host_files.empty(),
+        .has_this_node = backup.tree.resolve("nodes/" + host_name()).has_value()};
+    if (arguments.has(kAuthoritative) && store::cluster_of(backup.tree).empty()) {
         return report(
             {kFailed, file + " is not from a cluster, so --authoritative does not apply"});
     }
     // Only root may read its content.
     ::umask(0027);
-    if (const Status made = make_directory(arguments.state, 0750); !made) {
-        return report({kFailed, made.error().detail});
-    }
+    CFSGATE_TRY(make_directory(arguments.state, 0750));
     const OfflineAccess access = lock_state(arguments);
     if (!access.lock) return report(access.error);
-    if (const auto settled = store::settle_directory(arguments.state, null_logger()); !settled) {
-        return report({kFailed, settled.error().detail});
-    }
+    CFSGATE_TRY(store::settle_directory(arguments.state, null_logger()));
     store::RecoverOptions options;
     options.directory = arguments.state;
     options.node_name = arguments.text(kNewNodeName);
     options.time = static_cast<std::uint32_t>(std::time(nullptr));
     if (arguments.has(kAuthoritative)) options.files.emplace_back(store::kAuthoritativeMarker, "");
     // Before anything moves: what is refused changes nothing.
-    if (const auto possible = store::can_recover(options, *backup); !possible) {
-        return report({kFailed, possible.error().detail});
-    }
-    if (const auto room = make_room(arguments, options); !room) {
-        return report({kFailed, room.error().detail});
-    }
-    const auto done = store::recover(options, std::move(*backup));
-    if (!done) return report({kFailed, done.error().detail});
-    return print_recover(arguments, header, *done, facts);
+    CFSGATE_TRY(store::can_recover(options, backup));
+    CFSGATE_TRY(make_room(arguments, options));
+    const auto done = CFSGATE_TRY(store::recover(options, std::move(backup)));
+    return print_recover(arguments, header, done, facts);
 }
 
-int run_recover(const Arguments& arguments) {
+Result<int> run_recover(const Arguments& arguments) {
     const auto count = [&](std::initializer_list<Option> options) {
         return std::ranges::count_if(options, [&](const Option& option) {
             return arguments.source(option) == Source::CommandLine;

@@ -98,19 +98,18 @@ Status write_host_files(const Arguments& arguments, const HostFiles& host,
 
 }  // namespace
 
-int recover_host_files(const Arguments& arguments) {
+Result<int> recover_host_files(const Arguments& arguments) {
     const std::string& file = arguments.operands[0];
     const auto install = wanted_install(arguments);
     if (!install) return report({kUsage, "--install: " + install.error().detail});
-    const auto backup = open_backup(arguments, file);
-    if (!backup) return report({kFailed, backup.error().detail});
-    auto host = decode_host_files(backup->host_files);
+    const auto backup = CFSGATE_TRY(open_backup(arguments, file));
+    auto host = decode_host_files(backup.host_files);
     if (!host) return report({kFailed, file + ": " + host.error().detail});
     if (arguments.has(kListHostFiles)) {
         list_host_files(arguments, *host);
         return report_unreadable(*host);
     }
-    const std::string& node = backup->header.node;
+    const std::string& node = backup.header.node;
     if (const std::string path = find_identity_file(*host, *install);
         !path.empty() && install->root.empty() && node != host_name() &&
         !arguments.has(kOtherNodesFiles)) {

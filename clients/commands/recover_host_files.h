@@ -22,6 +22,6 @@ inline constexpr Option kInstallRoot{
     .name = "host-root", .value = "DIR", .help = "with --install: install below DIR instead of /"};
 
 /// Requires exactly one of the first three options. Returns the exit code.
-int recover_host_files(const Arguments& arguments);
+Result<int> recover_host_files(const Arguments& arguments);
 
 }  // namespace cfsgate::clients

@@ -109,19 +109,18 @@ void keep_config_db(const std::string& directory, store::RepairOptions& options)
                   : "it is unreadable"));
 }
 
-int run_repair(const Arguments& arguments) {
+Result<int> run_repair(const Arguments& arguments) {
     const OfflineAccess access = lock_state(arguments);
     if (!access.lock) return report(access.error);
     store::RepairOptions options;
     keep_config_db(arguments.state, options);
-    const auto done =
+    const auto done = CFSGATE_TRY(
         arguments.has(kDryRun)
             ? look(arguments)
-            : store::repair(arguments.state, store::folder_time(std::time(nullptr)), options);
-    if (!done) return report({kFailed, done.error().detail});
-    print_repair(arguments, *done, options.notes);
-    if (done->loses_something()) return kLost;
-    return arguments.has(kDryRun) && !done->found.is_well() ? kFailed : kOk;
+            : store::repair(arguments.state, store::folder_time(std::time(nullptr)), options));
+    print_repair(arguments, done, options.notes);
+    if (done.loses_something()) return kLost;
+    return arguments.has(kDryRun) && !done.found.is_well() ? kFailed : kOk;
 }
 
 }  // namespace

@@ -45,14 +45,11 @@ constexpr Option kFromSource{
     .value = "SOURCE",
     .help = "restore from a backup file, or from a directory such as a checkout"};
 
-/// Nothing, with a message, where the command line does not say what to do.
-std::optional<requests::Restore> make_request(const Arguments& arguments) {
+/// Errors: Invalid, if the command line does not say what to do.
+Result<requests::Restore> make_request(const Arguments& arguments) {
     requests::Restore request{.move_guests = arguments.has(kMoveGuests),
                               .credentials = arguments.has(kCredentials)};
-    const auto refuse = [](const std::string& why) -> std::optional<requests::Restore> {
-        report({kUsage, "restore: " + why + "; see cfsgate restore --help"});
-        return {};
-    };
+    const auto refuse = [](const std::string& why) { return fail(Errno::Invalid, why); };
     if (has_from(arguments)) {
         if (arguments.has(kAt) || arguments.has(kVersion))
             return refuse("--from cannot be combined with --at or --version");
@@ -68,13 +65,12 @@ std::optional<requests::Restore> make_request(const Arguments& arguments) {
         if (arguments.has(kAt) || arguments.has(kVersion)) {
             return refuse("--at and --version require --all");
         }
-        const auto wanted = resolve_path_at(arguments, arguments.operands[0]);
-        if (!wanted) return refuse(wanted.error().detail);
-        if (wanted->position.empty())
+        const PathAt wanted = CFSGATE_TRY(resolve_path_at(arguments, arguments.operands[0]));
+        if (wanted.position.empty())
             return refuse("missing position: specify PATH@POSITION, or use cfsgate undo PATH");
         request.all = arguments.operands[0].starts_with('@');
-        if (!request.all) request.path = wanted->path;
-        request.at = wanted->position;
+        if (!request.all) request.path = wanted.path;
+        request.at = wanted.position;
         return request;
     }
     if (!arguments.operands.empty()) return refuse("--all cannot be combined with PATH");
@@ -83,9 +79,7 @@ std::optional<requests::Restore> make_request(const Arguments& arguments) {
     }
     request.all = true;
     if (arguments.has(kVersion)) {
-        const auto position = daemon_position(arguments, arguments.text(kVersion));
-        if (!position) return refuse(position.error().detail);
-        request.at = *position;
+        request.at = CFSGATE_TRY(daemon_position(arguments, arguments.text(kVersion)));
         return request;
     }
     const std::time_t now = std::time(nullptr);
@@ -145,7 +139,9 @@ int restore_from_backup(const Arguments& arguments, const requests::Restore& req
 
 int run_restore(const Arguments& arguments) {
     const auto request = make_request(arguments);
-    if (!request) return kUsage;
+    if (!request)
+        return report(
+            {kUsage, "restore: " + request.error().detail + "; see cfsgate restore --help"});
     const std::string operand = request->path ? arguments.operands[0] : "/";
     if (!has_from(arguments)) return run_restore_request(arguments, *request, operand);
     std::error_code unknown;  // then opening it as a backup reports the cause

@@ -118,7 +118,7 @@ void add_diff(responses::EditedFile& entry) {
     if (entry.after) entry.after->data.reset();
 }
 
-int watch(const Arguments& arguments, requests::FollowEdits request) {
+Result<int> watch(const Arguments& arguments, requests::FollowEdits request) {
     const std::string file = arguments.text(kCursorFile);
     std::uint64_t left = arguments.has(kChangesMax) ? arguments.number(kChangesMax) : UINT64_MAX;
     std::string saved = request.since.value_or("");
@@ -143,14 +143,13 @@ int watch(const Arguments& arguments, requests::FollowEdits request) {
         request.since = feed.cursor;
         if (!file.empty() && saved != request.since) {
             saved = *request.since;
-            const Status kept = write_file_atomically(file, saved + "\n", 0600, Flush::Yes);
-            if (!kept) return report({kFailed, kept.error().detail});
+            CFSGATE_TRY(write_file_atomically(file, saved + "\n", 0600, Flush::Yes));
         }
     }
     return kOk;
 }
 
-int run_watch(const Arguments& arguments) {
+Result<int> run_watch(const Arguments& arguments) {
     if (arguments.has(kWatchPatch) && !arguments.has(kWatchSaves))
         return report({kUsage, "watch: --patch requires --saves"});
     if (arguments.has(kExecText) && arguments.json)

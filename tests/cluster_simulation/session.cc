@@ -152,7 +152,8 @@ Outcome Session::run(Host& host, const std::string& line) {
     OutputCapture capture;
     Outcome outcome;
     try {
-        outcome.code = invocation.function(invocation.arguments, *simulated_environment(process));
+        outcome.code =
+            run_in(*simulated_environment(process), invocation.function, invocation.arguments);
     } catch (const Killed&) {
         outcome.code = kKilledStatus;
     }

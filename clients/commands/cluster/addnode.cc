@@ -14,7 +14,7 @@ constexpr Option kVoteLater{
 
 }  // namespace
 
-int run_cluster_addnode(const Arguments& arguments, Environment& environment) {
+Result<int> run_cluster_addnode(const Arguments& arguments, Environment& environment) {
     NewMember wanted;
     wanted.name = arguments.operands[0];
     if (!is_name(wanted.name)) return refuse(arguments, wanted.name + " is not a valid node name");

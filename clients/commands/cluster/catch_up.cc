@@ -98,7 +98,7 @@ MemberResponses ask_members(Environment& environment, const std::vector<ListedNo
 
 }  // namespace
 
-int run_catch_up(const Arguments& arguments, Environment& environment) {
+Result<int> run_catch_up(const Arguments& arguments, Environment& environment) {
     // The daemon may be stopped, hung or pmxcfs, so it is not inspected.
     ClusterState state;
     state.local = environment.local().installation();
@@ -134,8 +134,8 @@ const DeclaredCommand kClusterCatchUpCommand({
     .options = change_options(),
     .run =
         [](const Arguments& arguments) {
-            return run_catch_up(arguments,
-                                *make_system_environment(arguments, HostKeySource::AtBoot));
+            return run_in(*make_system_environment(arguments, HostKeySource::AtBoot), run_catch_up,
+                          arguments);
         },
 });
 

@@ -22,15 +22,14 @@ constexpr Option kTokenCoefficient{
 
 }  // namespace
 
-int run_cluster_create(const Arguments& arguments, Environment& environment) {
+Result<int> run_cluster_create(const Arguments& arguments, Environment& environment) {
     NewCluster wanted;
     wanted.name = arguments.operands[0];
     if (!is_name(wanted.name, 15)) {
         return refuse(arguments, "invalid cluster name '" + wanted.name +
                                      "': expected 1 to 15 letters, digits and inner hyphens");
     }
-    const auto alone = environment.lock_host();
-    if (!alone) return refuse(arguments, alone.error().detail, kFailed);
+    const auto alone = CFSGATE_TRY(environment.lock_host());
     const ClusterState state = inspect_cluster(environment);
     wanted.node = state.local.name;
     wanted.id = arguments.has(kNodeId) ? arguments.number(kNodeId) : 1;
@@ -45,9 +44,8 @@ int run_cluster_create(const Arguments& arguments, Environment& environment) {
     if (plan.steps.empty() && plan.problems.empty()) {
         // An earlier run may have been interrupted in its last step.
         const auto certificate =
-            environment.local().tree().read(tree_keys::node_certificate(wanted.node));
-        if (!certificate) return refuse(arguments, certificate.error().detail, kFailed);
-        if (certificate->empty()) plan.steps.push_back(make_certificates());
+            CFSGATE_TRY(environment.local().tree().read(tree_keys::node_certificate(wanted.node)));
+        if (certificate.empty()) plan.steps.push_back(make_certificates());
     }
     return run_host_change(arguments, environment, state, std::move(plan));
 }

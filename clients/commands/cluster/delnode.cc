@@ -13,7 +13,7 @@ constexpr Option kOnlyAddress{
 
 }  // namespace
 
-int run_cluster_delnode(const Arguments& arguments, Environment& environment) {
+Result<int> run_cluster_delnode(const Arguments& arguments, Environment& environment) {
     return run_change(arguments, environment, [&](const ClusterState& state) {
         return plan_delnode(state, arguments.operands, arguments.text(kOnlyAddress));
     });

@@ -38,25 +38,24 @@ Result<std::string> edit_text(const std::string& text, const std::string& file) 
 
 }  // namespace
 
-int run_cluster_edit(const Arguments& arguments, Environment& environment) {
+Result<int> run_cluster_edit(const Arguments& arguments, Environment& environment) {
     const ClusterState state = inspect_cluster(environment);
     const auto problems = problems_of_change(state);
     if (!problems.empty()) {
         return refuse(arguments, problems.front().text + "; " + problems.front().cure, kFailed);
     }
     const std::string file = "/run/corosync.conf." + std::to_string(::getpid());
-    const auto text = arguments.has(kEdited)
-                          ? environment.local().read_file(arguments.text(kEdited))
-                          : edit_text(*state.configuration, file);
-    if (!text) return refuse(arguments, text.error().detail, kFailed);
+    const auto text =
+        CFSGATE_TRY(arguments.has(kEdited) ? environment.local().read_file(arguments.text(kEdited))
+                                           : edit_text(*state.configuration, file));
     if (!arguments.json) {
         const std::string difference =
-            unified_diff(*state.configuration, *text, "corosync.conf", "corosync.conf, edited");
+            unified_diff(*state.configuration, text, "corosync.conf", "corosync.conf, edited");
         std::fputs(difference.c_str(), stdout);
         std::fflush(stdout);
     }
     const int code = run_change(arguments, environment, [&](const ClusterState& now) {
-        Plan plan = plan_edit(now, *text);
+        Plan plan = plan_edit(now, text);
         if (now.configuration != state.configuration) {
             plan.problems.push_back(
                 {"", "another command changed corosync.conf while it was being edited",

@@ -8,7 +8,7 @@
 
 namespace cfsgate::clients {
 
-int run_cluster_expected(const Arguments& arguments, Environment& environment) {
+Result<int> run_cluster_expected(const Arguments& arguments, Environment& environment) {
     const std::string& votes = arguments.operands[0];
     const unsigned number = parse_number<unsigned>(votes).value_or(0);
     if (number == 0)

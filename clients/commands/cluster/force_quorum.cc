@@ -19,7 +19,7 @@ constexpr Option kEndForced{.name = "end", .help = "end forced quorum now"};
 
 }  // namespace
 
-int run_force_quorum(const Arguments& arguments, Environment& environment) {
+Result<int> run_force_quorum(const Arguments& arguments, Environment& environment) {
     const ClusterState state = inspect_cluster(environment);
     return run_plan(arguments, environment, state,
                     arguments.has(kEndForced)

@@ -36,24 +36,21 @@ Status keep_wanted(const std::vector<std::string>& ids, std::vector<Guest>& gues
 
 }  // namespace
 
-int run_guests_take(const Arguments& arguments, Environment& environment) {
+Result<int> run_guests_take(const Arguments& arguments, Environment& environment) {
     const std::string& node = arguments.operands[0];
     if (!is_name(node)) return refuse(arguments, node + " is not a valid node name");
     const TreeFiles tree = environment.local().tree();
-    auto guests = look_at_guests(tree, node);
-    if (!guests) return refuse(arguments, guests.error().detail, kFailed);
-    const Status wanted = keep_wanted(arguments.texts(kGuest), *guests);
-    if (!wanted) return refuse(arguments, wanted.error().detail, kFailed);
-    const auto known = directory_names_in(tree, "nodes");
-    if (!known) return refuse(arguments, known.error().detail, kFailed);
+    auto guests = CFSGATE_TRY(look_at_guests(tree, node));
+    CFSGATE_TRY(keep_wanted(arguments.texts(kGuest), guests));
+    const auto known = CFSGATE_TRY(directory_names_in(tree, "nodes"));
     return run_change(arguments, environment, [&](const ClusterState& state) {
-        if (!contains(*known, node) && find_member(state.members(), node) == nullptr) {
-            return refusal("unknown node '" + node + "'", "specify one of: " + joined(*known));
+        if (!contains(known, node) && find_member(state.members(), node) == nullptr) {
+            return refusal("unknown node '" + node + "'", "specify one of: " + joined(known));
         }
         const std::string to = arguments.has(kTo) ? arguments.text(kTo) : state.local.name;
         const auto files = read_referring_files(tree, to);
         if (!files) return failure_to_read(state, files.error());
-        return plan_guests_take(state, node, to, *guests, *files, allowed_problems(arguments));
+        return plan_guests_take(state, node, to, guests, *files, allowed_problems(arguments));
     });
 }
 

@@ -11,16 +11,15 @@
 namespace cfsgate::clients {
 namespace {
 
-int run_cluster_invitations(const Arguments& arguments) {
-    const TreeFiles tree(arguments.control);
+Result<int> run_cluster_invitations(const Arguments& arguments, Environment& environment) {
+    const TreeFiles tree = environment.local().tree();
     const Moment now = std::time(nullptr);
     // Without quorum they stay, and can be read all the same.
     [[maybe_unused]] const Status removed = remove_old_invitations(tree, now);
-    const auto records = list_invitations(tree, now);
-    if (!records) return refuse(arguments, records.error().detail, kFailed);
+    const auto records = CFSGATE_TRY(list_invitations(tree, now));
     if (arguments.json) {
         nlohmann::json list = nlohmann::json::array();
-        for (const InvitationRecord& record : *records) {
+        for (const InvitationRecord& record : records) {
             list.push_back(
                 {{"node", record.node}, {"until", record.until}, {"made_on", record.made_on}});
         }
@@ -28,7 +27,7 @@ int run_cluster_invitations(const Arguments& arguments) {
         return kOk;
     }
     std::vector<TableRow> rows{{"NODE", "EXPIRES", "CREATED ON"}};
-    for (const InvitationRecord& record : *records) {
+    for (const InvitationRecord& record : records) {
         rows.push_back({record.node, time_text(record.until), record.made_on});
     }
     print_lines(table_lines(std::move(rows)));
@@ -40,7 +39,7 @@ int run_cluster_invitations(const Arguments& arguments) {
 const DeclaredCommand kClusterInvitationsCommand({
     .name = "cluster invitations",
     .summary = "List the valid join tokens",
-    .run = run_cluster_invitations,
+    .run = on_this_host<run_cluster_invitations>,
     .listed = {Section::Membership, 5},
     .use = {Reach::Daemon, InShadow::Refused},
 });

@@ -7,7 +7,6 @@
 #include <thread>
 
 #include "clients/cluster/executor/inspection.h"
-#include "clients/cluster/executor/system_environment.h"
 #include "clients/cluster/model/tree_keys.h"
 #include "clients/cluster/node/invitation_files.h"
 #include "clients/cluster/node/token_join_endpoint.h"
@@ -85,10 +84,9 @@ Status await_answer(const Invitation& invitation) {
     }
 }
 
-int revoke(const Arguments& arguments, const TreeFiles& tree) {
+Result<int> revoke(const Arguments& arguments, const TreeFiles& tree) {
     const std::string& node = arguments.operands[0];
-    const Status removed = tree.remove_file(path_of_invitation(node));
-    if (!removed) return refuse(arguments, removed.error().detail, kFailed);
+    CFSGATE_TRY(tree.remove_file(path_of_invitation(node)));
     if (arguments.json) {
         print_json({{"ok", true}});
     } else {
@@ -114,28 +112,25 @@ int print_invitation(const Arguments& arguments, const Invitation& invitation) {
     return kOk;
 }
 
-int run_cluster_invite(const Arguments& arguments) {
-    const auto environment = make_system_environment(arguments);
-    const TreeFiles tree = environment->local().tree();
+Result<int> run_cluster_invite(const Arguments& arguments, Environment& environment) {
+    const TreeFiles tree = environment.local().tree();
     if (!is_name(arguments.operands[0]))
         return refuse(arguments, "invalid node name '" + arguments.operands[0] + "'");
     if (arguments.has(kRevoke)) return revoke(arguments, tree);
-    const ClusterState state = inspect_cluster(*environment);
+    const ClusterState state = inspect_cluster(environment);
     const auto problems = problems_of_change(state);
     if (!problems.empty()) return refuse(arguments, problems.front().text, kFailed);
-    const auto invitation = make_invitation(arguments, state, environment->local());
-    if (!invitation) return refuse(arguments, invitation.error().detail, kFailed);
-    const bool is_member = find_member(state.members(), invitation->node) != nullptr;
-    const InvitationRecord record{.node = invitation->node,
-                                  .secret_digest = digest_of_secret(invitation->secret),
-                                  .until = invitation->until,
+    const auto invitation = CFSGATE_TRY(make_invitation(arguments, state, environment.local()));
+    const bool is_member = find_member(state.members(), invitation.node) != nullptr;
+    const InvitationRecord record{.node = invitation.node,
+                                  .secret_digest = digest_of_secret(invitation.secret),
+                                  .until = invitation.until,
                                   .made_on = state.local.name,
                                   .is_member = is_member};
     const std::string path = path_of_invitation(record.node);
-    const Status written = tree.write(path, invitation_record_text(record));
-    if (!written) return refuse(arguments, written.error().detail, kFailed);
-    const Status answered = await_answer(*invitation);
-    if (answered) return print_invitation(arguments, *invitation);
+    CFSGATE_TRY(tree.write(path, invitation_record_text(record)));
+    const Status answered = await_answer(invitation);
+    if (answered) return print_invitation(arguments, invitation);
     [[maybe_unused]] const Status removed = tree.remove_file(path);
     return refuse(arguments,
                   "cannot verify the new join token on this node: " + answered.error().detail +
@@ -154,7 +149,7 @@ const DeclaredCommand kClusterInviteCommand({
         "anyone who has it can join under that name.",
     .examples = {"cfsgate cluster invite n4", "cfsgate cluster invite n4 --revoke"},
     .options = {kMinutes, kRevoke},
-    .run = run_cluster_invite,
+    .run = on_this_host<run_cluster_invite>,
     .listed = {Section::Membership, 4},
     .use = {Reach::Daemon, InShadow::Refused},
 });

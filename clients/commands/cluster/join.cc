@@ -199,21 +199,18 @@ Result<NewMember> requested_member(const Arguments& arguments, const ClusterStat
 
 }  // namespace
 
-int run_cluster_join(const Arguments& arguments, Environment& environment) {
+Result<int> run_cluster_join(const Arguments& arguments, Environment& environment) {
     const auto text = read_token(arguments.operands[0], "join token", [](std::string_view line) {
         return read_invitation(line) || read_join_text(line);
     });
     if (!text) return refuse(arguments, text.error().detail);
     const auto named = member_named(*text, environment);
     if (!named) return refuse(arguments, named.error().detail);
-    const auto alone = environment.lock_host();
-    if (!alone) return refuse(arguments, alone.error().detail, kFailed);
-    const auto joining = inspect_joining_host(environment);
-    if (!joining) return refuse(arguments, joining.error().detail, kFailed);
-    const ClusterState& state = joining->state;
-    auto contacted = contact_member(arguments, environment, *named);
-    if (!contacted) return refuse(arguments, contacted.error().detail, kFailed);
-    JoinContact& peer = contacted->peer;
+    const auto alone = CFSGATE_TRY(environment.lock_host());
+    const auto joining = CFSGATE_TRY(inspect_joining_host(environment));
+    const ClusterState& state = joining.state;
+    auto contacted = CFSGATE_TRY(contact_member(arguments, environment, *named));
+    JoinContact& peer = contacted.peer;
     peer.ways_to_storages = ways_to_storages(environment.local(), peer.info.storages);
     // This host's own firewall drops the probe too. Without a daemon, its state is unknown.
     peer.info.has_firewall =
@@ -222,20 +219,19 @@ int run_cluster_join(const Arguments& arguments, Environment& environment) {
     const auto wanted = requested_member(arguments, state, peer);
     if (!wanted) return refuse(arguments, wanted.error().detail);
     if (!state.member && peer.error.empty())
-        peer.network = environment.probe_network(*contacted->endpoint, peer.info, *wanted);
-    const auto own = guests_to_keep(arguments, environment.local(), *joining);
-    if (!own) return refuse(arguments, own.error().detail, kFailed);
+        peer.network = environment.probe_network(*contacted.endpoint, peer.info, *wanted);
+    const auto own = CFSGATE_TRY(guests_to_keep(arguments, environment.local(), joining));
     std::optional<KeptGuests> guests;
-    if (*own) {
+    if (own) {
         const TakenIds taken = arguments.has(kRenumber) ? TakenIds::Renumber : TakenIds::Refuse;
         const GuestWorld world{peer.info.vmids, peer.info.storages, peer.info.datacenter};
-        guests = keep_guests(state.local.name, **own, world, taken);
+        guests = keep_guests(state.local.name, *own, world, taken);
     }
     Plan plan = plan_join(state, peer, *wanted, guests);
     // Last, so that the earlier steps can be repeated with the same token.
     if (named->token) plan.steps.push_back(committed(RevokeJoinToken{state.local.name}));
     return run_host_change(arguments, environment, joining_state(state, peer), std::move(plan),
-                           contacted->endpoint.get());
+                           contacted.endpoint.get());
 }
 
 const DeclaredCommand kClusterJoinCommand({

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "clients/cluster/executor/inspection.h"
-#include "clients/cluster/executor/system_environment.h"
 #include "clients/cluster/formats/certificates.h"
 #include "clients/cluster/formats/join_text.h"
 #include "clients/cluster/model/tree_keys.h"
@@ -29,25 +28,23 @@ Result<std::string> fingerprint_of(const TreeFiles& tree, const std::string& nod
     return certificate_fingerprint(certificate);
 }
 
-int run_cluster_join_info(const Arguments& arguments) {
+Result<int> run_cluster_join_info(const Arguments& arguments, Environment& environment) {
     if (arguments.has(kJoinProtocol)) {
         print_line(std::to_string(join_protocol::kProtocolVersion));
         return kOk;
     }
-    const auto environment = make_system_environment(arguments);
-    const ClusterState state = inspect_cluster(*environment);
+    const ClusterState state = inspect_cluster(environment);
     const auto problems = problems_of_change(state);
     if (!problems.empty()) return refuse(arguments, problems.front().text, kFailed);
-    const auto fingerprint = fingerprint_of(environment->local().tree(), state.local.name);
-    if (!fingerprint) return refuse(arguments, fingerprint.error().detail, kFailed);
-    const auto text =
+    const auto fingerprint =
+        CFSGATE_TRY(fingerprint_of(environment.local().tree(), state.local.name));
+    const auto text = CFSGATE_TRY(
         make_join_text(*state.configuration, state.local.name,
-                       state.local.addresses.empty() ? "" : state.local.addresses[0], *fingerprint);
-    if (!text) return refuse(arguments, text.error().detail, kFailed);
+                       state.local.addresses.empty() ? "" : state.local.addresses[0], fingerprint));
     if (arguments.json) {
-        print_json({{"ok", true}, {"information", *text}, {"fingerprint", *fingerprint}});
+        print_json({{"ok", true}, {"information", text}, {"fingerprint", fingerprint}});
     } else {
-        print_line(*text);
+        print_line(text);
     }
     return kOk;
 }
@@ -61,7 +58,7 @@ const DeclaredCommand kClusterJoinInfoCommand({
         "Pass the output to \"cfsgate cluster join\" on a new node. It contains no secret; the new "
         "node still needs SSH access or the root password.",
     .options = {kJoinProtocol},
-    .run = run_cluster_join_info,
+    .run = on_this_host<run_cluster_join_info>,
     .listed = {Section::Membership, 3},
     .use = {Reach::Daemon, InShadow::Refused},
 });

@@ -7,7 +7,7 @@
 
 namespace cfsgate::clients {
 
-int run_cluster_keygen(const Arguments& arguments, Environment& environment) {
+Result<int> run_cluster_keygen(const Arguments& arguments, Environment& environment) {
     const std::string& path = arguments.operands[0];
     const auto content = environment.local().read_file(path);
     const bool is_taken = content || content.error().code != Errno::NotFound;

@@ -46,20 +46,18 @@ int refuse_unknown_storages(const Arguments& arguments, const Error& error) {
 
 }  // namespace
 
-int run_cluster_leave(const Arguments& arguments, Environment& environment) {
-    const auto alone = environment.lock_host();
-    if (!alone) return refuse(arguments, alone.error().detail, kFailed);
+Result<int> run_cluster_leave(const Arguments& arguments, Environment& environment) {
+    const auto alone = CFSGATE_TRY(environment.lock_host());
     const ClusterState state = inspect_cluster(environment);
     JoinContact peer;
     peer.host = other_member(arguments, state);
     const std::string contact_file = arguments.state + "/cluster-leave-contact";
     if (peer.host.empty() && state.local.is_leaving)
         peer.host = environment.local().read_file(contact_file).value_or("");
-    const auto endpoint = environment.connect(SshAddress{peer.host});
-    if (!endpoint) return refuse(arguments, endpoint.error().detail, kFailed);
+    const auto endpoint = CFSGATE_TRY(environment.connect(SshAddress{peer.host}));
     if (peer.host.empty()) {
         peer.error = "the node list has no other member";
-    } else if (auto info = (*endpoint)->info()) {
+    } else if (auto info = endpoint->info()) {
         peer.info = std::move(*info);
     } else {
         peer.error = info.error().detail;
@@ -69,12 +67,11 @@ int run_cluster_leave(const Arguments& arguments, Environment& environment) {
         return refuse_unknown_storages(arguments, storages.error());
     Plan plan = plan_leave(state, peer, storages.value_or(""));
     remember_contact(contact_file, peer.host, plan);
-    return run_host_change(arguments, environment, state, std::move(plan), endpoint->get());
+    return run_host_change(arguments, environment, state, std::move(plan), endpoint.get());
 }
 
-int run_cluster_clean(const Arguments& arguments, Environment& environment) {
-    const auto alone = environment.lock_host();
-    if (!alone) return refuse(arguments, alone.error().detail, kFailed);
+Result<int> run_cluster_clean(const Arguments& arguments, Environment& environment) {
+    const auto alone = CFSGATE_TRY(environment.lock_host());
     const ClusterState state = inspect_cluster(environment);
     const auto storages = environment.local().tree().read("storage.cfg");
     if (!storages && state.has_daemon())

@@ -57,7 +57,7 @@ int change_link(
 
 }  // namespace
 
-int run_link_add(const Arguments& arguments, Environment& environment) {
+Result<int> run_link_add(const Arguments& arguments, Environment& environment) {
     const unsigned priority = arguments.number(kLinkPriority);
     return change_link(
         arguments, environment,
@@ -66,18 +66,18 @@ int run_link_add(const Arguments& arguments, Environment& environment) {
         });
 }
 
-int run_link_remove(const Arguments& arguments, Environment& environment) {
+Result<int> run_link_remove(const Arguments& arguments, Environment& environment) {
     return change_link(arguments, environment,
                        [](const ClusterState& state, unsigned number, const NodeAddresses&) {
                            return plan_link_remove(state, number);
                        });
 }
 
-int run_link_address(const Arguments& arguments, Environment& environment) {
+Result<int> run_link_address(const Arguments& arguments, Environment& environment) {
     return change_link(arguments, environment, plan_link_address);
 }
 
-int run_link_priority(const Arguments& arguments, Environment& environment) {
+Result<int> run_link_priority(const Arguments& arguments, Environment& environment) {
     const auto number = parse_number<unsigned>(arguments.operands[0]);
     const auto priority = parse_number<unsigned>(arguments.operands[1]);
     if (!number || !priority || *priority > 255) {

@@ -19,19 +19,17 @@ namespace cfsgate::clients {
 
 namespace {
 
-int run_guests_next_id(const Arguments& arguments) {
+Result<int> run_guests_next_id(const Arguments& arguments, Environment& environment) {
     const auto answer = ask(arguments.control, requests::Get{".vmlist"});
     if (!answer.response) return report(answer.error);
     const std::string text = decode_base64(answer.decoded().data).value_or("");
     if (!nlohmann::json::parse(text, nullptr, false).is_object())
         return refuse(arguments, "cannot parse .vmlist from the daemon", kFailed);
-    const auto datacenter = TreeFiles(arguments.control).read("datacenter.cfg");
-    if (!datacenter) return refuse(arguments, datacenter.error().detail, kFailed);
+    const auto datacenter = CFSGATE_TRY(environment.local().tree().read("datacenter.cfg"));
     const std::set<std::uint64_t> taken = vmids_in_vmlist(text);
-    const pve::VmidRange range = pve::vmid_range(*datacenter);
-    const auto used = TreeFiles(arguments.control).read(kUsedGuestIdsFile);
-    if (!used) return refuse(arguments, used.error().detail, kFailed);
-    const auto id = pve::next_free_vmid(taken, range, pve::UsedGuestIds(*used));
+    const pve::VmidRange range = pve::vmid_range(datacenter);
+    const auto used = CFSGATE_TRY(environment.local().tree().read(kUsedGuestIdsFile));
+    const auto id = pve::next_free_vmid(taken, range, pve::UsedGuestIds(used));
     if (!id) {
         return refuse(arguments,
                       "no VMID from " + std::to_string(range.lower) + " to " +
@@ -53,7 +51,7 @@ const DeclaredCommand kGuestsNextIdCommand({
     .name = "guests next-id",
     .summary = "Print the lowest unused VMID",
     .description = "Respects the setting next-id in datacenter.cfg. The VMID is not reserved.",
-    .run = run_guests_next_id,
+    .run = on_this_host<run_guests_next_id>,
     .listed = {Section::Guests, 2},
     .use = {Reach::Daemon, InShadow::Refused},
 });

@@ -103,7 +103,7 @@ int run_pvecm_target(const PvecmCall& call, const Command& target, const Argumen
         const Status copied = copy_ssh_key(load_member_ssh(arguments), call.operands[0]);
         if (!copied) return pvecm_error(printable(copied.error().detail) + "\n");
     }
-    return target.run(arguments) == kOk ? kOk : kPvecmFailed;
+    return run_command(target, arguments) == kOk ? kOk : kPvecmFailed;
 }
 
 }  // namespace
@@ -130,7 +130,8 @@ int run_pvecm(const std::vector<std::string>& words) {
         return arguments.json ? report(*refusal) : pvecm_error(printable(refusal->text) + "\n");
     }
     // Proxmox VE has no --json, so a caller that passes it expects cfsgate's exit codes.
-    return arguments.json ? target.run(arguments) : run_pvecm_target(*call, target, arguments);
+    return arguments.json ? run_command(target, arguments)
+                          : run_pvecm_target(*call, target, arguments);
 }
 
 }  // namespace cfsgate::clients

@@ -13,7 +13,7 @@
 
 namespace cfsgate::clients {
 
-int run_qdevice_setup(const Arguments& arguments, Environment& environment) {
+Result<int> run_qdevice_setup(const Arguments& arguments, Environment& environment) {
     const auto operand =
         read_token(arguments.operands[0], "QDevice token",
                    [](std::string_view text) { return read_witness(text).has_value(); });
@@ -38,7 +38,7 @@ int run_qdevice_setup(const Arguments& arguments, Environment& environment) {
     });
 }
 
-int run_qdevice_remove(const Arguments& arguments, Environment& environment) {
+Result<int> run_qdevice_remove(const Arguments& arguments, Environment& environment) {
     return run_change(arguments, environment, plan_qdevice_remove);
 }
 

@@ -91,7 +91,7 @@ void print_reports(const ConfSection& device, const std::vector<DeviceReport>& r
 
 }  // namespace
 
-int run_qdevice_status(const Arguments& arguments, Environment& environment) {
+Result<int> run_qdevice_status(const Arguments& arguments, Environment& environment) {
     ClusterState state = inspect_cluster(environment);
     if (!state.has_daemon()) return refuse(arguments, "the daemon does not respond", kNotReachable);
     const auto configuration = parse_corosync_conf(state.configuration.value_or(""));

@@ -8,11 +8,10 @@
 
 namespace cfsgate::clients {
 
-int run_cluster_rekey(const Arguments& arguments, Environment& environment) {
-    const auto key = environment.local().random_bytes(kAuthkeyBytes);
-    if (!key) return refuse(arguments, key.error().detail, kFailed);
+Result<int> run_cluster_rekey(const Arguments& arguments, Environment& environment) {
+    const auto key = CFSGATE_TRY(environment.local().random_bytes(kAuthkeyBytes));
     return run_change(arguments, environment,
-                      [&](const ClusterState& state) { return plan_rekey(state, *key); });
+                      [&](const ClusterState& state) { return plan_rekey(state, key); });
 }
 
 const DeclaredCommand kClusterRekeyCommand({

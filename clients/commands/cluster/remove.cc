@@ -32,14 +32,13 @@ Result<Traces> look_for(const TreeFiles& tree, const std::vector<std::string>& n
 
 }  // namespace
 
-int run_cluster_remove(const Arguments& arguments, Environment& environment) {
+Result<int> run_cluster_remove(const Arguments& arguments, Environment& environment) {
     const std::vector<std::string>& nodes = arguments.operands;
     for (const std::string& node : nodes) {
         if (!is_name(node)) return refuse(arguments, node + " is not a valid node name");
     }
-    const auto random = environment.local().random_bytes(kAuthkeyBytes);
-    if (!random) return refuse(arguments, random.error().detail, kFailed);
-    const auto key = arguments.has(kKeepKeys) ? std::nullopt : std::optional(*random);
+    const auto random = CFSGATE_TRY(environment.local().random_bytes(kAuthkeyBytes));
+    const auto key = arguments.has(kKeepKeys) ? std::nullopt : std::optional(random);
     return run_change(arguments, environment, [&](ClusterState& state) {
         const auto traces = look_for(environment.local().tree(), nodes, state.local.name);
         if (!traces) return failure_to_read(state, traces.error());

@@ -132,7 +132,7 @@ Status find_old_name(const TreeFiles& tree, const std::string& directory, const 
 
 }  // namespace
 
-int run_cluster_rename_node(const Arguments& arguments, Environment& environment) {
+Result<int> run_cluster_rename_node(const Arguments& arguments, Environment& environment) {
     const std::string& from = arguments.operands[0];
     const std::string& to = arguments.operands[1];
     for (const std::string& name : {from, to}) {

@@ -53,7 +53,7 @@ std::vector<SavedConfiguration>::iterator first_accepted(LocalNode& local,
 
 }  // namespace
 
-int run_doctor_fix(const Arguments& arguments, Environment& environment) {
+Result<int> run_doctor_fix(const Arguments& arguments, Environment& environment) {
     LocalNode& local = environment.local();
     ClusterState state = inspect_cluster(environment);
     std::vector<SavedConfiguration> saved{

@@ -9,7 +9,7 @@
 
 namespace cfsgate::clients {
 
-int run_cluster_rotate_ca(const Arguments& arguments, Environment& environment) {
+Result<int> run_cluster_rotate_ca(const Arguments& arguments, Environment& environment) {
     return run_change(arguments, environment, [&](const ClusterState& state) {
         return plan_rotate_ca(state, names_of(environment, state));
     });

@@ -145,8 +145,13 @@ int run_change(const Arguments& arguments, Environment& environment, const Plann
                       lock ? &log : nullptr, check);
 }
 
+int run_in(Environment& environment, ClusterCommand command, const Arguments& arguments) {
+    const Result<int> code = command(arguments, environment);
+    return code ? *code : refuse(arguments, code.error().detail, kFailed);
+}
+
 int run_on_this_host(ClusterCommand command, const Arguments& arguments) {
-    return command(arguments, *make_system_environment(arguments));
+    return run_in(*make_system_environment(arguments), command, arguments);
 }
 
 int refuse(const Arguments& arguments, const std::string& why, ExitCode code) {

@@ -35,9 +35,11 @@ int run_change(const Arguments& arguments, Environment& environment, const Plann
 /// Prints an error.
 int refuse(const Arguments& arguments, const std::string& why, ExitCode code = kUsage);
 
-using ClusterCommand = int (*)(const Arguments&, Environment&);
+using ClusterCommand = Result<int> (*)(const Arguments&, Environment&);
+/// An Error of the command goes to refuse(), and gives kFailed.
+int run_in(Environment& environment, ClusterCommand command, const Arguments& arguments);
 int run_on_this_host(ClusterCommand command, const Arguments& arguments);
-/// Adapts a function of cluster_commands.h to Command::run.
+/// Adapts a ClusterCommand to Command::run.
 template <ClusterCommand Function>
 int on_this_host(const Arguments& arguments) {
     return run_on_this_host(Function, arguments);

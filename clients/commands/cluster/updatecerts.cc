@@ -36,7 +36,7 @@ Result<NodeSshFiles> read_node_ssh_files(LocalNode& local, const std::string& no
 
 }  // namespace
 
-int run_cluster_updatecerts(const Arguments& arguments, Environment& environment) {
+Result<int> run_cluster_updatecerts(const Arguments& arguments, Environment& environment) {
     ClusterState state = inspect_cluster(environment);
     if (!state.has_daemon()) return refuse(arguments, "the daemon does not respond", kNotReachable);
     if (state.member && !state.in_sync) {
@@ -47,26 +47,19 @@ int run_cluster_updatecerts(const Arguments& arguments, Environment& environment
     const NodeNames names = names_of(environment, state);
     // Two nodes at once would sign with the same number, or each make an authority.
     std::unique_ptr<HeldLock> lock;
-    if (!arguments.has(kDryRun)) {
-        auto taken = environment.lock_cluster("certificates");
-        if (!taken) return refuse(arguments, taken.error().detail, kFailed);
-        lock = std::move(*taken);
-    }
-    const auto there = TreeKeyFiles(environment.local().tree()).look(state.local.name);
-    if (!there) return refuse(arguments, there.error().detail, kFailed);
-    auto plan = plan_updatecerts(*there, names, state.now, arguments.has(kNewCertificate));
-    if (!plan) return refuse(arguments, plan.error().detail, kFailed);
-    const auto ssh = read_node_ssh_files(environment.local(), state.local.name);
-    if (!ssh) return refuse(arguments, ssh.error().detail, kFailed);
-    add_node_setup(state, *ssh, *plan);
+    if (!arguments.has(kDryRun)) lock = CFSGATE_TRY(environment.lock_cluster("certificates"));
+    const auto there = CFSGATE_TRY(TreeKeyFiles(environment.local().tree()).look(state.local.name));
+    auto plan =
+        CFSGATE_TRY(plan_updatecerts(there, names, state.now, arguments.has(kNewCertificate)));
+    const auto ssh = CFSGATE_TRY(read_node_ssh_files(environment.local(), state.local.name));
+    add_node_setup(state, ssh, plan);
     if (arguments.has(kRevokeFormerKeys)) {
-        const auto records =
-            read_ssh_key_records(environment.local().tree(), state, {state.local.name});
-        if (!records) return refuse(arguments, records.error().detail, kFailed);
+        const auto records = CFSGATE_TRY(
+            read_ssh_key_records(environment.local().tree(), state, {state.local.name}));
         inspect_hosts(environment, state.others_online(), state);
-        add_former_ssh_revocation(state, *records, *plan);
+        add_former_ssh_revocation(state, records, plan);
     }
-    return run_plan(arguments, environment, state, *plan);
+    return run_plan(arguments, environment, state, plan);
 }
 
 const DeclaredCommand kClusterUpdateCertsCommand({

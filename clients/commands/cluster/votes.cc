@@ -28,7 +28,7 @@ bool await_node(Environment& environment, const std::string& node) {
 
 }  // namespace
 
-int run_cluster_votes(const Arguments& arguments, Environment& environment) {
+Result<int> run_cluster_votes(const Arguments& arguments, Environment& environment) {
     const auto votes = parse_number<std::uint8_t>(arguments.operands[1]);
     if (!votes) {
         return refuse(arguments, "invalid number of votes '" + arguments.operands[1] +
