@@ -20,12 +20,9 @@ Result<int> run_acknowledge(const Arguments& arguments) {
     }
     for (const std::string& id : ids) CFSGATE_TRY(store::acknowledge_notice(directory, id));
 
-    if (arguments.json) {
-        print_json({{"ok", true}, {"acknowledged", ids}});
-    } else {
-        print_line(ids.empty() ? "no notices to acknowledge" : "acknowledged " + joined(ids));
-    }
-    return kOk;
+    return report_success(
+        arguments, {{"ok", true}, {"acknowledged", ids}},
+        {ids.empty() ? "no notices to acknowledge" : "acknowledged " + joined(ids)});
 }
 
 }  // namespace

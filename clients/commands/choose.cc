@@ -2,8 +2,8 @@
 #include <string>
 
 #include "clients/commands/command_table.h"
+#include "clients/instance/control_client.h"
 #include "clients/instance/offline_store.h"
-#include "clients/terminal/output.h"
 #include "store/config_db/known_config_db.h"
 #include "store/config_db/startup_choice.h"
 #include "store/files/exchange.h"
@@ -69,12 +69,8 @@ Result<int> run_choose(const Arguments& arguments) {
     const auto effect =
         CFSGATE_TRY(is_about_leftovers ? choose_among_leftovers(arguments.state, keep)
                                        : record_startup_choice(arguments.state, choice));
-    if (arguments.json) {
-        print_json({{"ok", true}, {"choice", word}});
-    } else {
-        print_line(arguments.state + ": " + effect);
-    }
-    return kOk;
+    return report_success(arguments, {{"ok", true}, {"choice", word}},
+                          {arguments.state + ": " + effect});
 }
 
 }  // namespace

@@ -72,12 +72,9 @@ Preview preview_merge(const responses::Merged& merge, bool discards) {
 int rejoin_cluster(const Arguments& arguments) {
     const Answer answer = ask(arguments.control, requests::Merge{.rejoin = true});
     if (!answer.response) return report(answer.error);
-    if (arguments.json) {
-        print_json(*answer.response);
-    } else {
-        print_line("This node is adopting the cluster's state. Then run: cfsgate merge --dry-run");
-    }
-    return kOk;
+    return report_success(
+        arguments, *answer.response,
+        {"This node is adopting the cluster's state. Then run: cfsgate merge --dry-run"});
 }
 
 int run_merge(const Arguments& arguments) {

@@ -12,6 +12,7 @@
 #include <string_view>
 
 #include "clients/terminal/output.h"
+#include "clients/terminal/table.h"
 #include "store/base/base64.h"
 #include "store/base/json_bytes.h"
 
@@ -141,6 +142,16 @@ int report(const AskError& error) {
 int report(const Arguments& arguments, const Answer& answer) {
     if (!answer.response) return report(answer.error);
     if (arguments.json) print_json(*answer.response);
+    return kOk;
+}
+
+int report_success(const Arguments& arguments, const json& document,
+                   const std::vector<std::string>& lines) {
+    if (arguments.json) {
+        print_json(document);
+    } else {
+        print_lines(lines);
+    }
     return kOk;
 }
 

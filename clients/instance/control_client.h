@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "clients/cli/arguments.h"
 #include "clients/terminal/exit_code.h"
@@ -73,6 +74,9 @@ AnswerTo<Request> ask(const std::string& control, const Request& request,
 int report(const AskError& error);
 /// Prints the error, or with --json the response. Returns the exit code.
 int report(const Arguments& arguments, const Answer& answer);
+/// Prints `document` with --json, and otherwise `lines`. Returns kOk.
+int report_success(const Arguments& arguments, const nlohmann::json& document,
+                   const std::vector<std::string>& lines);
 /// After the last output: fails if any of it was lost.
 int finish_output();
 /// Prints the base64 `data` of a response about `path`. Returns the exit code.

@@ -5,6 +5,7 @@
 #include "clients/cluster/node/invitation_files.h"
 #include "clients/commands/cluster/run.h"
 #include "clients/commands/command_table.h"
+#include "clients/instance/control_client.h"
 #include "clients/terminal/output.h"
 #include "clients/terminal/table.h"
 
@@ -17,21 +18,15 @@ Result<int> run_cluster_invitations(const Arguments& arguments, Environment& env
     // Without quorum they stay, and can be read all the same.
     [[maybe_unused]] const Status removed = remove_old_invitations(tree, now);
     const auto records = CFSGATE_TRY(list_invitations(tree, now));
-    if (arguments.json) {
-        nlohmann::json list = nlohmann::json::array();
-        for (const InvitationRecord& record : records) {
-            list.push_back(
-                {{"node", record.node}, {"until", record.until}, {"made_on", record.made_on}});
-        }
-        print_json({{"ok", true}, {"invitations", std::move(list)}});
-        return kOk;
-    }
+    nlohmann::json list = nlohmann::json::array();
     std::vector<TableRow> rows{{"NODE", "EXPIRES", "CREATED ON"}};
     for (const InvitationRecord& record : records) {
+        list.push_back(
+            {{"node", record.node}, {"until", record.until}, {"made_on", record.made_on}});
         rows.push_back({record.node, time_text(record.until), record.made_on});
     }
-    print_lines(table_lines(std::move(rows)));
-    return kOk;
+    return report_success(arguments, {{"ok", true}, {"invitations", std::move(list)}},
+                          table_lines(std::move(rows)));
 }
 
 }  // namespace

@@ -87,12 +87,7 @@ Status await_answer(const Invitation& invitation) {
 Result<int> revoke(const Arguments& arguments, const TreeFiles& tree) {
     const std::string& node = arguments.operands[0];
     CFSGATE_TRY(tree.remove_file(path_of_invitation(node)));
-    if (arguments.json) {
-        print_json({{"ok", true}});
-    } else {
-        print_line("Revoked any join token for " + node + ".");
-    }
-    return kOk;
+    return report_success(arguments, {{"ok", true}}, {"Revoked any join token for " + node + "."});
 }
 
 int print_invitation(const Arguments& arguments, const Invitation& invitation) {

@@ -7,6 +7,7 @@
 #include "clients/cluster/plans/checks.h"
 #include "clients/commands/cluster/run.h"
 #include "clients/commands/command_table.h"
+#include "clients/instance/control_client.h"
 #include "clients/terminal/output.h"
 
 namespace cfsgate::clients {
@@ -41,12 +42,8 @@ Result<int> run_cluster_join_info(const Arguments& arguments, Environment& envir
     const auto text = CFSGATE_TRY(
         make_join_text(*state.configuration, state.local.name,
                        state.local.addresses.empty() ? "" : state.local.addresses[0], fingerprint));
-    if (arguments.json) {
-        print_json({{"ok", true}, {"information", text}, {"fingerprint", fingerprint}});
-    } else {
-        print_line(text);
-    }
-    return kOk;
+    return report_success(
+        arguments, {{"ok", true}, {"information", text}, {"fingerprint", fingerprint}}, {text});
 }
 
 }  // namespace

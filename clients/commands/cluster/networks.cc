@@ -2,8 +2,8 @@
 // The addresses among which --link0 to --link7 choose.
 #include "clients/commands/command_table.h"
 #include "clients/host/host_names.h"
+#include "clients/instance/control_client.h"
 #include "clients/terminal/exit_code.h"
-#include "clients/terminal/output.h"
 #include "clients/terminal/table.h"
 
 namespace cfsgate::clients {
@@ -25,12 +25,8 @@ int run_cluster_networks(const Arguments& arguments) {
         rows.push_back({one.interface, one.address});
         networks.push_back({{"interface", one.interface}, {"address", one.address}});
     }
-    if (arguments.json) {
-        print_json({{"ok", true}, {"networks", std::move(networks)}});
-    } else {
-        print_lines(table_lines(std::move(rows)));
-    }
-    return kOk;
+    return report_success(arguments, {{"ok", true}, {"networks", std::move(networks)}},
+                          table_lines(std::move(rows)));
 }
 
 }  // namespace

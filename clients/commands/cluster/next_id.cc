@@ -9,7 +9,6 @@
 #include "clients/commands/cluster/run.h"
 #include "clients/commands/command_table.h"
 #include "clients/instance/control_client.h"
-#include "clients/terminal/output.h"
 #include "store/base/base64.h"
 #include "store/base/json.h"
 #include "store/model/path_rules.h"
@@ -37,12 +36,7 @@ Result<int> run_guests_next_id(const Arguments& arguments, Environment& environm
                           " is free; widen the next-id range in datacenter.cfg",
                       kFailed);
     }
-    if (arguments.json) {
-        print_json({{"ok", true}, {"id", *id}});
-    } else {
-        print_line(std::to_string(*id));
-    }
-    return kOk;
+    return report_success(arguments, {{"ok", true}, {"id", *id}}, {std::to_string(*id)});
 }
 
 }  // namespace
