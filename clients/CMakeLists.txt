@@ -124,7 +124,6 @@ add_library(cfsgate_cluster_manager STATIC
   cluster/node/token_join_endpoint.cc
   cluster/node/tree_actions.cc
   cluster/node/tree_files.cc
-  cluster/node/tree_key_files.cc
   cluster/node/web_texts.cc)
 target_link_libraries(cfsgate_cluster_manager PUBLIC cfsgate_cluster_plans)
 

@@ -1,20 +1,70 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "clients/cluster/node/tree_actions.h"
 
+#include <algorithm>
+#include <array>
+#include <cstdio>
+#include <ctime>
 #include <utility>
 
 #include "clients/cluster/formats/ssh_keys.h"
 #include "clients/cluster/model/root_ssh.h"
 #include "clients/cluster/node/guest_files.h"
 #include "clients/cluster/node/lock.h"
+#include "store/base/files.h"
+#include "store/base/numbers.h"
 #include "store/model/path_rules.h"
 #include "store/pve/guest_import.h"
 #include "store/pve/references.h"
 
 namespace cfsgate::clients {
 
+namespace {
+
+/// Random, in the form of a UUID of version 4.
+Result<std::string> random_uuid() {
+    constexpr std::size_t kUuidLetters = 36;
+    return read_small_file("/proc/sys/kernel/random/uuid", kUuidLetters);
+}
+
+/// As OpenSSL writes its serial files: whole bytes in capital hex digits, and an end of line.
+std::string serial_text(std::uint64_t serial) {
+    std::array<char, 17> digits{};
+    const int length = std::snprintf(digits.data(), digits.size(), "%llX",
+                                     static_cast<unsigned long long>(serial));
+    return std::string(length % 2 == 0 ? "" : "0") + digits.data() + "\n";
+}
+
+Result<Authority> read_authority(const TreeFiles& tree) {
+    Authority authority;
+    authority.key = CFSGATE_TRY(tree.read(tree_keys::kAuthorityKey));
+    authority.certificate = CFSGATE_TRY(tree.read(tree_keys::kAuthority));
+    return authority;
+}
+
+}  // namespace
+
+Result<TreeKeys> read_tree_keys(const TreeFiles& tree, const std::string& node) {
+    TreeKeys keys;
+    const std::string own = "nodes/" + node;
+    for (const std::string& path : {std::string("priv"), std::string("nodes"), own, own + "/lxc",
+                                    own + "/qemu-server", own + "/openvz", own + "/priv"}) {
+        const auto there = tree.list(path);
+        if (there) continue;
+        if (there.error().code != Errno::NotFound) return tl::unexpected(there.error());
+        keys.missing_directories.push_back(path);
+    }
+    keys.login_key = CFSGATE_TRY(tree.read(tree_keys::kLoginKey));
+    keys.login_public = CFSGATE_TRY(tree.read(tree_keys::kLoginPublic));
+    keys.web_secret = CFSGATE_TRY(tree.read(tree_keys::kWebSecret));
+    keys.authority = CFSGATE_TRY(read_authority(tree));
+    keys.node_key = CFSGATE_TRY(tree.read(tree_keys::node_key(node)));
+    keys.node_certificate = CFSGATE_TRY(tree.read(tree_keys::node_certificate(node)));
+    return keys;
+}
+
 TreeActions::TreeActions(TreeFiles tree, TakeLock take_lock)
-    : tree_(std::move(tree)), keys_(tree_), take_lock_(std::move(take_lock)) {}
+    : tree_(std::move(tree)), take_lock_(std::move(take_lock)) {}
 
 Status TreeActions::operator()(const StoreConfiguration& store) const {
     return tree_.locked().write("corosync.conf", store.text);
@@ -32,10 +82,10 @@ Status TreeActions::operator()(const RotateTicketKey&) const {
     constexpr int kTicketKeyBits = 2048;
     // pvestatd rotates the key daily under this lock, and would save the old public key again.
     const auto lock = CFSGATE_TRY(take_lock_("authkey"));
-    const TreeKeyFiles keys(tree_.locked());
-    CFSGATE_TRY(tree_.locked().remove_file(tree_keys::kPreviousLoginPublic));
-    CFSGATE_TRY(keys.make_key(tree_keys::kLoginKey, kTicketKeyBits));
-    return keys.publish(tree_keys::kLoginKey, tree_keys::kLoginPublic);
+    const TreeActions locked(tree_.locked(), take_lock_);
+    CFSGATE_TRY(locked(RemoveTreeFile{tree_keys::kPreviousLoginPublic}));
+    CFSGATE_TRY(locked(MakeTreeKey{.path = tree_keys::kLoginKey, .bits = kTicketKeyBits}));
+    return locked(PublishTreeKey{.key = tree_keys::kLoginKey, .to = tree_keys::kLoginPublic});
 }
 
 Status TreeActions::operator()(const MakeTreeDirectory& make) const {
@@ -108,15 +158,38 @@ Status TreeActions::operator()(const RevokeSharedSshKey& revoke) const {
 }
 
 Status TreeActions::operator()(const MakeTreeKey& make) const {
-    return keys_.make_key(make.path, make.bits);
+    return tree_.write(make.path, CFSGATE_TRY(make_rsa_key(make.bits)));
 }
 
 Status TreeActions::operator()(const PublishTreeKey& publish) const {
-    return keys_.publish(publish.key, publish.to);
+    const std::string key = CFSGATE_TRY(tree_.read(publish.key));
+    return tree_.write(publish.to, CFSGATE_TRY(public_key_of(key)));
 }
 
-Status TreeActions::operator()(const SignAuthority&) const { return keys_.sign_authority(); }
-Status TreeActions::operator()(const SignNode& sign) const { return keys_.sign_node(sign.names); }
+Status TreeActions::operator()(const SignAuthority&) const {
+    const Authority old = CFSGATE_TRY(read_authority(tree_));
+    const Moment now = std::time(nullptr);
+    if (!old.certificate.empty()) {
+        // A certificate of another key is of no use. The authority gets a new subject then.
+        if (auto renewed = renew_authority(old, now))
+            return tree_.write(tree_keys::kAuthority, *renewed);
+    }
+    return tree_.write(tree_keys::kAuthority,
+                       CFSGATE_TRY(make_authority(old.key, CFSGATE_TRY(random_uuid()), now)));
+}
+
+Status TreeActions::operator()(const SignNode& sign) const {
+    std::string last = CFSGATE_TRY(tree_.read(tree_keys::kSerial));
+    last.erase(std::min(last.find('\n'), last.size()));
+    const std::uint64_t serial = parse_number(last, 16).value_or(0) + 1;
+    // Before the certificate: a number that is lost does no harm, one that is used twice does.
+    CFSGATE_TRY(tree_.write(tree_keys::kSerial, serial_text(serial)));
+    const Authority authority = CFSGATE_TRY(read_authority(tree_));
+    const std::string key = CFSGATE_TRY(tree_.read(tree_keys::node_key(sign.names.name)));
+    return tree_.write(
+        tree_keys::node_certificate(sign.names.name),
+        CFSGATE_TRY(make_node_certificate(authority, key, sign.names, serial, std::time(nullptr))));
+}
 
 Result<std::unique_ptr<HeldLock>> TreeActions::lock_for(const std::string& path) const {
     const PathLock lock = lock_of(path);

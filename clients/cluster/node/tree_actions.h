@@ -7,12 +7,16 @@
 #include <string>
 
 #include "clients/cluster/model/operations.h"
+#include "clients/cluster/model/tree_keys.h"
 #include "clients/cluster/node/lock.h"
 #include "clients/cluster/node/tree_files.h"
-#include "clients/cluster/node/tree_key_files.h"
 #include "store/base/result.h"
 
 namespace cfsgate::clients {
+
+/// Errors: those of the daemon. A key that cannot be read now is never taken for one that is
+/// missing, since a new one would take its place.
+Result<TreeKeys> read_tree_keys(const TreeFiles& tree, const std::string& node);
 
 /// Errors: those of the daemon.
 class TreeActions {
@@ -47,7 +51,6 @@ private:
     Status change_file(const std::string& path, const TreeFiles::Edit& change) const;
 
     TreeFiles tree_;
-    TreeKeyFiles keys_;
     TakeLock take_lock_;
 };
 

@@ -8,7 +8,7 @@
 
 #include "clients/cluster/formats/lists.h"
 #include "clients/cluster/node/guest_files.h"
-#include "clients/cluster/node/tree_key_files.h"
+#include "clients/cluster/node/tree_actions.h"
 #include "clients/cluster/plans/reference_checks.h"
 #include "clients/commands/cluster/cluster_commands.h"
 #include "clients/commands/cluster/options.h"
@@ -87,7 +87,7 @@ Result<Renaming> look_at_names(Environment& environment, const ClusterState& sta
     found.conflicts = CFSGATE_TRY(conflicting_files(tree, found));
     ClusterState renamed = state;
     renamed.local.name = to;
-    const auto keys = CFSGATE_TRY(TreeKeyFiles(tree).look(to));
+    const auto keys = CFSGATE_TRY(read_tree_keys(tree, to));
     const auto lacking = plan_updatecerts(keys, names_of(environment, renamed), state.now, false);
     found.has_certificate = lacking && lacking->steps.empty() && lacking->shortfall.empty();
     return found;

@@ -6,7 +6,7 @@
 
 #include "clients/cluster/executor/inspection.h"
 #include "clients/cluster/node/ssh_access.h"
-#include "clients/cluster/node/tree_key_files.h"
+#include "clients/cluster/node/tree_actions.h"
 #include "clients/cluster/plans/node_setup.h"
 #include "clients/commands/cluster/cluster_commands.h"
 #include "clients/commands/cluster/options.h"
@@ -48,7 +48,7 @@ Result<int> run_cluster_updatecerts(const Arguments& arguments, Environment& env
     // Two nodes at once would sign with the same number, or each make an authority.
     std::unique_ptr<HeldLock> lock;
     if (!arguments.has(kDryRun)) lock = CFSGATE_TRY(environment.lock_cluster("certificates"));
-    const auto there = CFSGATE_TRY(TreeKeyFiles(environment.local().tree()).look(state.local.name));
+    const auto there = CFSGATE_TRY(read_tree_keys(environment.local().tree(), state.local.name));
     auto plan =
         CFSGATE_TRY(plan_updatecerts(there, names, state.now, arguments.has(kNewCertificate)));
     const auto ssh = CFSGATE_TRY(read_node_ssh_files(environment.local(), state.local.name));
