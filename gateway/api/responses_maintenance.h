@@ -129,28 +129,6 @@ struct Metrics {
     CFSGATE_FIELDS(text);
 };
 
-struct NfsClient {
-    std::string address;
-    std::uint16_t port = 0;
-    std::optional<std::uint32_t> owner;  ///< empty for another host
-    std::string speaks_for;
-    std::int64_t since = 0;
-    std::uint64_t requests = 0;
-    std::uint64_t errors = 0;
-    std::string last_error;
-    std::uint64_t bytes_in = 0;
-    std::uint64_t bytes_out = 0;
-
-    CFSGATE_FIELDS(address, port, owner, speaks_for, since, requests, errors, last_error, bytes_in,
-                   bytes_out);
-};
-
-struct NfsClients {
-    std::vector<NfsClient> clients;
-
-    CFSGATE_FIELDS(clients);
-};
-
 // --- The cluster ---
 
 struct QuorumForced {

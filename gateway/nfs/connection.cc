@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "gateway/nfs/connection.h"
 
+#include <ctime>
+
 #include "store/base/bytes.h"
 
 namespace cfsgate::gateway::nfs {
@@ -41,23 +43,22 @@ std::string Connection::describe() const {
     return text;
 }
 
-ClientStatus Connection::status(SteadyTime now) const {
-    ClientStatus status;
-    status.address = address;
+responses::NfsClient Connection::status(SteadyTime now) const {
+    const auto age = std::chrono::duration_cast<std::chrono::seconds>(now - since);
+    responses::NfsClient status{.address = address.ip.to_string(),
+                                .port = address.port,
+                                .owner = {},
+                                .speaks_for = "remote",
+                                .since = std::time(nullptr) - age.count(),
+                                .requests = requests,
+                                .errors = errors,
+                                .last_error = last_error,
+                                .bytes_in = bytes_in,
+                                .bytes_out = bytes_out};
     if (const auto* local = std::get_if<LocalPeer>(&peer)) {
         status.owner = local->owner;
-        status.kind = local->owner == 0 && local->reserved_port ? ClientStatus::Kind::Everybody
-                                                                : ClientStatus::Kind::User;
-    } else {
-        status.kind = ClientStatus::Kind::Remote;
+        status.speaks_for = local->owner == 0 && local->reserved_port ? "any" : "user";
     }
-    status.connected_seconds =
-        std::chrono::duration_cast<std::chrono::seconds>(now - since).count();
-    status.requests = requests;
-    status.errors = errors;
-    status.last_error = last_error;
-    status.bytes_in = bytes_in;
-    status.bytes_out = bytes_out;
     return status;
 }
 

@@ -47,7 +47,7 @@ struct Connection final : Stream {
     /// Names this client among others in a request's key, over reconnects.
     std::string client_key() const;
     std::string describe() const override;
-    ClientStatus status(SteadyTime now) const;
+    responses::NfsClient status(SteadyTime now) const;
     /// The client for the lock manager, by the name that it gives itself.
     LockClient lock_client(std::string name) const;
 };

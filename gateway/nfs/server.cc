@@ -19,6 +19,6 @@ void Server::resume() { loop_->resume(); }
 void Server::stop() { loop_->stop(); }
 Listening Server::listening() const { return loop_->listening(); }
 const ServerCounters& Server::counters() const { return loop_->counters; }
-Result<std::vector<ClientStatus>> Server::clients() const { return loop_->clients(); }
+Result<std::vector<responses::NfsClient>> Server::clients() const { return loop_->clients(); }
 
 }  // namespace cfsgate::gateway::nfs

@@ -46,19 +46,6 @@ struct ServerOptions {
 
 using ServerCounters = responses::NfsServer;
 
-/// The connections, and counters about them.
-struct ClientStatus {
-    SocketAddress address;
-    enum class Kind : std::uint8_t { Everybody, User, Remote } kind = Kind::User;
-    uid_t owner = 0;  ///< not for Remote
-    std::int64_t connected_seconds = 0;
-    std::uint64_t requests = 0;
-    std::uint64_t errors = 0;
-    std::string last_error;
-    std::uint64_t bytes_in = 0;
-    std::uint64_t bytes_out = 0;
-};
-
 /// Serves from start() on. Threads: any.
 class Server {
 public:
@@ -79,7 +66,7 @@ public:
     std::vector<SocketAddress> addresses() const { return listening().addresses; }
     const ServerCounters& counters() const;
     /// Waits for the loop. Errors: TimedOut.
-    Result<std::vector<ClientStatus>> clients() const;
+    Result<std::vector<responses::NfsClient>> clients() const;
 
 private:
     class Loop;

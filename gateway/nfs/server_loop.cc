@@ -235,11 +235,11 @@ void Server::Loop::answer_late() {
     }
 }
 
-Result<std::vector<ClientStatus>> Server::Loop::clients() {
-    auto answer = std::make_shared<std::promise<std::vector<ClientStatus>>>();
+Result<std::vector<responses::NfsClient>> Server::Loop::clients() {
+    auto answer = std::make_shared<std::promise<std::vector<responses::NfsClient>>>();
     auto future = answer->get_future();
     mailbox_->post([this, answer] {
-        std::vector<ClientStatus> all;
+        std::vector<responses::NfsClient> all;
         for_each([&](Stream& stream) { all.push_back(connection(stream).status(now_)); });
         answer->set_value(std::move(all));
     });

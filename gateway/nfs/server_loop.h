@@ -25,7 +25,7 @@ public:
 
     using StreamLoop::listening;
     ServerCounters counters;
-    Result<std::vector<ClientStatus>> clients();
+    Result<std::vector<responses::NfsClient>> clients();
 
 private:
     struct CallName {

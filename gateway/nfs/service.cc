@@ -145,7 +145,7 @@ std::string NfsService::addresses() const {
     return text;
 }
 
-Result<std::vector<nfs::ClientStatus>> NfsService::clients() const {
+Result<std::vector<responses::NfsClient>> NfsService::clients() const {
     const nfs::Server* const server = this->server();
     if (server == nullptr) {
         return fail(Errno::NotSupported, "the NFS export is unavailable: " + why_off());

@@ -46,7 +46,7 @@ public:
     /// The reason why there is no server, for display.
     std::string why_off() const CFSGATE_EXCLUDES(mutex_);
     /// Errors: TimedOut; NotSupported where it is off.
-    Result<std::vector<nfs::ClientStatus>> clients() const;
+    Result<std::vector<responses::NfsClient>> clients() const;
     /// "127.0.0.1:2049 and [::1]:2049"; empty where it is off.
     std::string addresses() const;
 

@@ -393,8 +393,8 @@ TEST_F(ServerReadingTest, ClientsAreListed) {
     status_of(kLookup, where(handle("d/f"), "x"));
     const auto clients = take(server->clients());
     ASSERT_EQ(clients.size(), 1U);
-    EXPECT_EQ(clients[0].kind, ClientStatus::Kind::Everybody);
-    EXPECT_EQ(clients[0].address.port, client->port());
+    EXPECT_EQ(clients[0].speaks_for, "any");
+    EXPECT_EQ(clients[0].port, client->port());
     EXPECT_EQ(clients[0].requests, 2U);
     EXPECT_EQ(clients[0].errors, 1U);
     EXPECT_EQ(clients[0].last_error, "NOTDIR in LOOKUP");
