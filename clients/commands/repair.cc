@@ -17,14 +17,6 @@ namespace {
 
 using nlohmann::json;
 
-json findings_to_json(const std::vector<store::Finding>& findings) {
-    json list = json::array();
-    for (const store::Finding& finding : findings) {
-        list.push_back({{"where", finding.where}, {"what", finding.what}});
-    }
-    return list;
-}
-
 json to_json(const store::FinishedExchange& finished) {
     return {{"aside", finished.aside}, {"report", finished.report}};
 }
@@ -36,10 +28,10 @@ json to_json(const store::RepairReport& report, const std::vector<std::string>& 
     }
     return {{"ok", true},
             {"repaired", report.repaired},
-            {"damaged", findings_to_json(report.found.damage)},
-            {"changed", findings_to_json(report.found.mending.changed)},
+            {"damaged", responses::encode(report.found.damage)},
+            {"changed", responses::encode(report.found.mending.changed)},
             {"taken_out", std::move(taken)},
-            {"lost", findings_to_json(report.found.lost)},
+            {"lost", responses::encode(report.found.lost)},
             {"notes", report.found.loses_something() ? json(notes) : json::array()},
             {"source", report.found.source},
             {"version", report.version.value()},

@@ -10,6 +10,7 @@
 
 #include "gateway/api/responses_changes.h"
 #include "store/base/fields.h"
+#include "store/recovery/finding.h"
 
 namespace cfsgate::responses {
 
@@ -105,20 +106,13 @@ struct Purged {
 
 // --- Diagnostics ---
 
-struct Defect {
-    std::string where;
-    std::string what;
-
-    CFSGATE_FIELDS(where, what);
-};
-
 struct Checked {
     std::string scope;  ///< "tree", or "directory" if `cfsgate` has checked a stopped store
     std::uint64_t entries = 0;
     std::uint64_t bytes = 0;
     std::uint64_t version = 0;
     std::string checksum;
-    std::vector<Defect> findings = {};
+    std::vector<store::Finding> findings = {};
 
     CFSGATE_FIELDS(scope, entries, bytes, version, checksum, findings);
 };

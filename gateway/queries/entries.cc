@@ -98,11 +98,8 @@ responses::BackedUp describe_backup(const store::BackupHeader& header) {
 }
 
 responses::Checked describe_check(const store::CheckReport& report, const char* scope) {
-    responses::Checked checked{scope, report.entries, report.content_bytes, report.version,
-                               report.tree_checksum};
-    for (const store::Finding& finding : report.findings)
-        checked.findings.push_back({finding.where, finding.what});
-    return checked;
+    return {scope,          report.entries,       report.content_bytes,
+            report.version, report.tree_checksum, report.findings};
 }
 
 responses::Position describe_position(const store::HistoryPoint& point) {

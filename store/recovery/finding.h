@@ -4,11 +4,15 @@
 
 #include <string>
 
+#include "store/base/fields.h"
+
 namespace cfsgate::store {
 
 struct Finding {
     std::string where;  ///< a path, an inode, or a file of the state directory
     std::string what;
+
+    CFSGATE_FIELDS(where, what);
 };
 
 }  // namespace cfsgate::store

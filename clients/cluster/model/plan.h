@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "clients/cluster/model/action.h"
+#include "store/base/fields.h"
 
 namespace cfsgate::clients {
 
@@ -26,6 +27,8 @@ struct Problem {
     std::string name;  ///< for --allow; empty: it cannot be overridden
     std::string text;
     std::string cure;  ///< the next step
+
+    CFSGATE_FIELDS(name, text, cure);
 };
 
 /// Rules of the validator that a plan breaks deliberately.

@@ -32,12 +32,7 @@ json steps_of(const Plan& plan) {
 
 int print_problems(const Arguments& arguments, const std::vector<Problem>& problems) {
     if (arguments.json) {
-        json list = json::array();
-        for (const Problem& problem : problems) {
-            list.push_back(
-                {{"name", problem.name}, {"text", problem.text}, {"cure", problem.cure}});
-        }
-        print_json({{"ok", false}, {"problems", std::move(list)}});
+        print_json({{"ok", false}, {"problems", responses::encode(problems)}});
         return kFailed;
     }
     for (const Problem& problem : problems) {
