@@ -1,50 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <algorithm>
-#include <functional>
-#include <optional>
 #include <string_view>
 #include <vector>
 
 #include "gateway/control/command.h"
 #include "gateway/file_system/by_path.h"
 #include "gateway/queries/queries.h"
+#include "store/base/text.h"
 #include "store/model/path.h"
 
 namespace cfsgate::gateway::daemon {
 namespace {
 
 constexpr std::size_t kLineBytesMax = 300;
-
-char lower(char letter) {
-    return letter >= 'A' && letter <= 'Z' ? static_cast<char>(letter - 'A' + 'a') : letter;
-}
-
-/// Finds a text without regard to the case of ASCII letters.
-class TextFinder {
-public:
-    explicit TextFinder(std::string text)
-        : text_(std::move(text)), searcher_(text_.begin(), text_.end(), Hash(), Equal()) {}
-
-    /// The place where it begins; nothing if it is not there.
-    std::optional<std::size_t> find(std::string_view in) const {
-        const auto found = std::search(in.begin(), in.end(), searcher_);
-        if (found == in.end()) return {};
-        return static_cast<std::size_t>(found - in.begin());
-    }
-
-private:
-    struct Hash {
-        std::size_t operator()(char letter) const {
-            return static_cast<unsigned char>(lower(letter));
-        }
-    };
-    struct Equal {
-        bool operator()(char one, char other) const { return lower(one) == lower(other); }
-    };
-
-    const std::string text_;
-    const std::boyer_moore_horspool_searcher<std::string::const_iterator, Hash, Equal> searcher_;
-};
 
 /// The line around a place in a file, without what no text has.
 responses::MatchedLine line_at(std::string_view content, std::size_t at) {
@@ -64,20 +32,20 @@ Result<responses::Matches> respond(ControlContext& context, const requests::Sear
     const std::uint64_t most = std::min(request.count, requests::Search::kCountMax);
     const MutexLock lock(context.past_mutex);
     const store::PastState state = CFSGATE_TRY(query_source(context).state_at(request.at));
-    const TextFinder finder(request.text);
+    const std::string text = to_lower(request.text);
     std::vector<responses::Match> found;
     bool is_cut = false;
     const Status searched =
         state.tree->for_each([&](const Inode& inode, std::string_view content) -> Status {
             if (stop.stop_requested()) return fail(Errno::Interrupted, "the daemon is stopping");
-            const auto at = state.is_purged(inode) ? std::nullopt : finder.find(content);
-            if (!at && !finder.find(inode.name)) return {};
+            const auto at = state.is_purged(inode) ? text.npos : to_lower(content).find(text);
+            if (at == text.npos && to_lower(inode.name).find(text) == text.npos) return {};
             const std::string path = CFSGATE_TRY(state.tree->path_of(inode.number));
             if (path.empty() || is_private_path(path) || !is_within(path, below)) return {};
             is_cut = found.size() == most;
             if (is_cut) return fail(Errno::Interrupted);
             found.push_back({queries::describe_entry(inode), path});
-            if (at) found.back().line = line_at(content, *at);
+            if (at != text.npos) found.back().line = line_at(content, at);
             return {};
         });
     if (!searched && !is_cut) return tl::unexpected(searched.error());
