@@ -46,9 +46,7 @@ Result<Repository> Repository::lock(const std::string& directory) {
     CFSGATE_TRY(make_directory(directory, 0700));
     // git runs the hooks and the programs that a repository's configuration names.
     CFSGATE_TRY(check_only_root_writes(directory));
-    const auto names = CFSGATE_TRY(store::list_files(directory, ""));
-    const auto is_entry = [](const std::string& name) { return name != "." && name != ".."; };
-    if (std::ranges::any_of(names, is_entry) && !is_export(directory)) {
+    if (!CFSGATE_TRY(store::list_files(directory, "")).empty() && !is_export(directory)) {
         return fail(Errno::Exists,
                     "it is not empty, and cfsgate did not create it; name a new directory");
     }

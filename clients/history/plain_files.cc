@@ -35,12 +35,6 @@ constexpr std::array<std::string_view, 12> kSkippedAtTop{
     kPurgedList, ".clusterlog", ".debug", ".members", ".rrd",   ".version",
     ".vmlist",   ".git",        "local",  "lxc",      "openvz", "qemu-server"};
 
-Result<std::vector<std::string>> names_in(const std::string& directory) {
-    std::vector<std::string> names = CFSGATE_TRY(store::list_files(directory, ""));
-    std::erase_if(names, [](const std::string& name) { return name == "." || name == ".."; });
-    return names;
-}
-
 Status set_plain_mtime(const std::string& file, std::uint32_t mtime) {
     const std::array<timespec, 2> times{timespec{0, UTIME_OMIT}, timespec{mtime, 0}};
     if (::utimensat(AT_FDCWD, file.c_str(), times.data(), AT_SYMLINK_NOFOLLOW) == 0) return {};
@@ -65,7 +59,7 @@ Status write_plain_entry(const store::ListedEntry& entry, const std::string& pat
 Status make_empty_directory(const std::string& directory) {
     if (::mkdir(directory.c_str(), 0750) == 0) return {};
     if (errno != EEXIST) return fail_posix(errno, directory);
-    if (CFSGATE_TRY(names_in(directory)).empty()) return {};
+    if (CFSGATE_TRY(store::list_files(directory, "")).empty()) return {};
     return fail(Errno::NotEmpty, directory + ": not empty; name a new or empty directory");
 }
 
@@ -184,7 +178,7 @@ Result<PlainFiles> read_plain_files(const std::string& directory, const std::str
     while (!waiting.empty()) {
         const auto [parent, number] = std::move(waiting.back());
         waiting.pop_back();
-        for (const std::string& name : CFSGATE_TRY(names_in(parent))) {
+        for (const std::string& name : CFSGATE_TRY(store::list_files(parent, ""))) {
             if (number == kRootInode && std::find(kSkippedAtTop.begin(), kSkippedAtTop.end(),
                                                   name) != kSkippedAtTop.end()) {
                 continue;

@@ -110,7 +110,6 @@ private:
         }
         if (!found_.files.at(path).is_directory()) return {};
         for (const std::string& name : CFSGATE_TRY(store::list_files(search_->root + path, ""))) {
-            if (name == "." || name == "..") continue;
             note(path + "/" + name, add(path + "/" + name, false), true);
         }
         return {};

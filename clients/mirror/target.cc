@@ -41,10 +41,7 @@ Status unlink_any(int directory, const std::string& name, const std::string& sho
 
 Result<std::set<std::string>> list_names(int directory) {
     const auto names = CFSGATE_TRY(store::list_files(store::descriptor_path(directory), ""));
-    std::set<std::string> found(names.begin(), names.end());
-    found.erase(".");
-    found.erase("..");
-    return found;
+    return std::set<std::string>(names.begin(), names.end());
 }
 
 std::string parent_of(const std::string& path) {

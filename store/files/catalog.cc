@@ -137,7 +137,7 @@ DirectoryItem classify_state_file(std::string_view name) {
 Result<std::vector<DirectoryItem>> list_state_directory(const std::string& directory) {
     std::vector<DirectoryItem> items;
     for (const std::string& name : CFSGATE_TRY(list_files(directory, ""))) {
-        if (name != "." && name != "..") items.push_back(classify_state_file(name));
+        items.push_back(classify_state_file(name));
     }
     return items;
 }

@@ -118,7 +118,7 @@ private:
     Status move_in(const std::string& made) const {
         std::vector<std::string> names = CFSGATE_TRY(list_files(made, ""));
         std::erase_if(names, [](const std::string& name) {
-            return name == "." || name == ".." || name == kMoveOut || name == kStateFileName;
+            return name == kMoveOut || name == kStateFileName;
         });
         for (const std::string& name : names) {
             CFSGATE_TRY(move_file(made + "/" + name, directory_ + "/" + name));

@@ -183,7 +183,7 @@ Result<std::vector<std::string>> list_files(const std::string& directory, std::s
     std::vector<std::string> names;
     while (const dirent* entry = ::readdir(handle.get())) {
         const std::string_view name = entry->d_name;
-        if (name.starts_with(prefix)) names.emplace_back(name);
+        if (name.starts_with(prefix) && name != "." && name != "..") names.emplace_back(name);
     }
     std::sort(names.begin(), names.end());
     return names;
