@@ -8,6 +8,7 @@
 
 #include "clients/commands/command_table.h"
 #include "clients/instance/control_client.h"
+#include "store/base/process.h"
 
 namespace cfsgate::clients {
 namespace {
@@ -46,10 +47,7 @@ int run_web(const Arguments& arguments) {
                                    "--control=" + arguments.control,
                                    "--state=" + arguments.state,
                                    "--mount=" + arguments.mount};
-    std::vector<char*> call;
-    for (std::string& word : words) call.push_back(word.data());
-    call.push_back(nullptr);
-    ::execv(console.c_str(), call.data());
+    ::execv(console.c_str(), pointers_to(words).data());
     return report({kFailed, console + ": " + std::generic_category().message(errno)});
 }
 

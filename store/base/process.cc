@@ -68,10 +68,7 @@ ChildProcess::ChildProcess(std::string name, pid_t id)
 Result<ChildProcess> ChildProcess::start(std::vector<std::string> arguments,
                                          const ProcessOptions& options) {
     std::string program = options.program.empty() ? arguments.at(0) : options.program;
-    std::vector<char*> pointers;
-    pointers.reserve(arguments.size() + 1);
-    for (std::string& argument : arguments) pointers.push_back(argument.data());
-    pointers.push_back(nullptr);
+    const std::vector<char*> pointers = pointers_to(arguments);
     pid_t child = 0;
     const int error = spawn_with(program.c_str(), pointers.data(), options, child);
     if (error != 0) return fail_posix(error, program);
@@ -122,6 +119,13 @@ Result<int> ChildProcess::finish_within(std::chrono::seconds timeout) {
         is_still_running(kill(SIGTERM, kGrace)) && is_still_running(kill(SIGKILL, kGrace));
     return fail(Errno::TimedOut, name_ + ": timed out after " + std::to_string(timeout.count()) +
                                      " s" + (survives ? " and cannot be killed" : ""));
+}
+
+std::vector<char*> pointers_to(std::vector<std::string>& words) {
+    std::vector<char*> pointers;
+    for (std::string& word : words) pointers.push_back(word.data());
+    pointers.push_back(nullptr);
+    return pointers;
 }
 
 Result<UniqueFd> make_memory_file(std::string_view content) {

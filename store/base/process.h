@@ -56,6 +56,9 @@ private:
     int code_ = 0;
 };
 
+/// The form that execve(2) takes. The pointers lead into `words`.
+std::vector<char*> pointers_to(std::vector<std::string>& words);
+
 /// An unnamed file for a program's input or output, so that neither side blocks.
 Result<UniqueFd> make_memory_file(std::string_view content = {});
 /// Its content from byte `from` on.

@@ -16,6 +16,7 @@
 #include "clients/host/host_names.h"
 #include "clients/instance/control_client.h"
 #include "clients/instance/status_client.h"
+#include "store/base/process.h"
 #include "store/base/unique_fd.h"
 #include "store/pve/datacenter.h"
 
@@ -105,12 +106,8 @@ Error run_with_connection(const Arguments& arguments) {
     if (!connection) return connection.error();
     ::dup2(connection->get(), STDIN_FILENO);
     ::dup2(connection->get(), STDOUT_FILENO);
-    std::vector<char*> words;
-    for (const std::string& word : arguments.operands) {
-        words.push_back(const_cast<char*>(word.c_str()));
-    }
-    words.push_back(nullptr);
-    ::execvp(words[0], words.data());
+    std::vector<std::string> words = arguments.operands;
+    ::execvp(words[0].c_str(), pointers_to(words).data());
     return fail_posix(errno, "cannot run " + arguments.operands[0]).value();
 }
 

@@ -15,6 +15,7 @@
 #include "clients/terminal/output.h"
 #include "store/base/base64.h"
 #include "store/base/files.h"
+#include "store/base/process.h"
 #include "store/model/corosync_conf.h"
 #include "store/model/limits.h"
 
@@ -65,10 +66,9 @@ std::optional<std::string> read_cluster_configuration(const Arguments& arguments
 }
 
 Error exec_quorumtool(std::vector<std::string> options) {
-    std::string program = "corosync-quorumtool";
-    std::vector<char*> words{program.data()};
-    for (std::string& option : options) words.push_back(option.data());
-    words.push_back(nullptr);
+    const std::string program = "corosync-quorumtool";
+    options.insert(options.begin(), program);
+    const std::vector<char*> words = pointers_to(options);
     std::fflush(stdout);
     ::execvp(program.c_str(), words.data());
     // The PATH of cron jobs and monitoring agents often lacks /usr/sbin.

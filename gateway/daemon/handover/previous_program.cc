@@ -21,14 +21,6 @@ std::string path_of(const UniqueFd& program) {
     return "/proc/self/fd/" + std::to_string(program.get());
 }
 
-/// As execve(2) wants them.
-std::vector<char*> pointers_to(std::vector<std::string>& words) {
-    std::vector<char*> pointers;
-    for (std::string& word : words) pointers.push_back(word.data());
-    pointers.push_back(nullptr);
-    return pointers;
-}
-
 /// Whether a program cannot run any more, or does not accept these options, as one of before if the configuration file has a
 /// new key. It would end the service for good (RestartPreventExitStatus= in the unit).
 bool refuses(const UniqueFd& program, std::vector<std::string> arguments) {
