@@ -16,8 +16,6 @@ constexpr int kReaderPatienceMs = 10'000;
 constexpr int kWriterPatienceMs = 100;
 constexpr int kCheckpointPauseMs = 20;
 
-std::int64_t as_sql_integer(std::uint64_t value) { return static_cast<std::int64_t>(value); }
-
 /// Writes each row to both tables. The root's digest is the tree's version.
 Status put_copy_rows(sqlite3* database, const TreeHead& head, const RowSource& entries,
                      const std::string& what) {
@@ -31,15 +29,8 @@ Status put_copy_rows(sqlite3* database, const TreeHead& head, const RowSource& e
     const auto put = [&](const Inode& inode, std::string_view content,
                          std::uint64_t digest) -> Status {
         CFSGATE_TRY(insert_row(tree.get(), inode, content, what));
-        sqlite3_bind_int64(base.get(), 1, as_sql_integer(inode.number.value()));
-        sqlite3_bind_int64(base.get(), 2, as_sql_integer(inode.parent.value()));
-        sqlite3_bind_int64(base.get(), 3, static_cast<std::int64_t>(inode.type));
-        sqlite3_bind_text64(base.get(), 4, inode.name.data(), inode.name.size(), SQLITE_STATIC,
-                            SQLITE_UTF8);
-        sqlite3_bind_int64(base.get(), 5, as_sql_integer(digest));
-        CFSGATE_TRY(sqlite::step(base.get(), what));
-        sqlite3_reset(base.get());
-        return {};
+        return sqlite::run(base.get(), what, inode.number.value(), inode.parent.value(), inode.type,
+                           inode.name, digest);
     };
     CFSGATE_TRY(put(header_row(head), {}, head.version.value()));
     return entries([&](const Inode& inode, std::string_view content) {
@@ -59,12 +50,8 @@ Status put_lineage_row(sqlite3* database, const TreeHead& head, std::string_view
         what));
     const auto insert = CFSGATE_TRY(
         sqlite::prepare(database, "INSERT INTO cfsgate_lineage VALUES (?1, ?2, ?3, ?4)", what));
-    sqlite3_bind_int64(insert.get(), 1, as_sql_integer(head.version.value()));
-    sqlite3_bind_int64(insert.get(), 2, head.writer.value());
-    sqlite3_bind_int64(insert.get(), 3, head.mtime);
-    sqlite3_bind_blob64(insert.get(), 4, lineage.data(), lineage.size(), SQLITE_STATIC);
-    CFSGATE_TRY(sqlite::step(insert.get(), what));
-    return {};
+    return sqlite::run(insert.get(), what, head.version.value(), head.writer.value(), head.mtime,
+                       sqlite::Blob{lineage});
 }
 
 std::string generation_pragmas(std::uint32_t generation, std::uint32_t predecessor) {
@@ -159,9 +146,7 @@ Status CopyWriter::write_rows(const TreeHead& head, const std::vector<Entry>& ch
          {"DELETE FROM tree WHERE inode = ?1", "DELETE FROM cfsgate_base WHERE inode = ?1"}) {
         const auto statement = CFSGATE_TRY(sqlite::prepare(database_.get(), sql, what_));
         for (const InodeNumber number : removed) {
-            sqlite3_bind_int64(statement.get(), 1, as_sql_integer(number.value()));
-            CFSGATE_TRY(sqlite::step(statement.get(), what_));
-            sqlite3_reset(statement.get());
+            CFSGATE_TRY(sqlite::run(statement.get(), what_, number.value()));
         }
     }
     return put_copy_rows(database_.get(), head, rows_of(changed), what_);

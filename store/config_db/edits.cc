@@ -173,9 +173,7 @@ Status save_copy(const std::string& file, const std::string& target) {
     CFSGATE_TRY(read_database(file, Wal::Apply, [&](sqlite3* database) -> Status {
         const std::string what = "cannot write " + saved.path();
         const auto vacuum = CFSGATE_TRY(sqlite::prepare(database, "VACUUM INTO ?1", what));
-        sqlite3_bind_text(vacuum.get(), 1, saved.path().c_str(), -1, SQLITE_STATIC);
-        CFSGATE_TRY(sqlite::step(vacuum.get(), what));
-        return {};
+        return sqlite::run(vacuum.get(), what, saved.path());
     }));
     CFSGATE_TRY(saved.sync());
     return saved.rename_to(target);

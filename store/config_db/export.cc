@@ -59,17 +59,6 @@ Status sync_directory_of(const std::string& file) {
     return {};
 }
 
-std::int64_t bit_pattern(std::uint64_t value) { return static_cast<std::int64_t>(value); }
-
-/// Bytes live until the statement is reset: SQLite does not copy them.
-void bind_content(sqlite3_stmt* insert, std::string_view content) {
-    if (content.empty()) {
-        sqlite3_bind_null(insert, 8);
-    } else {
-        sqlite3_bind_blob64(insert, 8, content.data(), content.size(), SQLITE_STATIC);
-    }
-}
-
 Status insert_rows(sqlite3* database, const ConfigDb& tree, const std::string& what) {
     const auto insert = CFSGATE_TRY(sqlite::prepare(database, kInsert, what));
     CFSGATE_TRY(insert_row(insert.get(), header_row(tree.head), {}, what));
@@ -100,18 +89,9 @@ Status create_tree_table(sqlite3* database, const std::string& what) {
 
 Status insert_row(sqlite3_stmt* insert, const Inode& inode, std::string_view content,
                   const std::string& what) {
-    sqlite3_bind_int64(insert, 1, bit_pattern(inode.number.value()));
-    sqlite3_bind_int64(insert, 2, bit_pattern(inode.parent.value()));
-    sqlite3_bind_int64(insert, 3, bit_pattern(inode.version.value()));
-    sqlite3_bind_int64(insert, 4, inode.writer.value());
-    sqlite3_bind_int64(insert, 5, inode.mtime);
-    sqlite3_bind_int64(insert, 6, static_cast<std::int64_t>(inode.type));
-    sqlite3_bind_text64(insert, 7, inode.name.data(), inode.name.size(), SQLITE_STATIC,
-                        SQLITE_UTF8);
-    bind_content(insert, content);
-    CFSGATE_TRY(sqlite::step(insert, what));
-    sqlite3_reset(insert);
-    return {};
+    return sqlite::run(insert, what, inode.number.value(), inode.parent.value(),
+                       inode.version.value(), inode.writer.value(), inode.mtime, inode.type,
+                       inode.name, sqlite::Blob{content});
 }
 
 Inode header_row(const TreeHead& head) {

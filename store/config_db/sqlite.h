@@ -5,6 +5,7 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <type_traits>
 
 #include <sqlite3.h>
 
@@ -60,6 +61,35 @@ inline Result<bool> step(sqlite3_stmt* statement, const std::string& what) {
     if (code == SQLITE_ROW) return true;
     if (code == SQLITE_DONE) return false;
     return fail_last(sqlite3_db_handle(statement), what);
+}
+
+/// An empty one is stored as NULL.
+struct Blob {
+    std::string_view bytes;
+};
+
+/// SQLite does not copy the bytes. An unsigned number keeps its bit pattern.
+template <class T>
+void bind_value(sqlite3_stmt* statement, int index, const T& value) {
+    if constexpr (std::is_same_v<T, Blob>) {
+        const char* const bytes = value.bytes.empty() ? nullptr : value.bytes.data();
+        sqlite3_bind_blob64(statement, index, bytes, value.bytes.size(), SQLITE_STATIC);
+    } else if constexpr (std::is_same_v<T, std::string>) {
+        sqlite3_bind_text64(statement, index, value.data(), value.size(), SQLITE_STATIC,
+                            SQLITE_UTF8);
+    } else {
+        sqlite3_bind_int64(statement, index, static_cast<sqlite3_int64>(value));
+    }
+}
+
+/// Runs a statement that returns no rows with these parameters, and resets it for the next run.
+template <class... Values>
+Status run(sqlite3_stmt* statement, const std::string& what, const Values&... values) {
+    int index = 0;
+    (bind_value(statement, ++index, values), ...);
+    CFSGATE_TRY(step(statement, what));
+    sqlite3_reset(statement);
+    return {};
 }
 
 inline Status execute(sqlite3* database, const char* sql, const std::string& what) {
