@@ -247,8 +247,10 @@ void add_command_line_only(po::options_description_easy_init add, Options& to) {
     add("config", po::value<std::string>()->value_name("FILE"),
         "configuration file, which must exist if given (default: /etc/cfsgate/cfsgate.conf)");
     add("use",
-        choice(to.use, {{"store", DatabaseChoice::Store}, {"config.db", DatabaseChoice::ConfigDb}},
-               false),
+        choice(
+            to.use,
+            {{"store", store::StartupChoice::Store}, {"config.db", store::StartupChoice::ConfigDb}},
+            false),
         "select the database if both the store and config.db have changed");
     add("take-over", po::bool_switch(&to.take_over),
         "replace the daemon named in --pid-file and keep its mount, on hosts without systemd");

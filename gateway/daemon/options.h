@@ -52,7 +52,7 @@ struct Options {
     std::uint64_t tree_bytes_max = limits::kTreeBytesMax;
     std::uint64_t entries_max = limits::kEntriesMax;
     std::chrono::seconds deadline{30};
-    DatabaseChoice use = DatabaseChoice::Ask;
+    store::StartupChoice use = store::StartupChoice::None;
     ConfigDbUse config_db = ConfigDbUse::Import;
     std::chrono::seconds config_db_age{3600};  ///< of the copy, at most
     bool take_over = false;                    ///< the place of the daemon that runs

@@ -15,17 +15,6 @@
 namespace cfsgate::gateway::daemon {
 namespace {
 
-Status inspect_choice(const StartupOptions& options, StartupFacts& facts) {
-    switch (options.choice) {
-        case DatabaseChoice::Store: facts.choice = store::StartupChoice::Store; break;
-        case DatabaseChoice::ConfigDb: facts.choice = store::StartupChoice::ConfigDb; break;
-        case DatabaseChoice::Ask:
-            facts.choice = CFSGATE_TRY(store::read_recorded_choice(options.store.directory));
-            facts.is_choice_recorded = facts.choice != store::StartupChoice::None;
-    }
-    return {};
-}
-
 Status inspect_store(Inspection& found) {
     if (!store::Store::exists(found.directory)) return {};
     found.facts.store = StoreCondition::Usable;
@@ -71,7 +60,11 @@ Result<Inspection> inspect(const StartupOptions& options, const StandaloneProbe&
     facts.use = options.use;
     facts.inherits_mount = options.inherits_mount;
     facts.has_corosync_conf = !options.local && has_cluster_configuration(options.corosync_conf);
-    CFSGATE_TRY(inspect_choice(options, facts));
+    facts.choice = options.choice;
+    if (facts.choice == store::StartupChoice::None) {
+        facts.choice = CFSGATE_TRY(store::read_recorded_choice(found.directory));
+        facts.is_choice_recorded = facts.choice != store::StartupChoice::None;
+    }
     CFSGATE_TRY(inspect_store(found));
     CFSGATE_TRY(inspect_config_db(found));
     if (needs_tree_fact(facts)) facts.is_tree_standalone = CFSGATE_TRY(is_standalone());

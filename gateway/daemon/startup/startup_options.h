@@ -5,12 +5,10 @@
 #include <string>
 
 #include "store/base/result.h"
+#include "store/config_db/startup_choice.h"
 #include "store/store.h"
 
 namespace cfsgate::gateway::daemon {
-
-/// Which side wins if a store and a changed config.db are found side by side.
-enum class DatabaseChoice : std::uint8_t { Ask, Store, ConfigDb };
 
 /// The purpose of config.db in the state directory, once there is a store.
 enum class ConfigDbUse : std::uint8_t {
@@ -21,7 +19,8 @@ enum class ConfigDbUse : std::uint8_t {
 struct StartupOptions {
     store::StoreOptions store;
     ConfigDbUse use = ConfigDbUse::Import;
-    DatabaseChoice choice = DatabaseChoice::Ask;
+    /// Which side wins if a store and a changed config.db are found side by side.
+    store::StartupChoice choice = store::StartupChoice::None;
     bool local = false;         ///< never run as a cluster member
     std::string corosync_conf;  ///< corosync's own file, outside the tree
     /// The mount of the previous process still exists: a restart or a crash, not a stop.

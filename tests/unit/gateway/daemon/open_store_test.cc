@@ -52,7 +52,7 @@ protected:
     }
     /// A start: opens what is to be served, and stops cleanly. The version of the tree; 0 where it is
     /// refused, with the reason in `refused`.
-    std::uint64_t start(DatabaseChoice choice = DatabaseChoice::Ask) {
+    std::uint64_t start(store::StartupChoice choice = store::StartupChoice::None) {
         database.choice = choice;
         auto opened = open_planned_store(database, null_logger());
         if (!opened) {
@@ -124,7 +124,7 @@ TEST_F(DatabaseChoiceTest, ChoosingTheStoreSettlesTheQuestion) {
     write_config_db(70);
     ASSERT_EQ(start(), 70U);
     write_config_db(80);
-    EXPECT_EQ(start(DatabaseChoice::Store), 70U);
+    EXPECT_EQ(start(store::StartupChoice::Store), 70U);
     EXPECT_EQ(start(), 70U);
 }
 
@@ -132,7 +132,7 @@ TEST_F(DatabaseChoiceTest, ChoosingTheConfigDbKeepsTheOldStoreAside) {
     write_config_db(70);
     ASSERT_EQ(start(), 70U);
     write_config_db(80);
-    EXPECT_EQ(start(DatabaseChoice::ConfigDb), 80U);
+    EXPECT_EQ(start(store::StartupChoice::ConfigDb), 80U);
     EXPECT_EQ(folders(), 1U);
     EXPECT_EQ(notice_kinds(), "store-replaced");
     EXPECT_EQ(start(), 80U);
@@ -141,7 +141,7 @@ TEST_F(DatabaseChoiceTest, ChoosingTheConfigDbKeepsTheOldStoreAside) {
 TEST_F(DatabaseChoiceTest, ChoosingAnUnchangedConfigDbDoesNotThrowTheStoreAway) {
     write_config_db(70);
     ASSERT_EQ(start(), 70U);
-    EXPECT_EQ(start(DatabaseChoice::ConfigDb), 70U);
+    EXPECT_EQ(start(store::StartupChoice::ConfigDb), 70U);
     EXPECT_EQ(folders(), 0U);
 }
 
@@ -149,15 +149,15 @@ TEST_F(DatabaseChoiceTest, AConfigDbThatIsRefusedChangesNothing) {
     write_config_db(70);
     ASSERT_EQ(start(), 70U);
     fs::resize_file(config_db, 100);
-    EXPECT_EQ(start(DatabaseChoice::ConfigDb), 0U);
-    EXPECT_EQ(start(DatabaseChoice::Store), 70U);
+    EXPECT_EQ(start(store::StartupChoice::ConfigDb), 0U);
+    EXPECT_EQ(start(store::StartupChoice::Store), 70U);
     EXPECT_EQ(folders(), 0U);
 }
 
 TEST_F(DatabaseChoiceTest, OneCannotChooseWhatIsNotThere) {
-    EXPECT_EQ(start(DatabaseChoice::ConfigDb), 0U);
+    EXPECT_EQ(start(store::StartupChoice::ConfigDb), 0U);
     EXPECT_EQ(refused.code, Errno::NotFound);
-    EXPECT_EQ(start(DatabaseChoice::Store), 0U);
+    EXPECT_EQ(start(store::StartupChoice::Store), 0U);
     EXPECT_EQ(refused.code, Errno::NotFound);
 }
 
@@ -252,7 +252,7 @@ TEST_F(KeptConfigDbTest, AConfigDbThatIsNoDatabaseIsRefusedAndChangesNothing) {
     make_store();
     write_text(config_db, "half a file");
     EXPECT_EQ(start(), 0U);
-    EXPECT_EQ(start(DatabaseChoice::Store), 3U);
+    EXPECT_EQ(start(store::StartupChoice::Store), 3U);
     EXPECT_EQ(snapshots(), "");
     EXPECT_FALSE(fs::exists(config_db)) << "put aside, as was asked";
 }
@@ -314,7 +314,7 @@ TEST_F(KeptConfigDbTest, WithoutAWrittenCopyNobodyKnowsWhetherItJoins) {
             EXPECT_NE(refused.detail.find(part), std::string::npos) << part;
         }
     }
-    EXPECT_EQ(start(DatabaseChoice::ConfigDb), 1U);
+    EXPECT_EQ(start(store::StartupChoice::ConfigDb), 1U);
     EXPECT_EQ(content_before("ours"), "content");
 }
 
@@ -323,7 +323,7 @@ TEST_F(KeptConfigDbTest, WhoSaysThatTheStoreCountsIsNotAskedAgain) {
     leave_copy();
     fs::remove(config_db);
     configure_corosync();
-    EXPECT_EQ(start(DatabaseChoice::Store), 3U);
+    EXPECT_EQ(start(store::StartupChoice::Store), 3U);
     EXPECT_EQ(start(), 3U);
 }
 
@@ -331,7 +331,8 @@ TEST_F(KeptConfigDbTest, AMemberIsNotAsked) {
     make_store("corosync.conf");
     configure_corosync();
     EXPECT_EQ(start(), 3U);
-    EXPECT_EQ(start(DatabaseChoice::ConfigDb), 0U) << "an option that was left in a unit file";
+    EXPECT_EQ(start(store::StartupChoice::ConfigDb), 0U)
+        << "an option that was left in a unit file";
     EXPECT_EQ(refused.code, Errno::NotFound);
     EXPECT_EQ(start(), 3U);
 }

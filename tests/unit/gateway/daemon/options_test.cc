@@ -53,7 +53,7 @@ TEST_F(OptionsTest, DefaultsAreThoseOfTheOriginal) {
     EXPECT_EQ(options.history_mib, 256U);
     EXPECT_EQ(options.tree_bytes_max, 128UL << 20);
     EXPECT_EQ(options.entries_max, 256UL << 10);
-    EXPECT_EQ(options.use, DatabaseChoice::Ask);
+    EXPECT_EQ(options.use, store::StartupChoice::None);
 }
 
 TEST_F(OptionsTest, LocksOfOtherHostsNeedToBeSwitchedOn) {
@@ -112,7 +112,7 @@ TEST_F(OptionsTest, ReadsEveryOption) {
     EXPECT_EQ(options.tree_bytes_max, 1000U);
     EXPECT_EQ(options.entries_max, 10U);
     EXPECT_EQ(options.deadline, std::chrono::seconds(7));
-    EXPECT_EQ(options.use, DatabaseChoice::ConfigDb);
+    EXPECT_EQ(options.use, store::StartupChoice::ConfigDb);
     EXPECT_EQ(options.corosync_conf, "/cc");
 }
 
