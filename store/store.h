@@ -111,10 +111,6 @@ public:
     /// system says, with the file in the detail.
     static Result<std::unique_ptr<Store>> open(StoreOptions options, Logger log);
 
-    /// Makes a store of these entries in a directory without one. Errors: Exists, and as open().
-    static Status create_from(const StoreOptions& options, const TreeHead& head,
-                              const std::vector<Entry>& entries, Logger log);
-
     /// Whether there is a store in the directory.
     static bool exists(const std::string& directory);
 

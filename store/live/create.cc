@@ -125,14 +125,4 @@ bool Store::exists(const std::string& directory) {
     return found ? *found : found.error().code != Errno::NotFound;
 }
 
-Status Store::create_from(const StoreOptions& options, const TreeHead& head,
-                          const std::vector<Entry>& entries, Logger log) {
-    CFSGATE_TRY(settle_directory(options.directory, log));
-    StoreContent content;
-    content.head = head;
-    content.entries = entries;
-    CFSGATE_TRY(create_store(options, content));
-    return {};
-}
-
 }  // namespace cfsgate::store

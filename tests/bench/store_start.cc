@@ -16,6 +16,7 @@
 
 #include "store/store.h"
 #include "tests/bench/content.h"
+#include "tests/support/filled_store.h"
 #include "tests/support/prng.h"
 
 namespace {
@@ -133,8 +134,8 @@ int main(int argc, char** argv) {
     in_child([&] {
         test::Prng random(1);
         const auto made = make_entries(entries, random);
-        take(store::Store::create_from(options, {Version(made.size() + 1), NodeId(0), 1700000000},
-                                       made, null_logger()));
+        take(test::create_filled_store(options, {Version(made.size() + 1), NodeId(0), 1700000000},
+                                       made));
         const auto store = take(store::Store::open(options, null_logger()));
         const std::uint64_t files = entries - entries / kDirectoryFiles - 1;
         change(*store, files, changes, random);

@@ -5,6 +5,7 @@
 #include <gtest/gtest.h>
 
 #include "store/files/journal.h"
+#include "tests/support/filled_store.h"
 #include "tests/support/store_directory.h"
 #include "tests/support/vectors.h"
 #include "tests/support/wait_for.h"
@@ -136,8 +137,8 @@ TEST_F(StoreTest, AnEntryForAPeerIsWhatIsStored) {
     length_alone.inode.size = 9;
     length_alone.inode.unbacked = true;
     length_alone.content = {};
-    take(Store::create_from(directory.options, {Version(3), NodeId(1), 1}, {there, length_alone},
-                            null_logger()));
+    take(test::create_filled_store(directory.options, {Version(3), NodeId(1), 1},
+                                   {there, length_alone}));
     const auto store = directory.open();
     const auto view = take(store->read());
     EXPECT_EQ(take(entry_as_stored(*view, InodeNumber(2))).content, "text");
@@ -154,7 +155,7 @@ TEST_F(StoreTest, CreateFromAndOpen) {
     const Inode root = entries.front().inode;
     entries.erase(entries.begin());
     const TreeHead head{root.version, root.writer, root.mtime};
-    take(Store::create_from(directory.options, head, entries, null_logger()));
+    take(test::create_filled_store(directory.options, head, entries));
     EXPECT_EQ(directory.findings(), "");
     for (const bool power_cut : {false, true}) {
         if (power_cut) directory.pretend_power_cut();
@@ -163,7 +164,7 @@ TEST_F(StoreTest, CreateFromAndOpen) {
         EXPECT_EQ(checksum_of(*store), vector["verify_checksum"].get<std::string>());
         EXPECT_EQ(take(store->read())->head(), head);
     }
-    const auto again = Store::create_from(directory.options, head, entries, null_logger());
+    const auto again = test::create_filled_store(directory.options, head, entries);
     ASSERT_FALSE(again);
     EXPECT_EQ(again.error().code, Errno::Exists);
     EXPECT_EQ(checksum_of(*directory.open()), vector["verify_checksum"].get<std::string>());
@@ -174,7 +175,7 @@ TEST_F(StoreTest, AnImportWhoseSnapshotIsLostIsNotTakenForAnEmptyTree) {
     entry.inode.number = InodeNumber(2);
     entry.inode.version = Version(2);
     entry.inode.name = "f";
-    take(Store::create_from(directory.options, {Version(2), NodeId(0), 0}, {entry}, null_logger()));
+    take(test::create_filled_store(directory.options, {Version(2), NodeId(0), 0}, {entry}));
     test::write_file(directory.file(directory.files("snapshot.").at(0)), "damaged");
     directory.pretend_power_cut();
     const auto store = directory.try_open();

@@ -13,6 +13,7 @@
 #include "store/change/apply.h"
 #include "store/tree/change_counters.h"
 #include "store/tree/guests.h"
+#include "tests/support/filled_store.h"
 #include "tests/support/store_directory.h"
 
 namespace cfsgate::store {
@@ -73,7 +74,7 @@ protected:
         for (const auto& file : std::filesystem::directory_iterator(directory.path())) {
             std::filesystem::remove_all(file.path());
         }
-        test::take(Store::create_from(directory.options, head, entries, null_logger()));
+        test::take(test::create_filled_store(directory.options, head, entries));
         store = directory.open();
     }
 

@@ -7,6 +7,7 @@
 
 #include <gtest/gtest.h>
 
+#include "tests/support/filled_store.h"
 #include "tests/unit/store/change/apply_fixture.h"
 
 namespace cfsgate::store {
@@ -201,8 +202,8 @@ std::vector<Entry> twice_configured() {
 
 TEST(GuestDuplicateTest, TheFirstWinsAndTheOtherIsLogged) {
     test::StoreDirectory directory;
-    take(Store::create_from(directory.options, {Version(8), NodeId(0), 0}, twice_configured(),
-                            null_logger()));
+    take(test::create_filled_store(directory.options, {Version(8), NodeId(0), 0},
+                                   twice_configured()));
     std::ostringstream text;
     const auto log = std::make_shared<Log>(std::make_shared<spdlog::logger>(
         "test", std::make_shared<spdlog::sinks::ostream_sink_mt>(text)));
@@ -214,8 +215,8 @@ TEST(GuestDuplicateTest, TheFirstWinsAndTheOtherIsLogged) {
 
 TEST(GuestDuplicateTest, WhatWasAppliedOnceIsNotRefusedByAReplay) {
     test::StoreDirectory directory;
-    take(Store::create_from(directory.options, {Version(8), NodeId(0), 0}, twice_configured(),
-                            null_logger()));
+    take(test::create_filled_store(directory.options, {Version(8), NodeId(0), 0},
+                                   twice_configured()));
     std::string checksum;
     {
         const auto store = directory.open();

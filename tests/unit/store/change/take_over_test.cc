@@ -13,6 +13,7 @@
 #include "store/history/snapshots.h"
 #include "store/model/limits.h"
 #include "store/tree/change_counters.h"
+#include "tests/support/filled_store.h"
 #include "tests/support/open_journal.h"
 #include "tests/support/prng.h"
 #include "tests/support/store_directory.h"
@@ -83,8 +84,8 @@ protected:
 
     static std::unique_ptr<Store> make(test::StoreDirectory& where, std::uint64_t version,
                                        const Entries& entries) {
-        take(Store::create_from(where.options, {Version(version), NodeId(1), 1700000000}, entries,
-                                null_logger()));
+        take(test::create_filled_store(where.options, {Version(version), NodeId(1), 1700000000},
+                                       entries));
         return where.open();
     }
     void make_both(const Entries& ours, const Entries& theirs) {

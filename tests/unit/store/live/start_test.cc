@@ -16,6 +16,7 @@
 #include "store/live/create.h"
 #include "store/live/live_state.h"
 #include "store/rescue/salvage.h"
+#include "tests/support/filled_store.h"
 #include "tests/support/store_directory.h"
 #include "tests/support/vectors.h"
 
@@ -182,7 +183,7 @@ TEST_F(StartTest, AnyFileOfAStoreCountsAsOne) {
         SCOPED_TRACE(name);
         restore({{name, bytes}});
         EXPECT_TRUE(Store::exists(directory.path()));
-        const auto made = Store::create_from(directory.options, TreeHead{}, nothing, null_logger());
+        const auto made = test::create_filled_store(directory.options, TreeHead{}, nothing);
         ASSERT_FALSE(made);
         EXPECT_EQ(made.error().code, Errno::Exists);
         EXPECT_FALSE(directory.try_open());

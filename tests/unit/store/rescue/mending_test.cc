@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "store/model/limits.h"
+#include "tests/support/filled_store.h"
 #include "tests/support/prng.h"
 #include "tests/support/store_directory.h"
 
@@ -186,8 +187,8 @@ TEST(MendAnything, TheCheckerFindsNothingWrong) {
         EXPECT_EQ(tree.nodes().size() + done.taken_out.size(), before) << seed;
         EXPECT_TRUE(mend_tree(tree).nothing()) << seed;
         const test::StoreDirectory state;
-        test::take(Store::create_from(state.options, tree.head(), test::take(copy_entries(tree)),
-                                      null_logger()));
+        test::take(
+            test::create_filled_store(state.options, tree.head(), test::take(copy_entries(tree))));
         EXPECT_EQ(state.findings(), "") << seed;
     }
 }
