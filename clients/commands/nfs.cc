@@ -129,15 +129,9 @@ int run_nfs_ls(const Arguments& arguments) {
     });
 }
 
-/// The progress line is gone when it returns.
-Result<std::string> read_over_nfs(NfsConnection& nfs, const std::string& path) {
-    Progress progress(path, 0);
-    return nfs.read_file(path, progress);
-}
-
 int run_nfs_cat(const Arguments& arguments) {
     return run_over_nfs(arguments, [&](NfsConnection& nfs) -> Status {
-        const std::string content = CFSGATE_TRY(read_over_nfs(nfs, nfs_path(arguments)));
+        const std::string content = CFSGATE_TRY(nfs.read_file(nfs_path(arguments)));
         std::fwrite(content.data(), 1, content.size(), stdout);
         return {};
     });
@@ -243,11 +237,6 @@ Status replace(NfsConnection& nfs, const Arguments& arguments, const std::string
     return done;
 }
 
-Status overwrite(NfsConnection& nfs, const std::string& path, const std::string& content) {
-    Progress progress(path, content.size());
-    return nfs.overwrite_file(path, content, progress);
-}
-
 int run_nfs_put(const Arguments& arguments) {
     const auto content = read_input(arguments.operands.size() > 1 ? arguments.operands[1] : "-");
     if (!content) return report({kFailed, content.error().detail});
@@ -255,7 +244,7 @@ int run_nfs_put(const Arguments& arguments) {
     if (path.empty())
         return report({kFailed, "cannot write to the root of the export; specify a file"});
     const int code = run_over_nfs(arguments, [&](NfsConnection& nfs) {
-        Status done = arguments.has(kInPlace) ? overwrite(nfs, path, *content)
+        Status done = arguments.has(kInPlace) ? nfs.overwrite_file(path, *content)
                                               : replace(nfs, arguments, path, *content);
         if (!done && done.error().code == Errno::Interrupted) end_by_signal();
         return done;

@@ -333,7 +333,8 @@ Result<std::vector<NfsEntry>> NfsConnection::list(const std::string& path) {
     return entries;
 }
 
-Result<std::string> NfsConnection::read_file(const std::string& path, Progress& progress) {
+Result<std::string> NfsConnection::read_file(const std::string& path) {
+    Progress progress(path, 0);
     session_->set_tick([&] { progress.tick(); });
     for (int attempt = 1;; ++attempt) {
         auto content = read_version(path, progress);
@@ -436,8 +437,8 @@ Status NfsConnection::create_file(const std::string& path, std::string_view cont
     return write_all(path, CFSGATE_TRY(create(path, true)), content, progress);
 }
 
-Status NfsConnection::overwrite_file(const std::string& path, std::string_view content,
-                                     Progress& progress) {
+Status NfsConnection::overwrite_file(const std::string& path, std::string_view content) {
+    Progress progress(path, content.size());
     const auto found = walk(path, Follow::Yes);
     if (!found && found.error().code != Errno::NotFound) return tl::unexpected(found.error());
     if (found && found->attributes.kind == "directory") {

@@ -68,11 +68,11 @@ public:
 
     /// One version of the file. Errors, besides: FileTooBig above limits::kFileBytesMax; TryAgain
     /// where it changes all the time.
-    Result<std::string> read_file(const std::string& path, Progress& progress);
+    Result<std::string> read_file(const std::string& path);
     /// A new file with this content, on stable storage. Errors, besides: Exists.
     Status create_file(const std::string& path, std::string_view content, Progress& progress);
     /// The same in an existing file, which others may see empty or in part; or a new one.
-    Status overwrite_file(const std::string& path, std::string_view content, Progress& progress);
+    Status overwrite_file(const std::string& path, std::string_view content);
     /// A file, a link or an empty directory.
     Status remove(const std::string& path);
     Status rename(const std::string& from, const std::string& to);
