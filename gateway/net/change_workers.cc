@@ -22,10 +22,12 @@ ChangeWorkers::ChangeWorkers(FileSystem& files, const char* name) : files_(files
 }
 
 void ChangeWorkers::post(std::function<void()> work) {
-    MutexLock lock(mutex_);
-    auto& inbox = inbox_;
-    contain("queueing a client's change", [&] { inbox.push_back(std::move(work)); });
-    posted_.notify_one();
+    const bool is_queued = contain("queueing a client's change", [&] {
+        MutexLock lock(mutex_);
+        inbox_.emplace_back().swap(work);
+        posted_.notify_one();
+    });
+    if (!is_queued) contain("applying a client's change", work);  // its client waits for a reply
 }
 
 bool ChangeWorkers::is_idle() {
