@@ -2,10 +2,7 @@
 #include "replication/corosync/link_states.h"
 
 #include <algorithm>
-#include <array>
-#include <cstdint>
-#include <cstdio>
-#include <memory>
+#include <string>
 #include <utility>
 
 #include <corosync/cmap.h>
@@ -15,15 +12,28 @@
 namespace cfsgate::replication {
 namespace {
 
-/// 0 if the configuration has none.
-Result<std::uint64_t> read_running_config_version() {
-    cmap_handle_t map = 0;
-    CFSGATE_TRY(check_corosync(cmap_initialize_map(&map, CMAP_MAP_ICMAP), "cmap_initialize_map"));
-    std::uint64_t version = 0;
-    const cs_error_t answer = cmap_get_uint64(map, "totem.config_version", &version);
-    cmap_finalize(map);
-    if (answer != CS_ERR_NOT_EXIST) CFSGATE_TRY(check_corosync(answer, "totem.config_version"));
-    return version;
+/// KNET_MAX_LINK
+constexpr std::uint32_t kLinksMax = 8;
+
+std::string key_of(const LinkState& link, const char* field) {
+    return "stats.knet.node" + std::to_string(link.node) + ".link" + std::to_string(link.link) +
+           field;
+}
+
+/// Empty if corosync has no such link.
+std::optional<bool> is_connected(cmap_handle_t map, const LinkState& link) {
+    std::uint8_t connected = 0;
+    if (cmap_get_uint8(map, key_of(link, ".connected").c_str(), &connected) != CS_OK) return {};
+    return connected != 0;
+}
+
+std::vector<LinkState> list_links(cmap_handle_t map, const ClusterConfig& config) {
+    std::vector<LinkState> links;
+    for (const ConfiguredNode& node : config.nodes) {
+        for (LinkState link{node.id.value()}; link.link < kLinksMax; ++link.link)
+            if (is_connected(map, link).has_value()) links.push_back(link);
+    }
+    return links;
 }
 
 /// Returns the counter after this reading.
@@ -51,56 +61,30 @@ bool is_down_while_node_is_up(const std::vector<LinkState>& links, const LinkSta
 
 }  // namespace
 
-Result<std::vector<LinkStates::Key>> LinkStates::list_keys(std::uint64_t map) {
-    cmap_iter_handle_t names = 0;
-    CFSGATE_TRY(check_corosync(cmap_iter_init(map, "stats.knet.node", &names), "cmap_iter_init"));
-    std::vector<Key> keys;
-    std::array<char, CMAP_KEYNAME_MAXLEN + 1> name{};
-    cs_error_t answer = CS_OK;
-    while ((answer = cmap_iter_next(map, names, name.data(), nullptr, nullptr)) == CS_OK) {
-        // "stats.knet.node2.link0.connected"; the node's own ones are always connected.
-        unsigned node = 0;
-        unsigned link = 0;
-        int end = 0;
-        const int found =
-            std::sscanf(name.data(), "stats.knet.node%u.link%u.connected%n", &node, &link, &end);
-        if (found != 2 || end == 0 || name[static_cast<std::size_t>(end)] != '\0') continue;
-        const std::string key = name.data();
-        keys.push_back({key.substr(0, key.rfind('.')), node, link});
-    }
-    cmap_iter_finalize(map, names);
-    if (answer != CS_ERR_NO_SECTIONS) CFSGATE_TRY(check_corosync(answer, "cmap_iter_next"));
-    return keys;
+LinkStates::~LinkStates() {
+    if (map_) cmap_finalize(*map_);
+}
+
+Status LinkStates::connect() {
+    nodes_.reset();
+    links_.reset();
+    if (map_) cmap_finalize(*std::exchange(map_, {}));
+    cmap_handle_t map = 0;
+    CFSGATE_TRY(check_corosync(cmap_initialize_map(&map, CMAP_MAP_STATS), "cmap_initialize_map"));
+    map_ = map;
+    nodes_ = CFSGATE_TRY(NodeList::connect([this] { links_.reset(); }));
+    return {};
 }
 
 Result<std::vector<LinkState>> LinkStates::read() {
-    std::vector<LinkState> previous = std::exchange(previous_, {});
-    const std::uint64_t version = CFSGATE_TRY(read_running_config_version());
-    if (std::exchange(config_version_, version) != version) {
-        readings_left_ = 0;
-        previous.clear();
-    }
-    cmap_handle_t map = 0;
-    CFSGATE_TRY(check_corosync(cmap_initialize_map(&map, CMAP_MAP_STATS), "cmap_initialize_map"));
-    const auto finalize = [](const cmap_handle_t* open) { cmap_finalize(*open); };
-    const std::unique_ptr<const cmap_handle_t, decltype(finalize)> owner(&map, finalize);
-    if (readings_left_ == 0) {
-        keys_ = CFSGATE_TRY(list_keys(map));
-        readings_left_ = kReadingsOfOneList;
-    }
-    --readings_left_;
-    std::vector<LinkState> links;
-    for (const Key& key : keys_) {
-        std::uint8_t connected = 0;
-        if (cmap_get_uint8(map, (key.name + ".connected").c_str(), &connected) == CS_OK) {
-            LinkState& link = links.emplace_back(LinkState{key.node, key.link, connected != 0});
-            for (const LinkState& last : previous) {
-                if (last.node == link.node && last.link == link.link) link.flaps = last.flaps;
-            }
-            link.flaps = read_counter(cmap_get_uint32, map, key.name + ".down_count", link.flaps);
-        } else {
-            readings_left_ = 0;  // the node or its link was taken away
-        }
+    if (!nodes_ || !nodes_->dispatch()) CFSGATE_TRY(connect());
+    const cmap_handle_t map = map_.value();
+    if (!links_) links_ = list_links(map, CFSGATE_TRY(nodes_->read()));
+    std::vector<LinkState>& links = *links_;
+    const std::vector<LinkState> previous = links;
+    for (LinkState& link : links) {
+        link.connected = is_connected(map, link).value_or(false);
+        link.flaps = read_counter(cmap_get_uint32, map, key_of(link, ".down_count"), link.flaps);
     }
     for (LinkState& link : links) {
         link.failed =
@@ -109,7 +93,6 @@ Result<std::vector<LinkState>> LinkStates::read() {
     ring_ = {
         read_counter(cmap_get_uint64, map, "stats.srp.mcast_retx", ring_.retransmits),
         read_counter(cmap_get_uint64, map, "stats.srp.operational_token_lost", ring_.lost_tokens)};
-    previous_ = links;
     return links;
 }
 
