@@ -44,7 +44,7 @@ bool serves_tree_of_no_cluster(const Options& options) {
     const MountEntry* const mount = table ? find_mount(*table, options.mount_point) : nullptr;
     if (mount == nullptr || !(mount->is_fuse() || is_loopback_mount(*mount))) return false;
     const std::string file = options.mount_point + "/" + std::string(kCorosyncConfFile);
-    return Prober().run(kProbeDirectory, file, kForAnswer) == Probe::Missing;
+    return Prober().list(file, kForAnswer) == Probe::Missing;
 }
 
 }  // namespace

@@ -4,13 +4,10 @@
 #include <dirent.h>
 #include <fcntl.h>
 #include <poll.h>
-#include <sys/statvfs.h>
-#include <sys/syscall.h>
 #include <unistd.h>
 
 #include <array>
 #include <cerrno>
-#include <climits>
 #include <csignal>
 #include <memory>
 #include <utility>
@@ -18,20 +15,11 @@
 namespace cfsgate::gateway::daemon {
 namespace {
 
-/// The daemon's descriptors must not live on in a child that hangs: /dev/fuse among them would keep
-/// a dead connection alive.
-void close_inherited() { ::syscall(SYS_close_range, 3U, UINT_MAX, 0U); }
+constexpr const char* kProbeDirectory = "--probe-directory";
 
 Probe from_errno(int error) {
     if (error == ENOTCONN || error == ECONNABORTED) return Probe::Dead;
     return error == ENOENT ? Probe::Missing : Probe::Failed;
-}
-
-/// The kernel never caches this call. A lookup would wait for the lock of the root directory, which a
-/// rename holds during its flush, and a restart only makes a stalled disk worse.
-Probe probe_mount(const std::string& mount_point) {
-    struct statvfs statistics{};
-    return ::statvfs(mount_point.c_str(), &statistics) == 0 ? Probe::Answers : from_errno(errno);
 }
 
 /// On a busy host, loading the program can take longer than the deadline. That says nothing about the
@@ -67,13 +55,9 @@ Probe probe_directory(const std::string& path) {
 }
 
 std::optional<int> run_as_probe(const std::vector<std::string>& arguments) {
-    if (arguments.size() != 3) return {};
-    const std::string& request = arguments[1];
-    if (request != kProbeMount && request != kProbeDirectory) return {};
-    close_inherited();
+    if (arguments.size() != 3 || arguments[1] != kProbeDirectory) return {};
     ::close(STDOUT_FILENO);  // the parent's deadline starts now
-    return static_cast<int>(request == kProbeMount ? probe_mount(arguments[2])
-                                                   : probe_directory(arguments[2]));
+    return static_cast<int>(probe_directory(arguments[2]));
 }
 
 Prober::~Prober() { reap(); }
@@ -87,22 +71,35 @@ bool Prober::reap() {
     return true;
 }
 
-Probe Prober::run(const char* request, const std::string& path,
-                  std::chrono::milliseconds deadline) {
-    constexpr std::chrono::milliseconds kKillTime{100};
+Probe Prober::list(const std::string& path, std::chrono::milliseconds deadline) {
     if (!reap()) return Probe::NoAnswer;
     std::array<int, 2> ends{};
     if (::pipe2(ends.data(), O_CLOEXEC) != 0) return Probe::NoAnswer;
     const UniqueFd output(ends[0]);
     UniqueFd childs_end(ends[1]);
-    auto child = ChildProcess::start(
-        {"cfsgated", request, path},
-        {.program = "/proc/self/exe", .output = childs_end.get(), .reset_signals = true});
+    auto child =
+        ChildProcess::start({"cfsgated", kProbeDirectory, path}, {.program = "/proc/self/exe",
+                                                                  .output = childs_end.get(),
+                                                                  .reset_signals = true,
+                                                                  .close_descriptors = true});
     childs_end.reset();
     if (!child) return Probe::NoAnswer;
     await_start(output);
-    if (const auto code = child->wait_for(deadline)) return to_probe(*code);
-    if (!child->kill(SIGKILL, kKillTime)) child_ = std::move(*child);
+    return finish(std::move(*child), deadline);
+}
+
+/// The watchdog repeats this, and loading the daemon's own program would cost ten times as much.
+bool Prober::answers(const std::string& mount_point, std::chrono::milliseconds deadline) {
+    if (!reap()) return false;
+    auto child = ChildProcess::start({"stat", "--file-system", "--printf=", "--", mount_point},
+                                     {.reset_signals = true, .close_descriptors = true});
+    return child && finish(std::move(*child), deadline) == Probe::Answers;
+}
+
+Probe Prober::finish(ChildProcess child, std::chrono::milliseconds deadline) {
+    constexpr std::chrono::milliseconds kKillTime{100};
+    if (const auto code = child.wait_for(deadline)) return to_probe(*code);
+    if (!child.kill(SIGKILL, kKillTime)) child_ = std::move(child);
     return Probe::NoAnswer;
 }
 

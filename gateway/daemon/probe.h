@@ -20,21 +20,16 @@ namespace cfsgate::gateway::daemon {
 enum class Probe : int {
     Answers = 0,    ///< an empty directory, where that was asked
     Failed = 1,     ///< an error
-    NotEmpty = 2,   ///< --probe-directory only
+    NotEmpty = 2,   ///< Prober::list() only
     Dead = 3,       ///< a FUSE mount whose server is gone
     Missing = 4,    ///< nothing there
     NoAnswer = 64,  ///< never an exit code: the child missed its deadline, or did not start
 };
 
-/// The questions to a child, by its first argument: read the statistics of a mount, or
-/// see whether a directory is alive and empty.
-inline constexpr const char* kProbeMount = "--probe";
-inline constexpr const char* kProbeDirectory = "--probe-directory";
-
 /// The child: does what `arguments` say if they are those of a probe, and gives its exit code.
 std::optional<int> run_as_probe(const std::vector<std::string>& arguments);
 
-/// The same as kProbeDirectory on the calling thread: for a directory on which nothing is mounted.
+/// The same as Prober::list() on the calling thread: for a directory on which nothing is mounted.
 Probe probe_directory(const std::string& path);
 
 /// Starts such children. A child that cannot be killed keeps its place: no further one is started
@@ -46,10 +41,16 @@ public:
     Prober(const Prober&) = delete;
     Prober& operator=(const Prober&) = delete;
 
-    Probe run(const char* request, const std::string& path, std::chrono::milliseconds deadline);
+    /// Whether a directory is alive and empty.
+    Probe list(const std::string& path, std::chrono::milliseconds deadline);
+    /// Whether a mount answers statfs. The kernel never caches that call. A lookup would wait for the
+    /// lock of the root directory, which a rename holds during its flush, and a restart only makes a
+    /// stalled disk worse.
+    bool answers(const std::string& mount_point, std::chrono::milliseconds deadline);
 
 private:
     bool reap();
+    Probe finish(ChildProcess child, std::chrono::milliseconds deadline);
 
     std::optional<ChildProcess> child_;  ///< one that has outlasted SIGKILL
 };

@@ -37,7 +37,7 @@ bool Watchdog::probe() {
     // Half of the period is left for the sign to arrive in time.
     const auto deadline =
         std::min(kAnswerDeadline, std::chrono::duration_cast<milliseconds>(period_) / 2);
-    const bool ok = prober_.run(kProbeMount, mount_point_, deadline) == Probe::Answers;
+    const bool ok = prober_.answers(mount_point_, deadline);
     if (ok) ::sd_notify(0, "WATCHDOG=1");
     const MutexLock lock(mutex_);
     const bool changed = !last_ ? !ok : last_->ok != ok;

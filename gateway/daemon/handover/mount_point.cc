@@ -61,7 +61,7 @@ Status check_existing_mount(const MountEntry& mount, Prober& prober) {
                         ": another daemon serves this mount over NFS; stop it first. After a "
                         "failed start, that is: systemctl stop cfsgate-refuse-nfs");
     }
-    const Probe found = prober.run(kProbeDirectory, mount.mount_point, kProbeDeadline);
+    const Probe found = prober.list(mount.mount_point, kProbeDeadline);
     if (!mount.is_fuse()) return check_foreign(mount, found);
     return found == Probe::Dead ? Status() : refuse_living_mount(mount, found);
 }
@@ -122,8 +122,7 @@ Status take_away_dead_mounts(const std::string& path, bool is_nobodys, Prober& p
             continue;
         }
         if (mount == nullptr || !mount->is_fuse()) return {};
-        const Probe found =
-            prober.run(kProbeDirectory, place, is_nobodys ? kProbeDeadline : kLastProbeDeadline);
+        const Probe found = prober.list(place, is_nobodys ? kProbeDeadline : kLastProbeDeadline);
         if (found == Probe::NoAnswer && is_nobodys) {
             log->warn("aborting stale mount {} left by a killed daemon", place);
             ::umount2(place.c_str(), MNT_FORCE | UMOUNT_NOFOLLOW);  // then it is dead
