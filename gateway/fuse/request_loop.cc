@@ -17,8 +17,6 @@ constexpr unsigned kTaking = 2;
 constexpr std::chrono::microseconds kLookForNext{10};
 /// A request that takes longer than one or two of these waits for something.
 constexpr std::chrono::milliseconds kBetweenLooks{5};
-/// Looks without a request, after which the watch sleeps until the next one.
-constexpr int kIdleLooks = 4;
 /// How often a thread that sleeps in the kernel is woken until it ends.
 constexpr int kWakeMs = 20;
 
@@ -184,13 +182,12 @@ bool RequestLoop::come_back(Place& place) {
 
 void RequestLoop::watch() {
     ::pthread_setname_np(::pthread_self(), "fuse-watch");
-    int idle = 0;
     while (true) {
         const auto look = [this] { return look_for_stuck_ones(); };
-        idle = contain("watching the FUSE threads", look).value_or(true) ? 0 : idle + 1;
+        const bool had_requests = contain("watching the FUSE threads", look).value_or(true);
         const MutexLock lock(mutex_);
         if (ending_) return;
-        if (idle < kIdleLooks) {
+        if (had_requests) {
             watch_changed_.wait_until(mutex_, std::chrono::steady_clock::now() + kBetweenLooks);
             continue;
         }
@@ -200,7 +197,6 @@ void RequestLoop::watch() {
         for (const auto& one : places_) busy = busy || one->begun != one->seen;
         while (!busy && watch_sleeps_ && !ending_) watch_changed_.wait(mutex_);
         watch_sleeps_ = false;
-        idle = 0;
     }
 }
 
