@@ -12,13 +12,13 @@
 #include <cerrno>
 #include <chrono>
 #include <cstdio>
-#include <deque>
 #include <functional>
 #include <future>
 #include <utility>
 
 #include "gateway/shadow/view_check.h"
 #include "replication/apply/prepare.h"
+#include "store/base/chores.h"
 #include "store/base/files.h"
 #include "store/files/file_io.h"
 #include "store/model/path.h"
@@ -109,16 +109,14 @@ const std::string& subject_of(const Operation& operation) {
 class MountWriter final : public ShadowSequencer {
 public:
     MountWriter(std::string mount_point, store::Store& store, Follower& follower)
-        : mount_point_(std::move(mount_point)), store_(store), follower_(follower) {
-        worker_.start("shadow-writer", "writing through pmxcfs", [this] { run(); });
-    }
+        : mount_point_(std::move(mount_point)), store_(store), follower_(follower) {}
 
     /// Only pmxcfs knows, and it refuses changes by itself.
     bool quorate() const override { return true; }
 
     void submit(Submission submission, Completion done) override {
         ++submitted_;
-        post([this, submission = std::move(submission), done = std::move(done)]() mutable {
+        writer_.post([this, submission = std::move(submission), done = std::move(done)]() mutable {
             Result<Outcome> outcome = perform(submission);
             ++completed_;
             done(std::move(outcome));
@@ -156,39 +154,18 @@ public:
         return {.submitted = submitted_, .completed = completed_};
     }
     void stop() override {
-        worker_.stop();
+        writer_.stop();
         follower_.stop();
-        is_stopped_ = true;
-        run();
     }
 
 private:
-    using Task = std::function<void()>;
-
-    void post(Task task) CFSGATE_EXCLUDES(mutex_) {
-        {
-            const MutexLock lock(mutex_);
-            queue_.push_back(std::move(task));
-        }
-        is_stopped_ ? run() : worker_.wake();
-    }
-
     template <class T>
     Result<T> on_own_thread(std::function<Result<T>()> task) {
         const auto done = std::make_shared<std::promise<Result<T>>>();
         std::future<Result<T>> result = done->get_future();
-        post([task = std::move(task), done] { done->set_value(task()); });
+        writer_.post([task = std::move(task), done] { done->set_value(task()); });
         if (result.wait_for(kViewCheckTimeout) == std::future_status::ready) return result.get();
         return fail(Errno::TimedOut, "pmxcfs does not respond on " + mount_point_);
-    }
-
-    std::deque<Task> take_queue() CFSGATE_EXCLUDES(mutex_) {
-        const MutexLock lock(mutex_);
-        return std::exchange(queue_, {});
-    }
-
-    void run() {
-        for (const Task& task : take_queue()) task();
     }
 
     Result<UniqueFd> open_checked_mount(const Operation& operation) {
@@ -224,10 +201,8 @@ private:
     Follower& follower_;
     std::atomic<std::uint64_t> submitted_{0};
     std::atomic<std::uint64_t> completed_{0};
-    std::atomic<bool> is_stopped_{false};
-    Mutex mutex_;
-    std::deque<Task> queue_ CFSGATE_GUARDED_BY(mutex_);
-    Worker worker_;  ///< last: its thread uses the other members
+    /// Last: its thread uses the other members.
+    Chores writer_{"shadow-writer", "writing through pmxcfs"};
 };
 
 }  // namespace
