@@ -100,11 +100,7 @@ Result<bool> was_announced(const ChangeContext& context, const TrialRecord& reco
 
 Trial::Trial(ChangeContext& context, Logger log) : context_(context), log_(std::move(log)) {
     resume();
-    worker_.start("trial", "rolling back a trial", [this] {
-        while (worker_.pause_until_woken(tick())) {
-        }
-    });
-    worker_.wake();
+    worker_.repeat("trial", "rolling back a trial", [this] { return tick(); });
 }
 
 Trial::~Trial() {

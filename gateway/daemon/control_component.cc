@@ -68,7 +68,8 @@ Status ControlComponent::start(OptionalParts parts, Logging& logging) {
     if (!options_.metrics_listen.empty()) start_metrics_listener(logging.part("main"));
     if (core_.cluster() != nullptr) {
         health_ = std::make_unique<HealthPublisher>(
-            core_.values(), [this] { return commands_->status(); }, logging.part("cluster"));
+            core_.values(), [this] { return commands_->status(); },
+            std::filesystem::path(options_.control).parent_path(), logging.part("cluster"));
     }
     return {};
 }

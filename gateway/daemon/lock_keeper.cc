@@ -4,12 +4,14 @@
 #include <chrono>
 #include <filesystem>
 #include <system_error>
+#include <thread>
 #include <utility>
 
 namespace cfsgate::gateway::daemon {
 namespace {
 
-constexpr std::chrono::milliseconds kLockFileCheckInterval{500};
+constexpr std::chrono::milliseconds kLockFilePause{500};
+constexpr std::chrono::milliseconds kLockFileIdle{30'000};
 /// Lets `rm -r` of the whole directory finish, which a new file would cause to fail.
 constexpr std::chrono::milliseconds kLockFileRestoreDelay{200};
 
@@ -31,14 +33,16 @@ void revoke_world_read(const std::string& directory, const Logger& log) {
 LockKeeper::LockKeeper(store::DirectoryLock lock, std::string directory, Logger log)
     : lock_(std::move(lock)), directory_(std::move(directory)), log_(std::move(log)) {
     revoke_world_read(directory_, log_);
-    worker_.repeat("lock-file", "checking the lock file", [this] {
+    worker_.repeat("lock-file", "checking the lock file", directory_, {}, [this] {
         restore_if_lost();
-        return kLockFileCheckInterval;
+        return DirectoryWorker::Next{kLockFilePause,
+                                     failure_logged_ ? kLockFilePause : kLockFileIdle};
     });
 }
 
 void LockKeeper::restore_if_lost() {
-    if (lock_.holds_lock_file() || !worker_.pause(kLockFileRestoreDelay)) return;
+    if (lock_.holds_lock_file()) return;
+    std::this_thread::sleep_for(kLockFileRestoreDelay);
     const Status restored = lock_.relock_file();
     if (restored) {
         log_->warn("lock file restored in {}: it was deleted or replaced while in use", directory_);

@@ -25,7 +25,7 @@ private:
     const std::string directory_;
     const Logger log_;
     bool failure_logged_ = false;
-    Worker worker_;  ///< last: its thread uses the other members
+    DirectoryWorker worker_;  ///< last: its thread uses the other members
 };
 
 }  // namespace cfsgate::gateway::daemon

@@ -11,7 +11,7 @@ namespace {
 
 constexpr std::uint64_t kNearlyFullPercent = 90;
 constexpr std::uint64_t kWriteWaitMsMax = 10'000;
-/// Six periods of cfsgate-health.timer.
+/// Three periods of cfsgate-health.timer.
 constexpr std::int64_t kProbesAgeSecondsMax = 180;
 constexpr std::int64_t kDaySeconds = 24L * 3600;
 /// pveupdate renews a certificate two weeks before it expires.

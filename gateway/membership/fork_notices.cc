@@ -17,26 +17,28 @@ constexpr const char* kClosedForksKey = "cfsgate.forks-closed";
 constexpr const char* kStaysOutKey = "cfsgate.stays-out";
 constexpr std::size_t kClosedForksMax = 16;
 constexpr std::size_t kAnnouncedBytesMax = 4096;
-constexpr std::chrono::seconds kForkPollInterval{1};
+constexpr std::chrono::seconds kForkPause{1};
+/// While this node has quorum and no fork.
+constexpr std::chrono::seconds kForkIdle{5};
 
 }  // namespace
 
 ForkNotices::ForkNotices(std::string directory, replication::Values& values,
-                         std::function<Status()> revert_conf, std::function<bool()> stays_out,
-                         Logger log)
+                         const replication::ClusterSequencer& cluster,
+                         std::function<Status()> revert_conf, Logger log)
     : directory_(std::move(directory)),
       values_(values),
+      cluster_(cluster),
       revert_conf_(std::move(revert_conf)),
-      stays_out_(std::move(stays_out)),
       log_(std::move(log)) {
     values_.withdraw(kStaysOutKey);
     values_.withdraw(kOpenForksKey);
-    worker_.repeat("forks", "announcing forks", [this] {
+    worker_.repeat("forks", "announcing forks", directory_, {}, [this] {
         const Status announced = announce();
-        if (!std::exchange(has_failed_, !announced) && !announced) {
+        if (!std::exchange(has_failed_, !announced) && !announced)
             log_->warn("cannot announce unmerged changes: {}", announced.error().detail);
-        }
-        return kForkPollInterval;
+        const bool is_idle = cluster_.shows_quorum() && !values_.get("", kOpenForksKey);
+        return DirectoryWorker::Next{kForkPause, is_idle ? kForkIdle : kForkPause};
     });
 }
 
@@ -46,7 +48,8 @@ bool ForkNotices::stays_out(const std::string& name) const {
 
 Status ForkNotices::announce() {
     const MutexLock lock(mutex_);
-    if (const bool is_out = stays_out_(); is_out != stays_out(""))
+    const replication::ClusterStatus status = cluster_.cluster_status();
+    if (const bool is_out = status.is_foreign || status.cannot_sync; is_out != stays_out(""))
         CFSGATE_TRY(values_.set(kStaysOutKey, is_out ? "1" : ""));
     std::string text;
     for (const replication::Fork& fork : CFSGATE_TRY(replication::list_forks(directory_))) {
@@ -65,10 +68,8 @@ Status ForkNotices::announce() {
                     "\n";
         }
     }
-    if (text == announced_) return {};
-    CFSGATE_TRY(values_.set(kOpenForksKey, text));
-    announced_ = std::move(text);
-    return {};
+    if (text == values_.get("", kOpenForksKey).value_or("")) return {};
+    return values_.set(kOpenForksKey, text);
 }
 
 Status ForkNotices::abandon(const replication::ChangedPaths& changes) const {

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "gateway/api/responses.h"
+#include "replication/cluster_sequencer.h"
 #include "replication/lineage/fork_file.h"
 #include "replication/values/values.h"
 #include "store/base/log.h"
@@ -20,9 +21,10 @@ namespace cfsgate::gateway::daemon {
 /// Owns the thread "forks". Threads: any.
 class ForkNotices {
 public:
-    /// Borrows the values. `revert_conf` makes corosync run the cluster's corosync.conf.
+    /// Borrows the values and the cluster. `revert_conf` makes corosync run the cluster's corosync.conf.
     ForkNotices(std::string directory, replication::Values& values,
-                std::function<Status()> revert_conf, std::function<bool()> stays_out, Logger log);
+                const replication::ClusterSequencer& cluster, std::function<Status()> revert_conf,
+                Logger log);
 
     /// This node's forks, then those of the other nodes in the cluster.
     Result<std::vector<responses::Fork>> list(const responses::Cluster& cluster) const;
@@ -41,14 +43,13 @@ private:
 
     const std::string directory_;
     replication::Values& values_;
+    const replication::ClusterSequencer& cluster_;
     const std::function<Status()> revert_conf_;
-    const std::function<bool()> stays_out_;
     const Logger log_;
     Mutex mutex_;
     std::deque<std::string> closed_ CFSGATE_GUARDED_BY(mutex_);
-    std::string announced_ CFSGATE_GUARDED_BY(mutex_);
     bool has_failed_ = false;  ///< of the worker
-    Worker worker_;            ///< last: its thread uses the other members
+    DirectoryWorker worker_;   ///< last: its thread uses the other members
 };
 
 }  // namespace cfsgate::gateway::daemon

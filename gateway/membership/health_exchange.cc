@@ -11,7 +11,9 @@ namespace cfsgate::gateway::daemon {
 namespace {
 
 constexpr const char* kHealthKey = "cfsgate.health";
-constexpr std::chrono::seconds kHealthInterval{2};
+constexpr std::chrono::seconds kHealthPause{2};
+/// While this node has no finding.
+constexpr std::chrono::seconds kHealthIdle{10};
 /// With this limit, one finding of every ID fits into a value.
 constexpr std::size_t kShortSummaryBytes = 200;
 
@@ -50,13 +52,14 @@ std::string health_value(responses::NodeHealth health) {
 
 }  // namespace
 
-HealthPublisher::HealthPublisher(replication::Values& values, Source source, Logger log)
+HealthPublisher::HealthPublisher(replication::Values& values, Source source,
+                                 const std::string& records, Logger log)
     : values_(values), source_(std::move(source)), log_(std::move(log)) {
-    worker_.repeat("health", "publishing findings", [this] {
+    worker_.repeat("health", "publishing findings", records, {}, [this] {
         const Status published = publish();
         if (!std::exchange(has_failed_, !published) && !published)
             log_->warn("cannot publish findings: {}", published.error().detail);
-        return kHealthInterval;
+        return DirectoryWorker::Next{kHealthPause, last_ids_.empty() ? kHealthIdle : kHealthPause};
     });
 }
 
@@ -74,11 +77,10 @@ Status HealthPublisher::publish() {
         // A brief state sync would otherwise be shown after it has ended.
         if (earlier.contains(finding.id)) health.findings.push_back(finding);
     }
-    std::string value = health_value(std::move(health));
-    if (value == published_) return {};
-    CFSGATE_TRY(values_.set(kHealthKey, value));
-    published_ = std::move(value);
-    return {};
+    const std::string value = health_value(std::move(health));
+    if (value == values_.get("", kHealthKey, replication::Values::Orphans::Skip).value_or(""))
+        return {};
+    return values_.set(kHealthKey, value);
 }
 
 void add_published_health(const replication::Values& values, responses::Status& status) {

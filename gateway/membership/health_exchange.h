@@ -22,8 +22,9 @@ class HealthPublisher {
 public:
     using Source = std::function<Result<responses::Status>()>;
 
-    /// Borrows the values.
-    HealthPublisher(replication::Values& values, Source source, Logger log);
+    /// Borrows the values. `records` is the directory in which checks of the host leave their findings.
+    HealthPublisher(replication::Values& values, Source source, const std::string& records,
+                    Logger log);
 
 private:
     Status publish();
@@ -31,10 +32,9 @@ private:
     replication::Values& values_;
     const Source source_;
     const Logger log_;
-    std::string published_;
     std::set<std::string> last_ids_;
     bool has_failed_ = false;
-    Worker worker_;  ///< last: its thread uses the other members
+    DirectoryWorker worker_;  ///< last: its thread uses the other members
 };
 
 /// Adds the version of each online node, and the findings that the others have published.

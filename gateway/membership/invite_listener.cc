@@ -15,6 +15,7 @@
 
 #include "store/base/contain.h"
 #include "store/base/json.h"
+#include "store/files/layout.h"
 #include "store/model/invitations.h"
 
 namespace cfsgate::gateway::daemon {
@@ -22,7 +23,8 @@ namespace {
 
 using Clock = std::chrono::steady_clock;
 
-constexpr std::chrono::seconds kBetweenLooks{1};
+constexpr std::chrono::milliseconds kBetweenLooks{500};
+constexpr std::chrono::seconds kWithoutInvitation{30};
 constexpr std::chrono::seconds kBeforeAnotherStart{2};
 constexpr std::chrono::seconds kInviteStopTime{2};
 
@@ -71,21 +73,21 @@ Result<bool> has_invitation(const store::ReadView& tree, std::time_t now) {
 
 InviteListener::InviteListener(const store::Store& store, Options options, Logger log)
     : store_(store), options_(std::move(options)), log_(std::move(log)) {
-    worker_.start("invitations", "serving join requests", [this] {
-        do {
-            contain("checking join tokens", [this] { look(); });
-        } while (worker_.pause(kBetweenLooks));
-        if (process_) stop();
-    });
-    worker_.wake();
+    worker_.repeat("invitations", "checking join tokens", options_.directory,
+                   {options_.directory + "/" + store::kTreeFileName}, [this] { return look(); });
 }
 
-void InviteListener::look() {
+InviteListener::~InviteListener() {
+    worker_.stop();
+    if (process_) contain("stopping the join listener", [this] { stop(); });
+}
+
+DirectoryWorker::Next InviteListener::look() {
     if (process_) {
         if (const auto code = process_->child.wait_for({})) note_end(*code);
     }
     const auto certificate = wanted_certificate();
-    if (!certificate) return;  // the store has said why
+    if (!certificate) return {kBetweenLooks};  // the store has said why
     if (process_ && *certificate != certificate_) {
         log_->info("join listener closed at {}", options_.place);
         stop();
@@ -93,10 +95,13 @@ void InviteListener::look() {
     if (!*certificate) {
         next_start_ = {};
         last_errors_.clear();
-    } else if (!process_ && Clock::now() >= next_start_) {
+        return {kBetweenLooks, kWithoutInvitation};
+    }
+    if (!process_ && Clock::now() >= next_start_) {
         certificate_ = *certificate;
         start();
     }
+    return {kBetweenLooks};
 }
 
 Result<std::optional<Version>> InviteListener::wanted_certificate() const {

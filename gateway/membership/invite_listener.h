@@ -25,17 +25,19 @@ std::string find_invite_program();
 /// Whether an invitation holds at this moment.
 Result<bool> has_invitation(const store::ReadView& tree, std::time_t now);
 
-/// Owns "invitations", which looks at the tree each second, and the program's process.
+/// Owns "invitations", which looks at the tree after each change, and the program's process.
 class InviteListener {
 public:
     struct Options {
         std::string program;
-        std::string node;   ///< this one
-        std::string place;  ///< where it answers: "192.0.2.1:8010"
+        std::string node;       ///< this one
+        std::string place;      ///< where it answers: "192.0.2.1:8010"
+        std::string directory;  ///< the store's
     };
 
     /// Borrows the store.
     InviteListener(const store::Store& store, Options options, Logger log);
+    ~InviteListener();
 
 private:
     /// The program reads nothing: it ends when `input` is closed, also by the daemon's death.
@@ -45,7 +47,7 @@ private:
         UniqueFd errors;  ///< what it prints; a file in memory
     };
 
-    void look();
+    DirectoryWorker::Next look();
     /// The version of this node's certificate if the program is to run. It reads the certificate once.
     Result<std::optional<Version>> wanted_certificate() const;
     void start();
@@ -60,7 +62,7 @@ private:
     std::optional<Version> certificate_;  ///< with which the process runs
     std::chrono::steady_clock::time_point next_start_;
     std::string last_errors_;
-    Worker worker_;  ///< last: its thread uses all others
+    DirectoryWorker worker_;  ///< last: its thread uses all others
 };
 
 }  // namespace cfsgate::gateway::daemon

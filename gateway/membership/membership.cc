@@ -43,12 +43,7 @@ Membership::Membership(const store::Store& store, replication::ClusterSequencer&
             .configured = [this] { return configured_votes(cluster_.cluster_status()); }},
         system_wall_clock(), log_);
     forks_ = std::make_unique<ForkNotices>(
-        options_.state_directory, values, [conf] { return conf->revert(); },
-        [this] {
-            const replication::ClusterStatus status = cluster_.cluster_status();
-            return status.is_foreign || status.cannot_sync;
-        },
-        log_);
+        options_.state_directory, values, cluster_, [conf] { return conf->revert(); }, log_);
     stray_guests_ = std::make_unique<StrayGuests>(store_, options_.state_directory,
                                                   options_.node_name, cluster_, values, log_);
     cluster_id_ = std::make_unique<ClusterIdMaker>(
@@ -65,7 +60,8 @@ void Membership::start_join_listener(Logger log) {
         store_,
         InviteListener::Options{.program = find_invite_program(),
                                 .node = options_.node_name,
-                                .place = host + ":" + std::to_string(options_.invite_port)},
+                                .place = host + ":" + std::to_string(options_.invite_port),
+                                .directory = options_.state_directory},
         std::move(log));
 }
 

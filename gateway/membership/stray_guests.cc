@@ -11,6 +11,7 @@
 #include "store/base/files.h"
 #include "store/base/numbers.h"
 #include "store/files/file_io.h"
+#include "store/files/layout.h"
 #include "store/pve/guest_config.h"
 #include "store/pve/ha_config.h"
 #include "store/tree/file_text.h"
@@ -24,9 +25,9 @@ constexpr const char* kNoGuestOwner = "/";
 constexpr std::size_t kStrayBytesMax = replication::kValueBytesMax - 1024;
 constexpr const char* kQemuRunDirectory = "/var/run/qemu-server";
 constexpr std::size_t kProcFileBytesMax = 64UL << 20;
-constexpr std::chrono::seconds kStrayPollInterval{1};
-/// While no guest's configuration changes.
-constexpr std::chrono::seconds kStrayIdleInterval{10};
+constexpr std::chrono::seconds kStrayPause{1};
+/// While no configuration changes and no guest is suspected.
+constexpr std::chrono::seconds kStrayIdle{10};
 
 bool has_qemu_argument(const std::string& command_line, const std::string& argument) {
     return command_line.find('\0' + argument + '\0') != std::string::npos;
@@ -162,11 +163,13 @@ StrayGuests::StrayGuests(const store::Store& store, std::string directory, const
       log_(std::move(log)),
       finder_(store, node) {
     values_.withdraw(kStrayGuestsKey);
-    worker_.repeat("stray guests", "looking for stray guests", [this] {
+    const std::string tree = directory_ + "/" + store::kTreeFileName;
+    worker_.repeat("stray guests", "looking for stray guests", directory_, {tree}, [this] {
         const Status scanned = scan();
         if (!std::exchange(has_failed_, !scanned) && !scanned)
             log_->warn("cannot check the running guests: {}", scanned.error().detail);
-        return kStrayPollInterval;
+        const bool is_idle = scanned && !finder_.has_suspects();
+        return DirectoryWorker::Next{kStrayPause, is_idle ? kStrayIdle : kStrayPause};
     });
 }
 
@@ -188,11 +191,8 @@ Result<bool> StrayGuests::must_be_fenced(const std::vector<RunningGuest>& runnin
 }
 
 Status StrayGuests::scan() {
-    const auto now = std::chrono::steady_clock::now();
-    const std::uint32_t version = store_.guests().version();
-    if (version == scanned_version_ && now < next_scan_ && !finder_.has_suspects()) return {};
     const auto running = CFSGATE_TRY(list_running_guests());
-    const auto found = CFSGATE_TRY(finder_.find(running, now));
+    const auto found = CFSGATE_TRY(finder_.find(running, std::chrono::steady_clock::now()));
     {
         const MutexLock lock(mutex_);
         found_ = found;
@@ -206,16 +206,14 @@ Status StrayGuests::scan() {
                 "or the watchdog resets this node");
         }
     }
-    if (std::string text = encode_stray_guests(found); text != announced_) {
+    const std::string text = encode_stray_guests(found);
+    if (text != values_.get("", kStrayGuestsKey).value_or("")) {
         for (const responses::StrayGuest& guest : found) {
             log_->error("guest may be running twice: {} runs here, but is configured on {}",
                         guest.vmid, guest.owner.value_or("no node"));
         }
         CFSGATE_TRY(values_.set(kStrayGuestsKey, text));
-        announced_ = std::move(text);
     }
-    scanned_version_ = version;
-    next_scan_ = now + kStrayIdleInterval;
     return {};
 }
 

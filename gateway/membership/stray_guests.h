@@ -90,12 +90,9 @@ private:
     std::vector<responses::StrayGuest> found_ CFSGATE_GUARDED_BY(mutex_);
     // Of the worker.
     StrayGuestFinder finder_;
-    StrayGuestFinder::Time next_scan_;
-    std::uint32_t scanned_version_ = 0;
-    std::string announced_;
     bool withholds_lock_ = false;
     bool has_failed_ = false;
-    Worker worker_;  ///< last: its thread uses the other members
+    DirectoryWorker worker_;  ///< last: its thread uses the other members
 };
 
 }  // namespace cfsgate::gateway::daemon

@@ -4,6 +4,7 @@
 #include <malloc.h>
 
 #include <algorithm>
+#include <filesystem>
 #include <thread>
 #include <utility>
 
@@ -19,10 +20,10 @@
 namespace cfsgate::gateway::shadow {
 namespace {
 
-/// Polling costs pmxcfs nothing, whereas inotify would add to each of its writes.
+/// While pmxcfs writes. It must not overwrite its WAL in this time.
 constexpr std::chrono::milliseconds kPollInterval{25};
 constexpr std::chrono::seconds kAfterFailure{2};
-constexpr std::chrono::seconds kSpaceCheckInterval{1};
+constexpr std::chrono::seconds kFollowerIdle{5};
 constexpr std::chrono::seconds kTallyInterval{60};
 constexpr int kAttachAttempts = 5;
 constexpr std::uint64_t kReserveBytesMax = 2ULL << 30;
@@ -100,9 +101,15 @@ Follower::Follower(Directories directories, store::Store& store, Logger log)
 Status Follower::start() {
     CFSGATE_TRY(tally_.load());
     is_started_ = true;
-    worker_.repeat("shadow", "following pmxcfs", [this]() -> Worker::Pause {
+    // The WAL is beside the target of a link. Without that path, the worker polls.
+    std::error_code unresolved;
+    const std::string directory =
+        std::filesystem::weakly_canonical(store::config_db_path(directories_.source), unresolved)
+            .parent_path();
+    worker_.repeat("shadow", "following pmxcfs", directory, {directory}, [this] {
         // The log and the status show a failure.
-        return catch_up() ? Worker::Pause(kPollInterval) : kAfterFailure;
+        return catch_up() ? DirectoryWorker::Next{kPollInterval, kFollowerIdle}
+                          : DirectoryWorker::Next{kAfterFailure};
     });
     return {};
 }
@@ -131,7 +138,6 @@ Status Follower::catch_up() {
     if (tally_.set_failure(why)) log_->warn("not recording: {}; retrying", why);
     database_.reset();
     detached_because_ = why;
-    next_space_check_ = {};
     next_attempt_ = Clock::now() + kAfterFailure / 2;
     last_result_ = fail(Errno::Busy, "the shadow is not recording: " + why);
     return last_result_;
@@ -149,7 +155,7 @@ void Follower::report_gap(const std::string& evidence) {
 Status Follower::follow() {
     const std::int64_t started = system_wall_clock()();
     for (int attachments = 0;;) {
-        CFSGATE_TRY(check_space_if_due());
+        CFSGATE_TRY(check_space(directories_));
         if (!database_) {
             if (++attachments > kAttachAttempts) return fail(Errno::Busy, detached_because_);
             CFSGATE_TRY(attach());
@@ -172,14 +178,7 @@ Status Follower::follow() {
     return tally_.save();
 }
 
-Status Follower::check_space_if_due() {
-    if (Clock::now() < next_space_check_) return {};
-    next_space_check_ = Clock::now() + kSpaceCheckInterval;
-    return check_space(directories_);
-}
-
 Status Follower::attach() {
-    CFSGATE_TRY(check_space(directories_));
     const TreeHead head = CFSGATE_TRY(store_.read())->head();
     auto found = attach_at(directories_, head);
     if (!found || !CFSGATE_TRY(has_same_tree(store_, found->tree))) {
@@ -219,7 +218,6 @@ Status Follower::record(const std::set<InodeNumber>& candidates) {
         if (observer_) observer_(replay.changes);
         return {};
     }
-    CFSGATE_TRY(check_space(directories_));
     store::ConfigDb tree = CFSGATE_TRY(database_->copy().tree());
     if (replay.result == Replay::Result::Differs) {
         log_->error("cfsgate and pmxcfs differ at {}", replay.difference);

@@ -50,7 +50,6 @@ private:
     Status attach() CFSGATE_REQUIRES(mutex_);
     Status record(const std::set<InodeNumber>& candidates) CFSGATE_REQUIRES(mutex_);
     Status adopt(store::ConfigDb tree, const std::string& from) CFSGATE_REQUIRES(mutex_);
-    Status check_space_if_due() CFSGATE_REQUIRES(mutex_);
 
     const Directories directories_;
     store::Store& store_;
@@ -62,10 +61,9 @@ private:
     std::string detached_because_ CFSGATE_GUARDED_BY(mutex_) = "the shadow was not running";
     Status last_result_ CFSGATE_GUARDED_BY(mutex_);
     Clock::time_point next_attempt_ CFSGATE_GUARDED_BY(mutex_);
-    Clock::time_point next_space_check_ CFSGATE_GUARDED_BY(mutex_);
     Clock::time_point next_save_ CFSGATE_GUARDED_BY(mutex_);
     bool is_started_ = false;
-    Worker worker_;  ///< last: its thread uses the other members
+    DirectoryWorker worker_;  ///< last: its thread uses the other members
 };
 
 }  // namespace cfsgate::gateway::shadow

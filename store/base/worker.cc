@@ -1,8 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "store/base/worker.h"
 
+#include <poll.h>
 #include <pthread.h>
+#include <sys/eventfd.h>
+#include <sys/inotify.h>
+#include <unistd.h>
 
+#include <array>
+#include <cerrno>
 #include <utility>
 
 #include "store/base/contain.h"
@@ -21,7 +27,7 @@ void Worker::repeat(const char* name, const char* what, std::function<Pause()> w
         Pause next = std::chrono::seconds(1);
         do {
             next = contain(what, work).value_or(next);
-        } while (pause(next));
+        } while (pause_until_woken(next));
     });
     wake();
 }
@@ -63,6 +69,34 @@ void Worker::stop() {
         changed_.notify_all();
     }
     if (thread_.joinable()) thread_.join();
+}
+
+void DirectoryWorker::repeat(const char* name, const char* what, const std::string& directory,
+                             const std::vector<std::string>& written,
+                             const std::function<Next()>& work) {
+    inotify_.reset(::inotify_init1(IN_NONBLOCK | IN_CLOEXEC));
+    stopped_.reset(::eventfd(0, EFD_CLOEXEC));
+    worker_.repeat(name, what, [=, this] {
+        constexpr auto kNames = IN_CREATE | IN_DELETE | IN_MOVE | IN_MOVE_SELF | IN_ONESHOT;
+        const int fd = inotify_.get();
+        for (std::array<char, 4096> events{}; ::read(fd, events.data(), events.size()) > 0;)
+            continue;
+        bool sleeps = stopped_.valid() && ::inotify_add_watch(fd, directory.c_str(), kNames) >= 0;
+        for (const std::string& path : written) {
+            if (::inotify_add_watch(fd, path.c_str(), kNames | IN_MODIFY) < 0 && errno != ENOENT)
+                sleeps = false;
+        }
+        const Next next = contain(what, work).value_or(Next{std::chrono::seconds(1)});
+        std::array<pollfd, 2> ends{{{fd, POLLIN, 0}, {stopped_.get(), POLLIN, 0}}};
+        const int limit = static_cast<int>(next.idle.count());
+        const bool has_idled = sleeps && ::poll(ends.data(), ends.size(), limit) == 0;
+        return has_idled ? next.pause - next.idle : next.pause;
+    });
+}
+
+void DirectoryWorker::stop() {
+    if (stopped_.valid()) ::eventfd_write(stopped_.get(), 1);
+    worker_.stop();
 }
 
 }  // namespace cfsgate

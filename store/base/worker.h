@@ -4,9 +4,12 @@
 
 #include <chrono>
 #include <functional>
+#include <string>
 #include <thread>
+#include <vector>
 
 #include "store/base/mutex.h"
+#include "store/base/unique_fd.h"
 
 namespace cfsgate {
 
@@ -27,6 +30,7 @@ public:
     void start(const char* name, const char* what, std::function<void()> work);
     /// In place of start(), for work that nobody asks for: it is done at once, and again and again after the
     /// pause that the last turn returned. After an exception that is the pause before it, or a second.
+    /// wake() ends the pause.
     void repeat(const char* name, const char* what, std::function<Pause()> work);
     void wake() CFSGATE_EXCLUDES(mutex_);
     /// For the work itself: waits. False, and at once, if the worker has to stop.
@@ -45,6 +49,34 @@ private:
     bool waiting_ CFSGATE_GUARDED_BY(mutex_) = false;
     bool stopping_ CFSGATE_GUARDED_BY(mutex_) = false;
     std::thread thread_;
+};
+
+/// Repeated work that sleeps while its files do not change. Threads: the owner's.
+///
+/// inotify only shortens the sleep: the work must find out by itself what has changed. If a watch cannot
+/// be set, the work is repeated after each pause, so a lack of inotify resources costs only CPU time.
+/// Each watch fires once per turn, so writers pay for one event however much they write.
+class DirectoryWorker {
+public:
+    /// When the next turn begins.
+    struct Next {
+        std::chrono::milliseconds pause;      ///< at the earliest, and this long after a change
+        std::chrono::milliseconds idle = {};  ///< if nothing changes
+    };
+
+    ~DirectoryWorker() { stop(); }
+
+    /// Like Worker::repeat(). A change is the creation, removal or renaming of `directory` or an entry
+    /// in it, or a write to one of the paths in `written`, which can include `directory` for all its
+    /// files. Changes during a turn count too.
+    void repeat(const char* name, const char* what, const std::string& directory,
+                const std::vector<std::string>& written, const std::function<Next()>& work);
+    void stop();
+
+private:
+    UniqueFd inotify_;
+    UniqueFd stopped_;  ///< readable after stop()
+    Worker worker_;
 };
 
 }  // namespace cfsgate

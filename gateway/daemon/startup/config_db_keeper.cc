@@ -20,6 +20,7 @@ namespace {
 constexpr std::chrono::milliseconds kCopyPoll{500};
 constexpr std::chrono::milliseconds kPauseAfterCopy{1000};
 constexpr std::chrono::milliseconds kPauseAfterCopyFailure{2000};
+constexpr std::chrono::seconds kCopyIdle{30};
 /// Shorter delays by other programs are normal, and are not reported.
 constexpr std::chrono::milliseconds kBusyGrace{1000};
 constexpr std::uint64_t kSpaceLeftMin = 32ULL << 20U;
@@ -54,10 +55,14 @@ ConfigDbKeeper::ConfigDbKeeper(const store::Store& store, std::string directory,
       copy_(directory_, store_id) {}
 
 void ConfigDbKeeper::start() {
+    const std::string copy = store::config_db_path(directory_);
     // The first round waits, so that it does not compete with the rest of the start.
-    worker_.repeat("config.db", "updating config.db", [this, is_first = true]() mutable {
-        return std::exchange(is_first, false) ? kCopyPoll : poll();
-    });
+    worker_.repeat("config.db", "updating config.db", directory_,
+                   {directory_ + "/" + store::kTreeFileName, copy, copy + "-wal"},
+                   [this, is_first = true]() mutable {
+                       return std::exchange(is_first, false) ? DirectoryWorker::Next{kCopyPoll}
+                                                             : poll();
+                   });
 }
 
 void ConfigDbKeeper::stop() {
@@ -66,10 +71,11 @@ void ConfigDbKeeper::stop() {
     is_stopping_ = false;
 }
 
-std::chrono::milliseconds ConfigDbKeeper::poll() {
+DirectoryWorker::Next ConfigDbKeeper::poll() {
     const Status updated = update();
-    if (!updated) return updated.error().code == Errno::Busy ? kCopyPoll : kPauseAfterCopyFailure;
-    return has_written_.exchange(false) ? kPauseAfterCopy : kCopyPoll;
+    if (!updated) return {updated.error().code == Errno::Busy ? kCopyPoll : kPauseAfterCopyFailure};
+    if (had_changes_.exchange(false)) return {kPauseAfterCopy};
+    return {kCopyPoll, kCopyIdle};
 }
 
 Status ConfigDbKeeper::update() { return run(Purpose::Routine, nullptr); }
@@ -148,6 +154,7 @@ Status ConfigDbKeeper::write_changes(Purpose purpose, const store::ReadView* clo
     // Each page is written twice, and a scrub passes the whole database through the WAL.
     const std::uint64_t bytes = 2 * update.bytes() + (scrubs ? tree.usage().content_bytes : 0);
     if (scrubs || (purpose == Purpose::Stop ? !update.is_empty : update.has_configuration)) {
+        had_changes_ = true;
         const auto lineage = replication::copy_lineage(directory_, tree);
         if (!lineage && purpose == Purpose::Routine && store_.journal_status().appended > position)
             return {};  // the next round has a newer view
@@ -156,7 +163,6 @@ Status ConfigDbKeeper::write_changes(Purpose purpose, const store::ReadView* clo
         CFSGATE_TRY(check_space(directory_, bytes));
         using Scrub = store::ConfigDbCopy::Scrub;
         CFSGATE_TRY(copy_.write(update, scrubs ? Scrub::Yes : Scrub::No));
-        has_written_ = true;
     }
     compared_ = position;
     return {};

@@ -17,7 +17,7 @@
 
 namespace cfsgate::gateway::daemon {
 
-/// Threads: any. Owns the thread "config.db", which polls the store, so no request waits for it.
+/// Threads: any. Owns the thread "config.db", so no request waits for it.
 class ConfigDbKeeper {
 public:
     /// Borrows the store.
@@ -49,7 +49,7 @@ public:
 private:
     enum class Purpose : std::uint8_t { Routine, Scrub, Stop, Handover };
 
-    std::chrono::milliseconds poll() CFSGATE_EXCLUDES(copy_mutex_, mutex_);
+    DirectoryWorker::Next poll() CFSGATE_EXCLUDES(copy_mutex_, mutex_);
     /// Reads the store unless `closed_tree` is given.
     Status run(Purpose purpose, const store::ReadView* closed_tree)
         CFSGATE_EXCLUDES(copy_mutex_, mutex_);
@@ -64,7 +64,7 @@ private:
     const std::string directory_;
     Logger log_;
     std::atomic<bool> is_stopping_{false};
-    std::atomic<bool> has_written_{false};  ///< in the last round
+    std::atomic<bool> had_changes_{false};  ///< to copy, in the last round
 
     Mutex copy_mutex_;
     store::ConfigDbCopy copy_ CFSGATE_GUARDED_BY(copy_mutex_);
@@ -75,7 +75,7 @@ private:
     mutable Mutex mutex_;
     responses::ConfigDb condition_ CFSGATE_GUARDED_BY(mutex_);
     std::optional<std::chrono::steady_clock::time_point> busy_since_ CFSGATE_GUARDED_BY(mutex_);
-    Worker worker_;
+    DirectoryWorker worker_;
 };
 
 }  // namespace cfsgate::gateway::daemon

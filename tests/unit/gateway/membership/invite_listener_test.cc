@@ -68,7 +68,8 @@ TEST_F(InviteListenerTest, OnlyWhatIsNotOverHolds) {
 }
 
 TEST_F(InviteListenerTest, TheProgramRunsWhileAnInvitationHolds) {
-    const InviteListener listener(*store, {program, "node1", notes}, null_logger());
+    const InviteListener listener(*store, {program, "node1", notes, directory.path()},
+                                  null_logger());
     invite("node4", valid);
     EXPECT_TRUE(comes_to("begin node1\n")) << noted();
     test::apply_alone(*store, Delete{"priv/invitations/node4"});
@@ -78,7 +79,8 @@ TEST_F(InviteListenerTest, TheProgramRunsWhileAnInvitationHolds) {
 TEST_F(InviteListenerTest, TheProgramEndsWithTheDaemon) {
     invite("node4", valid);
     {
-        const InviteListener listener(*store, {program, "node1", notes}, null_logger());
+        const InviteListener listener(*store, {program, "node1", notes, directory.path()},
+                                      null_logger());
         ASSERT_TRUE(comes_to("begin node1\n")) << noted();
     }
     EXPECT_EQ(noted(), "begin node1\nend\n");
@@ -87,7 +89,8 @@ TEST_F(InviteListenerTest, TheProgramEndsWithTheDaemon) {
 TEST_F(InviteListenerTest, AProgramThatEndsIsStartedAgain) {
     test::write_file(program, "#!/bin/sh\necho begin >>\"$2\"\n");
     invite("node4", valid);
-    const InviteListener listener(*store, {program, "node1", notes}, null_logger());
+    const InviteListener listener(*store, {program, "node1", notes, directory.path()},
+                                  null_logger());
     EXPECT_TRUE(comes_to("begin\nbegin\n")) << noted();
 }
 

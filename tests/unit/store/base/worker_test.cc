@@ -2,10 +2,15 @@
 #include "store/base/worker.h"
 
 #include <atomic>
+#include <cstdint>
+#include <filesystem>
+#include <fstream>
 #include <future>
 #include <stdexcept>
 
 #include <gtest/gtest.h>
+
+#include "tests/support/temp_directory.h"
 
 namespace cfsgate {
 namespace {
@@ -69,6 +74,57 @@ TEST(WorkerTest, StopEndsAPause) {
     worker.stop();
     EXPECT_FALSE(may_go_on);
     EXPECT_FALSE(worker.pause(24h));
+}
+
+class DirectoryWorkerTest : public testing::Test {
+protected:
+    /// Starts work that reads the size of "watched", and then sleeps for a day.
+    void watch(const std::string& path) {
+        worker.repeat("test", "testing", path, {path + "/watched"}, [this, path] {
+            std::error_code missing;
+            const auto bytes = std::filesystem::file_size(path + "/watched", missing);
+            size = missing ? 0 : bytes;
+            ++turns;
+            return DirectoryWorker::Next{1ms, 24h};
+        });
+        while (turns == 0) std::this_thread::yield();
+    }
+    bool sees(std::uintmax_t bytes) const {
+        const auto end = std::chrono::steady_clock::now() + 30s;
+        while (size != bytes && std::chrono::steady_clock::now() < end)
+            std::this_thread::sleep_for(1ms);
+        return size == bytes;
+    }
+
+    const test::TempDirectory directory;
+    std::atomic<std::uintmax_t> size{0};
+    std::atomic<int> turns{0};
+    DirectoryWorker worker;
+};
+
+TEST_F(DirectoryWorkerTest, EachChangeOfAWatchedFileBringsATurn) {
+    watch(directory.path());
+    for (std::uintmax_t bytes = 1; bytes <= 20; ++bytes) {
+        std::ofstream(directory.file("watched"), std::ios::app) << 'x';
+        ASSERT_TRUE(sees(bytes));
+    }
+    std::filesystem::remove(directory.file("watched"));
+    EXPECT_TRUE(sees(0));
+}
+
+TEST_F(DirectoryWorkerTest, AWriteToAnotherFileBringsNone) {
+    std::ofstream other(directory.file("other"));
+    watch(directory.path());
+    other << 'x' << std::flush;
+    std::this_thread::sleep_for(50ms);  // that nothing happens is the subject
+    EXPECT_EQ(turns, 1);
+}
+
+TEST_F(DirectoryWorkerTest, ItPollsWhileItCannotWatch) {
+    watch(directory.file("later"));
+    std::filesystem::create_directory(directory.file("later"));
+    std::ofstream(directory.file("later/watched")) << 'x';
+    EXPECT_TRUE(sees(1));
 }
 
 }  // namespace
