@@ -40,15 +40,15 @@ class Services:
         return (f"UPID:{self.node}:{random.getrandbits(24):08X}:{random.getrandbits(28):08X}:"
                 f"{int(time.time()):08X}:qmstart:{random.randrange(100, 10000)}:root@pam:")
 
-    def status(self):
-        """One round of pvestatd: 110 updates."""
+    def status(self, guests=GUESTS_PER_NODE):
+        """One round of pvestatd: an update for each guest, and ten more."""
         now = next(self.clock)
 
         def numbers(count):
             return ":".join(str(random.randrange(10 ** 9)) for _ in range(count))
         updates = [(f"rrd/pve-vm-9.0/{1000 * self.first_guest + number}",
                     f"100:guest:running:0:{now}:{numbers(17)}")
-                   for number in range(GUESTS_PER_NODE)]
+                   for number in range(int(guests))]
         updates += [(f"rrd/pve-storage-9.0/{self.node}/storage{number}", f"{now}:{numbers(2)}")
                     for number in range(STORAGES)]
         updates += [(f"rrd/pve-node-9.0/{self.node}", f"100::{now}:{numbers(19)}"),
@@ -82,6 +82,14 @@ class Services:
         for _ in range(int(log_entries)):
             self.client.log(f"starting task {self.task()}", tag="pvedaemon")
         return [0]
+
+    def run(self, *command):
+        """Returns the CPU milliseconds and the wake-ups of a program and its children."""
+        silent = [(os.POSIX_SPAWN_OPEN, 1, os.devnull, os.O_WRONLY, 0)]
+        child = os.posix_spawnp(command[0], command, os.environ, file_actions=silent)
+        _, status, used = os.wait4(child, 0)
+        assert status == 0, f"{command}: wait status {status}"
+        return [1000 * (used.ru_utime + used.ru_stime), used.ru_nvcsw]
 
 
 def main():
