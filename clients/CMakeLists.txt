@@ -7,7 +7,6 @@ add_library(cfsgate_client_base STATIC
   cli/settings.cc
   host/command_process.cc
   host/corosync_settings.cc
-  host/diagnosis.cc
   host/encryption.cc
   host/host_files.cc
   host/host_install.cc
@@ -156,7 +155,6 @@ add_library(cfsgate_client_parts STATIC
   nfs/connection.cc
   nfs/mount_options.cc
   nfs/path.cc
-  nfs/port_conflict.cc
   nfs/rpc_session.cc)
 target_link_libraries(cfsgate_client_parts PUBLIC cfsgate_cluster_manager cfsgate_mount_options
   PRIVATE PkgConfig::LIBNFS)

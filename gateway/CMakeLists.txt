@@ -84,7 +84,6 @@ target_link_libraries(cfsgate_mount_options PRIVATE cfsgate_options)
 add_library(cfsgate_health STATIC
   health/cluster_text.cc
   health/corosync_findings.cc
-  health/disk_findings.cc
   health/divergence_findings.cc
   health/findings.cc
   health/host_record.cc

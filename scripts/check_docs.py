@@ -211,15 +211,20 @@ def check_catalog(source, text):
 
 
 def check_findings(source, text, tests):
-    """Each finding needs a row in docs/reference/diagnostics.md, and a test that sees it appear and end.
+    """Each finding needs one definition and a row in docs/reference/diagnostics.md.
 
-    If its remedy is a command, the test must run that (tests/system/harness/findings.py).
+    Unless only `doctor` reports it, a test must see it appear and end. If its remedy is a command, the
+    test must run that (tests/system/harness/findings.py).
     """
-    names = set(re.findall(r'\b(?:problem|warning)\(\s*"([a-z0-9-]+)",', source))
+    definitions = re.findall(r'\b(?:problem|warning)\(\s*"([a-z0-9-]+)",', source)
+    names = set(definitions)
+    of_doctor = set(re.findall(r"^\| `([\w-]+)` \|", text.partition("## Doctor checks")[2], re.MULTILINE))
     remedies = dict(re.findall(r"^\| `([\w-]+)` \|.*\| (Command|Person|Automatic) \|$", text, re.MULTILINE))
     calls = set(re.findall(r'\bfindings\.(cure|shown)\(\s*[^,()]+,\s*"([\w-]+)"', tests))
-    found = [f"`{name}` has a row, but no source file reports it" for name in sorted(remedies.keys() - names)]
-    for name in sorted(names):
+    found = [f"`{name}` has a row, but no source file reports it"
+             for name in sorted((remedies.keys() | of_doctor) - names)]
+    found += [f"`{name}` is defined more than once" for name in sorted(names) if definitions.count(name) > 1]
+    for name in sorted(names - of_doctor):
         if name not in remedies:
             found.append(f"`{name}` is a finding without a row")
         if ("cure", name) in calls:
@@ -308,10 +313,11 @@ constexpr int kOther = kBytes;
     if [message.split()[0] for _, message in wrong] != ["`b`", "`c`", "`d`"]:
         sys.exit(f"self-test: catalog {wrong}")
     rows = {"a": "Command", "b": "Command", "c": "Person", "d": "Automatic", "f": "Person"}
-    wrong = check_findings(" ".join(f'problem(\n"{name}", "text",' for name in "abcde"),
-                           "".join(f"| `{name}` | Problem | When | {kind} |\n" for name, kind in rows.items()),
+    wrong = check_findings(" ".join(f'problem(\n"{name}", "text",' for name in "abccdeg"),
+                           "".join(f"| `{name}` | Problem | When | {kind} |\n" for name, kind in rows.items())
+                           + "## Doctor checks\n| `g` | Problem | When |\n",
                            'findings.cure(n[1], "a", "x") ' + " ".join(f'findings.shown(n, "{name}")' for name in "bce"))
-    if [message.split()[0] for _, message in wrong] != ["`f`", "`b`", "`d`", "`e`"]:
+    if [message.split()[0] for _, message in wrong] != ["`f`", "`c`", "`b`", "`d`", "`e`"]:
         sys.exit(f"self-test: findings {wrong}")
     return 0
 

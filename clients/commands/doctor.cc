@@ -11,6 +11,8 @@
 #include <ctime>
 
 #include "clients/cluster/formats/configuration.h"
+#include "clients/cluster/formats/lists.h"
+#include "clients/cluster/model/preflight.h"
 #include "clients/cluster/node/member_ssh.h"
 #include "clients/cluster/node/ssh_access.h"
 #include "clients/cluster/plans/repair_configuration.h"
@@ -27,7 +29,6 @@
 #include "clients/host/host_names.h"
 #include "clients/instance/control_client.h"
 #include "clients/instance/status_client.h"
-#include "clients/nfs/port_conflict.h"
 #include "clients/terminal/output.h"
 #include "gateway/health/host_record.h"
 #include "store/base/base64.h"
@@ -43,6 +44,7 @@ namespace {
 
 using nlohmann::json;
 
+constexpr health::Kind kConfInvalid = health::problem("corosync-conf-invalid", "corosync.conf");
 constexpr std::size_t kFingerprintDigits = 16;
 constexpr std::size_t kKeyBytesMax = 4096;
 
@@ -64,30 +66,26 @@ public:
     explicit Doctor(const Arguments& arguments)
         : arguments_(arguments), corosync_conf_(arguments.text(kCorosyncConf)) {}
 
-    std::vector<Diagnosis> run() {
+    health::Findings run() {
         look_at_daemon();
-        found_.push_back(check_space(arguments_.state, store::disk_space(arguments_.state)));
+        add(check_space(arguments_.state, store::disk_space(arguments_.state)));
         look_under_mounts();
-        if (status_ && status_->audit_log)
-            found_.push_back(read_back_audit_log(*status_->audit_log));
+        if (status_ && status_->audit_log) add(read_back_audit_log(*status_->audit_log));
         if (status_ && status_->ipc) look_at_pve_cluster();
         if (is_in_cluster()) {
-            found_.push_back(check_node_name(name_, resolve(name_)));
+            add(check_node_name(name_, resolve(name_)));
             look_at_corosync();
-            found_.push_back(check_clock(clock()));
+            add(check_clock(clock()));
             if (cluster() != nullptr && !cluster()->is_removed()) look_at_ssh(*cluster());
         } else {
-            found_.push_back(
-                {Level::Ok, "cluster", "standalone node; cluster checks do not apply"});
+            add(health::passed("cluster", "standalone node; cluster checks do not apply"));
         }
         add_findings();
         return std::move(found_);
     }
 
 private:
-    void add(const std::vector<Diagnosis>& findings) {
-        found_.insert(found_.end(), findings.begin(), findings.end());
-    }
+    void add(health::Finding finding) { found_.push_back(std::move(finding)); }
 
     /// Null in local mode, or if no daemon answers.
     const responses::Cluster* cluster() const {
@@ -96,8 +94,8 @@ private:
 
     void look_under_mounts() {
         const bool is_mounted = status_ && !status_->mount.point.empty();
-        add(check_hidden_files(is_mounted ? status_->mount.point : arguments_.mount,
-                               status_ ? status_->p9.socket : ""));
+        append(found_, check_hidden_files(is_mounted ? status_->mount.point : arguments_.mount,
+                                          status_ ? status_->p9.socket : ""));
     }
 
     void look_at_pve_cluster() {
@@ -110,37 +108,40 @@ private:
         const std::string version = shown->output.substr(kInstalled.size());
         const auto compared = read_program(
             {"dpkg", "--compare-versions", version, "gt", kImplementedPveCluster}, kTimeout);
-        found_.push_back(
-            compared ? check_pve_cluster(version, compared->code == 0)
-                     : Diagnosis{Level::NotChecked, "pve-cluster", compared.error().detail});
+        add(compared ? check_pve_cluster(version, compared->code == 0)
+                     : health::not_checked("pve-cluster", compared.error().detail));
+    }
+
+    void add_service_lines(bool is_on_host, bool has_checked_start) {
+        const char* const check = health::kServiceCheck;
+        if (!is_on_host)
+            return add(
+                health::not_checked(check, "cannot probe it from another container or a sandbox"));
+        if (has_checked_start) {
+            add(health::passed(check, "the next start passes its checks"));
+        } else if (status_->service) {
+            add(health::not_checked(check, "the start check did not finish"));
+        }
+        add(health::passed(check, "all probes have passed"));
     }
 
     void add_findings() {
         if (!status_) {
             health::Report report(name_);
             check_operation_logs(arguments_.state, report);
-            for (const health::Finding& finding : report.take())
-                found_.push_back(to_diagnosis(finding.check, finding));
+            append(found_, report.take());
             return;
         }
         const bool is_on_host = is_on_host_of(arguments_.control, *status_);
-        // find_own_problems() reports a start check that has failed.
         const auto start =
             is_on_host ? check_next_start(arguments_.control, *status_, true) : std::nullopt;
-        if (start && start->empty())
-            found_.push_back({Level::Ok, kServiceCheck, "the next start passes its checks"});
-        if (is_on_host && !start && status_->service)
-            found_.push_back({Level::NotChecked, kServiceCheck, "the start check did not finish"});
-        found_.push_back(is_on_host
-                             ? Diagnosis{Level::Ok, kServiceCheck, "all probes have passed"}
-                             : Diagnosis{Level::NotChecked, kServiceCheck,
-                                         "cannot probe it from another container or a sandbox"});
+        // These include the result of the start check.
         health::Findings findings = find_own_problems(arguments_.control, *status_);
-        if (std::ranges::count(findings, kServiceCheck, &health::Finding::check) > 0)
-            std::erase_if(found_, [](const Diagnosis& one) { return one.check == kServiceCheck; });
+        if (std::ranges::count(findings, health::kServiceCheck, &health::Finding::check) == 0)
+            add_service_lines(is_on_host, start && start->empty());
         // These it has just checked itself, by the same rules.
         std::erase_if(findings, [&](const health::Finding& finding) {
-            return std::ranges::count(found_, finding.id, &Diagnosis::id) > 0;
+            return std::ranges::count(found_, finding.id, &health::Finding::id) > 0;
         });
         const auto checks = list_daemon_checks(*status_, findings);
         found_.insert(found_.begin() + 1, checks.begin(), checks.end());
@@ -149,21 +150,17 @@ private:
     void look_at_daemon() {
         StatusAnswer answer = ask_status(arguments_);
         if (!answer.status) {
-            found_.push_back(
-                {Level::Problem, "daemon",
-                 answer.error.text + (answer.error.name == kSilent
-                                          ? ""
-                                          : ". If its start has failed, this shows why: "
-                                            "journalctl -e -u cfsgated -u pve-cluster"),
-                 "daemon-unreachable"});
-            return;
+            const char* const remedy =
+                "If its start has failed, this shows why: `journalctl -e -u cfsgated -u "
+                "pve-cluster`";
+            return add(make_finding(health::problem("daemon-unreachable", "daemon"),
+                                    answer.error.text, answer.error.name == kSilent ? "" : remedy));
         }
         status_ = std::move(answer.status);
         if (!status_->node.empty()) name_ = status_->node;
-        found_.push_back({Level::Ok, "daemon",
-                          "running, version " + status_->version + ", mode " +
-                              std::string(identifier(status_->mode))});
-        if (auto conflict = check_nfs_port(inspect_nfs_port(*status_))) found_.push_back(*conflict);
+        add(health::passed("daemon", "running, version " + status_->version + ", mode " +
+                                         std::string(identifier(status_->mode))));
+        if (auto conflict = check_nfs_port(*status_)) add(*conflict);
         const auto conf = ask(arguments_.control, requests::Get{"corosync.conf"}, kAnswerTimeout);
         if (conf.error.name == "NotFound" && cluster() != nullptr) conf_in_tree_ = "";
         if (!conf.response) return;
@@ -181,49 +178,42 @@ private:
 
     void look_at_corosync() {
         const bool listens = is_corosync_running();
-        found_.push_back(check_corosync(listens, cluster() != nullptr && !cluster()->stays_out()
-                                                     ? cluster()->configuration.state
-                                                     : responses::GroupState::Unknown));
+        add(check_corosync(listens, cluster() != nullptr && !cluster()->stays_out()
+                                        ? cluster()->configuration.state
+                                        : responses::GroupState::Unknown));
         const std::string& path = corosync_conf_;
         const auto text = read_small_file(path, limits::kFileBytesMax);
-        if (!text) {
-            found_.push_back({Level::Problem, "corosync.conf",
-                              text.error().detail + "; restart the daemon to recreate it",
-                              "corosync-conf-invalid"});
-            return;
-        }
+        if (!text)
+            return add(make_finding(kConfInvalid, text.error().detail,
+                                    "Restart the daemon to recreate it"));
         const auto faults = faults_of(*text);
         const auto tree_faults = faults.empty() && conf_in_tree_ ? faults_of(*conf_in_tree_)
                                                                  : std::vector<std::string>();
         if (status_ && !conf_in_tree_) {
-            found_.push_back({Level::NotChecked, "corosync.conf",
-                              "cannot compare " + path + ": the daemon has no corosync.conf in " +
-                                  arguments_.mount});
+            add(health::not_checked("corosync.conf", "cannot compare " + path +
+                                                         ": the daemon has no corosync.conf in " +
+                                                         arguments_.mount));
         } else if (!status_ || !status_->shadow) {  // pmxcfs has other rules for the copies
-            found_.push_back(check_conf_copies(
-                path, *text, conf_in_tree_, tree_faults.empty() ? "" : tree_faults.front(),
-                status_ ? status_->service : std::nullopt, cluster()));
+            add(check_conf_copies(path, *text, conf_in_tree_,
+                                  tree_faults.empty() ? "" : tree_faults.front(),
+                                  status_ ? status_->service : std::nullopt, cluster()));
         }
         if (!listens) {
             for (const std::string& fault : faults)
-                found_.push_back(
-                    {Level::Problem, "start of corosync", fault, "corosync-conf-invalid"});
+                found_.emplace_back(make_finding(kConfInvalid, fault, "")).check =
+                    "start of corosync";
         }
         const auto parsed = parse_corosync_conf(*text);
-        if (!parsed) {
-            found_.push_back({Level::Problem, "corosync.conf", path + " " + parsed.error().detail,
-                              "corosync-conf-invalid"});
-            return;
-        }
+        if (!parsed) return add(make_finding(kConfInvalid, path + " " + parsed.error().detail, ""));
         look_at_settings(corosync_settings(*parsed));
-        add(check_conf_text(*text));
+        append(found_, check_conf_text(*text));
         const auto members = members_of(*parsed);
         if (const ListedNode* const self = find_member(members, name_)) {
             std::vector<OwnLink> links;
             for (const auto& [number, address] : self->addresses) {
                 links.push_back({number, address, resolve(address)});
             }
-            found_.push_back(check_links(name_, links, interface_addresses()));
+            add(check_links(name_, links, interface_addresses()));
         }
     }
 
@@ -232,9 +222,9 @@ private:
     }
 
     void look_at_settings(const CorosyncSettings& settings) {
-        found_.push_back(check_node_list(name_, settings));
-        found_.push_back(check_key(settings, read_key(settings.key_file)));
-        found_.push_back(check_timeouts(settings));
+        add(check_node_list(name_, settings));
+        add(check_key(settings, read_key(settings.key_file)));
+        add(check_timeouts(settings));
     }
 
     void look_at_ssh(const responses::Cluster& members) {
@@ -251,24 +241,22 @@ private:
             health::Findings failures;
             if (!check.error.empty()) {
                 works = false;
-                health::Finding& failure = failures.emplace_back(
-                    health::problem("ssh-failed", "SSH to " + check.node + " fails: " + check.error,
-                                    "To fix it, " + check.next_step));
-                if (is_optional) failure.severity = responses::Severity::Warning;
-                found_.push_back(to_diagnosis("SSH", failure));
-                failure.summary += " (checked " + time_text(std::time(nullptr)) + ")";
-                health::set_remedy(failure, failure.remedy + ". To check again: `cfsgate doctor`");
+                failures.push_back(make_finding(
+                    health::problem("ssh-failed", "SSH").as_warning(is_optional),
+                    "SSH to " + check.node + " fails: " + check.error + " (checked " +
+                        time_text(std::time(nullptr)) + ")",
+                    "To fix it, " + check.next_step + ". To check again: `cfsgate doctor`"));
             }
+            append(found_, failures);
             const Status saved =
                 health::record_findings(arguments_.control, "ssh-" + check.node, failures,
                                         std::to_string(members.config_version));
             if (saved) continue;
-            found_.push_back(
-                {Level::Warning, "SSH",
-                 "cannot save the result for 'cfsgate status': " + saved.error().detail,
-                 "ssh-result-unsaved"});
+            add(make_finding(health::warning("ssh-result-unsaved", "SSH"),
+                             "cannot save the result for 'cfsgate status': " + saved.error().detail,
+                             ""));
         }
-        if (works) found_.push_back({Level::Ok, "SSH", "root can log in to all online members"});
+        if (works) add(health::passed("SSH", "root can log in to all online members"));
     }
 
     /// A change carries the time of the node that made it: the only trace of others' clocks here.
@@ -300,27 +288,21 @@ private:
     std::optional<responses::Status> status_;  // empty: no daemon answers
     std::string name_ = host_name();
     std::optional<std::string> conf_in_tree_;
-    std::vector<Diagnosis> found_;
+    health::Findings found_;
 };
 
-std::ptrdiff_t count(const std::vector<Diagnosis>& findings, Level level) {
-    return std::count_if(findings.begin(), findings.end(),
-                         [level](const Diagnosis& finding) { return finding.level == level; });
-}
-
-void print_findings(const std::vector<Diagnosis>& findings) {
+void print_findings(const health::Findings& findings, std::ptrdiff_t problems) {
     json list = json::array();
-    for (const Diagnosis& finding : findings) {
-        list.push_back({{"level", to_string(finding.level)},
+    for (const health::Finding& finding : findings) {
+        list.push_back({{"level", std::string(identifier(finding.severity))},
                         {"check", finding.check},
                         {"id", finding.id.empty() ? json() : json(finding.id)},
-                        {"text", finding.text}});
+                        {"text", finding.text()},
+                        {"commands", finding.commands}});
     }
-    const json answer = {{"ok", true},
-                         {"problems", count(findings, Level::Problem)},
-                         {"warnings", count(findings, Level::Warning)},
-                         {"findings", std::move(list)}};
-    clients::print_json(answer);
+    const auto warnings =
+        std::ranges::count(findings, responses::Severity::Warning, &health::Finding::severity);
+    print_json({{"ok", true}, {"problems", problems}, {"warnings", warnings}, {"findings", list}});
 }
 
 constexpr Option kMend{.name = "fix",
@@ -329,16 +311,17 @@ constexpr Option kMend{.name = "fix",
 
 int run_doctor(const Arguments& arguments) {
     if (arguments.has(kMend)) return mend_configuration(arguments);
-    const std::vector<Diagnosis> findings = Doctor(arguments).run();
+    const health::Findings findings = Doctor(arguments).run();
+    const auto problems = std::ranges::count_if(findings, &health::Finding::is_problem);
     if (arguments.json) {
-        print_findings(findings);
+        print_findings(findings, problems);
     } else {
-        for (const Diagnosis& finding : findings) {
-            std::printf("%-11s  %s: %s\n", to_string(finding.level), finding.check.c_str(),
-                        printable(finding.text).c_str());
+        for (const health::Finding& finding : findings) {
+            std::printf("%-11s  %s: %s\n", std::string(identifier(finding.severity)).c_str(),
+                        finding.check.c_str(), printable(finding.text()).c_str());
         }
     }
-    return count(findings, Level::Problem) == 0 ? kOk : kFailed;
+    return problems == 0 ? kOk : kFailed;
 }
 
 }  // namespace

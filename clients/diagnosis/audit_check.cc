@@ -18,30 +18,29 @@ Result<bool> run_journalctl(std::vector<std::string> words) {
     return fail(Errno::InputOutput, "journalctl failed: " + done.errors);
 }
 
-Result<Diagnosis> find_audit_entry(const std::string& version, const std::string& time) {
+Result<health::Finding> find_audit_entry(const std::string& version, const std::string& time) {
     CFSGATE_TRY(run_journalctl({"--sync"}));
     if (CFSGATE_TRY(
             run_journalctl({"--lines=1", "CFSGATE_VERSION=" + version, "CFSGATE_TIME=" + time})))
-        return Diagnosis{Level::Ok, "audit log", "the systemd journal has edit " + version};
+        return health::passed("audit log", "the systemd journal has edit " + version);
     // An empty journal has not rotated: it stores nothing.
     if (!CFSGATE_TRY(run_journalctl({"--lines=1", "--until=@" + time + ".999"})) &&
         CFSGATE_TRY(run_journalctl({"--lines=1"})))
         return fail(Errno::NotFound, "the systemd journal does not reach back to edit " + version);
-    return Diagnosis{Level::Warning, "audit log",
-                     "journald has discarded the entry of edit " + version +
-                         "; check MaxLevelStore and Storage with systemd-analyze cat-config "
-                         "systemd/journald.conf. The next stored entry clears this",
-                     "audit-log-discarded"};
+    return make_finding(health::warning("audit-log-discarded", "audit log"),
+                        "journald has discarded the entry of edit " + version,
+                        "Check MaxLevelStore and Storage with `systemd-analyze cat-config "
+                        "systemd/journald.conf`. The next stored entry clears this");
 }
 
 }  // namespace
 
-Diagnosis read_back_audit_log(const responses::AuditLog& audit) {
+health::Finding read_back_audit_log(const responses::AuditLog& audit) {
     if (!audit.last_version || !audit.last_time)
-        return {Level::Ok, "audit log", "no entry to read back since the daemon started"};
+        return health::passed("audit log", "no entry to read back since the daemon started");
     const auto found =
         find_audit_entry(std::to_string(*audit.last_version), std::to_string(*audit.last_time));
-    return found ? *found : Diagnosis{Level::NotChecked, "audit log", found.error().detail};
+    return found ? *found : health::not_checked("audit log", found.error().detail);
 }
 
 }  // namespace cfsgate::clients

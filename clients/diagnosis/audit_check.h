@@ -3,12 +3,11 @@
 // sender that it has discarded one.
 #pragma once
 
-#include "clients/host/diagnosis.h"
-#include "gateway/api/responses_audit.h"
+#include "gateway/health/findings.h"
 
 namespace cfsgate::clients {
 
 /// Looks for the entry that the daemon has sent last.
-Diagnosis read_back_audit_log(const responses::AuditLog& audit);
+health::Finding read_back_audit_log(const responses::AuditLog& audit);
 
 }  // namespace cfsgate::clients

@@ -2,15 +2,25 @@
 #include "clients/diagnosis/doctor_checks.h"
 
 #include <algorithm>
+#include <filesystem>
+#include <system_error>
 
 #include "clients/cluster/formats/corosync_lint.h"
+#include "clients/cluster/formats/lists.h"
 #include "clients/host/host_names.h"
 #include "clients/terminal/cluster.h"
 #include "clients/terminal/output.h"
+#include "store/base/config_file.h"
 #include "store/base/files.h"
+#include "store/base/instance_file.h"
 
 namespace cfsgate::clients {
 namespace {
+
+constexpr health::Kind kNameLoopback = health::problem("name-loopback", "node name");
+constexpr health::Kind kLinkAddressMissing = health::problem("link-address-missing", "links");
+constexpr health::Kind kKeyExposed = health::warning("authkey-exposed", "key");
+constexpr health::Kind kKeyUnusable = health::problem("authkey-unusable", "key");
 
 constexpr std::uint64_t kMebibyte = 1ULL << 20;
 constexpr std::uint64_t kKeyBytesMin = 128;  // corosync refuses a shorter one
@@ -27,122 +37,109 @@ std::string octal(mode_t mode) {
 
 }  // namespace
 
-Diagnosis check_node_name(const std::string& name,
-                          const Result<std::vector<std::string>>& addresses) {
-    const std::string cure = "; map it to the node's address in /etc/hosts on every node";
+health::Finding check_node_name(const std::string& name,
+                                const Result<std::vector<std::string>>& addresses) {
+    const char* const remedy = "Map it to the node's address in /etc/hosts on every node";
     if (!addresses) {
-        return {Level::Problem, "node name",
-                "cannot resolve " + name + " (" + addresses.error().detail + ")" + cure,
-                "name-unresolved"};
+        return make_finding(health::problem("name-unresolved", "node name"),
+                            "cannot resolve " + name + " (" + addresses.error().detail + ")",
+                            remedy);
     }
-    const auto loopbacks = std::count_if(addresses->begin(), addresses->end(), is_loopback);
     const std::string found = name + " resolves to " + joined(*addresses);
-    if (loopbacks == std::ssize(*addresses)) {
-        return {Level::Problem, "node name", found + ", which other nodes cannot reach" + cure,
-                "name-loopback"};
-    }
-    if (loopbacks > 0) {
-        return {Level::Warning, "node name",
-                found + "; remove the loopback address from /etc/hosts", "name-loopback"};
-    }
-    return {Level::Ok, "node name", found};
+    if (std::ranges::all_of(*addresses, is_loopback))
+        return make_finding(kNameLoopback, found + ", which other nodes cannot reach", remedy);
+    if (std::ranges::none_of(*addresses, is_loopback)) return health::passed("node name", found);
+    return make_finding(kNameLoopback.as_warning(), found,
+                        "Remove the loopback address from /etc/hosts");
 }
 
-Diagnosis check_node_list(const std::string& name, const CorosyncSettings& settings) {
+health::Finding check_node_list(const std::string& name, const CorosyncSettings& settings) {
     const auto& names = settings.node_names;
-    if (std::find(names.begin(), names.end(), name) != names.end()) {
-        return {Level::Ok, "node list",
-                name + " is one of " + std::to_string(names.size()) + " nodes in cluster " +
-                    settings.cluster_name};
+    if (contains(names, name)) {
+        return health::passed("node list", name + " is one of " + std::to_string(names.size()) +
+                                               " nodes in cluster " + settings.cluster_name);
     }
-    return {Level::Problem, "node list",
-            name + " is not in the node list of corosync.conf (" + joined(names) +
-                "); node names must match the host names",
-            "name-not-listed"};
+    return make_finding(health::problem("name-not-listed", "node list"),
+                        name + " is not in the node list of corosync.conf (" + joined(names) + ")",
+                        "Node names must match the host names");
 }
 
-Diagnosis check_links(const std::string& name, const std::vector<OwnLink>& links,
-                      const std::vector<std::string>& interfaces) {
-    std::string found;
+health::Finding check_links(const std::string& name, const std::vector<OwnLink>& links,
+                            const std::vector<std::string>& interfaces) {
+    std::vector<std::string> found;
     for (const OwnLink& link : links) {
         const std::string where = "link " + std::to_string(link.number) + ": ";
         if (!link.is) {
-            return {Level::Problem, "links",
-                    where + "cannot resolve " + link.address + " (" + link.is.error().detail +
-                        "), so corosync cannot start; use an IP address in corosync.conf",
-                    "link-address-missing"};
+            return make_finding(kLinkAddressMissing,
+                                where + "cannot resolve " + link.address + " (" +
+                                    link.is.error().detail + "), so corosync cannot start",
+                                "Use an IP address in corosync.conf");
         }
-        const bool is_here =
-            std::any_of(link.is->begin(), link.is->end(), [&](const std::string& one) {
-                return std::find(interfaces.begin(), interfaces.end(), one) != interfaces.end();
-            });
-        if (!is_here) {
-            return {Level::Problem, "links",
-                    where + "no interface of this host has " + link.address +
-                        ", so corosync cannot reach the other nodes; restore the address, or "
-                        "change it from another member: cfsgate cluster link-address " +
-                        std::to_string(link.number) + " " + name + "=ADDRESS",
-                    "link-address-missing"};
+        if (std::ranges::find_first_of(*link.is, interfaces) == link.is->end()) {
+            return make_finding(kLinkAddressMissing,
+                                where + "no interface of this host has " + link.address +
+                                    ", so corosync cannot reach the other nodes",
+                                "Restore the address, or change it from another member: `cfsgate "
+                                "cluster link-address " +
+                                    std::to_string(link.number) + " " + name + "=ADDRESS`");
         }
-        found += (found.empty() ? "" : ", ") + link.address;
+        found.push_back(link.address);
     }
-    return {Level::Ok, "links", found.empty() ? "none" : "this host has " + found};
+    return health::passed("links", found.empty() ? "none" : "this host has " + joined(found));
 }
 
-Diagnosis check_conf_copies(const std::string& path, std::string_view in_file,
-                            const std::optional<std::string>& in_tree, const std::string& fault,
-                            const std::optional<std::string>& service,
-                            const responses::Cluster* cluster) {
+health::Finding check_conf_copies(const std::string& path, std::string_view in_file,
+                                  const std::optional<std::string>& in_tree,
+                                  const std::string& fault,
+                                  const std::optional<std::string>& service,
+                                  const responses::Cluster* cluster) {
     if (!in_tree) {
-        return {Level::NotChecked, "corosync.conf",
-                "cannot compare with /etc/pve/corosync.conf: the daemon is not responding"};
+        return health::not_checked(
+            "corosync.conf",
+            "cannot compare with /etc/pve/corosync.conf: the daemon is not responding");
     }
     const auto mismatch = find_conf_mismatch(path, std::string(in_file), *in_tree);
-    if (!mismatch) return {Level::Ok, "corosync.conf", "both copies are identical"};
-    return to_diagnosis("corosync.conf",
-                        health::judge_conf_mismatch(*mismatch, service, cluster, fault));
+    if (!mismatch) return health::passed("corosync.conf", "both copies are identical");
+    return health::judge_conf_mismatch(*mismatch, service, cluster, fault);
 }
 
-Diagnosis check_key(const CorosyncSettings& settings, const Result<KeyFile>& key) {
+health::Finding check_key(const CorosyncSettings& settings, const Result<KeyFile>& key) {
     const std::string& path = settings.key_file;
     if (!settings.encrypted) {
-        return {Level::Warning, "key",
-                "corosync.conf does not enable encryption, so any host on the network can join",
-                "authkey-exposed"};
+        return make_finding(
+            kKeyExposed,
+            "corosync.conf does not enable encryption, so any host on the network can join", "");
     }
     if (settings.key_in_text) {
-        return {Level::Warning, "key",
-                "the key is stored in corosync.conf, which other users can read; use a keyfile",
-                "authkey-exposed"};
+        return make_finding(kKeyExposed,
+                            "the key is stored in corosync.conf, which other users can read",
+                            "Use a keyfile");
     }
-    if (!key) {
-        return {Level::Problem, "key",
-                key.error().detail + "; copy it from another member (0400, root)",
-                "authkey-unusable"};
-    }
+    const char* const copy = "Copy it from another member (0400, root)";
+    if (!key) return make_finding(kKeyUnusable, key.error().detail, copy);
     if (key->bytes < kKeyBytesMin) {
-        return {Level::Problem, "key",
-                path + " has " + std::to_string(key->bytes) + " bytes, but corosync requires " +
-                    std::to_string(kKeyBytesMin) + "; copy it from another member",
-                "authkey-unusable"};
+        return make_finding(kKeyUnusable,
+                            path + " has " + std::to_string(key->bytes) +
+                                " bytes, but corosync requires " + std::to_string(kKeyBytesMin),
+                            copy);
     }
     if (key->owner != 0 || is_open_to_others(key->mode)) {
-        return {Level::Warning, "key",
-                path + " has mode " + octal(key->mode) + " and owner " +
-                    std::to_string(key->owner) + "; chown root and chmod 0400",
-                "authkey-exposed"};
+        return make_finding(
+            kKeyExposed,
+            path + " has mode " + octal(key->mode) + " and owner " + std::to_string(key->owner),
+            "Give it the owner root and the mode 0400");
     }
-    return {Level::Ok, "key",
-            path + " has fingerprint " + key->fingerprint +
-                ", which must match the output of 'cfsgate doctor' on every other node"};
+    return health::passed(
+        "key", path + " has fingerprint " + key->fingerprint +
+                   ", which must match the output of 'cfsgate doctor' on every other node");
 }
 
-Diagnosis check_space(const std::string& directory, const std::optional<store::DiskSpace>& space) {
-    if (!space) return {Level::NotChecked, "disk", "cannot determine the size of " + directory};
-    if (const auto finding = health::judge_free_space(directory, space->available, space->capacity))
-        return to_diagnosis("disk", *finding);
-    return {Level::Ok, "disk",
-            std::to_string(space->available / kMebibyte) + " MiB free in " + directory};
+health::Finding check_space(const std::string& directory,
+                            const std::optional<store::DiskSpace>& space) {
+    if (!space) return health::not_checked("disk", "cannot determine the size of " + directory);
+    return health::judge_free_space(directory, space->available, space->capacity)
+        .value_or(health::passed(
+            "disk", std::to_string(space->available / kMebibyte) + " MiB free in " + directory));
 }
 
 bool corosync_listens(std::string_view sockets) {
@@ -161,91 +158,101 @@ bool is_corosync_running() {
     return corosync_listens(read_small_file("/proc/net/unix", kSocketTableMax).value_or(""));
 }
 
-Diagnosis check_corosync(bool listens, responses::GroupState state) {
+health::Finding check_corosync(bool listens, responses::GroupState state) {
     if (!listens) {
-        return {Level::Problem, "corosync",
-                "not running; see 'journalctl -u corosync'. If corosync.conf is the cause: cfsgate "
-                "doctor --fix",
-                "corosync-stopped"};
+        return make_finding(
+            health::problem("corosync-stopped", "corosync"), "not running",
+            "See `journalctl -u corosync`. If corosync.conf is the cause: `cfsgate doctor --fix`");
     }
     if (state == responses::GroupState::Disconnected) {
-        return {Level::Problem, "corosync",
-                "running, but the daemon is not connected; check the daemon's log",
-                "corosync-disconnected"};
+        return make_finding(health::problem("corosync-disconnected", "corosync"),
+                            "running, but the daemon is not connected", "Check the daemon's log");
     }
-    return {Level::Ok, "corosync",
-            state == responses::GroupState::Unknown ? "running"
-                                                    : "running, and the daemon is connected"};
+    const bool has_daemon = state != responses::GroupState::Unknown;
+    return health::passed("corosync",
+                          has_daemon ? "running, and the daemon is connected" : "running");
 }
 
-Diagnosis check_clock(const ClockState& clock) {
+health::Finding check_clock(const ClockState& clock) {
+    const char* const remedy = "Run an NTP service on every node";
     if (clock.newest > clock.now + kSkewSeconds) {
-        return {Level::Warning, "clock",
-                clock.newest_in + " has a modification time " +
-                    std::to_string(clock.newest - clock.now) +
-                    " s in the future: this node's clock is behind, or another node's is ahead; "
-                    "run an NTP "
-                    "service on every node",
-                "clock-skewed"};
+        return make_finding(
+            health::warning("clock-skewed", "clock"),
+            clock.newest_in + " has a modification time " +
+                std::to_string(clock.newest - clock.now) +
+                " s in the future: this node's clock is behind, or another node's is ahead",
+            remedy);
     }
-    if (!clock.synchronised) {
-        return {Level::Warning, "clock", "not synchronized; run an NTP service on every node",
-                "clock-unsynchronized"};
-    }
-    return {Level::Ok, "clock", "synchronized; no modification times in the future"};
+    if (clock.synchronised)
+        return health::passed("clock", "synchronized; no modification times in the future");
+    return make_finding(health::warning("clock-unsynchronized", "clock"), "not synchronized",
+                        remedy);
 }
 
-Diagnosis check_pve_cluster(const std::string& version, bool is_newer) {
+health::Finding check_pve_cluster(const std::string& version, bool is_newer) {
     const std::string found =
         "version " + version + " is installed, and cfsgate implements " + kImplementedPveCluster;
-    if (!is_newer) return {Level::Ok, "pve-cluster", found};
-    return {Level::Warning, "pve-cluster",
-            found +
-                ", so newer features of Proxmox VE may fail; upgrade cfsgate, or revert to "
-                "pmxcfs: apt remove cfsgate-pmxcfs",
-            "pve-cluster-newer"};
+    if (!is_newer) return health::passed("pve-cluster", found);
+    return make_finding(health::warning("pve-cluster-newer", "pve-cluster"),
+                        found + ", so newer features of Proxmox VE may fail",
+                        "Upgrade cfsgate, or revert to pmxcfs: `apt remove cfsgate-pmxcfs`");
 }
 
-Diagnosis to_diagnosis(const std::string& check, const health::Finding& finding) {
-    return {finding.is_problem() ? Level::Problem : Level::Warning, check, finding.text(),
-            finding.id};
+std::optional<health::Finding> check_nfs_port(const responses::Status& status,
+                                              const std::string& root) {
+    // The status has no port while the export is waiting for it; the instance file always does.
+    const auto instance = read_config_file(status.store.directory + "/" + kInstanceFile, false);
+    const auto is_standard_port = [](const ConfigEntry& entry) {
+        return entry.key == "nfs-port" && entry.value == "2049";
+    };
+    std::error_code unreadable;
+    if (!instance || std::ranges::none_of(*instance, is_standard_port) ||
+        !std::filesystem::exists(
+            root + "/etc/systemd/system/multi-user.target.wants/nfs-server.service", unreadable))
+        return {};
+    const std::string effect = status.nfs.on ? "the export holds it, which blocks that server"
+                                             : "the export is unavailable";
+    return make_finding(
+        health::warning("nfs-port-conflict", "NFS port"),
+        "the cfsgate export and the host's nfs-server.service both use TCP port 2049; " + effect,
+        "Set nfs-port = 12049 or nfs = off in /etc/cfsgate/cfsgate.conf, then restart the daemon "
+        "and nfs-server");
 }
 
-std::vector<Diagnosis> check_conf_text(std::string_view text) {
-    std::vector<Diagnosis> found;
+health::Findings check_conf_text(std::string_view text) {
+    health::Findings found;
     for (const Misreading& misreading : find_misreadings(text)) {
-        found.push_back({Level::Warning, "settings",
-                         "corosync.conf " + located_text(misreading) +
-                             "; with 'cfsgate cluster edit', " + misreading.remedy,
-                         "setting-misread"});
+        found.push_back(make_finding(health::warning("setting-misread", "settings"),
+                                     "corosync.conf " + located_text(misreading),
+                                     "With `cfsgate cluster edit`, " + misreading.remedy));
     }
     return found;
 }
 
-std::vector<Diagnosis> list_daemon_checks(const responses::Status& status,
-                                          const health::Findings& findings) {
-    std::vector<Diagnosis> found{{Level::Ok, "store", "writable"}};
+health::Findings list_daemon_checks(const responses::Status& status,
+                                    const health::Findings& findings) {
+    health::Findings found{health::passed("store", "writable")};
     if (status.cluster && !status.cluster->is_removed() && !status.cluster->stays_out()) {
         const responses::Cluster& cluster = *status.cluster;
         const auto online = std::ranges::count(cluster.nodes, true, &responses::Node::online);
+        const std::string total = std::to_string(cluster.nodes.size()) + " are online";
         // Without quorum, its finding names the missing nodes.
         const bool is_complete = online > 0 && online == std::ssize(cluster.nodes);
-        found.insert(found.end(),
-                     {{Level::Ok, "quorum", quorum_text(cluster)},
-                      {is_complete ? Level::Ok : Level::NotChecked, "members",
-                       (is_complete ? "all " : std::to_string(online) + " of ") +
-                           std::to_string(cluster.nodes.size()) + " are online"},
-                      {Level::Ok, "synchronisation", "in sync with the cluster"},
-                      {Level::Ok, "protocol", "no incompatible member detected"},
-                      {Level::Ok, "verification",
-                       cluster.last_verification ? "checksums matched at the last verification"
-                                                 : "none yet"}});
+        found.insert(
+            found.end(),
+            {health::passed("quorum", quorum_text(cluster)),
+             is_complete ? health::passed("members", "all " + total)
+                         : health::not_checked("members", std::to_string(online) + " of " + total),
+             health::passed("synchronisation", "in sync with the cluster"),
+             health::passed("protocol", "no incompatible member detected"),
+             health::passed("verification", cluster.last_verification
+                                                ? "checksums matched at the last verification"
+                                                : "none yet")});
     }
-    std::erase_if(found, [&](const Diagnosis& passed) {
-        return std::ranges::count(findings, passed.check, &health::Finding::check) > 0;
+    std::erase_if(found, [&](const health::Finding& line) {
+        return std::ranges::count(findings, line.check, &health::Finding::check) > 0;
     });
-    for (const health::Finding& finding : findings)
-        found.push_back(to_diagnosis(finding.check, finding));
+    append(found, findings);
     return found;
 }
 

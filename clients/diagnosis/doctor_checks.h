@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// The troubles that stop real clusters, each as a function of the findings. No I/O; commands/doctor.cc looks.
+// The checks of the host that only `doctor` makes. Each returns a finding, or a line that says that it
+// has passed. commands/doctor.cc collects the facts.
 #pragma once
 
 #include <sys/types.h>
@@ -10,7 +11,7 @@
 #include <string_view>
 #include <vector>
 
-#include "clients/host/diagnosis.h"
+#include "clients/host/corosync_settings.h"
 #include "gateway/health/findings.h"
 #include "store/base/result.h"
 #include "store/files/disk_space.h"
@@ -18,11 +19,11 @@
 namespace cfsgate::clients {
 
 /// `addresses`: what the name resolves to, numeric.
-Diagnosis check_node_name(const std::string& name,
-                          const Result<std::vector<std::string>>& addresses);
+health::Finding check_node_name(const std::string& name,
+                                const Result<std::vector<std::string>>& addresses);
 
 /// This node's name must be in the node list.
-Diagnosis check_node_list(const std::string& name, const CorosyncSettings& settings);
+health::Finding check_node_list(const std::string& name, const CorosyncSettings& settings);
 
 /// The address of this node on one of the cluster's links.
 struct OwnLink {
@@ -31,16 +32,16 @@ struct OwnLink {
     Result<std::vector<std::string>> is = {};  ///< what that resolves to, numeric
 };
 /// Without each of them corosync does not start, or runs alone. `interfaces`: the addresses of this host.
-Diagnosis check_links(const std::string& name, const std::vector<OwnLink>& links,
-                      const std::vector<std::string>& interfaces);
+health::Finding check_links(const std::string& name, const std::vector<OwnLink>& links,
+                            const std::vector<std::string>& interfaces);
 
 /// corosync's own file against the tree's. `in_tree`: nothing where the tree cannot be read. `fault`: why corosync,
 /// which starts with the file, would not start with the tree's text; empty: it would.
-Diagnosis check_conf_copies(const std::string& path, std::string_view in_file,
-                            const std::optional<std::string>& in_tree,
-                            const std::string& fault = "",
-                            const std::optional<std::string>& service = {},
-                            const responses::Cluster* cluster = nullptr);
+health::Finding check_conf_copies(const std::string& path, std::string_view in_file,
+                                  const std::optional<std::string>& in_tree,
+                                  const std::string& fault = "",
+                                  const std::optional<std::string>& service = {},
+                                  const responses::Cluster* cluster = nullptr);
 
 struct KeyFile {
     mode_t mode = 0;
@@ -49,16 +50,17 @@ struct KeyFile {
     std::string fingerprint;  ///< the start of its SHA-256, in hex
 };
 /// `key`: why it cannot be read, otherwise.
-Diagnosis check_key(const CorosyncSettings& settings, const Result<KeyFile>& key);
+health::Finding check_key(const CorosyncSettings& settings, const Result<KeyFile>& key);
 
-Diagnosis check_space(const std::string& directory, const std::optional<store::DiskSpace>& space);
+health::Finding check_space(const std::string& directory,
+                            const std::optional<store::DiskSpace>& space);
 
 /// Whether corosync's sockets are in `sockets`, the text of /proc/net/unix.
 bool corosync_listens(std::string_view sockets);
 /// The same for this host.
 bool is_corosync_running();
 /// `state`: the daemon's state in the configuration group; Unknown if no daemon reports one.
-Diagnosis check_corosync(bool listens, responses::GroupState state);
+health::Finding check_corosync(bool listens, responses::GroupState state);
 
 struct ClockState {
     bool synchronised = false;  ///< by NTP or the like, as the kernel says
@@ -66,20 +68,23 @@ struct ClockState {
     std::uint32_t newest = 0;   ///< the highest modification time seen in the tree; 0: none
     std::string newest_in;      ///< where
 };
-Diagnosis check_clock(const ClockState& clock);
+health::Finding check_clock(const ClockState& clock);
 
 /// `version`: that of the installed pve-cluster package. Newer programs may send unknown requests.
-Diagnosis check_pve_cluster(const std::string& version, bool is_newer);
+health::Finding check_pve_cluster(const std::string& version, bool is_newer);
 /// The release of pve-cluster whose behavior the daemon implements.
 inline constexpr const char* kImplementedPveCluster = "9.1.15";
 
-Diagnosis to_diagnosis(const std::string& check, const health::Finding& finding);
+/// Whether the export competes with the host's own NFS server. `root` is prepended to the paths of
+/// systemd's configuration.
+std::optional<health::Finding> check_nfs_port(const responses::Status& status,
+                                              const std::string& root = "");
 
 /// A warning for each setting that corosync or Proxmox VE misreads.
-std::vector<Diagnosis> check_conf_text(std::string_view text);
+health::Findings check_conf_text(std::string_view text);
 
 /// The findings, and an "ok" for each of the daemon's main checks that has none.
-std::vector<Diagnosis> list_daemon_checks(const responses::Status& status,
-                                          const health::Findings& findings);
+health::Findings list_daemon_checks(const responses::Status& status,
+                                    const health::Findings& findings);
 
 }  // namespace cfsgate::clients

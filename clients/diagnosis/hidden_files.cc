@@ -10,6 +10,7 @@
 #include <set>
 #include <system_error>
 #include <utility>
+#include <vector>
 
 #include "clients/terminal/output.h"
 #include "store/base/mount_table.h"
@@ -48,32 +49,30 @@ Result<std::vector<std::string>> list_under_mount(const std::filesystem::path& p
     return names;
 }
 
-Diagnosis report_hidden_names(const std::string& place, std::vector<std::string> names) {
+health::Finding report_hidden_names(const std::string& place, std::vector<std::string> names) {
     std::string more;
     if (names.size() > kHiddenNamesShown) {
         more = " and " + std::to_string(names.size() - kHiddenNamesShown) + " more";
         names.resize(kHiddenNamesShown);
     }
-    return {Level::Warning, kMountPointCheck,
-            "the mount at " + place + " hides " + joined(names) + more +
-                "; such files are on the local disk, not in the cluster file system. To list them, "
-                "run: unshare --mount sh -c 'umount -cl " +
-                place + "; ls -lAR " + place + "'",
-            "files-hidden"};
+    return make_finding(health::warning("files-hidden", kMountPointCheck),
+                        "the mount at " + place + " hides " + joined(names) + more +
+                            "; such files are on the local disk, not in the cluster file system",
+                        "To list them, run: `unshare --mount sh -c 'umount -cl " + place +
+                            "; ls -lAR " + place + "'`");
 }
 
-Diagnosis report_not_inspected(const std::string& place, const Error& error) {
-    return {Level::NotChecked, kMountPointCheck,
-            "cannot check for files hidden under " + place + ": " + error.detail};
+health::Finding report_not_inspected(const std::string& place, const Error& error) {
+    return health::not_checked(
+        kMountPointCheck, "cannot check for files hidden under " + place + ": " + error.detail);
 }
 
 }  // namespace
 
-std::vector<Diagnosis> check_hidden_files(const std::string& mount_point,
-                                          const std::string& p9_socket) {
+health::Findings check_hidden_files(const std::string& mount_point, const std::string& p9_socket) {
     const auto table = read_mount_table();
     if (!table) return {report_not_inspected(mount_point, table.error())};
-    std::vector<Diagnosis> findings;
+    health::Findings findings;
     std::set<std::string> places;
     if (const auto own = to_mount_point(mount_point)) {
         places.insert(*own);

@@ -28,22 +28,25 @@
 namespace cfsgate::clients {
 namespace {
 
+constexpr health::Kind kMirrorBehind = health::problem("mirror-behind", "mirror");
+constexpr health::Kind kOperationUnfinished = health::problem("operation-unfinished", "operation");
+
 constexpr std::chrono::seconds kSystemctlTimeout{5};
 
 health::Finding judge_operation_log(const std::string& path) {
     const auto text = read_small_file(path, limits::kFileBytesMax);
     const auto record = text ? parse_operation_record(*text) : tl::unexpected(text.error());
     if (!record) {
-        return health::warning("operation-unfinished",
-                               "Cannot read " + path + ": " + record.error().detail,
-                               "Delete it, then repeat the last cluster command");
+        return make_finding(kOperationUnfinished.as_warning(),
+                            "Cannot read " + path + ": " + record.error().detail,
+                            "Delete it, then repeat the last cluster command");
     }
     const std::string repeat =
         record->command.empty()
             ? "Repeat it on this node"
             : "Repeat `cfsgate " + record->command + "` on this node, with the same arguments";
-    return health::problem(
-        "operation-unfinished",
+    return make_finding(
+        kOperationUnfinished,
         "A cluster command has not finished " + describe(*record) +
             (record->starts.empty() ? "" : "; HA services may be stopped"),
         repeat + (record->is_needed()
@@ -53,13 +56,13 @@ health::Finding judge_operation_log(const std::string& path) {
 
 health::Finding judge_mirror(const mirror::MirrorStatus& mirror) {
     const std::string unit = "cfsgate-mirror@" + mirror.name;
-    return health::problem(
-        "mirror-behind", "The mirror " + mirror.name + " is behind: " + mirror.problem,
-        mirror.is_running
-            ? "Find the cause with `systemctl status " + unit +
-                  "`; if it hangs: `systemctl restart " + unit + "`"
-            : "To start it: `systemctl start " + unit +
-                  "`; to delete its copy: `cfsgate mirror --remove " + mirror.name + "`");
+    return make_finding(kMirrorBehind,
+                        "The mirror " + mirror.name + " is behind: " + mirror.problem,
+                        mirror.is_running ? "Find the cause with `systemctl status " + unit +
+                                                "`; if it hangs: `systemctl restart " + unit + "`"
+                                          : "To start it: `systemctl start " + unit +
+                                                "`; to delete its copy: `cfsgate mirror --remove " +
+                                                mirror.name + "`");
 }
 
 bool serves_loopback(const responses::NfsServer& server) {
@@ -99,9 +102,8 @@ std::vector<std::string> check_mount_units(const responses::Status& status,
         } else if (has("\nWhat=127.0.0.1:") && !serves_loopback(status.nfs)) {
             remedy = "Make the export available on 127.0.0.1 first; check nfs-listen. " + remedy;
         }
-        report.add("exports",
-                   health::warning("mount-unit-stopped", unit + " is enabled, but not mounted",
-                                   remedy + shell_quote(unit) + "`"));
+        report.add(health::warning("mount-unit-stopped", "exports"),
+                   unit + " is enabled, but not mounted", remedy + shell_quote(unit) + "`");
     }
     return active;
 }
@@ -123,30 +125,26 @@ void check_mirror_units(const std::vector<mirror::MirrorStatus>& known, health::
         if (std::ranges::count(known, name, &mirror::MirrorStatus::name) > 0 ||
             !has_unit_failed(unit))
             continue;
-        report.add("mirror",
-                   health::problem("mirror-behind", "The mirror " + name + " has failed to start",
-                                   "Find the cause with `journalctl -u " + unit +
-                                       "`, then run: `systemctl start " + unit + "`"));
+        report.add(kMirrorBehind, "The mirror " + name + " has failed to start",
+                   "Find the cause with `journalctl -u " + unit + "`, then run: `systemctl start " +
+                       unit + "`");
     }
 }
 
 void check_backup_job(const responses::Status& status, health::Report& report) {
     const auto has_failed = has_backup_failed(status.store.directory);
     if (has_failed && !*has_failed) return;
-    report.add(
-        "backup",
-        health::warning(
-            "backup-failed",
-            has_failed ? "The last backup job failed or is incomplete"
-                       : "Cannot check the last backup job: " + has_failed.error().detail,
-            "To repeat it and see the cause, run: `cfsgate backup-job`; if this node needs no "
-            "such backups, delete " +
-                backup_marker_path(status.store.directory)));
+    report.add(health::warning("backup-failed", "backup"),
+               has_failed ? "The last backup job failed or is incomplete"
+                          : "Cannot check the last backup job: " + has_failed.error().detail,
+               "To repeat it and see the cause, run: `cfsgate backup-job`; if this node needs no "
+               "such backups, delete " +
+                   backup_marker_path(status.store.directory));
 }
 
 void check_git_exports(const std::string& control, health::Report& report) {
     const auto add = [&](std::string summary, const std::string& remedy) {
-        report.add("Git export", health::warning("git-export-failed", std::move(summary), remedy));
+        report.add(health::warning("git-export-failed", "Git export"), std::move(summary), remedy);
     };
     const auto outcomes = git::read_outcomes(control);
     if (!outcomes)
@@ -171,7 +169,7 @@ void add_ssh_failures(const std::string& control, const responses::Status& statu
         if (!node.online || last.context != std::to_string(status.cluster->config_version) ||
             health::seconds_since_boot() - last.time > kAgeSecondsMax)
             continue;
-        for (const health::Finding& failure : last.findings) report.add("SSH", failure);
+        for (const health::Finding& failure : last.findings) report.add(failure);
     }
 }
 
@@ -182,13 +180,11 @@ void check_standalone(const std::string& control, const responses::Status& statu
     if (status.has_corosync_conf) return;  // a member that was started with --local on purpose
     const auto text = read_small_file(default_paths::kCorosyncConf, limits::kFileBytesMax);
     if ((text && is_example(*text)) || !is_corosync_running()) return;
-    report.add(kServiceCheck,
-               health::problem(
-                   "standalone-in-cluster",
-                   "corosync runs on this host and can vote in a cluster, but the daemon does not "
-                   "replicate /etc/pve",
-                   "Stop its vote with `systemctl stop corosync`. Then join the cluster again with "
-                   "cfsgate cluster join, or stay standalone: `cfsgate cluster clean`"));
+    report.add(health::problem("standalone-in-cluster", health::kServiceCheck),
+               "corosync runs on this host and can vote in a cluster, but the daemon does not "
+               "replicate /etc/pve",
+               "Stop its vote with `systemctl stop corosync`. Then join the cluster again with "
+               "cfsgate cluster join, or stay standalone: `cfsgate cluster clean`");
 }
 
 void check_service(const std::string& control, const responses::Status& status,
@@ -200,7 +196,7 @@ void check_service(const std::string& control, const responses::Status& status,
         // The start check would wait for whatever a probe has waited for.
         if (found.empty()) found = check_next_start(control, status, false).value_or(found);
     }
-    for (health::Finding& finding : found) report.add(kServiceCheck, std::move(finding));
+    for (health::Finding& finding : found) report.add(std::move(finding));
 }
 
 }  // namespace
@@ -208,8 +204,7 @@ void check_service(const std::string& control, const responses::Status& status,
 void check_operation_logs(const std::string& state_directory, health::Report& report) {
     for (const LogScope scope : {LogScope::Host, LogScope::Cluster}) {
         const std::string path = operation_log_path(state_directory, scope);
-        if (exists(path) && !is_command_running(scope))
-            report.add("operation", judge_operation_log(path));
+        if (exists(path) && !is_command_running(scope)) report.add(judge_operation_log(path));
     }
 }
 
@@ -222,7 +217,7 @@ health::Findings find_own_problems(const std::string& control, const responses::
     add_ssh_failures(control, status, report);
     const std::vector<mirror::MirrorStatus> mirrors = mirror::read_mirror_statuses(control);
     for (const mirror::MirrorStatus& mirror : mirrors) {
-        if (!mirror.problem.empty()) report.add("mirror", judge_mirror(mirror));
+        if (!mirror.problem.empty()) report.add(judge_mirror(mirror));
     }
     std::vector<std::string> export_mounts;
     if (status.service) {
@@ -233,8 +228,8 @@ health::Findings find_own_problems(const std::string& control, const responses::
     const bool is_on_host = is_on_host_of(control, status);
     if (is_on_host) check_service(control, status, export_mounts, report);
     for (const health::Finding& last : status.findings) {
-        if (!is_on_host && last.check == kServiceCheck && last.reporter == status.node)
-            report.add(kServiceCheck, last);
+        if (!is_on_host && last.check == health::kServiceCheck && last.reporter == status.node)
+            report.add(last);
     }
     const health::Findings of_host = report.take();
     if (const Status recorded =

@@ -163,27 +163,29 @@ health::Findings probe_service(const std::string& control, const responses::Stat
     };
     const auto start_mount = [&](const std::string& point, const responses::Mount* own) {
         start([&] { return use_mount(point, own); },
-              health::problem("mount-failed", "The mount at " + point + " does not work",
-                              "Check it with findmnt, and undo what was done to it. To mount it "
-                              "again: " +
-                                  health::how_to_restart(status.service)));
+              make_finding(health::problem("mount-failed", health::kServiceCheck),
+                           "The mount at " + point + " does not work",
+                           "Check it with findmnt, and undo what was done to it. To mount it "
+                           "again: " +
+                               health::how_to_restart(status.service)));
     };
     // In shadow mode, the mount belongs to pmxcfs.
     if (!status.shadow) start_mount(status.mount.point, &status.mount);
     for (const std::string& point : export_mounts) start_mount(point, nullptr);
     if (status.ipc) {
         start([&] { return use_ipc(*status.ipc); },
-              health::problem(
-                  "ipc-failed",
+              make_finding(
+                  health::problem("ipc-failed", health::kServiceCheck),
                   "Proxmox VE's tools cannot use the IPC service " + status.ipc->service,
                   "Free up space in /dev/shm if it is full; otherwise check the daemon's log"));
     }
     const std::string run = std::filesystem::absolute(control).parent_path();
     for (const std::string& directory : {status.store.directory, run}) {
         start([&] { return use_directory(directory, 1); },
-              health::problem("directory-unwritable", "Cannot create files in " + directory,
-                              "The daemon needs that to write and to start. Check the free space "
-                              "and inodes, lsattr, the mount options and dmesg"));
+              make_finding(health::problem("directory-unwritable", health::kServiceCheck),
+                           "Cannot create files in " + directory,
+                           "The daemon needs that to write and to start. Check the free space "
+                           "and inodes, lsattr, the mount options and dmesg"));
     }
     const auto deadline = std::chrono::steady_clock::now() + kAnswerTimeout;
     health::Findings found;

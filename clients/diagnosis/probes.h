@@ -13,9 +13,6 @@
 
 namespace cfsgate::clients {
 
-/// The Finding::check of every finding that only a caller on the daemon's host can make.
-inline constexpr const char* kServiceCheck = "service";
-
 /// Whether this process sees the processes and mounts of the daemon's users. From a container or a
 /// sandbox, probes would report the caller's own restrictions.
 bool is_on_host_of(const std::string& control, const responses::Status& status);

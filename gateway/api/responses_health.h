@@ -11,13 +11,16 @@
 
 namespace cfsgate::responses {
 
-enum class Severity : std::uint8_t { Unknown, Warning, Problem };
+/// Only `doctor` uses the last two, for checks without a finding. They are never sent.
+enum class Severity : std::uint8_t { Unknown, Warning, Problem, Passed, NotChecked };
 
 constexpr std::string_view identifier(Severity severity) {
     switch (severity) {
         case Severity::Unknown: return "unknown";
         case Severity::Warning: return "warning";
         case Severity::Problem: return "problem";
+        case Severity::Passed: return "ok";
+        case Severity::NotChecked: return "not checked";
     }
     return {};
 }
@@ -33,8 +36,10 @@ struct Finding {
     std::vector<std::string> commands = {};  ///< those that `remedy` names, in its order
 
     /// An unknown severity is not taken as harmless.
-    bool is_problem() const { return severity != Severity::Warning; }
-    std::string text() const { return summary + ". " + remedy; }
+    bool is_problem() const {
+        return severity == Severity::Problem || severity == Severity::Unknown;
+    }
+    std::string text() const { return remedy.empty() ? summary : summary + ". " + remedy; }
 
     CFSGATE_FIELDS(id, severity, summary, remedy, node, reporter, check, commands);
 };

@@ -13,10 +13,8 @@ inline bool is_forced_here(const responses::Cluster& cluster) {
     return cluster.forced_quorum && !cluster.forced_quorum->ended;
 }
 
-/// The store, history, shadow mode and the front ends.
+/// The store, its disk, history, shadow mode and the front ends.
 void check_node(const responses::Status& status, Report& report);
-/// The disk of the state directory.
-void check_disk(const responses::Store& store, Report& report);
 /// Quorum and replication. Only for a node in the node list.
 void check_membership(const responses::Cluster& cluster, Report& report);
 /// The results of a split-brain, and guests that are not where they belong.

@@ -10,6 +10,8 @@
 namespace cfsgate::health {
 namespace {
 
+constexpr Kind kReloadRejected = problem("reload-rejected", "reload");
+
 /// After corosync.conf changes, corosync reloads it, links connect and the QDevice registers.
 constexpr double kSettleSeconds = 10;
 
@@ -29,12 +31,10 @@ void check_links(const responses::Cluster& cluster, Report& report) {
             unreachable[link.link].push_back(node->name);
     }
     for (const auto& [link, nodes] : unreachable) {
-        report.add(
-            "link state",
-            problem("link-down",
-                    "Link " + std::to_string(link) + " to " + joined(nodes) + " is disconnected",
-                    "The cluster is using its other links. Check this link's cable, switch "
-                    "and firewall; `corosync-cfgtool -n` shows its addresses"));
+        report.add(problem("link-down", "link state"),
+                   "Link " + std::to_string(link) + " to " + joined(nodes) + " is disconnected",
+                   "The cluster is using its other links. Check this link's cable, switch "
+                   "and firewall; `corosync-cfgtool -n` shows its addresses");
     }
 }
 
@@ -56,12 +56,10 @@ void check_network(const responses::Cluster& cluster, Report& report) {
     if (ring.retransmits.recent > kRetransmitsMax)
         faults.emplace_back("messages were retransmitted for a minute or more");
     if (faults.empty()) return;
-    report.add(
-        "link state",
-        warning("network-unstable",
-                "corosync's network was unstable in the last five minutes: " + joined(faults, "; "),
-                "HA fences a node that loses quorum. Check the cables, switches, MTU and load of "
-                "the links; `journalctl -u corosync` has the events"));
+    report.add(warning("network-unstable", "link state"),
+               "corosync's network was unstable in the last five minutes: " + joined(faults, "; "),
+               "HA fences a node that loses quorum. Check the cables, switches, MTU and load of "
+               "the links; `journalctl -u corosync` has the events");
 }
 
 void check_qdevice(const responses::Cluster& cluster, const std::string& host, Report& report) {
@@ -70,20 +68,17 @@ void check_qdevice(const responses::Cluster& cluster, const std::string& host, R
     // Forced quorum can give this node extra votes, with which corosync-qdevice exits.
     if (!cluster.qdevice().value_or(responses::QDeviceFlags{}).alive && !is_forced_here(cluster)) {
         return report.add(
-            "QDevice",
-            problem("qdevice-stopped",
-                    "The QDevice does not vote: corosync-qdevice is not running on this node",
-                    "Find the cause with `journalctl -u corosync-qdevice`, then run: `systemctl "
-                    "enable corosync-qdevice; systemctl reset-failed corosync-qdevice; systemctl "
-                    "restart corosync-qdevice`"));
+            problem("qdevice-stopped", "QDevice"),
+            "The QDevice does not vote: corosync-qdevice is not running on this node",
+            "Find the cause with `journalctl -u corosync-qdevice`, then run: `systemctl "
+            "enable corosync-qdevice; systemctl reset-failed corosync-qdevice; systemctl "
+            "restart corosync-qdevice`");
     }
     if (!cluster.quorate || !cluster.qdevice()) return;
-    report.add("QDevice",
-               problem("qdevice-not-voting",
-                       "The QDevice does not vote for this node (" +
-                           qdevice_text(*cluster.qdevice()) + ")",
-                       "Check that corosync-qdevice runs here, and that corosync-qnetd runs on " +
-                           host + " and is reachable; see `cfsgate cluster qdevice-status`"));
+    report.add(problem("qdevice-not-voting", "QDevice"),
+               "The QDevice does not vote for this node (" + qdevice_text(*cluster.qdevice()) + ")",
+               "Check that corosync-qdevice runs here, and that corosync-qnetd runs on " + host +
+                   " and is reachable; see `cfsgate cluster qdevice-status`");
 }
 
 void check_reload(const responses::Cluster& cluster, const responses::CorosyncConf* conf,
@@ -93,35 +88,29 @@ void check_reload(const responses::Cluster& cluster, const responses::CorosyncCo
     const std::string running = "config version " + std::to_string(cluster.config_version);
     if (cluster.reload_rejected) {
         return report.add(
-            "reload",
-            problem(
-                "reload-rejected",
-                "corosync rejected the last reload of corosync.conf and still runs " + running,
-                "Find the reason with `journalctl -u corosync`. If the file is wrong, do not "
-                "restart corosync; return to the running version with `cfsgate doctor --fix`. If "
-                "it changes what corosync cannot reload, such as a link's addresses, stop HA "
-                "and restart corosync on all nodes. Otherwise run `corosync-cfgtool -R`"));
+            kReloadRejected,
+            "corosync rejected the last reload of corosync.conf and still runs " + running,
+            "Find the reason with `journalctl -u corosync`. If the file is wrong, do not "
+            "restart corosync; return to the running version with `cfsgate doctor --fix`. If "
+            "it changes what corosync cannot reload, such as a link's addresses, stop HA "
+            "and restart corosync on all nodes. Otherwise run `corosync-cfgtool -R`");
     }
     if (conf == nullptr || cluster.config_version == 0) return;
     if (!conf->cluster_name.empty() && conf->cluster_name != cluster.name) {
-        return report.add("reload",
-                          problem("reload-rejected",
-                                  "corosync.conf names the cluster '" + conf->cluster_name +
-                                      "', but corosync still runs as '" + cluster.name + "'",
-                                  "A node that restarts corosync cannot rejoin the others. Change "
-                                  "the name back, or stop HA and restart corosync on all nodes"));
+        return report.add(kReloadRejected,
+                          "corosync.conf names the cluster '" + conf->cluster_name +
+                              "', but corosync still runs as '" + cluster.name + "'",
+                          "A node that restarts corosync cannot rejoin the others. Change "
+                          "the name back, or stop HA and restart corosync on all nodes");
     }
     // Both copies go back to a lower version when this node's edit is discarded.
     const bool runs_discarded = conf->config_version < cluster.config_version &&
                                 !cluster.conf_mismatch && cluster.is_in_sync();
     if (conf->config_version <= cluster.config_version && !runs_discarded) return;
-    report.add(
-        "reload",
-        problem(
-            "reload-missing",
-            "corosync runs " + running + ", but corosync.conf has version " +
-                std::to_string(conf->config_version),
-            "Reload it with `corosync-cfgtool -R`; if that does not help, run `cfsgate doctor`"));
+    report.add(problem("reload-missing", "reload"),
+               "corosync runs " + running + ", but corosync.conf has version " +
+                   std::to_string(conf->config_version),
+               "Reload it with `corosync-cfgtool -R`; if that does not help, run `cfsgate doctor`");
 }
 
 std::string remedy_for_differing_copies(const ConfMismatch& mismatch, const std::string& restart,
@@ -162,31 +151,32 @@ Finding judge_conf_mismatch(const ConfMismatch& mismatch, const std::optional<st
                             const responses::Cluster* cluster, const std::string& fault) {
     const std::string& path = mismatch.path;
     if (mismatch.is_stored_empty || (mismatch.stored_version == 0 && mismatch.local_version > 0)) {
-        return problem(
-            "corosync-conf-lost",
+        return make_finding(
+            problem("corosync-conf-lost", "corosync.conf"),
             std::string("/etc/pve/corosync.conf ") +
                 (mismatch.is_stored_empty ? "is empty or missing" : "has no config_version"),
             "To restore it from " + path + ": `cfsgate doctor --fix`");
     }
     if (mismatch.error) {
-        return problem("corosync-conf-unreadable",
-                       "Cannot read corosync's configuration: " + *mismatch.error,
-                       "To recreate it: " + how_to_restart(service));
+        return make_finding(problem("corosync-conf-unreadable", "corosync.conf"),
+                            "Cannot read corosync's configuration: " + *mismatch.error,
+                            "To recreate it: " + how_to_restart(service));
     }
     if (!mismatch.stored_cluster.empty() && !mismatch.local_cluster.empty() &&
         mismatch.local_cluster != mismatch.stored_cluster) {
-        return problem("corosync-conf-foreign",
-                       path + " names the cluster '" + mismatch.local_cluster +
-                           "', but /etc/pve/corosync.conf names '" + mismatch.stored_cluster + "'",
-                       "Do not restart corosync until both match. To discard the local file: `cp "
-                       "/etc/pve/corosync.conf " +
-                           path + "`");
+        return make_finding(
+            problem("corosync-conf-foreign", "corosync.conf"),
+            path + " names the cluster '" + mismatch.local_cluster +
+                "', but /etc/pve/corosync.conf names '" + mismatch.stored_cluster + "'",
+            "Do not restart corosync until both match. To discard the local file: `cp "
+            "/etc/pve/corosync.conf " +
+                path + "`");
     }
-    return problem("corosync-conf-differs",
-                   "The copies of corosync.conf differ: version " +
-                       std::to_string(mismatch.local_version) + " in " + path + ", " +
-                       std::to_string(mismatch.stored_version) + " in /etc/pve",
-                   remedy_for_differing_copies(mismatch, how_to_restart(service), cluster, fault));
+    return make_finding(
+        problem("corosync-conf-differs", "corosync.conf"),
+        "The copies of corosync.conf differ: version " + std::to_string(mismatch.local_version) +
+            " in " + path + ", " + std::to_string(mismatch.stored_version) + " in /etc/pve",
+        remedy_for_differing_copies(mismatch, how_to_restart(service), cluster, fault));
 }
 
 void check_corosync(const responses::Status& status, Report& report) {
@@ -197,7 +187,7 @@ void check_corosync(const responses::Status& status, Report& report) {
         const bool is_behind =
             mismatch->local_version > 0 && mismatch->local_version < mismatch->stored_version;
         if (!is_behind || conf != nullptr)
-            report.add("corosync.conf", judge_conf_mismatch(*mismatch, status.service, &cluster));
+            report.add(judge_conf_mismatch(*mismatch, status.service, &cluster));
     }
     check_network(cluster, report);
     check_reload(cluster, conf, report);

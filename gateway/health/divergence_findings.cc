@@ -9,6 +9,10 @@
 namespace cfsgate::health {
 namespace {
 
+constexpr Kind kStaysOut = problem("stays-out", "divergence");
+constexpr Kind kGuestsUnowned = problem("guests-unowned", "guests");
+constexpr Kind kUnmergedChanges = problem("unmerged-changes", "divergence");
+
 std::string name_of(const responses::Status& status, std::uint32_t id) {
     const responses::Node* const node = status.cluster->find_node(id);
     return node != nullptr ? node->name : status.node;
@@ -16,26 +20,27 @@ std::string name_of(const responses::Status& status, std::uint32_t id) {
 
 Finding judge_fork(const responses::Cluster& cluster, const responses::Fork& fork,
                    const std::string& node) {
-    return problem("unmerged-changes",
-                   "Split-brain: " + node + " has unmerged changes to " +
-                       counted(fork.paths, "path") + ", which the state of " +
-                       member_text(cluster, fork.winner) + " displaced at " + time_text(fork.at),
-                   "On " + node + ", review them with: `cfsgate merge --dry-run " + fork.id +
-                       "`; to apply them: `cfsgate merge " + fork.id + "`");
+    return make_finding(kUnmergedChanges,
+                        "Split-brain: " + node + " has unmerged changes to " +
+                            counted(fork.paths, "path") + ", which the state of " +
+                            member_text(cluster, fork.winner) + " displaced at " +
+                            time_text(fork.at),
+                        "On " + node + ", review them with: `cfsgate merge --dry-run " + fork.id +
+                            "`; to apply them: `cfsgate merge " + fork.id + "`");
 }
 
 /// A daemon of a release without forks reports only this.
 Finding judge_lost_tree(const responses::Cluster& cluster, const responses::LostTree& lost) {
     const std::string& snapshot = lost.snapshot;
-    return problem("unmerged-changes",
-                   "Split-brain: this node diverged from the cluster. At " + time_text(lost.at) +
-                       " the state of " + member_text(cluster, lost.winner) + " replaced " +
-                       std::to_string(lost.entries) + " entries on this node",
-                   snapshot.empty()
-                       ? "They could not be saved; check the daemon's log"
-                       : "They were saved. To review them: `cfsgate diff @" + snapshot +
-                             "`; to restore one: `cfsgate restore PATH@" + snapshot +
-                             "`; when finished: `cfsgate snapshot delete " + snapshot + "`");
+    return make_finding(
+        kUnmergedChanges,
+        "Split-brain: this node diverged from the cluster. At " + time_text(lost.at) +
+            " the state of " + member_text(cluster, lost.winner) + " replaced " +
+            std::to_string(lost.entries) + " entries on this node",
+        snapshot.empty() ? "They could not be saved; check the daemon's log"
+                         : "They were saved. To review them: `cfsgate diff @" + snapshot +
+                               "`; to restore one: `cfsgate restore PATH@" + snapshot +
+                               "`; when finished: `cfsgate snapshot delete " + snapshot + "`");
 }
 
 Finding judge_stray_guest(const responses::StrayGuest& guest, const std::string& node,
@@ -44,8 +49,8 @@ Finding judge_stray_guest(const responses::StrayGuest& guest, const std::string&
     // qm and pct refuse a guest that is not configured on their node.
     const std::string stop =
         guest.pid ? "kill " + std::to_string(*guest.pid) : "lxc-stop --kill -n " + vmid;
-    return problem(
-        "guest-running-twice",
+    return make_finding(
+        problem("guest-running-twice", "divergence"),
         "Guest " + vmid + " may be running twice: it runs on " + node + ", but its configuration " +
             (guest.owner ? "is on " + *guest.owner : "is gone"),
         first_advice + "Two instances corrupt shared disks. To stop this one, run on " + node +
@@ -56,8 +61,8 @@ Finding judge_stray_guest(const responses::StrayGuest& guest, const std::string&
 
 /// Once this node's state wins, HA starts the guests where that state has them.
 Finding judge_exclusion(const responses::Cluster& cluster) {
-    return problem(
-        "stays-out",
+    return make_finding(
+        kStaysOut,
         "This node stays out of the cluster, because " +
             std::string(cluster.is_foreign ? "its state has another cluster ID"
                                            : "it has changes that the running nodes lack"),
@@ -86,22 +91,20 @@ void check_replicas(const responses::Status& status, Report& report) {
                 "`cfsgate undo --guest " +
                 std::to_string(guest.vmid) + "`. ";
         }
-        report.add("divergence", judge_stray_guest(guest, node, advice), node);
+        report.add(judge_stray_guest(guest, node, advice), node);
     }
     for (const responses::Fork& fork : cluster.forks) {
         const std::string node = name_of(status, fork.node);
-        report.add("divergence", judge_fork(cluster, fork, node), node);
+        report.add(judge_fork(cluster, fork, node), node);
     }
     if (cluster.lost_tree && cluster.forks.empty())
-        report.add("divergence", judge_lost_tree(cluster, *cluster.lost_tree));
-    if (cluster.stays_out()) report.add("divergence", judge_exclusion(cluster));
+        report.add(judge_lost_tree(cluster, *cluster.lost_tree));
+    if (cluster.stays_out()) report.add(judge_exclusion(cluster));
     for (const responses::Node& node : cluster.nodes) {
         if (!node.stays_out || node.id == cluster.node_id) continue;
-        report.add(
-            "divergence",
-            problem("stays-out", node.name + " stays out of the cluster and is read-only",
-                    "Run `cfsgate status` on " + node.name + " for the cause and the remedy"),
-            node.name);
+        report.add(kStaysOut, node.name + " stays out of the cluster and is read-only",
+                   "Run `cfsgate status` on " + node.name + " for the cause and the remedy",
+                   node.name);
     }
 }
 
@@ -111,33 +114,30 @@ void check_unowned_guests(const responses::Status& status, const responses::Unow
                                 (guests.count == 1 ? " is" : " are") + " stored under nodes/" +
                                 guests.node;
     if (status.cluster) {
-        return report.add(
-            "guests",
-            warning("guests-unowned", summary + ", which is not a member of the cluster",
-                    "If no running host has that name: `cfsgate guests recover " + guests.node +
-                        " --allow unfenced-node`"),
-            guests.node);
+        return report.add(kGuestsUnowned.as_warning(),
+                          summary + ", which is not a member of the cluster",
+                          "If no running host has that name: `cfsgate guests recover " +
+                              guests.node + " --allow unfenced-node`",
+                          guests.node);
     }
     const std::string rename =
         "`cfsgate cluster rename-node " + guests.node + " " + status.node + "`";
-    Finding finding = problem("guests-unowned", summary + ", but this host is named " + status.node,
-                              "If they belong to another host of a cluster that this one has left, "
-                              "delete that directory. Only if this host was named " +
-                                  guests.node + " before: " + rename);
     // A host that has guests of its own more likely kept these from a cluster that it has left.
-    if (status.own_guests > 0) finding.severity = responses::Severity::Warning;
-    report.add("guests", std::move(finding));
+    report.add(kGuestsUnowned.as_warning(status.own_guests > 0),
+               summary + ", but this host is named " + status.node,
+               "If they belong to another host of a cluster that this one has left, "
+               "delete that directory. Only if this host was named " +
+                   guests.node + " before: " + rename);
 }
 
 }  // namespace
 
 void check_divergence(const responses::Status& status, Report& report) {
     if (status.mode == responses::DaemonMode::Local && status.has_corosync_conf) {
-        report.add("mode",
-                   warning("local-mode", "This cluster member runs in local mode",
-                           "If the other nodes have quorum meanwhile, changes made here must "
-                           "be merged later. Restart the daemon without --local when you "
-                           "are done"));
+        report.add(warning("local-mode", "mode"), "This cluster member runs in local mode",
+                   "If the other nodes have quorum meanwhile, changes made here must "
+                   "be merged later. Restart the daemon without --local when you "
+                   "are done");
     }
     if (status.cluster) check_replicas(status, report);
     // The remedies are cluster commands, which pmxcfs hosts cannot use.

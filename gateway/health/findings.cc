@@ -8,13 +8,13 @@
 
 namespace cfsgate::health {
 
-void set_remedy(Finding& finding, std::string_view text) {
-    finding.remedy.clear();
-    finding.commands.clear();
+Finding make_finding(const Kind& kind, std::string summary, std::string_view remedy) {
+    Finding finding{kind.id, kind.severity, std::move(summary), {}};
+    finding.check = kind.check;
     bool is_command = false;
     bool is_quoted = false;  // a path in a command can contain a backquote
     char previous = 0;
-    for (const char letter : text) {
+    for (const char letter : remedy) {
         if (is_command && letter == '\'' && (is_quoted || previous != '\\')) is_quoted = !is_quoted;
         previous = letter;
         if (letter != '`' || is_quoted) {
@@ -24,22 +24,10 @@ void set_remedy(Finding& finding, std::string_view text) {
             finding.commands.emplace_back();
         }
     }
-}
-
-Finding problem(std::string id, std::string summary, std::string_view remedy) {
-    Finding finding{std::move(id), responses::Severity::Problem, std::move(summary), {}};
-    set_remedy(finding, remedy);
     return finding;
 }
 
-Finding warning(std::string id, std::string summary, std::string_view remedy) {
-    Finding finding = problem(std::move(id), std::move(summary), remedy);
-    finding.severity = responses::Severity::Warning;
-    return finding;
-}
-
-void Report::add(std::string check, Finding finding, const std::string& node) {
-    finding.check = std::move(check);
+void Report::add(Finding finding, const std::string& node) {
     finding.node = node.empty() ? reporter_ : node;
     finding.reporter = reporter_;
     findings_.push_back(std::move(finding));
@@ -65,24 +53,20 @@ void check_own_name(const responses::Status& status, Report& report) {
     if (self == nullptr || self->name.empty() || self->name == status.node ||
         !status.cluster->corosync_conf)
         return;
-    report.add("node list",
-               problem("node-misnamed",
-                       "corosync.conf lists " + status.node + " under the name " + self->name,
-                       "If the host name was changed by mistake, change it back. Otherwise run: "
-                       "`cfsgate cluster rename-node " +
-                           self->name + " " + status.node + "`"));
+    report.add(problem("node-misnamed", "node list"),
+               "corosync.conf lists " + status.node + " under the name " + self->name,
+               "If the host name was changed by mistake, change it back. Otherwise run: "
+               "`cfsgate cluster rename-node " +
+                   self->name + " " + status.node + "`");
 }
 
 void check_corosync_responds(const responses::Cluster& cluster, Report& report) {
     constexpr std::uint64_t kCorosyncWaitMsMax = 10'000;
     if (cluster.corosync_wait_ms <= kCorosyncWaitMsMax) return;
-    report.add(
-        "corosync",
-        problem(
-            "corosync-unresponsive",
-            "corosync has not responded for " + std::to_string(cluster.corosync_wait_ms / 1000) +
-                " s, so saves fail, and this node's files, members and quorum may be outdated",
-            "To restart it, run: `systemctl kill -s KILL corosync; systemctl restart corosync`"));
+    report.add(problem("corosync-unresponsive", "corosync"),
+               "corosync has not responded for " + std::to_string(cluster.corosync_wait_ms / 1000) +
+                   " s, so saves fail, and this node's files, members and quorum may be outdated",
+               "To restart it, run: `systemctl kill -s KILL corosync; systemctl restart corosync`");
 }
 
 }  // namespace
@@ -90,18 +74,17 @@ void check_corosync_responds(const responses::Cluster& cluster, Report& report) 
 Findings find_problems(const responses::Status& status) {
     Report report(status.node);
     check_node(status, report);
-    check_disk(status.store, report);
+
     if (status.cluster && status.cluster->is_removed()) {
         // It has no quorum and misses the others, but must not be told to force quorum.
-        report.add(
-            "membership",
-            problem("not-a-member",
-                    status.node + " is not in the node list: it was removed from the "
-                                  "cluster, or its host name has changed",
-                    "If the host name was changed by mistake, change it back. Otherwise, to "
-                    "use it standalone: `cfsgate cluster clean --allow unreachable-cluster`; "
-                    "to rejoin after that: `cfsgate cluster join " +
-                        join_target(status) + "`"));
+        report.add(problem("not-a-member", "membership"),
+                   status.node +
+                       " is not in the node list: it was removed from the "
+                       "cluster, or its host name has changed",
+                   "If the host name was changed by mistake, change it back. Otherwise, to "
+                   "use it standalone: `cfsgate cluster clean --allow unreachable-cluster`; "
+                   "to rejoin after that: `cfsgate cluster join " +
+                       join_target(status) + "`");
     } else if (status.cluster) {
         check_corosync_responds(*status.cluster, report);
         check_own_name(status, report);

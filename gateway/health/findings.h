@@ -6,8 +6,8 @@
 // judgment of the same facts. The client runs it as well as the daemon, so that it can also judge a
 // daemon of an earlier release.
 //
-// To add a finding, call problem() or warning() in one of the *_findings.cc files, and describe its ID
-// in docs/reference/diagnostics.md. A remedy names a command that works on the reporting host in this
+// To add a finding, define its ID with one call of problem() or warning(), and describe it in
+// docs/reference/diagnostics.md. A remedy names a command that works on the reporting host in this
 // state, or says what a person must do, or that the condition ends automatically.
 #pragma once
 
@@ -25,12 +25,38 @@ namespace cfsgate::health {
 using Finding = responses::Finding;
 using Findings = std::vector<Finding>;
 
-/// A problem makes `status` and `doctor` exit with 1. `remedy`: see set_remedy().
-Finding problem(std::string id, std::string summary, std::string_view remedy);
-Finding warning(std::string id, std::string summary, std::string_view remedy);
+/// The definition of an ID.
+struct Kind {
+    const char* id;
+    const char* check;  ///< the heading in `doctor`
+    responses::Severity severity;
 
-/// Sets `remedy` and `commands` from a text that has each command in backquotes.
-void set_remedy(Finding& finding, std::string_view text);
+    constexpr Kind as_warning(bool is_minor = true) const {
+        return {id, check, is_minor ? responses::Severity::Warning : severity};
+    }
+};
+
+/// A problem makes `status` and `doctor` exit with 1.
+constexpr Kind problem(const char* id, const char* check) {
+    return {id, check, responses::Severity::Problem};
+}
+constexpr Kind warning(const char* id, const char* check) {
+    return problem(id, check).as_warning();
+}
+
+/// The heading of every finding that only a caller on the daemon's host can make.
+inline constexpr const char* kServiceCheck = "service";
+
+/// `remedy` has each command in backquotes.
+Finding make_finding(const Kind& kind, std::string summary, std::string_view remedy);
+
+/// The lines of `doctor` for a check without a finding. They have no ID.
+inline Finding passed(const char* check, std::string text) {
+    return make_finding({"", check, responses::Severity::Passed}, std::move(text), "");
+}
+inline Finding not_checked(const char* check, std::string text) {
+    return make_finding({"", check, responses::Severity::NotChecked}, std::move(text), "");
+}
 
 /// The command that restarts the daemon, or "restart the daemon" if it does not run as a service.
 std::string how_to_restart(const std::optional<std::string>& service);
@@ -38,11 +64,14 @@ std::string how_to_restart(const std::optional<std::string>& service);
 /// Collects the findings of one node.
 class Report {
 public:
-    explicit Report(std::string reporter, Findings findings = {})
-        : reporter_(std::move(reporter)), findings_(std::move(findings)) {}
+    explicit Report(std::string reporter) : reporter_(std::move(reporter)) {}
 
-    /// `check`: the heading in `doctor`. `node`: the one concerned, if it is not the reporter.
-    void add(std::string check, Finding finding, const std::string& node = {});
+    /// `node`: the one concerned, if it is not the reporter.
+    void add(Finding finding, const std::string& node = {});
+    void add(const Kind& kind, std::string summary, std::string_view remedy,
+             const std::string& node = {}) {
+        add(make_finding(kind, std::move(summary), remedy), node);
+    }
     Findings take() { return std::move(findings_); }
 
 private:

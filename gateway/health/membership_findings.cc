@@ -45,7 +45,7 @@ Finding judge_missing_quorum(const responses::Cluster& cluster) {
             "this node. If the missing nodes are powered off and will stay off: `cfsgate cluster "
             "force-quorum`";
     }
-    return problem("no-quorum", summary, remedy);
+    return make_finding(problem("no-quorum", "quorum"), summary, remedy);
 }
 
 /// Only a node that ran `force-quorum` knows until when. corosync does not say who lowered the votes.
@@ -61,9 +61,9 @@ void check_forced_quorum(const responses::Cluster& cluster, Report& report) {
     } else {
         return;
     }
-    report.add("quorum", problem("quorum-forced", summary,
-                                 "Keep them powered off until they can reach this node. To end it "
-                                 "now: `cfsgate cluster force-quorum --end`"));
+    report.add(problem("quorum-forced", "quorum"), summary,
+               "Keep them powered off until they can reach this node. To end it "
+               "now: `cfsgate cluster force-quorum --end`");
 }
 
 /// Not without quorum, whose finding names the missing votes; and not while this node is outside the
@@ -89,10 +89,8 @@ void check_offline_nodes(const responses::Cluster& cluster, Report& report) {
                       joined(offline, " ") + "`"
                 : "; if it is permanently lost, remove it: `cfsgate cluster remove " + name + "`";
         // A node that is not in sync may itself be the one that is cut off.
-        report.add("members",
-                   problem("node-offline", name + " is offline",
-                           start + (cluster.is_in_sync() ? removal : "")),
-                   name);
+        report.add(problem("node-offline", "members"), name + " is offline",
+                   start + (cluster.is_in_sync() ? removal : ""), name);
     }
 }
 
@@ -116,33 +114,28 @@ std::string verifying_node(const responses::Cluster& cluster) {
 void check_sync(const responses::Cluster& cluster, Report& report) {
     const responses::Group& group = cluster.configuration;
     if (group.newer_protocol || cluster.values.newer_protocol) {
-        report.add("protocol", problem("newer-protocol", "A member uses a newer protocol",
-                                       "Upgrade cfsgate on this node and restart the daemon"));
+        report.add(problem("newer-protocol", "protocol"), "A member uses a newer protocol",
+                   "Upgrade cfsgate on this node and restart the daemon");
     }
     if (!cluster.is_in_sync() && !cluster.stays_out()) {
         report.add(
-            "synchronisation",
-            problem(
-                "not-in-sync",
-                "This node is not in sync with the cluster: " + group_state_text(group.state) +
-                    (group.last_leave ? "; it left the group because: " + *group.last_leave : ""),
-                how_to_rejoin(group)));
+            problem("not-in-sync", "synchronisation"),
+            "This node is not in sync with the cluster: " + group_state_text(group.state) +
+                (group.last_leave ? "; it left the group because: " + *group.last_leave : ""),
+            how_to_rejoin(group));
     }
     if (cluster.apply_lag_ms > kApplyLagMsMax) {
-        report.add("synchronisation",
-                   warning("apply-lag",
-                           "This node is " + std::to_string(cluster.apply_lag_ms / 1000) +
-                               " s behind the cluster",
-                           "Check whether its disk is slow or overloaded"));
+        report.add(
+            warning("apply-lag", "synchronisation"),
+            "This node is " + std::to_string(cluster.apply_lag_ms / 1000) + " s behind the cluster",
+            "Check whether its disk is slow or overloaded");
     }
     if (const auto& last = cluster.last_verification; last && !last->equal) {
-        report.add(
-            "verification",
-            problem("replica-differed",
-                    "This node's replica differed from the cluster's at " + time_text(last->at),
-                    "The node resyncs and saves its previous state; see `cfsgate snapshot "
-                    "list`. To compare again, run on " +
-                        verifying_node(cluster) + ": `cfsgate verify`"));
+        report.add(problem("replica-differed", "verification"),
+                   "This node's replica differed from the cluster's at " + time_text(last->at),
+                   "The node resyncs and saves its previous state; see `cfsgate snapshot "
+                   "list`. To compare again, run on " +
+                       verifying_node(cluster) + ": `cfsgate verify`");
     }
 }
 
@@ -152,17 +145,15 @@ void check_acknowledgement(const responses::Cluster& cluster, Report& report) {
         cluster.ack_limit != AckLimit::None && cluster.ack_limit != AckLimit::MinorityOfNodes;
     if (!cluster.requires_majority || !is_limited || !cluster.quorate || !cluster.is_in_sync())
         return;
-    report.add("divergence",
-               problem("no-majority",
-                       "Configuration changes are refused: " + ack_limit_text(cluster.ack_limit),
-                       "Fix the cause, or set ack = auto and restart the daemon"));
+    report.add(problem("no-majority", "divergence"),
+               "Configuration changes are refused: " + ack_limit_text(cluster.ack_limit),
+               "Fix the cause, or set ack = auto and restart the daemon");
 }
 
 }  // namespace
 
 void check_membership(const responses::Cluster& cluster, Report& report) {
-    if (!cluster.quorate && !cluster.stays_out())
-        report.add("quorum", judge_missing_quorum(cluster));
+    if (!cluster.quorate && !cluster.stays_out()) report.add(judge_missing_quorum(cluster));
     check_forced_quorum(cluster, report);
     check_offline_nodes(cluster, report);
     check_sync(cluster, report);

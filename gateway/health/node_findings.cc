@@ -9,6 +9,14 @@
 namespace cfsgate::health {
 namespace {
 
+constexpr Kind kNfsUnavailable = problem("nfs-unavailable", "exports");
+constexpr Kind kP9Unavailable = problem("9p-unavailable", "exports");
+constexpr Kind kTrialOverdue = problem("trial-overdue", "trial");
+constexpr Kind kTrialPending = warning("trial-pending", "trial");
+
+constexpr std::uint64_t kMebibyte = 1ULL << 20;
+constexpr std::uint64_t kFreeWarning = 256 * kMebibyte;
+constexpr std::uint64_t kFreeProblem = 32 * kMebibyte;
 constexpr std::uint64_t kNearlyFullPercent = 90;
 constexpr std::uint64_t kWriteWaitMsMax = 10'000;
 /// Three periods of cfsgate-health.timer.
@@ -22,32 +30,29 @@ constexpr std::int64_t kBackupGraceSeconds = 2L * 3600;
 
 void check_store(const responses::Status& status, Report& report) {
     if (status.store.failure) {
-        report.add(
-            "store",
-            problem("store-failed", "The store is rejecting writes: " + *status.store.failure,
-                    "Fix the cause; writes resume automatically unless a restart is "
-                    "requested (see /usr/share/doc/cfsgate/reference/faults.md)"));
+        report.add(problem("store-failed", "store"),
+                   "The store is rejecting writes: " + *status.store.failure,
+                   "Fix the cause; writes resume automatically unless a restart is "
+                   "requested (see /usr/share/doc/cfsgate/reference/faults.md)");
     } else if (status.store.trouble) {
-        report.add(
-            "store",
-            problem("write-failed", "The last change could not be stored: " + *status.store.trouble,
-                    "Fix that cause; the next successful write clears this problem"));
+        report.add(problem("write-failed", "store"),
+                   "The last change could not be stored: " + *status.store.trouble,
+                   "Fix that cause; the next successful write clears this problem");
     }
     // Other findings explain a wait for quorum or for a state sync.
     if (status.sequencer.oldest_waiting_ms > kWriteWaitMsMax &&
         (!status.cluster || (status.cluster->quorate && status.cluster->is_in_sync()))) {
-        report.add("store",
-                   problem("writes-stalled",
-                           "A change has been waiting on this node for " +
-                               std::to_string(status.sequencer.oldest_waiting_ms / 1000) + " s",
-                           "Check dmesg and iostat for a hung or overloaded disk; saves resume "
-                           "automatically"));
+        report.add(problem("writes-stalled", "store"),
+                   "A change has been waiting on this node for " +
+                       std::to_string(status.sequencer.oldest_waiting_ms / 1000) + " s",
+                   "Check dmesg and iostat for a hung or overloaded disk; saves resume "
+                   "automatically");
     }
     if (const std::uint64_t percent = status.tree.percent_full(); percent >= kNearlyFullPercent) {
-        report.add("store", problem("nearly-full",
-                                    "The file system is " + std::to_string(percent) + "% full",
-                                    "Delete unneeded files, or raise --entries-max and "
-                                    "--tree-bytes-max on all nodes"));
+        report.add(problem("nearly-full", "store"),
+                   "The file system is " + std::to_string(percent) + "% full",
+                   "Delete unneeded files, or raise --entries-max and "
+                   "--tree-bytes-max on all nodes");
     }
 }
 
@@ -55,18 +60,18 @@ void check_config_db(const responses::Status& status, Report& report) {
     if (!status.config_db) return;
     const responses::ConfigDb& copy = *status.config_db;
     if (copy.failure) {
-        report.add("config.db",
-                   problem("config-db-outdated", "config.db is out of date: " + *copy.failure,
-                           "Fix the cause; the update is retried automatically"));
+        report.add(problem("config-db-outdated", "config.db"),
+                   "config.db is out of date: " + *copy.failure,
+                   "Fix the cause; the update is retried automatically");
     }
     if (copy.edited) {
-        report.add("config.db", problem("config-db-edited", "config.db was edited",
-                                        "To apply the edits: " + how_to_restart(status.service)));
+        report.add(problem("config-db-edited", "config.db"), "config.db was edited",
+                   "To apply the edits: " + how_to_restart(status.service));
     }
     if (copy.unmerged) {
-        report.add("config.db", problem("config-db-unmerged",
-                                        "Edits of config.db are not applied yet: " + *copy.unmerged,
-                                        "They are applied as soon as this node can write"));
+        report.add(problem("config-db-unmerged", "config.db"),
+                   "Edits of config.db are not applied yet: " + *copy.unmerged,
+                   "They are applied as soon as this node can write");
     }
 }
 
@@ -79,45 +84,38 @@ void check_notices(const responses::Status& status, Report& report) {
                            : ". That data is in " + notice.location;
             summary += ", which contains secrets";
         }
-        Finding finding =
-            problem("data-set-aside", summary,
-                    "When you have reviewed this: `cfsgate acknowledge " + notice.id + "`");
-        if (notice.kind == "reset-for-join" || notice.kind == "edits-adopted")
-            finding.severity = responses::Severity::Warning;
-        report.add("notices", std::move(finding));
+        const bool was_requested =
+            notice.kind == "reset-for-join" || notice.kind == "edits-adopted";
+        report.add(problem("data-set-aside", "notices").as_warning(was_requested), summary,
+                   "When you have reviewed this: `cfsgate acknowledge " + notice.id + "`");
     }
 }
 
 void check_history(const responses::History& history, Report& report) {
     if (history.failure) {
-        report.add(
-            "history",
-            warning("history-not-condensed", "History cannot be condensed: " + *history.failure,
-                    "Fix the cause and run `cfsgate snapshot`, or old changes expire early"));
+        report.add(warning("history-not-condensed", "history"),
+                   "History cannot be condensed: " + *history.failure,
+                   "Fix the cause and run `cfsgate snapshot`, or old changes expire early");
     }
     if (history.is_short) {
-        report.add(
-            "history",
-            warning("history-short",
-                    "History reaches back only to " + time_text(history.oldest.value_or(0)) +
-                        ", less than the configured " + counted(history.configured_days(), "day"),
-                    "If it does not grow, raise history-mib or list frequently rewritten "
-                    "files in history-ignore"));
+        report.add(warning("history-short", "history"),
+                   "History reaches back only to " + time_text(history.oldest.value_or(0)) +
+                       ", less than the configured " + counted(history.configured_days(), "day"),
+                   "If it does not grow, raise history-mib or list frequently rewritten "
+                   "files in history-ignore");
     }
 }
 
 void check_audit_log(const responses::AuditLog& audit, Report& report) {
     if (audit.failure) {
-        report.add("history",
-                   warning("audit-log-stalled", "The audit log is stalled: " + *audit.failure,
-                           "Fix the cause; the waiting edits are then logged automatically"));
+        report.add(warning("audit-log-stalled", "history"),
+                   "The audit log is stalled: " + *audit.failure,
+                   "Fix the cause; the waiting edits are then logged automatically");
     }
     if (audit.dropped > 0) {
-        report.add(
-            "history",
-            warning("audit-log-incomplete",
-                    "The audit log has missed " + counted(audit.dropped, "change"),
-                    "See `journalctl CFSGATE_ACTION=gap`. Restarting the daemon clears this"));
+        report.add(warning("audit-log-incomplete", "history"),
+                   "The audit log has missed " + counted(audit.dropped, "change"),
+                   "See `journalctl CFSGATE_ACTION=gap`. Restarting the daemon clears this");
     }
 }
 
@@ -134,76 +132,73 @@ Finding judge_other_trial(const responses::Trial& trial) {
         std::string text = subject + " was rolled back at " +
                            time_text(static_cast<std::time_t>(*trial.rolled_back));
         for (const std::string& note : trial.notes) text += "; " + note;
-        return warning("trial-rolled-back", text,
-                       "`cfsgate history` shows the changes. This note ends after a day");
+        return make_finding(warning("trial-rolled-back", "trial"), text,
+                            "`cfsgate history` shows the changes. This note ends after a day");
     }
     // Without the option, both commands would end this node's own trial, or refuse to choose.
     const std::string option = " --node " + trial.node + "`";
     if (trial.seconds_left == 0) {
-        return warning("trial-overdue",
-                       subject + " has expired, but that node has not rolled it back",
-                       "Run `cfsgate try --rollback" + option +
-                           "; to keep the changes, run `cfsgate confirm" + option);
+        return make_finding(kTrialOverdue.as_warning(),
+                            subject + " has expired, but that node has not rolled it back",
+                            "Run `cfsgate try --rollback" + option +
+                                "; to keep the changes, run `cfsgate confirm" + option);
     }
-    return warning("trial-pending", subject + " will be rolled back in " + time_left(trial),
-                   "To keep the changes, run `cfsgate confirm" + option);
+    return make_finding(kTrialPending, subject + " will be rolled back in " + time_left(trial),
+                        "To keep the changes, run `cfsgate confirm" + option);
 }
 
 Finding judge_own_trial(const responses::Trial& trial) {
     const std::string paths = trial.paths.empty() ? "a trial" : joined(trial.paths);
     if (trial.failure) {
-        return problem(
-            "trial-overdue", "The rollback of " + paths + " is overdue: " + *trial.failure,
+        return make_finding(
+            kTrialOverdue, "The rollback of " + paths + " is overdue: " + *trial.failure,
             "It is retried until it succeeds; to keep the changes, run `cfsgate confirm`");
     }
-    return warning("trial-pending",
-                   "Changes to " + paths + " will be rolled back in " + time_left(trial),
-                   "To keep them, run `cfsgate confirm`");
+    return make_finding(kTrialPending,
+                        "Changes to " + paths + " will be rolled back in " + time_left(trial),
+                        "To keep them, run `cfsgate confirm`");
 }
 
 void check_shadow(const responses::Shadow& shadow, const std::string& directory, Report& report) {
     if (shadow.failure) {
-        report.add("shadow", problem("shadow-not-recording",
-                                     "The shadow is not recording: " + *shadow.failure,
-                                     "Fix the cause; recording resumes automatically"));
+        report.add(problem("shadow-not-recording", "shadow"),
+                   "The shadow is not recording: " + *shadow.failure,
+                   "Fix the cause; recording resumes automatically");
     }
-    if (shadow.is_wal_deleted) report.add("shadow", deleted_wal_finding());
+    if (shadow.is_wal_deleted) report.add(deleted_wal_finding());
     if (shadow.differences > 0) {
-        report.add("shadow",
-                   warning("shadow-differs",
-                           "cfsgate's result differed from pmxcfs's for " +
-                               counted(shadow.differences, "change"),
-                           "The history is not affected; please report the output of "
-                           "`cfsgate shadow status`. To reset the count afterwards, delete " +
-                               directory + "/shadow.json while the shadow is stopped"));
+        report.add(
+            warning("shadow-differs", "shadow"),
+            "cfsgate's result differed from pmxcfs's for " + counted(shadow.differences, "change"),
+            "The history is not affected; please report the output of "
+            "`cfsgate shadow status`. To reset the count afterwards, delete " +
+                directory + "/shadow.json while the shadow is stopped");
     }
 }
 
 void check_daemon(const responses::Status& status, Report& report) {
     if (status.internal_errors > 0) {
-        report.add("daemon", problem("internal-error",
-                                     "The daemon continued after " +
-                                         counted(status.internal_errors, "internal error"),
-                                     "This is a bug; please report it with the exception from the "
-                                     "daemon's log. To clear this: " +
-                                         how_to_restart(status.service)));
+        report.add(
+            problem("internal-error", "daemon"),
+            "The daemon continued after " + counted(status.internal_errors, "internal error"),
+            "This is a bug; please report it with the exception from the "
+            "daemon's log. To clear this: " +
+                how_to_restart(status.service));
     }
     if (status.probes_age > kProbesAgeSecondsMax) {
-        report.add("daemon",
-                   warning("probes-outdated",
-                           "The service was not probed for " + std::to_string(*status.probes_age) +
-                               " s, so the metrics and the other nodes can miss faults",
-                           "Check the timer that probes it: `systemctl status cfsgate-health.timer "
-                           "cfsgate-health.service`"));
+        report.add(warning("probes-outdated", "daemon"),
+                   "The service was not probed for " + std::to_string(*status.probes_age) +
+                       " s, so the metrics and the other nodes can miss faults",
+                   "Check the timer that probes it: `systemctl status cfsgate-health.timer "
+                   "cfsgate-health.service`");
     }
     // An unreadable field could hide any other problem.
     if (!status.malformed_fields.empty()) {
-        report.add("daemon",
-                   problem("status-unreadable",
-                           "Cannot read these fields of the daemon's status: " +
-                               joined(status.malformed_fields),
-                           "Check that cfsgate and cfsgated are the same version; `cfsgate "
-                           "status --json` shows the values"));
+        report.add(
+            problem("status-unreadable", "daemon"),
+            "Cannot read these fields of the daemon's status: " + joined(status.malformed_fields),
+            "Check that cfsgate and cfsgated are the same version; `cfsgate "
+            "status --json` shows the values");
     }
 }
 
@@ -224,46 +219,42 @@ Finding judge_stale_mount(const responses::Status& status, const responses::Stal
         remedy =
             "To unmount it, run: `cfsgate mount-nfs --unmount " + shell_quote(mount.point) + "`";
     }
-    return problem("nfs-mount-stale",
-                   (mount.point.empty() ? "A detached NFS mount" : "The mount at " + mount.point) +
-                       " fails, because the NFS export has left loopback port " +
-                       std::to_string(mount.port),
-                   remedy);
+    return make_finding(
+        problem("nfs-mount-stale", "exports"),
+        (mount.point.empty() ? "A detached NFS mount" : "The mount at " + mount.point) +
+            " fails, because the NFS export has left loopback port " + std::to_string(mount.port),
+        remedy);
 }
 
 void check_front_ends(const responses::Status& status, Report& report) {
     for (const responses::StaleMount& mount : status.nfs.stale_mounts)
-        report.add("exports", judge_stale_mount(status, mount));
+        report.add(judge_stale_mount(status, mount));
     if (status.nfs.has_failed()) {
-        report.add("exports",
-                   problem("nfs-unavailable", "The NFS export is unavailable: " + status.nfs.error,
-                           "The export starts automatically once the port is free; alternatively, "
-                           "change nfs-port. To apply that: " +
-                               how_to_restart(status.service)));
+        report.add(kNfsUnavailable, "The NFS export is unavailable: " + status.nfs.error,
+                   "The export starts automatically once the port is free; alternatively, "
+                   "change nfs-port. To apply that: " +
+                       how_to_restart(status.service));
     }
     if (status.p9.has_failed()) {
-        report.add("exports",
-                   problem("9p-unavailable", "The 9P export is unavailable: " + status.p9.error,
-                           "Fix the cause or set 9p = off. To apply that: " +
-                               how_to_restart(status.service)));
+        report.add(
+            kP9Unavailable, "The 9P export is unavailable: " + status.p9.error,
+            "Fix the cause or set 9p = off. To apply that: " + how_to_restart(status.service));
     }
     const auto remedy = [&](const std::string& settings) {
         return "It is served automatically once it can be bound; alternatively, change " +
                settings + ". To apply that: " + how_to_restart(status.service);
     };
     for (const std::string& error : status.nfs.listen_errors) {
-        report.add("exports",
-                   problem("nfs-unavailable", "The NFS export is unavailable at " + error,
-                           remedy("nfs-listen or nfs-port")));
+        report.add(kNfsUnavailable, "The NFS export is unavailable at " + error,
+                   remedy("nfs-listen or nfs-port"));
     }
     for (const std::string& error : status.p9.listen_errors) {
-        report.add("exports", problem("9p-unavailable", "The 9P export is unavailable at " + error,
-                                      remedy("9p-listen")));
+        report.add(kP9Unavailable, "The 9P export is unavailable at " + error, remedy("9p-listen"));
     }
     if (status.probe && !status.probe->ok) {
-        report.add("mount", problem("mount-unresponsive", "The mount is not responding",
-                                    status.service ? "systemd will restart the daemon"
-                                                   : "Run `cfsgate abort`, then start the daemon"));
+        report.add(problem("mount-unresponsive", "mount"), "The mount is not responding",
+                   status.service ? "systemd will restart the daemon"
+                                  : "Run `cfsgate abort`, then start the daemon");
     }
 }
 
@@ -279,31 +270,39 @@ void check_ages(const responses::Status& status, std::int64_t now, Report& repor
     for (const auto& certificate :
          status.certificates.value_or(std::vector<responses::Certificate>())) {
         if (certificate.end - now >= kCertificateWarningSeconds) continue;
-        Finding finding = warning("certificate-expiring",
-                                  "The certificate " + certificate.path +
-                                      (certificate.end < now ? " expired at " : " expires at ") +
-                                      time_text(certificate.end),
-                                  how_to_renew(status, certificate.path));
-        if (certificate.end < now) finding.severity = responses::Severity::Problem;
-        report.add("certificates", std::move(finding));
+        const bool is_valid = certificate.end >= now;
+        report.add(problem("certificate-expiring", "certificates").as_warning(is_valid),
+                   "The certificate " + certificate.path +
+                       (is_valid ? " expires at " : " expired at ") + time_text(certificate.end),
+                   how_to_renew(status, certificate.path));
     }
     if (status.backup && now - status.backup->time > kBackupAgeSecondsMax &&
         now - status.started > kBackupGraceSeconds) {
-        report.add(
-            "backup",
-            warning("backup-old",
-                    "The last successful backup was at " + time_text(status.backup->time),
-                    "Find the cause with `journalctl -u cfsgate-backup`, then run: `systemctl "
-                    "start cfsgate-backup`"));
+        report.add(warning("backup-old", "backup"),
+                   "The last successful backup was at " + time_text(status.backup->time),
+                   "Find the cause with `journalctl -u cfsgate-backup`, then run: `systemctl "
+                   "start cfsgate-backup`");
     }
 }
 
 }  // namespace
 
+std::optional<Finding> judge_free_space(const std::string& directory, std::uint64_t free_bytes,
+                                        std::uint64_t capacity_bytes) {
+    // The store scales its files down on a small disk, which can never have that much free space.
+    if (free_bytes >= std::min(kFreeWarning, capacity_bytes / 4)) return {};
+    const bool has_reserve = free_bytes >= std::min(kFreeProblem, capacity_bytes / 16);
+    return make_finding(
+        problem("disk-low", "disk").as_warning(has_reserve),
+        "Only " + std::to_string(free_bytes / kMebibyte) + " MiB free in " + directory,
+        "Free up space before writes start to fail");
+}
+
 Finding deleted_wal_finding() {
-    return warning("pmxcfs-wal-deleted",
-                   "pmxcfs writes to a deleted WAL, and loses its latest changes if it crashes",
-                   "To fix this, run: `systemctl restart pve-cluster`");
+    return make_finding(
+        warning("pmxcfs-wal-deleted", "shadow"),
+        "pmxcfs writes to a deleted WAL, and loses its latest changes if it crashes",
+        "To fix this, run: `systemctl restart pve-cluster`");
 }
 
 void check_node(const responses::Status& status, Report& report) {
@@ -313,12 +312,16 @@ void check_node(const responses::Status& status, Report& report) {
     if (status.history) check_history(*status.history, report);
     if (status.audit_log) check_audit_log(*status.audit_log, report);
     for (const responses::Trial& trial : status.other_trials)
-        report.add("trial", judge_other_trial(trial), trial.node);
-    if (status.trial) report.add("trial", judge_own_trial(*status.trial));
+        report.add(judge_other_trial(trial), trial.node);
+    if (status.trial) report.add(judge_own_trial(*status.trial));
     if (status.shadow) check_shadow(*status.shadow, status.store.directory, report);
     check_daemon(status, report);
     check_front_ends(status, report);
     if (status.time) check_ages(status, static_cast<std::int64_t>(*status.time), report);
+    const responses::Store& store = status.store;
+    if (!store.free_bytes || !store.capacity_bytes) return;
+    if (auto low = judge_free_space(store.directory, *store.free_bytes, *store.capacity_bytes))
+        report.add(std::move(*low));
 }
 
 }  // namespace cfsgate::health

@@ -305,10 +305,10 @@ cfsgate_test(clients_test PROGRAM clients
     clients/host/corosync_settings_test.cc
     clients/diagnosis/doctor_checks_test.cc
     clients/diagnosis/findings_test.cc
+    clients/diagnosis/port_conflict_test.cc
     clients/host/host_names_test.cc
     clients/nfs/mount_options_test.cc
     clients/nfs/path_test.cc
-    clients/nfs/port_conflict_test.cc
     clients/terminal/pasted_token_test.cc
     clients/instance/tree_path_test.cc
     clients/terminal/cluster_problems_test.cc

@@ -1,15 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "clients/cluster/model/preflight.h"
 
-#include "clients/host/corosync_settings.h"
-#include "clients/host/diagnosis.h"
 #include "clients/host/host_names.h"
+#include "gateway/health/findings.h"
 #include "store/pve/datacenter.h"
 
 namespace cfsgate::clients {
 namespace {
 
 constexpr std::uint64_t kFreeForTree = 256ULL << 20;
+constexpr std::uint64_t kWatchdogMs = 60'000;
+
+std::string seconds_text(std::uint64_t milliseconds) {
+    const std::uint64_t tenths = (milliseconds + 50) / 100;
+    return std::to_string(tenths / 10) + "." + std::to_string(tenths % 10) + " s";
+}
 
 std::string shared_link(const Links& links, unsigned number, const std::string& traffic) {
     return "link " + std::to_string(number) + " shares its network with " + traffic +
@@ -19,6 +24,20 @@ std::string shared_link(const Links& links, unsigned number, const std::string& 
 }
 
 }  // namespace
+
+health::Finding check_timeouts(const CorosyncSettings& settings) {
+    const std::uint64_t sum = settings.token_ms + settings.consensus_ms;
+    const std::string found = "token " + seconds_text(settings.token_ms) + " + consensus " +
+                              seconds_text(settings.consensus_ms) + " with " +
+                              std::to_string(settings.node_names.size()) + " nodes";
+    if (sum <= kWatchdogMs / 2) return health::passed("timeouts", found);
+    return make_finding(
+        health::problem("timeouts-long", "timeouts").as_warning(sum < kWatchdogMs),
+        found +
+            ": a node failure would stall the cluster for more than half of the 60 s watchdog "
+            "timeout",
+        "Lower token or token_coefficient (125) in /etc/pve/corosync.conf");
+}
 
 std::vector<Problem> problems_after_join(const ClusterState& state, const std::string& cluster) {
     std::vector<Problem> problems;
@@ -31,10 +50,9 @@ std::vector<Problem> problems_after_join(const ClusterState& state, const std::s
     }
     const auto parsed = parse_corosync_conf(cluster);
     if (!parsed) return problems;
-    const Diagnosis timeouts = check_timeouts(corosync_settings(*parsed));
-    if (timeouts.level != Level::Ok) {
-        problems.push_back({"timeouts", timeouts.text, "cfsgate cluster edit, on a member"});
-    }
+    const health::Finding timeouts = check_timeouts(corosync_settings(*parsed));
+    if (timeouts.severity != responses::Severity::Passed)
+        problems.push_back({"timeouts", timeouts.text(), "cfsgate cluster edit, on a member"});
     return problems;
 }
 

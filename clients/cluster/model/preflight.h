@@ -6,8 +6,13 @@
 #include <vector>
 
 #include "clients/cluster/model/join_contact.h"
+#include "clients/host/corosync_settings.h"
+#include "gateway/api/responses_health.h"
 
 namespace cfsgate::clients {
+
+/// How long a lost member can stop all others, against a watchdog of 60 s. `doctor` also shows it.
+responses::Finding check_timeouts(const CorosyncSettings& settings);
 
 /// `cluster`: the corosync.conf that the cluster has with the new member.
 std::vector<Problem> problems_after_join(const ClusterState& state, const std::string& cluster);

@@ -103,9 +103,7 @@ def _disagreeing(place, finding):
         return one["severity"] == severity and has_text(f"{one['summary']}. {one['remedy']}")
 
     def is_diagnosed(one):
-        # `status` shows a failed login with the time of the check, which `doctor` has just made.
-        return ((one["id"], one["level"]) == (name, severity)
-                and (name == "ssh-failed" or has_text(one["text"])))
+        return (one["id"], one["level"]) == (name, severity) and has_text(one["text"])
 
     wrong = {}
     status = _attempt(place, "cfsgate status")

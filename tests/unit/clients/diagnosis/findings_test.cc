@@ -129,12 +129,9 @@ TEST(FindingsTest, StatusDoctorTheMetricAndTheConsoleAgreeOnEachOne) {
         EXPECT_THAT(lines.at(1), HasSubstr(finding.text()));
 
         auto checks = list_daemon_checks(status, status.findings);
-        std::erase_if(checks, [&](const Diagnosis& one) {
-            return one.level == Level::Ok || one.level == Level::NotChecked;
-        });
+        std::erase_if(checks, [](const health::Finding& one) { return one.id.empty(); });
         ASSERT_EQ(checks.size(), 1U);
-        EXPECT_EQ(checks[0].id + to_string(checks[0].level) + checks[0].text,
-                  id + severity + finding.text());
+        EXPECT_EQ(responses::encode(checks[0]), responses::encode(finding));
 
         EXPECT_THAT(gateway::daemon::metrics_text(status),
                     HasSubstr("\ncfsgate_finding{id=\"" + id + "\",severity=\"" + severity +
@@ -165,7 +162,8 @@ TEST(FindingsTest, TheReferenceListsExactlyThese) {
 
 TEST(FindingsTest, AQuotedPathInACommandKeepsItsBackquotes) {
     const std::string command = "rm " + shell_quote("/a`b'c`");
-    const health::Finding finding = health::problem("x", "X", "It's `" + command + "`, or `ls`");
+    const health::Finding finding =
+        make_finding(health::problem("x", "y"), "X", "It's `" + command + "`, or `ls`");
     EXPECT_EQ(finding.commands, (std::vector<std::string>{command, "ls"}));
     EXPECT_EQ(finding.remedy, "It's " + command + ", or ls");
 }

@@ -111,7 +111,8 @@ TEST_F(ClusterProblemsTest, ARecordedSshFailureLastsUntilItMayBeOutdated) {
     const std::string version = std::to_string(cluster.config_version);
     EXPECT_EQ(count(), 0);
     ASSERT_TRUE(health::record_findings(
-        control, "ssh-n2", {health::warning("ssh-failed", "SSH \xFF", "Fix it")}, version));
+        control, "ssh-n2",
+        {make_finding(health::warning("ssh-failed", "SSH"), "SSH \xFF", "Fix it")}, version));
     ASSERT_EQ(count(), 1);
     EXPECT_FALSE(find_own_problems(control, status).back().is_problem());
     cluster.nodes[1].online = false;

@@ -1,6 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "clients/nfs/port_conflict.h"
-
 #include <filesystem>
 #include <fstream>
 #include <string>
@@ -8,6 +6,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "clients/diagnosis/doctor_checks.h"
 #include "tests/support/temp_directory.h"
 
 namespace cfsgate::clients {
@@ -23,7 +22,7 @@ std::string nfs_port_finding(const std::string& instance, bool listening, bool h
     responses::Status status;
     status.store.directory = root.file("");
     status.nfs.on = listening;
-    return check_nfs_port(inspect_nfs_port(status, root.file(""))).value_or(Diagnosis()).text;
+    return check_nfs_port(status, root.file("")).value_or(health::Finding()).text();
 }
 
 TEST(NfsPortConflictTest, NamesTheServerThatLostThePort) {
