@@ -74,9 +74,11 @@ int run_git_export(const Arguments& arguments) {
     const auto update = git::update_export(arguments.control, *repository);
     std::optional<Pushes> pushes;
     if (update && arguments.has(kPushExport)) pushes = push_everywhere(*repository);
-    const Status recorded =
-        git::record_outcome(arguments.control, directory, update ? "" : update.error().detail,
-                            pushes ? std::optional(pushes->problem) : std::nullopt);
+    Status recorded = git::record_outcome(arguments.control, directory, git::Run::Update,
+                                          update ? "" : update.error().detail);
+    if (recorded && pushes)
+        recorded =
+            git::record_outcome(arguments.control, directory, git::Run::Push, pushes->problem);
     int code = kOk;
     if (!recorded)
         code = report(

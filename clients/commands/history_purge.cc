@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <cstdio>
 
+#include "clients/cluster/formats/lists.h"
 #include "clients/commands/command_table.h"
 #include "clients/git/outcomes.h"
 #include "clients/instance/control_client.h"
@@ -75,10 +76,12 @@ int run_history_purge(const Arguments& arguments) {
         code = require_known_path(arguments, path, arguments.operands[0]);
     }
     std::vector<std::string> git_exports;
-    if (const auto exports = git::read_outcomes(arguments.control)) {
-        for (const git::Outcome& one : *exports) git_exports.push_back(one.directory);
-    } else {
-        report({kFailed, "cannot list the Git exports: " + exports.error().detail});
+    for (const responses::FindingRecord& outcome : git::read_outcomes(arguments.control)) {
+        if (outcome.context.empty()) {
+            report({kFailed, "cannot list every Git export; see cfsgate status"});
+        } else if (!contains(git_exports, outcome.context)) {
+            git_exports.push_back(outcome.context);
+        }
     }
     (*answer.response)["git_exports"] = git_exports;
     (*answer.response)["ok"] = code == kOk;

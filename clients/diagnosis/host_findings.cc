@@ -142,34 +142,16 @@ void check_backup_job(const responses::Status& status, health::Report& report) {
                    backup_marker_path(status.store.directory));
 }
 
-void check_git_exports(const std::string& control, health::Report& report) {
-    const auto add = [&](std::string summary, const std::string& remedy) {
-        report.add(health::warning("git-export-failed", "Git export"), std::move(summary), remedy);
-    };
-    const auto outcomes = git::read_outcomes(control);
-    if (!outcomes)
-        return add("Cannot check the Git exports: " + outcomes.error().detail, "Delete that file");
-    for (const git::Outcome& outcome : *outcomes) {
-        if (outcome.update_problem.empty() && outcome.push_problem.empty()) continue;
-        add("The Git export " + outcome.directory +
-                (outcome.update_problem.empty() ? " was not pushed to " + outcome.push_problem
-                                                : " was not updated: " + outcome.update_problem),
-            std::string("Fix the cause, then run: `cfsgate git-export ") +
-                (outcome.push_problem.empty() ? "" : "--push ") + shell_quote(outcome.directory) +
-                "`");
-    }
-}
-
 /// `doctor` records them, so that `status` does not wait for SSH.
 void add_ssh_failures(const std::string& control, const responses::Status& status,
                       health::Report& report) {
     constexpr std::int64_t kAgeSecondsMax = 86'400;
     for (const responses::Node& node : status.nodes()) {
         const responses::FindingRecord last = health::read_record(control, "ssh-" + node.name);
-        if (!node.online || last.context != std::to_string(status.cluster->config_version) ||
-            health::seconds_since_boot() - last.time > kAgeSecondsMax)
-            continue;
-        for (const health::Finding& failure : last.findings) report.add(failure);
+        const bool is_current = node.online &&
+                                last.context == std::to_string(status.cluster->config_version) &&
+                                health::seconds_since_boot() - last.time <= kAgeSecondsMax;
+        if (is_current || last.context.empty()) report.add(last.findings);
     }
 }
 
@@ -196,7 +178,7 @@ void check_service(const std::string& control, const responses::Status& status,
         // The start check would wait for whatever a probe has waited for.
         if (found.empty()) found = check_next_start(control, status, false).value_or(found);
     }
-    for (health::Finding& finding : found) report.add(std::move(finding));
+    report.add(found);
 }
 
 }  // namespace
@@ -224,7 +206,8 @@ health::Findings find_own_problems(const std::string& control, const responses::
         export_mounts = check_mount_units(status, report);
         check_mirror_units(mirrors, report);
     }
-    check_git_exports(control, report);
+    for (const responses::FindingRecord& outcome : git::read_outcomes(control))
+        report.add(outcome.findings);
     const bool is_on_host = is_on_host_of(control, status);
     if (is_on_host) check_service(control, status, export_mounts, report);
     for (const health::Finding& last : status.findings) {

@@ -1,58 +1,73 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "clients/git/outcomes.h"
 
+#include <map>
 #include <utility>
 
 #include "clients/git/repository.h"
 #include "clients/terminal/json_fields.h"
-#include "store/base/directories.h"
+#include "gateway/health/host_record.h"
 #include "store/base/files.h"
 #include "store/base/fnv1a.h"
 #include "store/base/json_bytes.h"
 #include "store/base/numbers.h"
+#include "store/base/quoting.h"
 #include "store/files/file_io.h"
 
 namespace cfsgate::clients::git {
 namespace {
 
-constexpr std::uint64_t kOutcomeFormat = 1;
+std::string job_of(const std::string& directory, Run run) {
+    return (run == Run::Push ? "git-push-" : "git-update-") + std::to_string(fnv1a(directory));
+}
 
-std::string outcome_directory(const std::string& control) { return control + ".git-exports"; }
+health::Findings judge_run(const std::string& directory, Run run, const std::string& problem) {
+    if (problem.empty()) return {};
+    const bool is_push = run == Run::Push;
+    return {make_finding(health::warning("git-export-failed", "Git export"),
+                         "The Git export " + directory +
+                             (is_push ? " was not pushed to " : " was not updated: ") + problem,
+                         std::string("Fix the cause, then run: `cfsgate git-export ") +
+                             (is_push ? "--push " : "") + shell_quote(directory) + "`")};
+}
 
-Result<Outcome> read_outcome(const std::string& path) {
-    auto record = nlohmann::json::parse(CFSGATE_TRY(read_small_file(path)), nullptr, false);
-    decode_byte_strings(record);
-    if (number_field(record, {"format"}) != kOutcomeFormat)
-        return fail(Errno::Corrupt, path + " is corrupt, or from a newer cfsgate");
-    return Outcome{text_field(record, {"directory"}), text_field(record, {"update_problem"}),
-                   text_field(record, {"push_problem"})};
+/// Release 129cd1c5 kept both results in one file. Each stands until its job has run again.
+void add_released_outcome(const std::string& path,
+                          std::map<std::string, responses::FindingRecord>& records) {
+    auto outcome = nlohmann::json::parse(read_small_file(path).value_or(""), nullptr, false);
+    decode_byte_strings(outcome);
+    if (number_field(outcome, {"format"}) != 1U) {
+        records[path] = health::unreadable_record(path, "unknown format");
+        return;
+    }
+    const std::string directory = text_field(outcome, {"directory"});
+    for (const auto& [run, key] :
+         {std::pair(Run::Update, "update_problem"), std::pair(Run::Push, "push_problem")}) {
+        records.insert({job_of(directory, run),
+                        {0, directory, judge_run(directory, run, text_field(outcome, {key}))}});
+    }
 }
 
 }  // namespace
 
-Status record_outcome(const std::string& control, const std::string& directory,
-                      const std::string& update_problem,
-                      const std::optional<std::string>& push_problem) {
-    CFSGATE_TRY(make_directory(outcome_directory(control), 0700));
-    const std::string path = outcome_directory(control) + "/" + std::to_string(fnv1a(directory));
-    // A record that is missing or unreadable is replaced.
-    const Outcome last = read_outcome(path).value_or(Outcome());
-    nlohmann::json record{{"format", kOutcomeFormat},
-                          {"directory", directory},
-                          {"update_problem", update_problem},
-                          {"push_problem", push_problem.value_or(last.push_problem)}};
-    encode_byte_strings(record);
-    return write_file_atomically(path, record.dump(), 0600, Flush::No);
+Status record_outcome(const std::string& control, const std::string& directory, Run run,
+                      const std::string& problem) {
+    return health::record_findings(control, job_of(directory, run),
+                                   judge_run(directory, run, problem), directory);
 }
 
-Result<std::vector<Outcome>> read_outcomes(const std::string& control) {
-    std::vector<Outcome> outcomes;
-    const std::string directory = outcome_directory(control);
-    if (!exists(directory)) return outcomes;
-    for (const std::string& name : CFSGATE_TRY(store::list_files(directory, ""))) {
-        if (!parse_number(name)) continue;  // a temporary file
-        Outcome outcome = CFSGATE_TRY(read_outcome(directory + "/" + name));
-        if (is_export(outcome.directory)) outcomes.push_back(std::move(outcome));
+std::vector<responses::FindingRecord> read_outcomes(const std::string& control) {
+    auto records = health::read_records(control, "git-");
+    const std::string released = control + ".git-exports/";
+    for (const std::string& name :
+         store::list_files(released, "").value_or(std::vector<std::string>())) {
+        if (parse_number(name))
+            add_released_outcome(released + name, records);  // others are temporary
+    }
+    std::vector<responses::FindingRecord> outcomes;
+    for (auto& [job, record] : records) {
+        if (record.context.empty() || is_export(record.context))
+            outcomes.push_back(std::move(record));
     }
     return outcomes;
 }

@@ -1,29 +1,24 @@
 // SPDX-License-Identifier: Apache-2.0
-// How the last run of each Git export ended, for `status` and `history purge`. The records are beside
-// the daemon's control socket, so they last until the host restarts.
+// How the last update and the last push of each Git export ended, for `status` and `history purge`. Each
+// is a record of findings (gateway/health/host_record.h), whose context is the export's directory.
 #pragma once
 
-#include <optional>
+#include <cstdint>
 #include <string>
 #include <vector>
 
+#include "gateway/api/responses_health.h"
 #include "store/base/result.h"
 
 namespace cfsgate::clients::git {
 
-struct Outcome {
-    std::string directory;
-    /// Why the last attempt failed; empty if it succeeded.
-    std::string update_problem = {};
-    std::string push_problem = {};
-};
+enum class Run : std::uint8_t { Update, Push };
 
-/// Call it with the repository locked. Without `push_problem`, the last push's result is kept.
-Status record_outcome(const std::string& control, const std::string& directory,
-                      const std::string& update_problem,
-                      const std::optional<std::string>& push_problem);
+/// Call it with the repository locked. `problem` is empty after a success.
+Status record_outcome(const std::string& control, const std::string& directory, Run run,
+                      const std::string& problem);
 
-/// Those of the exports that still exist. Errors: Corrupt and system errors, naming the file.
-Result<std::vector<Outcome>> read_outcomes(const std::string& control);
+/// Those of the exports that still exist, and the unreadable ones.
+std::vector<responses::FindingRecord> read_outcomes(const std::string& control);
 
 }  // namespace cfsgate::clients::git

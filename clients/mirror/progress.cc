@@ -26,8 +26,9 @@ constexpr const char* kLockSuffix = ".lock";
 struct ProgressRecord : Progress {
     std::string declaration;
     std::string target;
+    std::uint32_t format = 1;  ///< releases omit it
 
-    CFSGATE_FIELDS(declaration, target, sources, cursor, problem);
+    CFSGATE_FIELDS(format, declaration, target, sources, cursor, problem);
 };
 
 std::string progress_directory(const std::string& control) { return control + ".mirrors"; }
@@ -103,11 +104,14 @@ std::vector<MirrorStatus> read_mirror_statuses(const std::string& control) {
         if (!is_valid_name(name)) continue;
         const std::string path = directory + "/" + name;
         const auto text = read_small_file(path, limits::kFileBytesMax);
+        if (!text && text.error().code == Errno::NotFound) continue;  // it was just removed
         auto document = nlohmann::json::parse(text.value_or(""), nullptr, false);
         decode_byte_strings(document);
         const auto record = responses::decode<ProgressRecord>(document);
         MirrorStatus mirror{name, record.target, is_locked(path + kLockSuffix), record.problem};
-        if (!mirror.is_running) {
+        if (record.format != 1 || record.declaration.empty()) {
+            mirror.problem = path + " is unreadable, or from a newer cfsgate";
+        } else if (!mirror.is_running) {
             if (!exists(record.declaration)) continue;
             mirror.problem =
                 "it is not running" + (mirror.problem.empty() ? "" : ": " + mirror.problem);

@@ -54,12 +54,14 @@ struct NodeHealth {
 
 /// The result of a job's last run; see gateway/health/host_record.h.
 struct FindingRecord {
-    std::int64_t time =
-        0;                ///< in seconds since the boot, so that setting the clock does not age it
-    std::string context;  ///< what the result depends on
+    /// In seconds since the boot, so that setting the clock does not age it.
+    std::int64_t time = 0;
+    std::string context;  ///< what the result depends on; empty: it applies in any case
     std::vector<Finding> findings;
+    /// Release 129cd1c5 wrote only `findings`, which is a valid record of format 1.
+    std::uint32_t format = 1;
 
-    CFSGATE_FIELDS(time, context, findings);
+    CFSGATE_FIELDS(format, time, context, findings);
 };
 
 }  // namespace cfsgate::responses

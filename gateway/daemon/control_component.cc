@@ -105,6 +105,7 @@ Result<responses::Status> ControlComponent::collect_status(bool with_checksum) c
     responses::FindingRecord host = health::read_record(options_.control, health::kHostJob);
     if (status.service)
         status.probes_age = health::seconds_since_boot() - std::max(host.time, started_);
+    for (health::Finding& finding : host.findings) finding.node = finding.reporter = status.node;
     status.findings = std::move(host.findings);
     add_published_health(core_.values(), status);
     return status;

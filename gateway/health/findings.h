@@ -72,6 +72,9 @@ public:
              const std::string& node = {}) {
         add(make_finding(kind, std::move(summary), remedy), node);
     }
+    void add(const Findings& findings) {
+        for (const Finding& finding : findings) add(finding);
+    }
     Findings take() { return std::move(findings_); }
 
 private:

@@ -3,36 +3,73 @@
 
 #include <chrono>
 #include <cstddef>
+#include <filesystem>
+#include <system_error>
 #include <utility>
 
 #include "store/base/files.h"
-#include "store/base/json.h"
+#include "store/base/json_bytes.h"
+#include "store/base/quoting.h"
 
 namespace cfsgate::health {
 namespace {
 
 constexpr std::size_t kHostRecordBytesMax = 1UL << 20;
+constexpr std::string_view kRecordSuffix = "-findings";
 
 std::string record_path(const std::string& control, const std::string& job) {
-    return control + "." + job + "-findings";
+    return control + "." + job + std::string(kRecordSuffix);
 }
 
 }  // namespace
 
 Status record_findings(const std::string& control, const std::string& job, Findings findings,
                        std::string context) {
-    const responses::FindingRecord record{seconds_since_boot(), std::move(context),
-                                          std::move(findings)};
-    const std::string text =
-        responses::encode(record).dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
-    return write_file_atomically(record_path(control, job), text, 0600, Flush::No);
+    nlohmann::json record = responses::encode(
+        responses::FindingRecord{seconds_since_boot(), std::move(context), std::move(findings)});
+    encode_byte_strings(record);
+    return write_file_atomically(record_path(control, job), record.dump(), 0600, Flush::No);
 }
 
 responses::FindingRecord read_record(const std::string& control, const std::string& job) {
-    const auto text = read_small_file(record_path(control, job), kHostRecordBytesMax);
-    if (!text) return {};
-    return responses::decode<responses::FindingRecord>(
-        nlohmann::json::parse(*text, nullptr, false));
+    const std::string path = record_path(control, job);
+    const auto text = read_small_file(path, kHostRecordBytesMax);
+    if (!text && text.error().code == Errno::NotFound) return {};
+    if (!text) return unreadable_record(path, text.error().detail);
+    nlohmann::json document = nlohmann::json::parse(*text, nullptr, false);
+    decode_byte_strings(document);
+    responses::FindingRecord record;
+    std::vector<std::string> malformed;
+    responses::FindingRecord::fields(record, codec::FieldReader(document, "", malformed));
+    if (record.format == 1 && malformed.empty() && document.contains("findings")) return record;
+    return unreadable_record(path, "it is corrupt, or from a newer cfsgate");
+}
+
+std::map<std::string, responses::FindingRecord> read_records(const std::string& control,
+                                                             const std::string& prefix) {
+    const std::filesystem::path socket = std::filesystem::path(".") / control;
+    const std::string start = socket.filename().string() + ".";
+    std::map<std::string, responses::FindingRecord> records;
+    std::error_code error;
+    for (const auto& entry : std::filesystem::directory_iterator(socket.parent_path(), error)) {
+        const std::string name = entry.path().filename();
+        if (!name.starts_with(start + prefix) || !name.ends_with(kRecordSuffix)) continue;
+        const std::string job =
+            name.substr(start.size(), name.size() - start.size() - kRecordSuffix.size());
+        records[job] = read_record(control, job);
+    }
+    if (error)
+        records[prefix] = unreadable_record(record_path(control, prefix + "*"), error.message());
+    return records;
+}
+
+responses::FindingRecord unreadable_record(const std::string& path, const std::string& cause) {
+    return {0,
+            "",
+            {make_finding(
+                problem("record-unreadable", kServiceCheck),
+                "The result of a check is unknown, because " + path + " cannot be read: " + cause,
+                "Repeat the job that wrote it, or delete it: `rm " + shell_quote(path) + "`")}};
 }
 
 std::int64_t seconds_since_boot() {

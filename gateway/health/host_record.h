@@ -1,14 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
-// The records in which checks of this host leave their findings, beside the control socket. They last
-// until the host restarts.
+// The records in which the jobs of this host leave their findings: one file for each job, beside the
+// control socket. They last until the host restarts.
 //
 // The daemon does not check the host itself, because that runs programs and uses paths that can hang.
 // Each `status` replaces the record kHostJob, from which the daemon feeds the metric and the other
-// nodes, and cfsgate-health.timer runs one regularly. Checks that are too slow for every `status` have
-// records of their own.
+// nodes, and cfsgate-health.timer runs one regularly. Git exports, and checks that are too slow for every
+// `status`, have records of their own.
+//
+// A record that cannot be read could hide any finding, so it is a problem itself.
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <string>
 
 #include "gateway/health/findings.h"
@@ -22,8 +25,14 @@ inline constexpr const char* kHostJob = "host";
 Status record_findings(const std::string& control, const std::string& job, Findings findings,
                        std::string context = {});
 
-/// Empty, and as old as the boot, if there is no readable record.
+/// A missing record is empty, and as old as the boot. An unreadable one reads as unreadable_record().
 responses::FindingRecord read_record(const std::string& control, const std::string& job);
+/// The records of the jobs whose names begin with `prefix`, by job.
+std::map<std::string, responses::FindingRecord> read_records(const std::string& control,
+                                                             const std::string& prefix);
+
+/// Has no context, and one finding that names the file.
+responses::FindingRecord unreadable_record(const std::string& path, const std::string& cause);
 
 /// The clock of FindingRecord::time.
 std::int64_t seconds_since_boot();

@@ -402,10 +402,15 @@ def test_format_1_is_continued(export):
     export.update()
     assert export.trailers("Gap") == ["the store was replaced"]
 
-    (record,) = glob.glob(f"{export.daemon.control}.git-exports/*")
+    for newer in glob.glob(f"{export.daemon.control}.git-*-findings"):
+        os.remove(newer)
+    record = f"{export.daemon.control}.git-exports/1"
+    os.makedirs(os.path.dirname(record), exist_ok=True)
     sample = (FORMAT_1 / "outcome").read_text()
     pathlib.Path(record).write_text(sample.replace("/var/lib/cfsgate-git", export.directory))
     assert "was not pushed to origin" in export_findings(export.daemon)[0]["summary"]
+    export.update("--push")
+    assert not export_findings(export.daemon)
 
 
 def test_in_shadow_mode():

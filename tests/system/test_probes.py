@@ -78,6 +78,11 @@ def test_a_state_directory_without_inodes(make_daemon):
         daemon.stop()
 
 
+def test_a_record_of_a_newer_format(daemon):
+    cfs.write(f"{daemon.control}.git-push-1-findings", b'{"format":2,"findings":[]}')
+    assert findings.cure(daemon, "record-unreadable", "rm '.*'")["severity"] == "problem"
+
+
 def test_probes_change_nothing(daemon):
     def state():
         status = daemon.status()

@@ -4,6 +4,7 @@
 Each function fills one directory of the archive. test_compat_formats.py asserts the contents.
 """
 import contextlib
+import glob
 import json
 import os
 import pathlib
@@ -156,7 +157,8 @@ def _git_export(directory):
         node.stop_daemon()
         _copy(node.disk(), f"{directory}/store")
         _copy(node.root + GIT_EXPORT, f"{directory}/repository")
-        _copy(node.root + GIT_OUTCOMES, f"{directory}/outcomes")
+        for record in glob.glob(f"{node.root}/run/cfsgate/control.git-*-findings"):
+            _copy(record, f"{directory}/records/{os.path.basename(record)}")
 
 
 def _audit(directory):

@@ -15,7 +15,10 @@
 #include "clients/diagnosis/doctor_checks.h"
 #include "clients/terminal/status.h"
 #include "gateway/control/metrics_text.h"
+#include "gateway/health/host_record.h"
+#include "store/base/files.h"
 #include "store/base/quoting.h"
+#include "tests/support/temp_directory.h"
 #include "tests/support/vectors.h"
 
 namespace cfsgate::clients {
@@ -147,10 +150,10 @@ TEST(FindingsTest, StatusDoctorTheMetricAndTheConsoleAgreeOnEachOne) {
 }
 
 TEST(FindingsTest, TheReferenceListsExactlyThese) {
-    std::set<std::string> expected{"mirror-behind", "mount-unit-stopped",   "operation-unfinished",
-                                   "backup-failed", "git-export-failed",    "ssh-failed",
-                                   "mount-failed",  "ipc-failed",           "directory-unwritable",
-                                   "start-fails",   "standalone-in-cluster"};
+    std::set<std::string> expected{
+        "mirror-behind",        "mount-unit-stopped", "operation-unfinished",  "backup-failed",
+        "git-export-failed",    "ssh-failed",         "mount-failed",          "ipc-failed",
+        "directory-unwritable", "start-fails",        "standalone-in-cluster", "record-unreadable"};
     for (const auto& entry : patches_by_finding()) expected.insert(entry.first);
     std::ifstream page(test::data_path("../../docs/reference/diagnostics.md"));
     std::set<std::string> listed;
@@ -158,6 +161,31 @@ TEST(FindingsTest, TheReferenceListsExactlyThese) {
         if (line.starts_with("| `")) listed.insert(line.substr(3, line.find('`', 3) - 3));
     }
     EXPECT_EQ(listed, expected);
+}
+
+TEST(FindingsTest, ARecordIsReadOrIsAProblem) {
+    const test::TempDirectory run;
+    const auto read = [&](const std::string& text) {
+        std::ofstream(run.file("control.job-findings")) << text;
+        return health::read_records(run.file("control"), "j").at("job");
+    };
+    const auto sample = [](const std::string& name) {
+        return read_small_file(test::data_path("formats/findings-1/" + name)).value();
+    };
+    EXPECT_TRUE(health::read_record(run.file("control"), "job").findings.empty());
+    EXPECT_EQ(read(sample("host-of-129cd1c5")).findings.at(0).id, "backup-failed");
+    const std::string text = sample("record");
+    EXPECT_EQ(read(text).context, "4");
+    EXPECT_EQ(read(text).findings.at(0).summary, "SSH \xFF");
+
+    std::vector<std::string> unreadable{"{}", "[]", R"({"format":2,"findings":[]})",
+                                        R"({"format":"1","findings":[]})", R"({"findings":null})"};
+    for (std::size_t size = 0; size < text.size(); ++size)
+        unreadable.push_back(text.substr(0, size));
+    for (const std::string& one : unreadable) {
+        const health::Finding finding = read(one).findings.at(0);
+        EXPECT_TRUE(finding.id == "record-unreadable" && finding.is_problem()) << one;
+    }
 }
 
 TEST(FindingsTest, AQuotedPathInACommandKeepsItsBackquotes) {
