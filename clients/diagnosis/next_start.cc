@@ -34,6 +34,11 @@ Result<std::string> daemon_rejection(const responses::Status& status) {
     const auto done = read_program(words, kStartCheckTimeout, {},
                                    {.program = program.substr(0, program.rfind(" (deleted)"))});
     if (!done) return tl::unexpected(done.error());
+    constexpr std::string_view kUnusable = "\nunusable: ";
+    if (const std::size_t at = done->output.find(kUnusable); at != std::string::npos) {
+        const std::string rest = done->output.substr(at + kUnusable.size());
+        return rest.substr(0, rest.find('\n'));
+    }
     // A shadow also lists the obstacles to replacing pmxcfs. Only code 1 concerns its own start.
     if (done->code == 0 || (status.shadow && done->code != 1)) return std::string();
     const std::string text = done->errors.substr(0, done->errors.find_last_not_of('\n') + 1);
@@ -71,7 +76,7 @@ std::optional<health::Findings> check_next_start(const std::string& control,
         if (!has_verdict) is_unchecked = true;
         if (!has_verdict || rejection.empty()) return;
         found.push_back(make_finding(health::problem("start-fails", health::kServiceCheck),
-                                     program + " would not start again: " + rejection,
+                                     program + " would not start again as configured: " + rejection,
                                      "Fix the cause before you restart it or reboot"));
     };
     add("The daemon", daemon_rejection(status));

@@ -11,7 +11,8 @@
 namespace cfsgate::gateway::daemon {
 
 /// Checks everything that a start needs and that the running daemon does not hold. Writes nothing.
-/// Returns the startup decision as text. Errors: those of the start; NotSupported if the mount
+/// Returns the startup decision as text, then a line "unusable: SETTING: CAUSE" for each mount or listen
+/// setting that does not work on the host now. Errors: those of the start; NotSupported if the mount
 /// could not be handed over.
 Result<std::string> check_start(const Options& options);
 

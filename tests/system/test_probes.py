@@ -51,11 +51,12 @@ def test_ipc_without_shared_memory(host):
 
 @pytest.mark.ci
 @on_hosts
-def test_a_setting_that_prevents_the_next_start(host):
-    findings.run(host, "mkdir -p /etc/cfsgate; echo 'histroy-days = 9' >/etc/cfsgate/cfsgate.conf")
+@pytest.mark.parametrize("key, value", [("histroy-days", "9"), ("nfs-listen", "10.77.0.111")])
+def test_a_setting_that_prevents_the_next_start(host, key, value):
+    findings.run(host, f"mkdir -p /etc/cfsgate; echo '{key} = {value}' >/etc/cfsgate/cfsgate.conf")
     assert host.cfsgate("doctor", check=False).returncode == 1
     with findings.shown(host, "start-fails") as finding:
-        assert "histroy-days" in finding["summary"]
+        assert key in finding["summary"]
         findings.run(host, "rm /etc/cfsgate/cfsgate.conf")
 
 
@@ -63,6 +64,20 @@ def test_a_setting_that_prevents_the_next_start(host):
 @on_hosts
 def test_a_caller_in_a_sandbox_raises_no_alarm(host):
     findings.run(host, "unshare -m sh -ec 'umount -l /etc/pve; cfsgate status'")
+
+
+@pytest.mark.parametrize("option, value, message, fails", [
+    ("--control", "{base}/" + "s" * 108, "socket path is too long", True),
+    ("--control", "{base}/file", "is not a socket", True),
+    ("--pid-file", "{base}/file/pid", "Not a directory", True),
+    ("--mount", "{base}/file", "unusable: mount: ", False),
+], ids=["long-socket", "socket-is-file", "pid-below-file", "mount-is-file"])
+def test_the_start_check_covers_paths(daemon, option, value, message, fails):
+    cfs.write(f"{daemon.base}/file", b"")
+    command = daemon.command()
+    command[command.index(option) + 1] = value.format(base=daemon.base)
+    done = cfs.run(*command, "--check-start")
+    assert message in done.stdout + done.stderr and (done.returncode != 0) == fails, done
 
 
 def test_a_state_directory_without_inodes(make_daemon):
