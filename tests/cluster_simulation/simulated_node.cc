@@ -53,15 +53,6 @@ public:
         return ring_status_of(world_, *CFSGATE_TRY(reach()));
     }
 
-    Result<DeviceState> qdevice_state() override {
-        const Host& host = *CFSGATE_TRY(reach());
-        if (!host.runs_qdevice) return DeviceState();
-        responses::QDeviceFlags flags;
-        flags.alive = true;
-        flags.casts_vote = host.has_qdevice_vote;
-        return DeviceState(flags);
-    }
-
     Result<ConfigurationTest> test_configuration(const std::string& text) override {
         const Host& host = *CFSGATE_TRY(reach());
         return ConfigurationTest{RingConfig::parse(text) == nullptr ? "parser error" : "",
@@ -105,6 +96,18 @@ public:
     }
 
     Result<DaemonStatus> daemon_status() override { return daemon_status_of(world_, self_); }
+
+    Result<std::map<std::string, DeviceState>> qdevice_states() override {
+        std::map<std::string, DeviceState> states;
+        for (const Host* member : world_.ring_of(self_)) {
+            const bool is_self = member == &self_ && self_.daemon;
+            DeviceState& state = states[is_self ? self_.daemon->node : listed_name(self_, *member)];
+            if (member->runs_qdevice)
+                state =
+                    responses::QDeviceFlags{.alive = true, .casts_vote = member->has_qdevice_vote};
+        }
+        return states;
+    }
 
     std::map<std::string, std::uint64_t> announced_versions() override {
         std::map<std::string, std::uint64_t> versions;

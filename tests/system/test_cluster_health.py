@@ -42,7 +42,7 @@ def test_an_edit_keeps_the_vote_of_the_qdevice():
             pathlib.Path(first.root + "/run/edited").write_text(text)
             done = first.cfsgate("cluster", "edit", "--file", "/run/edited", check=False)
             assert has_vote(first), done.stdout
-            cfs.wait_for(lambda: has_vote(second), "the QDevice votes for n2", 30, every=0.2)
+            assert first.exec("corosync-quorumtool", "-l").stdout.count(" A,V,") == 2, done.stdout
             return done
 
         heuristics = ("model: net\n    heuristics {{\n      exec_true: /bin/true\n"
@@ -55,6 +55,17 @@ def test_an_edit_keeps_the_vote_of_the_qdevice():
         done = edit(before.replace("model: net", heuristics.format(30000)))
         assert done.returncode == 0, done.stdout
 
+        # On n2, corosync-qdevice exits at once whenever it is started again.
+        findings.run(second, "mount --bind /bin/false $(command -v corosync-qdevice)")
+        pathlib.Path(first.root + "/run/edited").write_text(before)
+        done = first.cfsgate("cluster", "edit", "--file", "/run/edited", check=False)
+        assert "The rollback is incomplete" in done.stdout, done.stdout
+        assert "does not vote for n2 (NR)" in done.stdout and has_vote(first), done.stdout
+        findings.run(second, "umount $(command -v corosync-qdevice);"
+                     + re.search(r"then run: (.*?)\)", done.stdout)[1])
+        cfs.wait_for(lambda: has_vote(second), "the QDevice votes for n2", 30, every=0.2)
+        assert edit(before).returncode == 0
+
         second.kill()
         cfs.wait_for(lambda: not machines.nodes(first)["n2"][1] and has_vote(first)
                      and machines.status(first)["quorate"] and not any(
@@ -64,7 +75,7 @@ def test_an_edit_keeps_the_vote_of_the_qdevice():
         pathlib.Path(first.root + "/run/edited").write_text(
             before.replace("model: net", heuristics.format(30)))
         done = first.cfsgate("cluster", "edit", "--file", "/run/edited", check=False)
-        assert "All changes were rolled back" in done.stdout, done.stdout
+        assert "would lose quorum" in done.stdout, done.stdout
         assert has_vote(first) and machines.status(first)["quorate"]
 
 

@@ -10,6 +10,7 @@
 #include "clients/cluster/formats/cluster_facts.h"
 #include "clients/cluster/formats/lists.h"
 #include "clients/cluster/formats/saved_qdevice.h"
+#include "clients/cluster/model/qdevice_rules.h"
 #include "clients/host/host_names.h"
 
 namespace cfsgate::clients {
@@ -66,6 +67,14 @@ bool add_daemon_view(Environment& environment, const DaemonStatus& status, Clust
         const bool is_online = contains(status.online, name);
         node.daemon = health_of(is_online);
         node.corosync = health_of(is_online || contains(status.connected, name));
+    }
+    if (const auto devices = status.in_sync && has_qdevice(state.configuration.value_or(""))
+                                 ? environment.local().qdevice_states()
+                                 : fail(Errno::NotFound)) {
+        for (const std::string& name : names) {
+            const DeviceState device = devices->contains(name) ? devices->at(name) : DeviceState();
+            state.nodes[name].has_qdevice_vote = device && device->is_voting();
+        }
     }
     if (state.in_sync && state.configuration) {
         const std::uint64_t version = config_version_of(*state.configuration).value_or(0);

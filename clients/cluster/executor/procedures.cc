@@ -58,6 +58,43 @@ Status start_restored_qdevice(Environment& environment) {
     return {};
 }
 
+/// Names those of `nodes` for which the QDevice does not vote; empty if there are none.
+std::string missing_qdevice_votes(LocalNode& local, const std::vector<Target>& nodes) {
+    const auto status = local.daemon_status();
+    auto states = status ? local.qdevice_states() : tl::unexpected(status.error());
+    if (!states) return "cannot read the QDevice's votes: " + states.error().detail;
+    std::vector<std::string> missing;
+    for (const Target& node : nodes) {
+        const std::string& name = node.kind == Target::Kind::Local ? status->node : node.name;
+        const DeviceState& state = (*states)[name];
+        if (!state || !state->is_voting()) missing.push_back(name + " (" + flags_of(state) + ")");
+    }
+    return missing.empty() ? "" : "the QDevice does not vote for " + joined(missing);
+}
+
+Status await_earlier_votes(Environment& environment, const AwaitDevice& await) {
+    for (const NodeOperation& operation : await.revival) {
+        for (const Target& node : await.voters) {
+            if (const auto done = perform_on(environment, node, operation); !done)
+                environment.report("Warning: corosync-qdevice on " +
+                                   (node.name.empty() ? "this node" : node.name) + ": " +
+                                   done.error().detail);
+        }
+    }
+    environment.clock().sleep(kQDeviceReactionTime);
+    const std::string missing =
+        CFSGATE_TRY(wait_or_interrupt(environment, kQDeviceReturnTimeout, [&] {
+            return missing_qdevice_votes(environment.local(), await.voters);
+        }));
+    if (missing.empty()) return {};
+    return fail(Errno::TimedOut,
+                missing + "; see 'journalctl -u corosync-qdevice' there" +
+                    (await.revival.empty()
+                         ? ""
+                         : ", then run: systemctl reset-failed corosync-qdevice; systemctl enable "
+                           "corosync-qdevice; systemctl restart corosync-qdevice"));
+}
+
 /// The newest config version that is known to be in use, and where; 0 if there is none.
 std::pair<std::uint64_t, std::string> newest_known_version(Environment& environment,
                                                            const std::string& self,
@@ -145,18 +182,12 @@ struct ActionRunner::Procedures {
     Status operator()(const auto& procedure) const { return run_procedure(environment, procedure); }
 
     Status operator()(const AwaitDevice& await) const {
-        const auto missing_vote = [&]() -> std::string {
-            const auto status = local.daemon_status();
-            if (!status) return status.error().detail;
-            return status->qdevice_votes ? "" : "QDevice state: " + status->qdevice_state;
-        };
-        if (await.had_vote) environment.clock().sleep(kQDeviceReactionTime);
-        const std::string missing = CFSGATE_TRY(wait_or_interrupt(
-            environment, await.had_vote ? kQDeviceReturnTimeout : kQDeviceVoteTimeout,
-            missing_vote));
+        if (!await.voters.empty()) return await_earlier_votes(environment, await);
+        const std::string missing =
+            CFSGATE_TRY(wait_or_interrupt(environment, kQDeviceVoteTimeout, [&] {
+                return missing_qdevice_votes(local, {Target()});
+            }));
         if (missing.empty()) return {};
-        if (await.had_vote)
-            return fail(Errno::TimedOut, missing + "; see 'journalctl -u corosync-qdevice'");
         return fail(Errno::TimedOut, missing + "; check that corosync-qnetd is running on the " +
                                          "server, and that its TCP port 5403 is open");
     }

@@ -152,7 +152,9 @@ Phrase phrase(const AwaitLinks& await) {
     return Phrase("wait until all members are connected on ") +
            (links.size() == 1 ? "link " : "links ") + joined(links);
 }
-Phrase phrase(const AwaitDevice&) { return "wait until the QDevice votes"; }
+Phrase phrase(const AwaitDevice& await) {
+    return await.revival.empty() ? "wait until the QDevice votes" : "make the QDevice vote again";
+}
 Phrase phrase(const AwaitMember& await) {
     return "wait until this node has quorum and is in sync" +
            (await.others.empty() ? "" : ", and for " + joined(await.others) + " to join");

@@ -47,9 +47,10 @@ struct NodeState {
     Health corosync = Health::Unknown;  ///< for another node: it is connected to this one
     Health ssh = Health::Unknown;       ///< from this node; Unknown until it is inspected
     std::string ssh_error;
-    std::optional<NodeFacts> facts;  ///< set if it was inspected
-    std::optional<HaState> ha;       ///< set if it has HA services
-    ConfigurationTest test;          ///< of the plan's final corosync.conf, if the node was asked
+    std::optional<NodeFacts> facts;        ///< set if it was inspected
+    std::optional<HaState> ha;             ///< set if it has HA services
+    std::optional<bool> has_qdevice_vote;  ///< set if votequorum has reported it
+    ConfigurationTest test;  ///< of the plan's final corosync.conf, if the node was asked
 };
 
 /// The paths outside the current store that can hold secrets of the cluster.

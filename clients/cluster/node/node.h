@@ -43,8 +43,6 @@ public:
     virtual Result<NodeFacts> inspect() = 0;
     /// The local node reports its daemon's link state, which is up to five seconds old.
     virtual Result<RingStatus> ring_status() = 0;
-    /// As the node's daemon sees it. Errors: also if no cfsgate daemon runs there.
-    virtual Result<DeviceState> qdevice_state() = 0;
     /// Changes nothing.
     virtual Result<ConfigurationTest> test_configuration(const std::string& text) = 0;
     /// Errors: NotFound.
@@ -72,7 +70,6 @@ struct DaemonStatus {
     std::vector<std::string> misnamed;   ///< the online members whose hosts have other names
     bool qdevice_votes = false;
     std::uint32_t qdevice_weight = 0;  ///< see ClusterState
-    std::string qdevice_state;         ///< for display
 };
 
 struct PastConfiguration {
@@ -89,6 +86,8 @@ public:
     virtual std::optional<std::string> own_configuration() = 0;
     /// Errors: the daemon does not respond.
     virtual Result<DaemonStatus> daemon_status() = 0;
+    /// For each member of this node's partition, by name, as votequorum reports it.
+    virtual Result<std::map<std::string, DeviceState>> qdevice_states() = 0;
     /// The config version that each member's daemon has announced. pmxcfs announces none, but an
     /// entry can remain from the time when the node ran cfsgate.
     virtual std::map<std::string, std::uint64_t> announced_versions() = 0;

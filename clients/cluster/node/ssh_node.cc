@@ -9,7 +9,6 @@
 
 #include "clients/cluster/node/host_operations.h"
 #include "clients/host/corosync_settings.h"
-#include "clients/instance/status_client.h"
 #include "store/base/base64.h"
 #include "store/base/default_paths.h"
 #include "store/base/numbers.h"
@@ -104,12 +103,6 @@ public:
             }
         }
         return ring;
-    }
-
-    Result<DeviceState> qdevice_state() override {
-        const auto status = parse_status(CFSGATE_TRY(query("cfsgate status --json")));
-        if (!status) return fail(Errno::BadMessage, "invalid output from 'cfsgate status'");
-        return status->qdevice();
     }
 
     Result<ConfigurationTest> test_configuration(const std::string& text) override {

@@ -23,7 +23,6 @@
 #include "clients/host/host_names.h"
 #include "clients/instance/control_client.h"
 #include "clients/instance/status_client.h"
-#include "clients/terminal/cluster.h"
 #include "store/base/base64.h"
 #include "store/base/files.h"
 #include "store/base/numbers.h"
@@ -35,6 +34,7 @@ namespace {
 
 /// Long enough for a nested cluster command, which may wait for a lock.
 constexpr std::chrono::seconds kLocalProgramTimeout{300};
+constexpr std::chrono::seconds kQuorumToolTimeout{5};
 /// The largest file that a command reads is the list of guests that an interrupted join saved.
 constexpr std::size_t kHostFileBytesMax = 2 * limits::kTreeBytesMax;
 
@@ -83,10 +83,8 @@ DaemonStatus summarize(const responses::Status& status) {
     for (const responses::Finding& finding : status.findings) {
         if (finding.id == "node-misnamed") summary.misnamed.push_back(finding.node);
     }
-    const auto device = cluster.qdevice();
     summary.qdevice_votes = cluster.has_qdevice_vote();
     summary.qdevice_weight = cluster.votes ? cluster.votes->device_votes : 0;
-    summary.qdevice_state = device ? health::qdevice_text(*device) : "not registered";
     return summary;
 }
 
@@ -107,7 +105,6 @@ public:
         return facts;
     }
     Result<RingStatus> ring_status() override { return CFSGATE_TRY(daemon_status()).ring; }
-    Result<DeviceState> qdevice_state() override { return CFSGATE_TRY(status()).qdevice(); }
 
     Result<ConfigurationTest> test_configuration(const std::string& text) override {
         const CorosyncSettings settings = corosync_settings(CFSGATE_TRY(parse_corosync_conf(text)));
@@ -171,6 +168,22 @@ public:
         return text ? std::optional(std::move(*text)) : std::nullopt;
     }
     Result<DaemonStatus> daemon_status() override { return summarize(CFSGATE_TRY(status())); }
+
+    Result<std::map<std::string, DeviceState>> qdevice_states() override {
+        const responses::Status daemon = CFSGATE_TRY(status());
+        // The PATH of monitoring agents often lacks /usr/sbin.
+        std::string tool = "/usr/sbin/corosync-quorumtool";
+        if (!exists(tool)) tool = "corosync-quorumtool";
+        const auto by_id = device_states_in(CFSGATE_TRY(
+            checked_output(tool, read_program({tool, "-l", "-i"}, kQuorumToolTimeout))));
+        std::map<std::string, DeviceState> states;
+        for (const responses::Node& node : daemon.nodes()) {
+            if (by_id.contains(node.id)) states[node.name] = by_id.at(node.id);
+        }
+        // The daemon lags a little, and `status` should agree with the command that has just ended.
+        states[daemon.node] = daemon.qdevice();
+        return states;
+    }
 
     std::map<std::string, std::uint64_t> announced_versions() override {
         std::map<std::string, std::uint64_t> versions;

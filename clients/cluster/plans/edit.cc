@@ -39,21 +39,38 @@ std::string qdevice_settings(const std::string& text) {
     return parsed ? settings_text(parsed->section("quorum").section("device")) : "";
 }
 
-/// corosync accepts texts with which corosync-qdevice exits, at the reload or at its next start, so
-/// only its vote shows that the text works.
-std::vector<Step> steps_to_confirm_qdevice(const ClusterState& state, const std::string& next,
-                                           Step& change) {
-    const bool has_changed = qdevice_settings(*state.configuration) != qdevice_settings(next);
+/// The online members for which the QDevice votes. If votequorum did not answer, this node stands for all.
+std::vector<Target> qdevice_voters(const ClusterState& state) {
     std::vector<Target> nodes = state.others_online();
     nodes.emplace(nodes.begin());
+    std::erase_if(nodes, [&](const Target& node) {
+        return !state.node(state.name_of(node)).has_qdevice_vote.value_or(state.qdevice_votes);
+    });
+    return nodes;
+}
+
+/// corosync accepts texts with which corosync-qdevice exits, at the reload or at its next start, so
+/// only its vote shows that the text works. Surrounds the steps of `change` with that check.
+std::vector<Step> with_qdevice_check(const ClusterState& state, const std::string& next,
+                                     std::vector<Step> change) {
+    const std::vector<Target> voters = qdevice_voters(state);
+    if (voters.empty() || !has_qdevice(next)) return change;
+    const StartService start{Service::QDevice};
+    const StopService stop{Service::QDevice};
+    std::vector<NodeOperation> revival{start};
     std::vector<Step> steps;
-    for (const Target& node : nodes) {
-        const Action restart{node, RestartService{Service::QDevice}};
-        if (has_changed) steps.push_back({restart});
-        change.undo.push_back(has_changed ? restart : Action{node, StartService{Service::QDevice}});
+    if (qdevice_settings(*state.configuration) != qdevice_settings(next)) {
+        // It runs already, so this only fails, before any change, where a rollback could not start it.
+        for (const Target& node : voters) steps.push_back({{node, start}});
+        // All stop before any starts: no two nodes may use different servers or algorithms, and
+        // corosync-qnetd 3.0.3 can die if one node disconnects while another is connecting.
+        for (const Target& node : voters) change.push_back({{node, stop}});
+        for (const Target& node : voters) change.push_back({{node, start}});
+        revival = {stop, start};
     }
-    change.undo.emplace_back(AwaitDevice{true});
-    steps.push_back({AwaitDevice{true}});
+    change.front().undo.emplace_back(AwaitDevice{voters, revival});
+    append(steps, std::move(change));
+    steps.push_back({AwaitDevice{voters}});
     return steps;
 }
 
@@ -107,13 +124,9 @@ Plan plan_edit(const ClusterState& state, const std::string& text) {
     // If corosync has not loaded the current file, its links may not exist.
     const auto wait_before = await_links(state, kept);
     if (wait_before && state.config_applied) plan.steps.push_back(*wait_before);
-    Step change = change_configuration(state, *next);
-    const auto confirmation = state.qdevice_votes && has_qdevice(*next)
-                                  ? steps_to_confirm_qdevice(state, *next, change)
-                                  : std::vector<Step>();
-    plan.steps.push_back(std::move(change));
-    if (const auto wait = await_links(after, links)) plan.steps.push_back(*wait);
-    append(plan.steps, confirmation);
+    std::vector<Step> change{change_configuration(state, *next)};
+    if (const auto wait = await_links(after, links)) change.push_back(*wait);
+    append(plan.steps, with_qdevice_check(state, *next, std::move(change)));
     return plan;
 }
 

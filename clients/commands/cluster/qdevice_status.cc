@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
@@ -28,25 +29,20 @@ struct DeviceReport {
     bool is_good() const { return error.empty() && runs && state && state->is_voting(); }
 };
 
-DeviceReport report_of(Environment& environment, const ClusterState& state,
-                       const ListedNode& member) {
+DeviceReport report_of(const ClusterState& state, const std::string& name,
+                       const Result<std::map<std::string, DeviceState>>& seen) {
     DeviceReport report;
-    report.node = member.name;
-    const NodeState& node = state.node(member.name);
+    report.node = name;
+    const NodeState& node = state.node(name);
     if (!node.facts) {
-        report.error = state.is_online(member.name) ? node.ssh_error : "it is offline";
-        return report;
-    }
-    const auto seen = member.name == state.local.name
-                          ? environment.local().qdevice_state()
-                          : environment.remote(Target::member(member))->qdevice_state();
-    if (!seen) {
+        report.error = state.is_online(name) ? node.ssh_error : "it is offline";
+    } else if (!seen) {
         report.error = seen.error().detail;
-        return report;
+    } else {
+        report.runs = node.facts->runs_qdevice;
+        report.lacks_keys = !node.facts->has_qdevice_certificate;
+        if (seen->contains(name)) report.state = seen->at(name);
     }
-    report.runs = node.facts->runs_qdevice;
-    report.lacks_keys = !node.facts->has_qdevice_certificate;
-    report.state = *seen;
     return report;
 }
 
@@ -107,10 +103,11 @@ Result<int> run_qdevice_status(const Arguments& arguments, Environment& environm
             kFailed);
     }
     inspect_hosts(environment, state.others_online(), state);
+    const auto seen = environment.local().qdevice_states();
     std::vector<DeviceReport> reports;
     bool all_good = true;
     for (const ListedNode& member : state.members()) {
-        reports.push_back(report_of(environment, state, member));
+        reports.push_back(report_of(state, member.name, seen));
         all_good = all_good && reports.back().is_good();
     }
     if (arguments.json) {

@@ -316,6 +316,26 @@ TEST(PlanQdevice, TheListHasItBeforeTheFirstOneStarts) {
               (Texts{"node3 is offline, and every node needs the QDevice certificate", "odd"}));
 }
 
+TEST(QuorumDevice, AnEditAwaitsTheVotesThatItHad) {
+    ClusterState host =
+        member(with_device(recorded("after-addnode.conf"), {"10.0.0.9", "ffsplit", 1}).value());
+    const std::string text =
+        with_device(recorded("after-addnode.conf"), {"10.0.0.8", "ffsplit", 1}).value();
+    const auto voters = [&] {
+        const Plan plan = plan_edit(host, text);
+        const auto* const await = plan.steps.back().action.as<AwaitDevice>();
+        return await == nullptr ? 0 : await->voters.size();
+    };
+    EXPECT_EQ(voters(), 0U);
+    host.nodes["node2"].has_qdevice_vote = true;
+    EXPECT_EQ(voters(), 1U);
+    host.qdevice_votes = true;
+    EXPECT_EQ(voters(), 2U);
+    const Texts made = steps(plan_edit(host, text));
+    EXPECT_LT(std::ranges::find(made, "start corosync-qdevice on node2"),
+              std::ranges::find(made, "apply corosync.conf version 4 on all members"));
+}
+
 TEST(QuorumDevice, FollowsTheVotesOfTheNodes) {
     std::string text = recorded("after-addnode.conf");
     text = with_device(with_member(text, {"node3", {}, 1, {{0, {"10.0.0.3"}}}}).value(),

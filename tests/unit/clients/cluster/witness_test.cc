@@ -48,6 +48,16 @@ TEST(PlanQdevice, WithALineNobodyLogsInToTheWitness) {
 
 TEST(DeviceState, HasTheFlagsOfCorosync) {
     using Flags = responses::QDeviceFlags;
+    auto listed = device_states_in(
+        "\nMembership information\n----------------------\n"
+        "    Nodeid      Votes    Qdevice Name\n"
+        "         1          1         NR 10.77.0.1 (local)\n"
+        "         2          1    A,V,NMW 10.77.0.2\n"
+        "         3          1   NA,NV,MW 10.77.0.3\n"
+        "         0          0            Qdevice (votes 1)\n");
+    EXPECT_EQ(flags_of(listed.at(1)) + flags_of(listed.at(2)) + flags_of(listed.at(3)),
+              "NRA,V,NMWNA,NV,MW");
+    EXPECT_FALSE(device_states_in("         1          1 10.77.0.1 (local)\n").at(1));
     EXPECT_EQ(flags_of(std::nullopt), "NR");
     EXPECT_EQ(flags_of(Flags{true, true, false}), "A,V,NMW");
     EXPECT_EQ(flags_of(Flags{}), "NA,NV,NMW");
