@@ -33,25 +33,26 @@ constexpr health::Kind kOperationUnfinished = health::problem("operation-unfinis
 
 constexpr std::chrono::seconds kSystemctlTimeout{5};
 
-health::Finding judge_operation_log(const std::string& path) {
+void check_operation_log(const std::string& path, health::Report& report) {
     const auto text = read_small_file(path, limits::kFileBytesMax);
     const auto record = text ? parse_operation_record(*text) : tl::unexpected(text.error());
     if (!record) {
-        return make_finding(kOperationUnfinished.as_warning(),
-                            "Cannot read " + path + ": " + record.error().detail,
-                            "Delete it, then repeat the last cluster command");
+        return report.add(kOperationUnfinished,
+                          "Cannot read " + path + ": " + record.error().detail,
+                          "Delete it, then repeat the last cluster command");
     }
-    const std::string repeat =
-        record->command.empty()
-            ? "Repeat it on this node"
-            : "Repeat `cfsgate " + record->command + "` on this node, with the same arguments";
-    return make_finding(
-        kOperationUnfinished,
-        "A cluster command has not finished " + describe(*record) +
-            (record->starts.empty() ? "" : "; HA services may be stopped"),
-        repeat + (record->is_needed()
-                      ? ""
-                      : "; if you have finished or undone it by hand, delete " + path));
+    const std::string by_hand =
+        record->is_needed() ? "" : "; if you have finished or undone it by hand, delete " + path;
+    const auto add = [&](const OperationProgress& one, const char* effect) {
+        report.add(
+            kOperationUnfinished, "A cluster command has not finished " + describe(one) + effect,
+            (one.command.empty()
+                 ? "Repeat it on this node"
+                 : "Repeat `cfsgate " + one.command + "` on this node, with the same arguments") +
+                by_hand);
+    };
+    add(*record, record->starts.empty() ? "" : "; HA services may be stopped");
+    for (const OperationProgress& earlier : record->earlier) add(earlier, "");
 }
 
 health::Finding judge_mirror(const mirror::MirrorStatus& mirror) {
@@ -186,7 +187,7 @@ void check_service(const std::string& control, const responses::Status& status,
 void check_operation_logs(const std::string& state_directory, health::Report& report) {
     for (const LogScope scope : {LogScope::Host, LogScope::Cluster}) {
         const std::string path = operation_log_path(state_directory, scope);
-        if (exists(path) && !is_command_running(scope)) report.add(judge_operation_log(path));
+        if (exists(path) && !is_command_running(scope)) check_operation_log(path, report);
     }
 }
 

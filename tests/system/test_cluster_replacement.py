@@ -57,6 +57,8 @@ def test_the_next_change_undoes_a_killed_key_rotation():
         assert "has not finished step 2" in first.cfsgate("doctor", check=False).stdout
         assert "was interrupted at step 2" in first.cfsgate("cluster", "votes", "n1", "2").stdout
         assert machines.file_of(first, KEY) == machines.file_of(second, KEY) == key
+        assert "Repeat cfsgate cluster rekey" in first.cfsgate("status", check=False).stdout
+        first.cfsgate("cluster", "rekey")
         assert first.exec("test", "-e", LOG).returncode == 1
 
 

@@ -41,6 +41,10 @@ Status OperationLog::recover() {
                                            "; delete it and repeat this command");
     }
     earlier_ = *killed;
+    unsettled_ = killed->earlier;
+    unsettled_.insert(unsettled_.begin(), *killed);
+    std::erase_if(unsettled_,
+                  [&](const OperationProgress& one) { return one.is_settled_by(command_); });
     environment_.report("Note: an earlier command was interrupted at " + describe(*killed));
     for (const Action& action : killed->keys) {
         // An offline node must not block other changes. The validator reports keys that differ.
@@ -79,6 +83,7 @@ void OperationLog::take_over_final_actions(const ClusterState& state, Plan& plan
 Status OperationLog::record(const Plan& plan, std::size_t step) {
     OperationRecord& record = own_.emplace(record_before(plan, step, id_));
     record.command = command_;
+    record.earlier = unsettled_;
     const auto written =
         environment_.local().perform(WriteHostFile{path_, encode_operation_record(record), 0600});
     // A full disk must not prevent a repair, unless recovery depends on the record.
@@ -89,6 +94,10 @@ Status OperationLog::record(const Plan& plan, std::size_t step) {
 Status OperationLog::finish(bool has_succeeded, bool has_steps_in_effect) {
     std::optional<OperationRecord> kept = has_steps_in_effect ? own_ : earlier_;
     if (has_succeeded) kept.reset();
+    if (has_succeeded && !unsettled_.empty()) {
+        kept = OperationRecord{unsettled_.front(), id_};
+        kept->earlier.assign(unsettled_.begin() + 1, unsettled_.end());
+    }
     if (kept) kept->starts.clear();
     NodeOperation last = RemoveFile{path_};
     if (kept) last = WriteHostFile{path_, encode_operation_record(*kept), 0600};

@@ -38,9 +38,8 @@ public:
 
     /// Records that `plan.steps[step]` is about to start, with the values that a rollback restores.
     Status record(const Plan& plan, std::size_t step);
-    /// Call it once all final actions have succeeded. Deletes the log, or leaves the record of the
-    /// command that is unfinished: this one if it has failed with steps in effect, or the earlier one
-    /// if this one was rolled back.
+    /// Call it once all final actions have succeeded. Deletes the log, unless a command is unfinished:
+    /// this one if it has failed with steps in effect, or an earlier one that it has not settled.
     Status finish(bool has_succeeded, bool has_steps_in_effect);
 
 private:
@@ -50,6 +49,8 @@ private:
     std::string command_;
     std::optional<OperationRecord> earlier_;  ///< what recover() has found
     std::optional<OperationRecord> own_;      ///< of the last step that has started
+    /// Of the commands in `earlier_`, those that this one does not finish.
+    std::vector<OperationProgress> unsettled_;
     std::vector<Action> due_;
 };
 

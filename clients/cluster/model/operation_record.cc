@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "clients/terminal/json_fields.h"
+#include "gateway/api/codec.h"
 #include "store/base/base64.h"
 #include "store/base/numbers.h"
 
@@ -52,13 +53,23 @@ Result<Action> start_action_in(const json& entry) {
 
 }  // namespace
 
+bool OperationProgress::is_settled_by(const std::string& later) const {
+    // join and leave run these on a member, and undo each with another.
+    const auto edits_node_list = [](const std::string& name) {
+        return name == "cluster addnode" || name == "cluster delnode" || name == "cluster votes";
+    };
+    if (edits_node_list(command)) return edits_node_list(later) || later == "cluster remove";
+    return command.empty() || later == command || later == "cluster clean";
+}
+
 std::string operation_log_path(const std::string& state_directory, LogScope scope) {
     return state_directory +
            (scope == LogScope::Cluster ? "/cluster-operation.json" : "/host-operation.json");
 }
 
 OperationRecord record_before(const Plan& plan, std::size_t step, std::string id) {
-    OperationRecord record{std::move(id), plan.done, step + 1, describe(plan.steps[step].action)};
+    OperationRecord record{{"", plan.done, step + 1, describe(plan.steps[step].action)},
+                           std::move(id)};
     record.kept_configuration = plan.kept_configuration;
     for (std::size_t left = step + 1; left > 0 && !plan.steps[left - 1].stays; --left) {
         const Action& action = plan.steps[left - 1].action;
@@ -90,13 +101,11 @@ std::string encode_operation_record(const OperationRecord& record) {
         entry["service"] = service_name(action.as<StartService>()->service);
         services.push_back(entry);
     }
-    json log;
+    json log = codec::encode<OperationProgress>(record);
     log["format"] = kOperationLogFormat;
     log["id"] = record.id;
-    if (!record.command.empty()) log["command"] = record.command;
-    log["goal"] = record.goal;
-    log["step"] = record.step;
-    log["action"] = record.action;
+    if (record.command.empty()) log.erase("command");
+    if (!record.earlier.empty()) log["earlier"] = codec::encode(record.earlier);
     log["keys"] = std::move(keys);
     log["start"] = std::move(services);
     if (!record.kept_configuration.empty())
@@ -108,8 +117,12 @@ Result<OperationRecord> parse_operation_record(const std::string& text) {
     const json log = json::parse(text, nullptr, false);
     if (number_field(log, {"format"}) != kOperationLogFormat)
         return fail(Errno::BadMessage, "unknown format");
-    OperationRecord record{text_field(log, {"id"}), text_field(log, {"goal"}),
-                           number_field(log, {"step"}).value_or(0), text_field(log, {"action"})};
+    OperationRecord record{{}, text_field(log, {"id"})};
+    std::vector<std::string> malformed;
+    const codec::FieldReader read(log, "", malformed);
+    OperationProgress::fields(record, read);
+    read("earlier", record.earlier);
+    if (!malformed.empty()) return fail(Errno::BadMessage, "invalid " + malformed.front());
     for (const json& entry : list_field(log, {"keys"}))
         record.keys.push_back(CFSGATE_TRY(key_action_in(entry)));
     for (const json& entry : list_field(log, {"start"}))
@@ -117,11 +130,10 @@ Result<OperationRecord> parse_operation_record(const std::string& text) {
     auto kept = decode_base64(text_field(log, {"configuration"}));
     if (!kept) return fail(Errno::BadMessage, "invalid configuration");
     record.kept_configuration = std::move(*kept);
-    record.command = text_field(log, {"command"});
     return record;
 }
 
-std::string describe(const OperationRecord& record) {
+std::string describe(const OperationProgress& record) {
     return "step " + std::to_string(record.step) + " (" + record.action +
            "); intended result: " + record.goal;
 }

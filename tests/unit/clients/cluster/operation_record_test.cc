@@ -30,6 +30,10 @@ TEST(OperationRecord, Format1IsReadAndWrittenUnchanged) {
     ASSERT_EQ(record.starts.size(), 1U);
     EXPECT_EQ(record.starts[0].target, Target());
     EXPECT_EQ(encode_operation_record(record), format_1_log());
+    const std::string two =
+        read_small_file(test::data_path("formats/operation-log-1-earlier")).value();
+    EXPECT_EQ(parse_operation_record(two).value().earlier.at(0).step, 4U);
+    EXPECT_EQ(encode_operation_record(parse_operation_record(two).value()), two);
 }
 
 TEST(OperationRecord, ATruncatedLogIsRejected) {
@@ -50,7 +54,7 @@ TEST(OperationRecord, KeysBeforeACommitPointAreNotRestored) {
     EXPECT_TRUE(record_before(plan, 3, "1").keys.empty());
 }
 
-TEST(OperationRecord, TheLogOfAHalfDoneCommandOutlastsARollback) {
+TEST(OperationRecord, TheLogOfAHalfDoneCommandOutlastsOtherCommands) {
     const test::TempDirectory state;
     const std::string path = operation_log_path(state.path(), LogScope::Cluster);
     const Arguments arguments;
@@ -68,7 +72,16 @@ TEST(OperationRecord, TheLogOfAHalfDoneCommandOutlastsARollback) {
     const std::string half_done = run("cluster remove", true, false, true);
     EXPECT_TRUE(parse_operation_record(half_done).value().starts.empty());
     EXPECT_EQ(run("cluster votes", true, false, false), half_done) << "rolled back";
+    const auto unfinished = [](const std::string& text) {
+        const OperationRecord record = parse_operation_record(text).value();
+        return record.command + (record.earlier.empty() ? "" : ", " + record.earlier[0].command);
+    };
+    EXPECT_EQ(unfinished(run("cluster votes", true, true, true)), "cluster remove");
+    EXPECT_EQ(unfinished(run("cluster rekey", true, false, true)), "cluster rekey, cluster remove");
+    EXPECT_EQ(unfinished(run("cluster rekey", true, true, true)), "cluster remove");
     EXPECT_EQ(run("cluster remove", false, true, false), "") << "repeated";
+    EXPECT_EQ(unfinished(run("cluster addnode", true, false, true)), "cluster addnode");
+    EXPECT_EQ(run("cluster delnode", false, true, false), "") << "the rollback of a join";
 }
 
 TEST(OperationRecord, DoctorNamesTheUnfinishedStep) {
