@@ -7,6 +7,7 @@
 
 #include <corosync/cmap.h>
 
+#include "replication/corosync/cmap_handles.h"
 #include "replication/corosync/corosync_error.h"
 
 namespace cfsgate::replication {
@@ -62,15 +63,16 @@ bool is_down_while_node_is_up(const std::vector<LinkState>& links, const LinkSta
 }  // namespace
 
 LinkStates::~LinkStates() {
-    if (map_) cmap_finalize(*map_);
+    if (map_) change_cmap_handles(cmap_finalize, *map_);
 }
 
 Status LinkStates::connect() {
     nodes_.reset();
     links_.reset();
-    if (map_) cmap_finalize(*std::exchange(map_, {}));
+    if (map_) change_cmap_handles(cmap_finalize, *std::exchange(map_, {}));
     cmap_handle_t map = 0;
-    CFSGATE_TRY(check_corosync(cmap_initialize_map(&map, CMAP_MAP_STATS), "cmap_initialize_map"));
+    CFSGATE_TRY(check_corosync(change_cmap_handles(cmap_initialize_map, &map, CMAP_MAP_STATS),
+                               "cmap_initialize_map"));
     map_ = map;
     nodes_ = CFSGATE_TRY(NodeList::connect([this] { links_.reset(); }));
     return {};

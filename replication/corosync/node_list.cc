@@ -10,6 +10,7 @@
 
 #include <corosync/cmap.h>
 
+#include "replication/corosync/cmap_handles.h"
 #include "replication/corosync/corosync_error.h"
 #include "store/base/numbers.h"
 
@@ -125,7 +126,7 @@ Result<std::optional<ConfiguredNode>> read_node(cmap_handle_t handle, unsigned p
 Result<std::unique_ptr<NodeList>> NodeList::connect(std::function<void()> on_change) {
     std::unique_ptr<NodeList> made(new NodeList(std::move(on_change)));
     cmap_handle_t map = 0;
-    CFSGATE_TRY(check_corosync(cmap_initialize(&map), "cmap_initialize"));
+    CFSGATE_TRY(check_corosync(change_cmap_handles(cmap_initialize, &map), "cmap_initialize"));
     made->handle_ = map;
     CFSGATE_TRY(check_corosync(cmap_fd_get(map, &made->descriptor_), "cmap_fd_get"));
 
@@ -145,7 +146,7 @@ Result<std::unique_ptr<NodeList>> NodeList::connect(std::function<void()> on_cha
 }
 
 NodeList::~NodeList() {
-    if (handle_) cmap_finalize(*handle_);
+    if (handle_) change_cmap_handles(cmap_finalize, *handle_);
 }
 
 Status NodeList::dispatch() {
