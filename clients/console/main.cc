@@ -25,6 +25,7 @@
 #include "clients/host/host_names.h"
 #include "clients/instance/control_client.h"
 #include "gateway/http/server.h"
+#include "store/base/json_bytes.h"
 
 namespace cfsgate::console {
 namespace {
@@ -103,6 +104,7 @@ private:
             return refusal(401, "not logged in; open the latest URL printed by cfsgate web");
         }
         json asked = json::parse(request.body, nullptr, false);
+        decode_byte_strings(asked);
         if (request.path == "/api/ask") return ask_daemon(std::move(asked));
         if (request.path == "/api/run") return run_command(asked);
         if (request.path == "/api/task") return look_at_task(asked);
@@ -127,9 +129,12 @@ private:
                 const bool is_status = object.at("command") == requests::Status::kCommand;
                 clients::Answer answer = clients::ask_encoded(
                     control_, object, is_status ? clients::kAnswerTimeout : seconds());
-                if (answer.response)
-                    return response_for_page(control_, object, std::move(*answer.response));
-                return {{"ok", false}, {"error", answer.error.text}, {"code", answer.error.name}};
+                if (!answer.response)
+                    return {
+                        {"ok", false}, {"error", answer.error.text}, {"code", answer.error.name}};
+                json response = response_for_page(control_, object, std::move(*answer.response));
+                if (object.contains(requests::kByteStrings)) encode_byte_strings(response);
+                return response;
             },
             Tasks::AtEnd::GiveUp);
     }

@@ -30,7 +30,7 @@ ELEMENT = "element-6066-11e4-a52e-4f735466cecf"  # the protocol's name for a ref
 SECONDS = 60  # for what takes moments on a quiet machine
 LOOK_EVERY = 0.1  # each look costs the browser some work
 KEYS = {"Enter": "\ue007", "Tab": "\ue004", "Escape": "\ue00c", "ArrowDown": "\ue015", "ArrowUp": "\ue013",
-        "End": "\ue010", "Home": "\ue011"}
+        "End": "\ue010", "Home": "\ue011", "F5": "\ue035"}
 FLAGS = ["--headless=new", "--disable-gpu", "--disable-quic", "--no-first-run", "--disable-background-networking",
          "--disable-component-update", "--disable-sync", "--disable-dev-shm-usage", "--hide-scrollbars",
          "--force-device-scale-factor=1"]

@@ -280,6 +280,25 @@ def listed_rows(page):
             columns: [size.getBoundingClientRect().right, time.getBoundingClientRect().left]}))""")
 
 
+def test_a_latin_1_name_a_shown_time_and_the_reload_key(make_daemon, page):
+    daemon = make_daemon().start()
+    os.mkdir(daemon.path("é"))
+    cfs.write(daemon.path("é/" + os.fsdecode(b"caf\xe9")), b"old name")
+    with Console(*places_of(daemon)) as console:
+        page.open(console.address)
+        page.sees("version")
+        shown = page.run("return document.querySelector('.facts').textContent").split(" · ")[-2]
+        assert "caf" in daemon.client("show", f"é@{shown}").stdout
+        page.run("location.hash = '#/tree?path=é'")
+        page.sees("caf")
+        page.press("css:.entry")
+        page.sees("old name")
+        cfs.write(daemon.path("é/" + os.fsdecode(b"caf\xe9")), b"new text")
+        page.keys("F5")
+        page.sees("new text")
+    daemon.stop()
+
+
 def test_the_file_list_is_grouped_and_aligned(make_daemon, page):
     daemon = make_daemon().start()
     for name in ("zone", "ha"):

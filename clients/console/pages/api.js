@@ -17,6 +17,16 @@ export class AskError extends Error {
 
 const encode = (text) => new TextEncoder().encode(text);
 
+// A name that is not UTF-8 travels as {base64}. Here each of its high bytes is a NUL, which no name has, followed by the
+// Latin-1 letter, so that it is readable and can be sent back.
+const fromBytes = (key, value) =>
+  typeof value?.base64 === "string" ? atob(value.base64).replace(/[\x80-\xff]/g, "\0$&") : value;
+
+function toBytes(key, value) {
+  if (typeof value !== "string" || !value.includes("\0")) return value;
+  return { base64: btoa(value.replace(/\0(.)|[^\0]+/gs, (text, byte) => byte ?? String.fromCharCode(...encode(text)))) };
+}
+
 // Good for this request alone.
 async function proofOf(path, body) {
   if (!own) return "";
@@ -28,13 +38,13 @@ async function proofOf(path, body) {
 
 async function post(call, value) {
   const path = `/api/${call}`;
-  const body = JSON.stringify(value);
+  const body = JSON.stringify(value, toBytes);
   const proof = await proofOf(path, body);
   let response;
   let answer;
   try {
     response = await fetch(path, { method: "POST", headers: { "X-Cfsgate-Proof": proof }, body });
-    answer = await response.json();
+    answer = JSON.parse(await response.text(), fromBytes);
   } catch (error) {
     throw new AskError("gone", String(error));
   }
@@ -70,7 +80,7 @@ const checked = (answer) => {
 };
 
 // `request`: {command: "ls", path: "..."}, see docs/reference/api.md.
-export const ask = async (request) => checked(await follow(await post("ask", request), () => {}));
+export const ask = async (request) => checked(await follow(await post("ask", { ...request, byte_strings: true }), () => {}));
 
 // `call`: {command: "cluster join", operands, options, input}. Returns {code, output, errors}; `say` gets the output as
 // it comes.

@@ -4,7 +4,7 @@ import { ask } from "/api.js";
 import { make, navigate } from "/dom.js";
 import { askWho, authorOf, changesAt, fileChange, fillWith, whoText } from "/past.js";
 import { previewRestore, previewUndo } from "/restore.js";
-import { clockText, dateText, t } from "/texts.js";
+import { dateText, t, timeText } from "/texts.js";
 
 const PAGE_EDITS = 30;
 const REQUEST_EDITS_MAX = 1000; // the daemon continues its search between requests of this size
@@ -88,14 +88,14 @@ function editItem(files, query) {
   const facts = [
     edit.transferred ? t("edit.transferred") : edit.by && filter({ author: authorOf(edit.by) }, whoText(edit)),
     edit.node_name && filter({ node: edit.node_name }, edit.node_name),
-    clockText(edit.time),
+    timeText(edit.time),
     t("edit.version", { version: edit.version }),
   ].filter(Boolean);
   return make(
     "li",
     {},
-    files.map(fileItem),
     make("p", { class: "facts" }, facts.map((fact, i) => [i > 0 && " · ", fact])),
+    files.map(fileItem),
     !edit.transferred && make("button", { class: "undo", onclick: () => previewUndo(edit) }, t("edit.undo")),
   );
 }

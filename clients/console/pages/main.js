@@ -93,6 +93,12 @@ async function begin() {
   if (!live.error) watching ??= watch(refresh);
 }
 
+// A real reload would lose the key, which api.js must not store.
+addEventListener("keydown", (event) => {
+  if (event.key !== "F5" && !(event.key === "r" && (event.ctrlKey || event.metaKey))) return;
+  event.preventDefault();
+  openView();
+});
 addEventListener("hashchange", async () => {
   await begin();
   view.focus({ preventScroll: true });

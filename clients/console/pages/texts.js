@@ -8,16 +8,12 @@ export const languages = { en: { name: "English", texts: en }, ko: { name: "한�
 const KEPT = "cfsgate-language";
 const wanted = [localStorage.getItem(KEPT), ...navigator.languages.map((one) => one.slice(0, 2)), "en"];
 export let language;
-let times;
 let dates;
-let clocks;
 let numbers;
 
 function use(name) {
   language = name;
-  times = new Intl.DateTimeFormat(name, { dateStyle: "medium", timeStyle: "medium" });
   dates = new Intl.DateTimeFormat(name, { dateStyle: "full" });
-  clocks = new Intl.DateTimeFormat(name, { timeStyle: "medium" });
   numbers = new Intl.NumberFormat(name, { maximumFractionDigits: 1 });
 }
 use(wanted.find((one) => Object.hasOwn(languages, one)));
@@ -32,10 +28,15 @@ export function chooseLanguage(name) {
 export const t = (key, values = {}) =>
   (languages[language].texts[key] ?? key).replace(/\{(\w+)\}/g, (all, name) => values[name] ?? all);
 
-// `seconds`: since 1970.
-export const timeText = (seconds) => (seconds ? times.format(new Date(seconds * 1000)) : "–");
+// `seconds`: since 1970. The commands accept this format, and the offset holds on a node in another time zone.
+export function timeText(seconds) {
+  if (!seconds) return "–";
+  const east = -60 * new Date(seconds * 1000).getTimezoneOffset();
+  const utc = (time) => new Date(time * 1000).toISOString().replace("T", " ");
+  return `${utc(seconds + east).slice(0, 19)} ${east < 0 ? "-" : "+"}${utc(Math.abs(east)).slice(11, 16)}`;
+}
+
 export const dateText = (seconds) => dates.format(new Date(seconds * 1000));
-export const clockText = (seconds) => clocks.format(new Date(seconds * 1000));
 
 export const numberText = (number) => numbers.format(number);
 
