@@ -10,6 +10,7 @@
 #include "clients/host/encryption.h"
 #include "clients/host/host_names.h"
 #include "clients/instance/offline_store.h"
+#include "clients/instance/status_client.h"
 #include "clients/instance/tree_path.h"
 #include "clients/terminal/read_input.h"
 #include "gateway/queries/queries.h"
@@ -29,7 +30,13 @@ Answer take_tree(const Arguments& arguments) {
     if (!offline.store) {
         if (offline.error.code != kInUse) return {{}, offline.error};
         Answer answer = ask_holder(arguments, encode(requests::Tree{}), offline.error);
-        if (answer.response) answer.response->erase("body_bytes");
+        if (!answer.response) return answer;
+        answer.response->erase("body_bytes");
+        const auto status = ask_status(arguments).status;
+        if (status && status->cluster && !(status->quorate && status->cluster->is_in_sync()))
+            report({kOk,
+                    "warning: this node has no quorum or is not in sync, so the backup may be "
+                    "outdated"});
         return answer;
     }
     store::BackupHeader header;

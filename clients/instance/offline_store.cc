@@ -190,8 +190,12 @@ template AnswerTo<requests::SnapshotList> ask_store(const Arguments&,
 Answer ask_holder(const Arguments& arguments, const nlohmann::json& request,
                   const AskError& in_use) {
     Answer answer = ask_encoded(arguments.control, request);
-    if (!answer.response && answer.error.code == kNotReachable) return {{}, in_use};
-    return answer;
+    if (answer.response || answer.error.code != kNotReachable) return answer;
+    if (store::Store::exists(arguments.state)) return {{}, in_use};
+    return {{},
+            {kInUse, arguments.state + ": the store is in use " + holder(arguments) +
+                         ", and is not cfsgate's; to read the files of pmxcfs, first run: cfsgate "
+                         "shadow enable"}};
 }
 
 }  // namespace cfsgate::clients

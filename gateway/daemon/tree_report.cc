@@ -27,7 +27,8 @@ responses::CorosyncConf describe_corosync_conf(std::string_view text,
     if (!device.name.empty()) conf.qdevice_host = device.section("net").value("host");
     const auto& nodes = root->section("nodelist").sections;
     const std::uint32_t own_id = status.cluster ? status.cluster->node_id : 0;
-    conf.lists_this_node = nodes.empty();
+    // corosync never gets a file without a version, so its node list removes nobody.
+    conf.lists_this_node = nodes.empty() || conf.config_version == 0;
     for (const ConfSection& node : nodes) {
         const std::string name = node.value("name");
         owners.insert(node.value("name", node.value("ring0_addr")));

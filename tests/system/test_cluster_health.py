@@ -127,6 +127,7 @@ def test_a_node_that_may_be_off():
             save(ring[1], "ha/resources.cfg", "vm: 100\n\tstate stopped\n")
         ring[2].kill()
         assert "n3 (1 vote" in findings.await_report(ring[1], "no-quorum")["summary"]
+        assert "may be outdated" in findings.run(ring[1], "cfsgate backup /run/backup 2>&1")
 
 
 def test_a_link_that_flaps():

@@ -82,6 +82,14 @@ def test_deleting_the_lock_file_does_not_release_the_store(make_daemon):
     first.check()
 
 
+def test_an_export_beside_pmxcfs_names_shadow_mode(make_daemon):
+    daemon = make_daemon()
+    os.makedirs(daemon.state, exist_ok=True)
+    with lock_file_holder(daemon):
+        done = daemon.client("export", f"{daemon.base}/config.db", check=False)
+    assert "cfsgate shadow enable" in done.stderr and "not responding" not in done.stderr, done
+
+
 def test_the_holder_of_a_deleted_lock_file_keeps_the_store(make_daemon):
     daemon = make_daemon().start()
     daemon.stop()

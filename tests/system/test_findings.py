@@ -259,6 +259,7 @@ BAD_EDITS = {
     "brace": lambda text: with_next_version(text).rstrip().removesuffix("}"),
     "address": lambda text: with_next_version(text).replace("10.77.0.2", "10.77.0.22"),
     "empty": lambda text: "",
+    "no version": lambda text: re.sub(r" *config_version: \d+\n| *node \{[^}]*name: n2\n[^}]*\}\n", "", text),
 }
 
 
@@ -267,7 +268,8 @@ BAD_EDITS = {
 def test_doctor_repairs_a_bad_edit_while_corosync_runs(pair, mistake):
     before = content(pair[0], "corosync.conf")
     save(pair[0], "corosync.conf", BAD_EDITS[mistake](before))
-    if mistake == "empty":
+    if mistake in ("empty", "no version"):
+        findings.await_report(pair[1], "corosync-conf-lost")
         finding = findings.cure(pair[0], "corosync-conf-lost", "cfsgate doctor --fix")
     else:
         finding = findings.cure(pair[0], "reload-rejected", "cfsgate doctor --fix")

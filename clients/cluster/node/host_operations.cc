@@ -89,9 +89,12 @@ public:
     }
     Product operator()(const StopService& stop) const {
         const std::string unit = unit_of(stop.service);
-        if (stop.service != Service::QDevice) return call({"systemctl", "stop", unit});
-        // A node without the package has nothing to stop.
         const Product stopped = call({"systemctl", "stop", unit});
+        // corosync exits with an error when its node is expelled, and the unit would stay failed.
+        if (stop.service == Service::Corosync)
+            CFSGATE_TRY(host_.run({"systemctl", "reset-failed", unit}));
+        if (stop.service != Service::QDevice) return stopped;
+        // A node without the package has nothing to stop.
         if (!stopped && CFSGATE_TRY(is_active(unit))) return stopped;
         return stopped ? call({"systemctl", "disable", unit}) : Product();
     }
