@@ -84,7 +84,7 @@ int run_status(const Arguments& arguments) {
     const health::Findings all = health::with_others(status, own);
     if (arguments.json) {
         answer.document["mirrors"] =
-            mirror::encode_statuses(mirror::read_mirror_statuses(arguments.control));
+            responses::encode(mirror::read_mirror_statuses(arguments.control));
         answer.document[responses::Status::kFindings] = responses::encode(all);
         answer.document["problems"] = to_json(own, true);
         answer.document["warnings"] = to_json(own, false);

@@ -1,9 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "clients/diagnosis/doctor_checks.h"
 
+#include <fcntl.h>
+#include <sys/mount.h>
+
 #include <algorithm>
+#include <cerrno>
+#include <chrono>
 #include <filesystem>
+#include <set>
 #include <system_error>
+#include <utility>
 
 #include "clients/cluster/formats/corosync_lint.h"
 #include "clients/cluster/formats/lists.h"
@@ -13,6 +20,9 @@
 #include "store/base/config_file.h"
 #include "store/base/files.h"
 #include "store/base/instance_file.h"
+#include "store/base/mount_table.h"
+#include "store/base/process.h"
+#include "store/base/unique_fd.h"
 
 namespace cfsgate::clients {
 namespace {
@@ -33,6 +43,81 @@ std::string octal(mode_t mode) {
     std::string text = "0000";
     for (std::size_t i = 4; i-- > 1; mode >>= 3) text[i] = static_cast<char>('0' + (mode & 7));
     return text;
+}
+
+// --- Files under a mount ---
+
+constexpr const char* kMountPointCheck = "mount point";
+constexpr std::size_t kHiddenNamesShown = 3;
+
+bool is_export_mount(const MountEntry& mount, const std::string& p9_socket) {
+    if (mount.type == "nfs") return mount.source.ends_with(":/etc/pve");
+    return mount.type == "9p" && mount.source == p9_socket;
+}
+
+/// The sorted names in the directory under a mount. A missing directory has none, nor has a file.
+Result<std::vector<std::string>> list_under_mount(const std::filesystem::path& place) {
+    std::vector<std::string> names;
+    // A copy of the parent's mount lacks the mounts below it.
+    const UniqueFd parent(
+        ::open_tree(AT_FDCWD, place.parent_path().c_str(), OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC));
+    if (!parent.valid()) return fail_posix(errno, "open_tree");
+    const auto directory =
+        std::filesystem::path("/proc/self/fd") / std::to_string(parent.get()) / place.filename();
+    std::error_code error;
+    for (std::filesystem::directory_iterator entry(directory, error), end; !error && entry != end;
+         entry.increment(error)) {
+        names.push_back(entry->path().filename());
+    }
+    if (error && error.value() != ENOENT && error.value() != ENOTDIR) {
+        return fail_posix(error.value(), "readdir");
+    }
+    std::erase(names, "lost+found");
+    std::sort(names.begin(), names.end());
+    return names;
+}
+
+health::Finding report_hidden_names(const std::string& place, std::vector<std::string> names) {
+    std::string more;
+    if (names.size() > kHiddenNamesShown) {
+        more = " and " + std::to_string(names.size() - kHiddenNamesShown) + " more";
+        names.resize(kHiddenNamesShown);
+    }
+    return make_finding(health::warning("files-hidden", kMountPointCheck),
+                        "the mount at " + place + " hides " + joined(names) + more +
+                            "; such files are on the local disk, not in the cluster file system",
+                        "To list them, run: `unshare --mount sh -c 'umount -cl " + place +
+                            "; ls -lAR " + place + "'`");
+}
+
+health::Finding report_not_inspected(const std::string& place, const Error& error) {
+    return health::not_checked(
+        kMountPointCheck, "cannot check for files hidden under " + place + ": " + error.detail);
+}
+
+// --- The audit log ---
+
+/// Whether it prints anything.
+Result<bool> run_journalctl(std::vector<std::string> words) {
+    words.insert(words.begin(), {"journalctl", "--quiet", "--output=cat"});
+    const auto done = CFSGATE_TRY(read_program(words, std::chrono::seconds(10)));
+    if (done.code == 0) return !done.output.empty();
+    return fail(Errno::InputOutput, "journalctl failed: " + done.errors);
+}
+
+Result<health::Finding> find_audit_entry(const std::string& version, const std::string& time) {
+    CFSGATE_TRY(run_journalctl({"--sync"}));
+    if (CFSGATE_TRY(
+            run_journalctl({"--lines=1", "CFSGATE_VERSION=" + version, "CFSGATE_TIME=" + time})))
+        return health::passed("audit log", "the systemd journal has edit " + version);
+    // An empty journal has not rotated: it stores nothing.
+    if (!CFSGATE_TRY(run_journalctl({"--lines=1", "--until=@" + time + ".999"})) &&
+        CFSGATE_TRY(run_journalctl({"--lines=1"})))
+        return fail(Errno::NotFound, "the systemd journal does not reach back to edit " + version);
+    return make_finding(health::warning("audit-log-discarded", "audit log"),
+                        "journald has discarded the entry of edit " + version,
+                        "Check MaxLevelStore and Storage with `systemd-analyze cat-config "
+                        "systemd/journald.conf`. The next stored entry clears this");
 }
 
 }  // namespace
@@ -217,6 +302,38 @@ std::optional<health::Finding> check_nfs_port(const responses::Status& status,
         "the cfsgate export and the host's nfs-server.service both use TCP port 2049; " + effect,
         "Set nfs-port = 12049 or nfs = off in /etc/cfsgate/cfsgate.conf, then restart the daemon "
         "and nfs-server");
+}
+
+health::Findings check_hidden_files(const std::string& mount_point, const std::string& p9_socket) {
+    const auto table = read_mount_table();
+    if (!table) return {report_not_inspected(mount_point, table.error())};
+    health::Findings findings;
+    std::set<std::string> places;
+    if (const auto own = to_mount_point(mount_point)) {
+        places.insert(*own);
+    } else if (own.error().code != Errno::NotFound) {
+        findings.push_back(report_not_inspected(mount_point, own.error()));
+    }
+    for (const MountEntry& mount : *table) {
+        if (is_export_mount(mount, p9_socket)) places.insert(mount.mount_point);
+    }
+    for (const std::string& place : places) {
+        auto names = list_under_mount(place);
+        if (!names) {
+            findings.push_back(report_not_inspected(place, names.error()));
+        } else if (!names->empty()) {
+            findings.push_back(report_hidden_names(place, std::move(*names)));
+        }
+    }
+    return findings;
+}
+
+health::Finding read_back_audit_log(const responses::AuditLog& audit) {
+    if (!audit.last_version || !audit.last_time)
+        return health::passed("audit log", "no entry to read back since the daemon started");
+    const auto found =
+        find_audit_entry(std::to_string(*audit.last_version), std::to_string(*audit.last_time));
+    return found ? *found : health::not_checked("audit log", found.error().detail);
 }
 
 health::Findings check_conf_text(std::string_view text) {

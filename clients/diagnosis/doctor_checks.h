@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // The checks of the host that only `doctor` makes. Each returns a finding, or a line that says that it
-// has passed. commands/doctor.cc collects the facts.
+// has passed. commands/doctor.cc selects them, and collects most of their facts.
 #pragma once
 
 #include <sys/types.h>
@@ -79,6 +79,15 @@ inline constexpr const char* kImplementedPveCluster = "9.1.15";
 /// systemd's configuration.
 std::optional<health::Finding> check_nfs_port(const responses::Status& status,
                                               const std::string& root = "");
+
+/// Looks for files that were written to `mount_point`, or to that of an NFS or 9P export, while it was
+/// unmounted. `p9_socket` is empty if the daemon has none. Accesses no mount, so a hung one does not block
+/// it. Returns one line for each directory that has entries or cannot be inspected.
+health::Findings check_hidden_files(const std::string& mount_point, const std::string& p9_socket);
+
+/// Looks for the entry that the daemon has sent last. journald accepts every entry, and tells no sender
+/// that it has discarded one.
+health::Finding read_back_audit_log(const responses::AuditLog& audit);
 
 /// A warning for each setting that corosync or Proxmox VE misreads.
 health::Findings check_conf_text(std::string_view text);

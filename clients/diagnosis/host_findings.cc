@@ -109,11 +109,6 @@ std::vector<std::string> check_mount_units(const responses::Status& status,
     return active;
 }
 
-bool has_unit_failed(const std::string& unit) {
-    const auto shown = read_program({"systemctl", "is-failed", "--", unit}, kSystemctlTimeout);
-    return shown && shown->code == 0;
-}
-
 /// A mirror with an invalid declaration exits before it records any progress.
 void check_mirror_units(const std::vector<mirror::MirrorStatus>& known, health::Report& report) {
     constexpr std::string_view kPrefix = "cfsgate-mirror@";
@@ -123,9 +118,9 @@ void check_mirror_units(const std::vector<mirror::MirrorStatus>& known, health::
         const std::string unit = link.path().stem();
         if (!unit.starts_with(kPrefix)) continue;
         const std::string name = unit.substr(kPrefix.size());
-        if (std::ranges::count(known, name, &mirror::MirrorStatus::name) > 0 ||
-            !has_unit_failed(unit))
-            continue;
+        if (std::ranges::count(known, name, &mirror::MirrorStatus::name) > 0) continue;
+        const auto failed = read_program({"systemctl", "is-failed", "--", unit}, kSystemctlTimeout);
+        if (!failed || failed->code != 0) continue;
         report.add(kMirrorBehind, "The mirror " + name + " has failed to start",
                    "Find the cause with `journalctl -u " + unit + "`, then run: `systemctl start " +
                        unit + "`");
@@ -200,7 +195,7 @@ health::Findings find_own_problems(const std::string& control, const responses::
     add_ssh_failures(control, status, report);
     const std::vector<mirror::MirrorStatus> mirrors = mirror::read_mirror_statuses(control);
     for (const mirror::MirrorStatus& mirror : mirrors) {
-        if (!mirror.problem.empty()) report.add(judge_mirror(mirror));
+        if (mirror.is_behind) report.add(judge_mirror(mirror));
     }
     std::vector<std::string> export_mounts;
     if (status.service) {

@@ -118,20 +118,10 @@ std::vector<MirrorStatus> read_mirror_statuses(const std::string& control) {
         } else if (mirror.problem.empty()) {
             mirror.problem = find_missed_change(control, record);
         }
+        mirror.is_behind = !mirror.problem.empty();
         mirrors.push_back(std::move(mirror));
     }
     return mirrors;
-}
-
-nlohmann::json encode_statuses(const std::vector<MirrorStatus>& mirrors) {
-    nlohmann::json list = nlohmann::json::array();
-    for (const MirrorStatus& mirror : mirrors) {
-        list.push_back({{"name", mirror.name},
-                        {"target", mirror.target},
-                        {"running", mirror.is_running},
-                        {"behind", !mirror.problem.empty()}});
-    }
-    return list;
 }
 
 }  // namespace cfsgate::clients::mirror

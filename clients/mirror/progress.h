@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "clients/mirror/declaration.h"
-#include "store/base/json.h"
+#include "store/base/fields.h"
 #include "store/base/result.h"
 #include "store/base/unique_fd.h"
 
@@ -47,11 +47,13 @@ struct MirrorStatus {
     std::string target;
     bool is_running = false;
     std::string problem;  ///< empty: the copy is current
+    bool is_behind = false;
+
+    CFSGATE_FIELDS(name, target, as(is_running, "running"), as(is_behind, "behind"));
 };
 
 /// The mirrors that have run since the host booted and are still declared. Asks the daemon for changes
 /// that they have not seen, since a mirror that hangs cannot report that.
 std::vector<MirrorStatus> read_mirror_statuses(const std::string& control);
-nlohmann::json encode_statuses(const std::vector<MirrorStatus>& mirrors);
 
 }  // namespace cfsgate::clients::mirror
