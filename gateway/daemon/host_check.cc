@@ -91,12 +91,12 @@ Result<std::string> list_unusable_settings(const Options& options) {
     };
     note("mount", check_mount_setting(options));
     if (options.nfs.on && !options.nfs.listen.empty()) {
-        const auto nfs = CFSGATE_TRY(to_server_options(options.nfs, options.deadline));
-        note("nfs-listen", check_listen_addresses(nfs.listen));
+        const auto server = CFSGATE_TRY(to_server_options(options.nfs, options.deadline));
+        note("nfs-listen", check_listen_addresses(server.listen));
     }
     if (options.p9.on) {
-        const auto p9 = CFSGATE_TRY(to_server_options(options.p9));
-        note("9p-listen", check_listen_addresses(p9.listen));
+        const auto server = CFSGATE_TRY(to_server_options(options.p9));
+        note("9p-listen", check_listen_addresses(server.listen));
     }
     return lines;
 }

@@ -259,7 +259,8 @@ BAD_EDITS = {
     "brace": lambda text: with_next_version(text).rstrip().removesuffix("}"),
     "address": lambda text: with_next_version(text).replace("10.77.0.2", "10.77.0.22"),
     "empty": lambda text: "",
-    "no version": lambda text: re.sub(r" *config_version: \d+\n| *node \{[^}]*name: n2\n[^}]*\}\n", "", text),
+    "no version": lambda text: re.sub(
+        r" *config_version: \d+\n| *node \{[^}]*name: n2\n[^}]*\}\n", "", text),
 }
 
 

@@ -57,9 +57,11 @@ bool add_daemon_view(Environment& environment, const DaemonStatus& status, Clust
     const Status read = read_cluster_files(environment.local().tree(), online, state);
     std::vector<std::string> names;
     for (const ListedNode& member : state.members()) names.push_back(member.name);
-    if (names.empty() && status.member) {
-        // The file is missing or invalid, but corosync knows its members.
-        names = status.online;
+    const std::string text = state.configuration.value_or("");
+    const std::uint64_t version = config_version_of(text).value_or(0);
+    if ((names.empty() || version == 0) && status.member) {
+        // The file is missing, invalid or was never loaded, but corosync knows its members.
+        append(names, status.online);
         append(names, status.connected);
     }
     for (const std::string& name : names) {
@@ -68,16 +70,14 @@ bool add_daemon_view(Environment& environment, const DaemonStatus& status, Clust
         node.daemon = health_of(is_online);
         node.corosync = health_of(is_online || contains(status.connected, name));
     }
-    if (const auto devices = status.in_sync && has_qdevice(state.configuration.value_or(""))
-                                 ? environment.local().qdevice_states()
-                                 : fail(Errno::NotFound)) {
+    if (const auto devices =
+            has_qdevice(text) ? environment.local().qdevice_states() : fail(Errno::NotFound)) {
         for (const std::string& name : names) {
             const DeviceState device = devices->contains(name) ? devices->at(name) : DeviceState();
             state.nodes[name].has_qdevice_vote = device && device->is_voting();
         }
     }
     if (state.in_sync && state.configuration) {
-        const std::uint64_t version = config_version_of(*state.configuration).value_or(0);
         state.why_not_applied = status.ring.config_version <= version
                                     ? outdated_member(environment, status, version, version)
                                     : "corosync on " + status.node +
