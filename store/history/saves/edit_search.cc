@@ -56,7 +56,8 @@ Result<EditSearch> EditSearch::open(const SaveSource& source, const EditQuery& q
                       query);
 }
 
-EditSearch& EditSearch::thorough() {
+EditSearch& EditSearch::thorough(Sequence selected) {
+    selected_ = selected;
     is_thorough_ = true;
     return *this;
 }
@@ -65,11 +66,17 @@ bool EditSearch::has_read(std::int64_t time) const {
     return reader_.is_at_end() || (reader_.reached() && reader_.reached()->time < time);
 }
 
+std::int64_t EditSearch::needed_from(const SaveGroup& group) const {
+    const bool is_selected = std::ranges::any_of(
+        group.saves, [this](std::size_t index) { return saves_[index].sequence == selected_; });
+    return is_selected ? std::min(group.earliest, group.earliest_other) : group.earliest;
+}
+
 bool EditSearch::needs_older(std::uint64_t bytes) const {
     if (groups_.empty()) return true;
     const std::int64_t context = bytes < kContextBytes ? kEditSecondsMax : 0;
     return bytes <= (is_thorough_ ? kThoroughSavesBytes : kHeldSavesBytes) &&
-           !has_read(groups_.back().earliest - context);
+           !has_read(needed_from(groups_.back()) - context);
 }
 
 Status EditSearch::read_more() {
@@ -110,7 +117,7 @@ Result<std::optional<Edit>> EditSearch::next_edit() {
         groups_.pop_back();
         for (const std::size_t index : group.saves) bytes_ -= weight_of(saves_[index]);
         Edit edit = make_edit(saves_, group);
-        has_overflowed_ = has_overflowed_ || !has_read(group.earliest);
+        has_overflowed_ = has_overflowed_ || !has_read(needed_from(group));
         edit.is_partial = has_overflowed_;
         if (!edit.files.empty() && edit.sequence < query_.before && edit.time >= query_.since &&
             edit.time <= query_.until) {
@@ -181,8 +188,10 @@ Result<Edit> find_whole_edit(const SaveSource& source, Sequence record, const st
     };
     EditSearch search = CFSGATE_TRY(
         EditSearch::open(source, {.after = Sequence(record.value() - 1)}, record, shared));
+    // Without a path, the caller has chosen the beginning that history shows.
+    search.thorough(path.empty() ? Sequence() : record);
     for (bool more = true; more;) {
-        FoundEdits found = CFSGATE_TRY(search.thorough().next(1));
+        FoundEdits found = CFSGATE_TRY(search.next(1));
         CFSGATE_TRY(require_no_gap(found));
         for (Edit& edit : found.edits) {
             if ((path.empty() && edit.sequence == record) ||

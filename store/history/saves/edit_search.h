@@ -47,7 +47,8 @@ public:
     /// Returns fewer edits if their contents are large, and more so as not to split one record.
     Result<FoundEdits> next(std::size_t most);
     /// For a search whose result is acted on: it holds far more before an edit becomes partial.
-    EditSearch& thorough();
+    /// For the edit with the record `selected`, it also reads back to the other beginnings.
+    EditSearch& thorough(Sequence selected = {});
     /// A new search with this query would find the same as next().
     const EditQuery& remaining() const { return query_; }
 
@@ -58,6 +59,8 @@ private:
     Result<std::optional<Edit>> next_edit();
     /// Whether every save from this time on has been read.
     bool has_read(std::int64_t time) const;
+    /// The time from which all saves must have been read before `group` is returned.
+    std::int64_t needed_from(const SaveGroup& group) const;
     /// Whether older saves must be read before the newest group is returned, with `bytes` in memory.
     bool needs_older(std::uint64_t bytes) const;
     Status read_more();
@@ -67,6 +70,7 @@ private:
     std::vector<Save> saves_;        ///< oldest first
     std::vector<SaveGroup> groups_;  ///< of those saves that were not returned yet
     std::uint64_t bytes_ = 0;        ///< the weight of these
+    Sequence selected_;
     bool is_thorough_ = false;
     bool has_overflowed_ = false;  ///< any further edit may be the rest of a partial one
 };

@@ -405,6 +405,20 @@ private:
         doubts_.push_back({at_, {previous.path, previous.version, true, why}});
     }
 
+    /// The state of `path` before `group`. If the group moved an older file there, it is the state
+    /// after that move, because a return to the one before would delete that file.
+    OtherBeginning beginning_of(const SaveGroup& group, const std::string& path,
+                                std::string_view why) const {
+        const Save& first = saves_[*std::ranges::find(
+            group.saves, path, [this](std::size_t one) { return saves_[one].path; })];
+        // An inode's number is the version that created it.
+        if (!first.before && first.after && first.hints.writer_pid == 0 &&
+            first.after->inode.value() < saves_[group.saves.front()].version.value()) {
+            return {path, first.version, true, why};
+        }
+        return {path, Version(first.version.value() - 1), first.before.has_value(), why};
+    }
+
     std::vector<SaveGroup> collect() {
         std::map<std::size_t, SaveGroup> groups;
         for (std::size_t index = 0; index < saves_.size(); ++index) {
@@ -417,12 +431,10 @@ private:
             groups.at(leader_of(index)).other_beginnings.push_back(other);
         for (const auto& [earlier, later, why] : possible_joins_) {
             if (leader_of(earlier) == leader_of(later)) continue;
-            const Save& first =
-                saves_[*std::ranges::find(groups.at(leader_of(earlier)).saves, saves_[earlier].path,
-                                          [this](std::size_t one) { return saves_[one].path; })];
-            groups.at(leader_of(later))
-                .other_beginnings.push_back({first.path, Version(first.version.value() - 1),
-                                             first.before.has_value(), why});
+            const SaveGroup& other = groups.at(leader_of(earlier));
+            SaveGroup& group = groups.at(leader_of(later));
+            group.other_beginnings.push_back(beginning_of(other, saves_[earlier].path, why));
+            group.earliest_other = std::min(group.earliest_other, other.earliest);
         }
         std::vector<SaveGroup> ordered;
         ordered.reserve(groups.size());

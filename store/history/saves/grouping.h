@@ -32,6 +32,8 @@ struct SaveGroup {
     /// No save before this time can belong to the group.
     std::int64_t earliest = 0;
     std::vector<OtherBeginning> other_beginnings = {};
+    /// The same for the earlier groups at which it may have begun.
+    std::int64_t earliest_other = INT64_MAX;
 };
 
 /// `saves` are oldest first, with content and without jumps. Each is in one group. The groups are

@@ -135,6 +135,22 @@ TEST_F(SavesTest, AnOldMtimeBeforeASnapshotDoesNotEndAnEdit) {
     EXPECT_EQ(edits({}, 1), Summaries{"modify storage.cfg: old > new"});
 }
 
+TEST_F(SavesTest, TheOtherBeginningPrecedesALongRunOfAppends) {
+    constexpr std::uint32_t kBytes = 100'000;
+    begin_anew(16U << 20U, UINT32_MAX, 256U << 20U);
+    save("f", std::string(kBytes, 'x'));
+    const Version whole = version();
+    directory.now += 600;
+    // Each is an edit, as the nodes alternate. They take five minutes, and fill several slices.
+    for (std::uint32_t i = 0; i < 150; ++i) {
+        test::apply_alone(*store, WriteFile{"f", "y", kBytes + i, false},
+                          {NodeId(1 + i % 2), directory.now += 2});
+    }
+    const Edit edit = test::take(find_whole_edit(source(), last(), "f"));
+    EXPECT_FALSE(edit.is_partial);
+    EXPECT_EQ(edit.other_beginnings.at(0).version, whole);
+}
+
 class EarlySnapshotTest : public SavesTest {
 protected:
     static constexpr std::uint32_t kHalfInterval = 16384 / 2;

@@ -141,6 +141,22 @@ TEST_P(EditsTest, AnAppendThatFollowsAtOnceHasAnotherReading) {
     }
 }
 
+TEST_P(EditsTest, TheOtherBeginningLacksOnlyAFileThatTheSavesCreated) {
+    for (const bool is_new : {false, true}) {
+        const std::string path = is_new ? "new" : "moved";
+        change(CreateFile{"a"}, 600);
+        change(WriteFile{"a", "text"});
+        change(Rename{"a", path}, is_new ? 0 : 60);
+        const Version arrived = version();
+        change(WriteFile{path, "more", 4});
+        const Sequence record = last_edit(path).sequence;
+        const OtherBeginning other =
+            test::take(find_whole_edit(source(), record, path)).other_beginnings.at(0);
+        EXPECT_EQ(other.has_file, !is_new);
+        EXPECT_EQ(other.version.value(), arrived.value() - (is_new ? 1 : 0));
+    }
+}
+
 TEST_P(EditsTest, AFileThatWasJustReplacedIsNoTemporaryFile) {
     save("f", "old");
     change(Delete{"f"}, 60);
