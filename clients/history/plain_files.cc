@@ -120,7 +120,7 @@ Status remove_marks(Entry& entry, const std::string& path, bool is_wanted,
     // If the live file cannot be read, nothing is filled in.
     const std::string live =
         decode_base64(ask(control, requests::Get{path}).decoded().data).value_or("");
-    const std::string filled = filter.fill_in(path, std::move(entry.content), live);
+    const std::string filled = filter.fill_in(path, entry.content, live);
     entry.content = pve::without_hidden_comments(filled);
     if (entry.content.find(pve::kHiddenSecret) == std::string::npos) {
         if (entry.content != filled) files.without_comments.push_back(path);
@@ -128,7 +128,8 @@ Status remove_marks(Entry& entry, const std::string& path, bool is_wanted,
         return fail(Errno::Invalid,
                     path + ": the Git export has replaced a value with '" +
                         std::string(pve::kHiddenSecret) +
-                        "', and the live file does not supply it; enter it in that copy first");
+                        "', and the live file does not supply it for that setting; enter it in "
+                        "that copy first");
     } else {
         files.purged.push_back(path);
         entry.content.clear();

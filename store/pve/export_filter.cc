@@ -29,6 +29,8 @@ enum class Layout : std::uint8_t {
 constexpr std::size_t kHashDigits = 16;
 
 using KeySet = std::unordered_set<std::string_view>;
+/// Each hidden part of a line, by its mark.
+using Originals = std::unordered_multimap<std::string, std::string>;
 
 KeySet key_set(std::string_view keys) {
     const auto words = split_words(keys);
@@ -228,8 +230,7 @@ std::string_view secret_in_line(std::string_view line) {
 struct FileFilter {
     const std::string& hash_key;
     std::string_view file_name;
-    /// If set, it receives the hidden parts of lines, by their marks.
-    std::unordered_map<std::string, std::string>* originals = nullptr;
+    Originals* originals = nullptr;  ///< is filled, if set
     Layout layout = Layout::Keys;
     const KeySet* listed = nullptr;
     KeySet named = {};         ///< by export-show
@@ -382,25 +383,34 @@ std::string ExportFilter::apply(const std::string& path, std::string_view conten
     return FileFilter{key, split_path(path).name}.run(path, content, also_shown);
 }
 
-std::string ExportFilter::fill_in(const std::string& path, std::string exported,
+std::string ExportFilter::fill_in(const std::string& path, const std::string& exported,
                                   const std::string& live) const {
     constexpr std::size_t kMarkBytes = kHiddenSecret.size() + 1 + kHashDigits;
-    std::unordered_map<std::string, std::string> originals;
+    Originals originals;
     const std::string filtered =
         FileFilter{key, split_path(path).name, &originals}.run(path, live, also_shown);
     if (!live.empty() && without_hidden_comments(filtered) == without_hidden_comments(exported))
         return live;
+    std::string filled = exported;
+    std::map<std::string, std::size_t> uses;
     // A hidden line can contain the mark of a known secret, so each replacement is searched again.
-    for (std::size_t at = 0; (at = exported.find(kHiddenSecret, at)) != exported.npos;) {
-        const auto found = originals.find(exported.substr(at, kMarkBytes));
+    for (std::size_t at = 0; (at = filled.find(kHiddenSecret, at)) != filled.npos;) {
+        const auto found = originals.find(filled.substr(at, kMarkBytes));
         if (found == originals.end() ||
-            exported.size() + found->second.size() > limits::kFileBytesMax) {
+            filled.size() + found->second.size() > limits::kFileBytesMax) {
             ++at;
         } else {
-            exported.replace(at, kMarkBytes, found->second);
+            filled.replace(at, kMarkBytes, found->second);
+            ++uses[found->first];
         }
     }
-    return exported;
+    // The next export would publish a secret whose mark was moved or copied to a line that it shows.
+    Originals hidden;
+    FileFilter{key, split_path(path).name, &hidden}.run(path, filled, also_shown);
+    for (const auto& [mark, count] : uses) {
+        if (hidden.count(mark) < count) return exported;
+    }
+    return filled;
 }
 
 std::string without_hidden_comments(std::string_view content) {

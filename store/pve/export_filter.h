@@ -29,8 +29,9 @@ struct ExportFilter {
     std::string apply(const std::string& path, std::string_view content) const;
     /// Reverses apply() as far as `live`, the current content of the file, allows. Returns `live` if only
     /// hidden comments differ. Otherwise it replaces each mark that stands for a text that `live` has
-    /// too, as their equal hashes prove. The other marks remain.
-    std::string fill_in(const std::string& path, std::string exported,
+    /// too, as their equal hashes prove. The other marks remain. All of them remain if one stands where
+    /// apply() would not hide its text in the same way again.
+    std::string fill_in(const std::string& path, const std::string& exported,
                         const std::string& live) const;
 };
 

@@ -188,6 +188,20 @@ def test_a_restore_fills_in_the_hidden_text_that_the_live_file_has(daemon):
     assert is_refused(planted.FILES["user.cfg"] + b"role:new::\n")
 
 
+def test_a_restore_fills_in_no_secret_where_the_export_would_show_it(daemon):
+    content = b"cipassword: secret\n"
+    clone = cloned_export(daemon, {planted.VM: content})
+    copy = pathlib.Path(clone, planted.VM)
+    exported = copy.read_bytes()
+    moved = exported.replace(b"cipassword", b"tags")
+    for edited in (moved, exported + moved):
+        copy.write_bytes(edited)
+        done = daemon.client("restore", "--yes", "--force", "--from", clone, planted.VM,
+                             check=False)
+        assert done.returncode == 1 and HIDDEN.decode() in done.stderr
+        assert daemon.get(planted.VM) == content
+
+
 def test_an_unfinished_key_in_a_comment_costs_no_setting():
     begin = b"-----BEGIN PRIVATE KEY-----\n"
     note = b"#%s#%s\nmemory: 512\n" % (begin, KEY_BODY)
