@@ -24,8 +24,10 @@ namespace cfsgate::store {
 namespace {
 
 /// A query replays the records since the last snapshot, and its cost depends on their number more
-/// than on their size. So many make a snapshot due, once they are also as large as the last one.
+/// than on their size. So many make a snapshot due, once they are also as large as snapshot_cost().
 constexpr std::uint64_t kSnapshotAfterRecords = 16384;
+/// The journal is cut at a snapshot, so its limit must span several of them.
+constexpr std::uint64_t kSnapshotsPerLimit = 4;
 constexpr std::size_t kGuardSnapshotsKept = 4;
 constexpr std::size_t kLostTreesKept = 4;  // of each kind
 /// A host can boot with a clock that is wrong by months. After so long somebody has set it.
@@ -82,6 +84,13 @@ std::uint64_t finished_bytes_behind(const std::vector<SegmentSpan>& segments, Se
     return bytes;
 }
 
+/// The bytes that another snapshot like this one writes, with the saves file that it rewrites.
+Result<std::uint64_t> snapshot_cost(const std::string& directory, const std::string& snapshot) {
+    const auto saves = CFSGATE_TRY(list_files(directory, kSavesPrefix));
+    return file_bytes(directory + "/" + snapshot) +
+           (saves.empty() ? 0 : file_bytes(directory + "/" + saves.back()));
+}
+
 Status write_past_tree_file(const PastSource& source, Sequence at, const std::string& file,
                             std::uint64_t map_bytes) {
     const MemoryTree past = CFSGATE_TRY(load_past_tree(source, at));
@@ -121,6 +130,9 @@ Status PastImpl::begin(Journal& journal, bool needs_snapshot) {
     snapshot_at_bytes_ = needs_snapshot ? 0 : after - gathered;
     early_at_record_ = newest.value() + kSnapshotAfterRecords;
     saves_.begin(journal.appended());
+    if (snapshots.empty()) return {};
+    const auto cost = CFSGATE_TRY(snapshot_cost(options_.directory, snapshots.back().file));
+    early_at_bytes_ = cost - std::min(cost, gathered);
     return {};
 }
 
@@ -153,7 +165,8 @@ Result<std::string> PastImpl::save_automatic() {
     std::string name = CFSGATE_TRY(save(*view));
     snapshot_at_bytes_ = journal_->bytes_written() + options_.snapshot_after_bytes;
     early_at_record_ = view->journal().value() + kSnapshotAfterRecords;
-    early_at_bytes_ = journal_->bytes_written() + file_bytes(options_.directory + "/" + name);
+    const auto cost = CFSGATE_TRY(snapshot_cost(options_.directory, name));
+    early_at_bytes_ = journal_->bytes_written() + cost;
     return name;
 }
 
@@ -259,7 +272,8 @@ Status PastImpl::drop_old() {
     }
     const LiveSaves::Expiry expiry = CFSGATE_TRY(saves_.plan_expiry(policy.oldest_time, now));
     policy.keep_bytes = options_.journal_keep_bytes - expiry.remaining_bytes;
-    policy.spacing_bytes = options_.snapshot_after_bytes;
+    policy.spacing_bytes =
+        std::min(options_.snapshot_after_bytes, options_.journal_keep_bytes / kSnapshotsPerLimit);
     const RetentionPlan plan =
         plan_retention(automatic, segments, state_.source().from_empty, policy);
     DeletionProposal proposal{

@@ -190,5 +190,19 @@ TEST_F(EarlySnapshotTest, ALargeTreeWaitsForAsMuchJournal) {
     EXPECT_EQ(directory.files("snapshot.").size(), 2U);
 }
 
+TEST_F(EarlySnapshotTest, TheTreeAndTheSavesFileCountAlsoAfterARestart) {
+    test::Prng random(1);
+    std::string noise(1'000'000, '\0');
+    for (char& byte : noise) byte = static_cast<char>(random.next());
+    put("b", noise);
+    put("b", std::string(500'000, 'x'));
+    test::take(store->past().write_snapshot());
+    restart();
+    for (int half = 0; half < 2; ++half) add_small_records();
+    put("b", noise);
+    test::wait_for([&] { return condensed() == last(); });
+    EXPECT_EQ(directory.files("snapshot.").size(), 2U);
+}
+
 }  // namespace
 }  // namespace cfsgate::store

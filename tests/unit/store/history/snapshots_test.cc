@@ -204,6 +204,18 @@ TEST_F(SnapshotsTest, NoneIsOlderThanTheLastChangeInIt) {
     EXPECT_FALSE(keeps_all(directory.now + kDay)) << "a time that somebody has set";
 }
 
+TEST_F(SnapshotsTest, ASmallLimitDoesNotCutTheJournalToTheNewestTwo) {
+    begin_anew(16 << 10, 64 << 20, 128 << 10);
+    std::vector<Sequence> rounds;
+    for (std::size_t i = 0; i < 40; ++i) {
+        write_much();
+        put("g", "the segment continues");
+        rounds.push_back(last());
+        ASSERT_TRUE(history().tree_at(rounds[i - std::min<std::size_t>(i, 4)])) << i;
+    }
+    EXPECT_FALSE(has_first_record());
+}
+
 TEST_F(SnapshotsTest, ManyOnRequestDoNotPileUp) {
     for (int i = 0; i < 20; ++i) {
         put("f", std::to_string(i));
