@@ -95,7 +95,7 @@ def test_recordings_have_the_same_results_and_history_as_over_fuse(members):
 
 
 # Each excluded test asserts behavior that the NFS protocol or client does not have. It is listed
-# in docs/guarantees.md, "Differences between interfaces".
+# in docs/reference/guarantees.md, "Differences between interfaces".
 TestOperations = adopt(
     test_operations,
     "test_no_symbolic_links",

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The table "Differences between interfaces" of docs/guarantees.md, cell by cell.
+"""The table "Differences between interfaces" of docs/reference/guarantees.md, cell by cell.
 
 Each row has a probe, which returns the sentence that describes what it has seen.
 """
@@ -26,7 +26,7 @@ shared, place = guarantees.shared, guarantees.place
 
 def read_table():
     """The cells of each row by interface, without their markup."""
-    with open(f"{cluster.REPOSITORY}/docs/guarantees.md") as page:
+    with open(f"{cluster.REPOSITORY}/docs/reference/guarantees.md") as page:
         section = page.read().split("## Differences between interfaces")[1].split("\n#")[0]
     section = re.sub(r"<!--.*?-->|\]\([^)]*\)|[\[*`]", "", section)
     rows = [line.strip("| ").split(" | ") for line in section.splitlines() if line.startswith("|")]

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What docs/guarantees.md says about other nodes, through each kind of mount.
+"""What docs/reference/guarantees.md says about other nodes, through each kind of mount.
 
 n1 is used over FUSE, n2 over 9P and n3 over NFS.
 """
