@@ -123,7 +123,7 @@ def test_replace_a_dead_node_by_one_of_the_same_name(lab):
     scenarios.install_cfsgate(lab, lab.add("n3"))
     if lab.profile is profiles.DEBIAN:
         for member in (n1, n2):
-            follow(lab, "cluster.md#reuse-a-removed-debian-nodes-address", {"n1": member.name})
+            follow(lab, "debian.md#reuse-a-removed-nodes-address", {"n1": member.name})
     scenarios.join(lab, n3, [n1, n2])
     assert outcomes.guests(n3) == {103: "n1"}
     outcomes.assert_manageable(lab, [n1, n2, n3])

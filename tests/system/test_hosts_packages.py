@@ -6,7 +6,7 @@ import shutil
 import pytest
 
 import cfs
-from harness import findings, outcomes, profiles, released_build, scenarios
+from harness import findings, outcomes, released_build, scenarios
 from harness.host import SHARE
 from harness.lab import PREREQUISITES, UPGRADE_SUFFIX
 from harness.manual import follow
@@ -34,12 +34,12 @@ def program(lab, host):
     return host(f"readlink /proc/{host.unit(lab.profile.unit, 'MainPID')}/exe")
 
 
-def test_configure_the_daemon(debian):
-    n1 = start(debian)
-    previous = n1.unit("cfsgated", "MainPID")
-    follow(debian, "install.md#configure-the-daemon")
-    assert n1.unit("cfsgated", "MainPID") != previous
-    assert program(debian, n1) == "/usr/bin/cfsgated"
+def test_configure_the_daemon(lab):
+    n1 = start(lab)
+    previous = n1.unit(lab.profile.unit, "MainPID")
+    follow(lab, "install.md#configure-the-daemon")
+    assert n1.unit(lab.profile.unit, "MainPID") != previous
+    assert program(lab, n1) == "/usr/bin/cfsgated"
     n1("sed -i '1i no-such-key = 1' /etc/cfsgate/cfsgate.conf")
     assert not n1.succeeds("cfsgated --check-start")
 
@@ -59,8 +59,7 @@ def test_downgrade_a_node(lab):
     scenarios.upgrade(lab, n1)
     assert n1("dpkg-query -W -f '${Version}' cfsgate").endswith(UPGRADE_SUFFIX)
     scenarios.add_guest(n1, 101)
-    follow(lab, "upgrade.md#downgrade-a-node", None if lab.profile is profiles.DEBIAN else {
-        "./previous/cfsgate_*.deb": "./previous/cfsgate_*.deb ./previous/cfsgate-pmxcfs_*.deb"})
+    follow(lab, "upgrade.md#downgrade-a-node")
     assert not n1("dpkg-query -W -f '${Version}' cfsgate").endswith(UPGRADE_SUFFIX)
     assert program(lab, n1) == "/usr/bin/cfsgated"
     assert outcomes.guests(n1) == {100: "n1", 101: "n1"}

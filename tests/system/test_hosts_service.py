@@ -61,7 +61,7 @@ def assert_config_db_follows(host, vmid):
 def assert_restart_is_a_handover(lab, host):
     previous = host.unit("pve-cluster", "MainPID")
     with outcomes.mount_is_kept(host):
-        follow(lab, "upgrade.md#restart-the-daemon")
+        follow(lab, "upgrade.md#restart-the-daemon", {"pve-cluster": "cfsgated"})
     assert host.unit("pve-cluster", "MainPID") != previous
     assert_one_service(host)
 
@@ -83,7 +83,7 @@ def assert_reverted(host, guests):
 def test_restarting_cfsgated_keeps_pve_cluster_the_mount_and_config_db(proxmox):
     n1 = start(proxmox)
     with outcomes.mount_is_kept(n1):
-        follow(proxmox, "upgrade.md#restart-the-daemon")
+        follow(proxmox, "upgrade.md#restart-the-daemon", {"pve-cluster": "cfsgated"})
         assert n1.unit("pve-cluster") == "active"
     assert_config_db_follows(n1, 101)
     assert_one_service(n1)
@@ -242,8 +242,7 @@ def test_a_downgrade_removes_the_alias(proxmox, is_stopped):
     scenarios.upgrade(proxmox, n1)
     scenarios.add_guest(n1, 101)
     if is_stopped:
-        follow(proxmox, "upgrade.md#downgrade-a-node", {
-            "./previous/cfsgate_*.deb": "./previous/cfsgate_*.deb ./previous/cfsgate-pmxcfs_*.deb"})
+        follow(proxmox, "upgrade.md#downgrade-a-node")
     else:
         n1(f"cd previous; apt install --allow-downgrades {BOTH}")
     assert (n1.unit("pve-cluster"), n1.unit("cfsgated")) == ("active", "inactive")

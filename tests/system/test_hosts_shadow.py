@@ -63,6 +63,26 @@ def test_disabling_leaves_pmxcfs_as_it_was(proxmox, n1):
     assert n1("systemctl --failed --no-legend") == ""
 
 
+def test_getting_started(proxmox):
+    host, = proxmox.add("n1")
+    storages = host("cat /etc/pve/storage.cfg")
+    host("echo 'keyboard: it' >/etc/pve/example.cfg; systemctl restart pve-cluster")
+    follow(proxmox, "getting-started.md#record-history-beside-pmxcfs")
+    host("rm /etc/pve/example.cfg; systemctl restart pve-cluster")
+    host("for i in $(seq 300); do cfsgate sync && break; sleep 0.1; done")
+    status, = follow(proxmox, "getting-started.md#check-that-the-host-can-migrate",
+                     output_varies=True)
+    assert "Nothing was found that would prevent a switch" in status
+    *_, history = follow(proxmox, "getting-started.md#replace-pmxcfs", output_varies=True)
+    assert history, "the shadow's history was not kept"
+    # The page undoes in shadow mode, but a shadow cannot see the stand-in's writes in time.
+    *_, content, _ = follow(proxmox, "getting-started.md#undo-a-mistake", output_varies=True)
+    assert content == "keyboard: de"
+    follow(proxmox, "getting-started.md#go-back-to-pmxcfs")
+    assert host("cat /etc/pve/storage.cfg") == storages
+    assert not host.succeeds("test -e /etc/pve/example.cfg")
+
+
 def has_corosync_hook(host):
     return "catch-up" in host("systemctl cat corosync")
 

@@ -4,6 +4,9 @@
 A procedure is a section with `console` blocks, and is named like a link: "cluster.md#add-a-link".
 In these blocks, `root@HOST:~# COMMAND` is a command, and the lines after it are its exact output.
 A token, abbreviated as `KIND:...`, is the command's input if its last argument is `-`.
+
+The manual installs from an apt repository on Proxmox VE. for_host() applies the substitutions that
+install.md gives for package files, and those that debian.md gives for plain Debian.
 """
 import contextlib
 import dataclasses
@@ -11,10 +14,11 @@ import pathlib
 import re
 
 import cfs
-from harness.profiles import ROOT_PASSWORD
+from harness.profiles import DEBIAN, ROOT_PASSWORD
 
 DOCS = pathlib.Path(cfs.HERE).parents[1] / "docs"
-PAGES = ("install.md", "shadow.md", "migrate.md", "upgrade.md", "cluster.md")
+PAGES = ("getting-started.md", "install.md", "debian.md", "shadow.md", "migrate.md", "upgrade.md",
+         "cluster.md")
 
 # The daemon polls for what these report, so they can lag behind the change before them.
 POLLED = ("cfsgate status", "cfsgate cluster qdevice-status",
@@ -57,6 +61,17 @@ def procedures(page):
     return found
 
 
+def for_host(text, profile):
+    """The command for a host of this profile that has the package files in /root."""
+    if text.startswith("apt install "):
+        text = re.sub(r" (cfsgate[\w-]*)(?= |$)", r" ./\1_*.deb", text)
+    if profile is DEBIAN:
+        text = re.sub(r" \S*/cfsgate-pmxcfs_\*\.deb", "", text)
+        text = re.sub(r"^(systemctl \w+) pve-cluster$", r"\1 cfsgated", text)
+        text = re.sub(r"^pmxcfs --check-start$", "cfsgated --check-start", text)
+    return text
+
+
 def follow(lab, name, replace=None, only=None, output_varies=False):
     """Runs a procedure. Each command must succeed. Returns their outputs.
 
@@ -73,9 +88,10 @@ def follow(lab, name, replace=None, only=None, output_varies=False):
     outputs = []
     for command in procedures(name.partition("#")[0])[name]:
         if only is None or command.host in only:
-            adapted = Command(adapt(command.host), adapt(command.text),
+            host = adapt(command.host)
+            adapted = Command(host, adapt(for_host(command.text, lab.profile.of(host))),
                               [] if output_varies else [adapt(line) for line in command.lines])
-            outputs.append(_run(lab.hosts[adapted.host], adapted, outputs))
+            outputs.append(_run(lab.hosts[host], adapted, outputs))
     assert outputs, f"{name} has no command for {only}"
     return outputs
 

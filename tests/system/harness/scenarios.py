@@ -16,16 +16,13 @@ def install_cfsgate(lab, hosts):
         if lab.profile is profiles.PROXMOX_VE:
             follow(lab, "migrate.md#migrate-a-node", as_host)
         else:
-            follow(lab, "install.md#install-cfsgate", as_host)
-            follow(lab, "cluster.md#prepare-a-debian-host", as_host)
+            follow(lab, "debian.md#install-cfsgate", as_host)
+            follow(lab, "debian.md#prepare-a-host-for-a-cluster", as_host)
     on_each(hosts, install)
 
 
 def upgrade(lab, host):
-    if lab.profile is profiles.PROXMOX_VE:
-        follow(lab, "upgrade.md#upgrade-a-proxmox-ve-host", {"n1": host.name})
-    else:
-        follow(lab, "upgrade.md#upgrade-a-debian-host", {"n1": host.name})
+    follow(lab, "upgrade.md#upgrade-a-node", {"n1": host.name})
 
 
 def authorize_key(source, target):
@@ -36,11 +33,11 @@ def authorize_key(source, target):
 def allow_ssh(lab, source, target):
     """Lets root on one host log in to another."""
     if lab.profile.of(target.name) is profiles.PROXMOX_VE:
-        follow(lab, "cluster.md#set-up-ssh-from-a-new-proxmox-ve-node",
+        follow(lab, "cluster.md#set-up-ssh-from-a-new-node",
                {"n2": source.name, "n1": target.name, "192.0.2.1": target.address})
     else:
         authorize_key(source, target)
-        follow(lab, "cluster.md#set-up-ssh-between-debian-hosts",
+        follow(lab, "debian.md#set-up-ssh-between-hosts",
                {"n1": source.name, "n2": target.name, "192.0.2.2": target.address})
 
 
