@@ -720,9 +720,9 @@ def test_the_page_for_one_damaged_node(ring):
     with open(place + "/tree.mdb", "r+b") as file:
         file.write(b"damaged" * 1000)
     for line in page_sections()["Rebuild one node of a cluster"].splitlines():
-        if line == "systemctl start cfsgated":
+        if line == "systemctl start pve-cluster":
             node.start_daemon()
-        elif line != "systemctl stop cfsgated":
+        elif line != "systemctl stop pve-cluster":
             programs = os.path.dirname(cfs.program("cfsgate"))
             done = node.exec("sh", "-c", f'PATH="{programs}:$PATH"; {line}')
             assert done.returncode == 0, f"{line}: {done.stdout}"
