@@ -25,7 +25,8 @@ class DefaultExport(cfs.Daemon):
 
 def run_from_guide(program, **options):
     command, = re.findall(f"^{program} .*$", GUIDE.read_text(), re.M)
-    return cfs.run("sh", "-c", command, **options)
+    # The guide has the port that cfsgate-pmxcfs selects, not the daemon's default.
+    return cfs.run("sh", "-c", command.replace("12049", "2049"), **options)
 
 
 def test_nfs_ls_works_without_a_portmapper_and_showmount_does_not():
