@@ -75,9 +75,10 @@ std::optional<health::Findings> check_next_start(const std::string& control,
         const bool has_verdict = tested || tested.error().code != Errno::TimedOut;
         if (!has_verdict) is_unchecked = true;
         if (!has_verdict || rejection.empty()) return;
-        found.push_back(make_finding(health::problem("start-fails", health::kServiceCheck),
-                                     program + " would not start again as configured: " + rejection,
-                                     "Fix the cause before you restart it or reboot"));
+        found.push_back(
+            make_finding(health::problem("start-fails", health::kServiceCheck),
+                         program + " would not start or serve as configured: " + rejection,
+                         "Fix the cause before you restart it or reboot"));
     };
     add("The daemon", daemon_rejection(status));
     // Other findings explain a corosync that is not running.

@@ -92,6 +92,20 @@ private:
         return done.has_value();
     }
 
+    /// After a failed action, only the QDevice is still started: stopping it could cost quorum.
+    void undo(const Step& step, std::vector<std::string>& failures) {
+        bool is_intact = true;
+        for (const Action& action : step.undo) {
+            const auto* const await = action.as<AwaitDevice>();
+            if (is_intact) {
+                is_intact = perform_reported("rolling back: ", action, failures);
+            } else if (await != nullptr && !await->revival.empty()) {
+                const AwaitDevice started{await->voters, {StartService{Service::QDevice}}};
+                perform_reported("rolling back: ", started, failures);
+            }
+        }
+    }
+
     /// Returns a sentence that describes the resulting state.
     std::string roll_back(std::size_t failed) {
         std::vector<std::string> failures;
@@ -100,9 +114,7 @@ private:
             return !step.stays && step.is_optional == plan_.steps[failed].is_optional;
         };
         for (; left > 0 && is_undone(plan_.steps[left - 1]); --left) {
-            for (const Action& action : plan_.steps[left - 1].undo) {
-                if (!perform_reported("rolling back: ", action, failures)) break;
-            }
+            undo(plan_.steps[left - 1], failures);
         }
         is_half_done_ = (is_half_done_ && left > 0) || !failures.empty();
         if (!failures.empty()) {

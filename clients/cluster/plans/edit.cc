@@ -42,7 +42,7 @@ std::string qdevice_settings(const std::string& text) {
 /// The online members for which the QDevice votes. If votequorum did not answer, this node stands for all.
 std::vector<Target> qdevice_voters(const ClusterState& state) {
     std::vector<Target> nodes = state.others_online();
-    nodes.emplace(nodes.begin());
+    nodes.emplace_back();  // last, so that it keeps its vote while a failed peer times out
     std::erase_if(nodes, [&](const Target& node) {
         return !state.node(state.name_of(node)).has_qdevice_vote.value_or(state.qdevice_votes);
     });
@@ -74,6 +74,20 @@ std::vector<Step> with_qdevice_check(const ClusterState& state, const std::strin
     return steps;
 }
 
+/// An edit that was killed after it had stopped the service has left these members without the vote.
+std::vector<Step> steps_to_revive_qdevice(const ClusterState& state) {
+    std::vector<Target> nodes = state.others_online();
+    nodes.emplace_back();
+    std::vector<Step> steps;
+    for (const Target& node : nodes) {
+        if (has_qdevice(*state.configuration) &&
+            !state.node(state.name_of(node)).has_qdevice_vote.value_or(true))
+            steps.push_back(committed({node, StartService{Service::QDevice}}));
+    }
+    if (!steps.empty()) steps.push_back(committed(AwaitDevice{nodes}));
+    return steps;
+}
+
 }  // namespace
 
 Plan plan_edit(const ClusterState& state, const std::string& text) {
@@ -90,6 +104,7 @@ Plan plan_edit(const ClusterState& state, const std::string& text) {
     if (version == stored && next &&
         *next == with_config_version(*state.configuration, version + 1).value_or("")) {
         plan.steps = steps_to_finish_change(state);
+        append(plan.steps, steps_to_revive_qdevice(state));
         return plan;
     }
     for (const std::string& reason : impossible_changes(*state.configuration, text)) {

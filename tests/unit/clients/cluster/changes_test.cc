@@ -336,6 +336,18 @@ TEST(QuorumDevice, AnEditAwaitsTheVotesThatItHad) {
               std::ranges::find(made, "apply corosync.conf version 4 on all members"));
 }
 
+TEST(QuorumDevice, ARepeatedEditStartsItWhereItsVoteIsMissing) {
+    ClusterState host =
+        member(with_device(recorded("after-addnode.conf"), {"10.0.0.9", "ffsplit", 1}).value());
+    host.nodes["node2"].has_qdevice_vote = true;
+    EXPECT_TRUE(plan_edit(host, *host.configuration).steps.empty());
+    host.nodes["node2"].has_qdevice_vote = false;
+    const Plan plan = plan_edit(host, *host.configuration);
+    ASSERT_EQ(plan.steps.size(), 2U);
+    EXPECT_EQ(steps(plan).front(), "start corosync-qdevice on node2");
+    EXPECT_TRUE(plan.steps.back().action.is<AwaitDevice>());
+}
+
 TEST(QuorumDevice, FollowsTheVotesOfTheNodes) {
     std::string text = recorded("after-addnode.conf");
     text = with_device(with_member(text, {"node3", {}, 1, {{0, {"10.0.0.3"}}}}).value(),
