@@ -73,7 +73,6 @@ cfsgate_test(gateway_daemon_test PROGRAM gateway
 cfsgate_test(nfs_test PROGRAM gateway
   SOURCES
     gateway/net/caller_test.cc
-    gateway/net/change_workers_test.cc
     gateway/net/export_rules_test.cc
     gateway/net/loop_seat_test.cc
     gateway/net/socket_address_test.cc
@@ -237,6 +236,7 @@ cfsgate_test(cluster_sequencer_test PROGRAM replication
 cfsgate_test(gateway_test PROGRAM gateway THREADS
   SOURCES
     gateway/file_system/access_test.cc
+    gateway/file_system/change_workers_test.cc
     gateway/file_system/deadlines_test.cc
     gateway/file_system/file_system_by_number_test.cc
     gateway/file_system/file_system_content_test.cc

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 // Which requests to seal the members carry out.
-#include "replication/core/epoch_protocol.h"
-
 #include <gtest/gtest.h>
+
+#include "replication/core/epoch_protocol.h"
 
 namespace cfsgate::replication {
 namespace {
