@@ -68,7 +68,8 @@ cfsgate history purge round
 # Follows children, and shows the path of each descriptor.
 STRACE = ["strace", "--follow-forks", "--decode-fds=path", "--string-limit=0", "--seccomp-bpf",
           "--trace=%file,%desc"]
-_READING_CALLS = {"access", "close", "execve", "faccessat", "faccessat2", "fstat", "fstatfs",
+_READING_CALLS = {"inotify_add_watch",
+                  "access", "close", "execve", "faccessat", "faccessat2", "fstat", "fstatfs",
                   "getdents64", "lseek", "lstat", "newfstatat", "pread64", "read", "readlink",
                   "readlinkat", "stat", "statfs", "statx"}
 
