@@ -108,7 +108,8 @@ Ending Host::run(const std::string& name, std::vector<std::string> words, Fault 
     const auto program = [&] {
         const auto parsed = clients::parse_arguments(command, words);
         const auto* arguments = std::get_if<clients::Arguments>(&parsed);
-        return arguments != nullptr ? command.run(*arguments) : int{clients::kUsage};
+        return arguments != nullptr ? clients::run_command(command, *arguments)
+                                    : int{clients::kUsage};
     };
     Ending ending;
     inject(fault, [&] { ending = run_alone(places_, program); });

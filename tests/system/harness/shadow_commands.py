@@ -68,10 +68,9 @@ cfsgate history purge round
 # Follows children, and shows the path of each descriptor.
 STRACE = ["strace", "--follow-forks", "--decode-fds=path", "--string-limit=0", "--seccomp-bpf",
           "--trace=%file,%desc"]
-_READING_CALLS = {"inotify_add_watch",
-                  "access", "close", "execve", "faccessat", "faccessat2", "fstat", "fstatfs",
-                  "getdents64", "lseek", "lstat", "newfstatat", "pread64", "read", "readlink",
-                  "readlinkat", "stat", "statfs", "statx"}
+_READING_CALLS = {"access", "close", "execve", "faccessat", "faccessat2", "fstat", "fstatfs",
+                  "getdents64", "inotify_add_watch", "lseek", "lstat", "newfstatat", "pread64",
+                  "read", "readlink", "readlinkat", "stat", "statfs", "statx"}
 
 
 def with_shadow(commands):
