@@ -202,6 +202,7 @@ Result<PlainFiles> read_plain_files(const std::string& directory, const std::str
     if (tree.nodes().empty()) {
         return fail(Errno::Invalid, directory + ": empty; restoring it would delete everything");
     }
+    if (exists(directory + "/.git") || !tree.resolve("priv")) files.purged.emplace_back("/");
     return with_purged_files(std::move(files), directory);
 }
 

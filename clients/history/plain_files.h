@@ -25,7 +25,9 @@ Result<WrittenFiles> write_plain_files(const store::MemoryTree& tree,
 
 struct PlainFiles {
     store::MemoryTree tree;
-    std::vector<std::string> purged;  ///< that the checkout omitted, or whose values are hidden
+    /// The files that the checkout omitted, or whose values are hidden. Also "/" for a Git clone or a
+    /// copy without priv, which may lack empty directories and credentials.
+    std::vector<std::string> purged;
     std::vector<std::string> without_comments = {};  ///< their hidden comments were dropped
 };
 

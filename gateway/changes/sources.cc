@@ -47,7 +47,10 @@ Result<store::Plan> plan_restore(const ChangeContext& context, const RestoreScop
     store::Proposal proposal = scope.options;
     proposal.may_extend = true;
     proposal.omits = [&](const std::string& path) {
-        return tree.omits(path) || (scope.options.omits && scope.options.omits(path));
+        const store::ListedEntry* const is = store::entry_at(now, path);
+        const bool may_be_lost = is_secret_path(path) || (is != nullptr && is->is_directory());
+        return (scope.is_partial && may_be_lost && !then.contains(path)) || tree.omits(path) ||
+               (scope.options.omits && scope.options.omits(path));
     };
     for (const std::string& path : scope.paths) {
         CFSGATE_TRY(tree.require_kept(path));

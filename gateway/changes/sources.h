@@ -23,6 +23,7 @@ struct RestoreScope {
     /// Without paths. If it is unattended, a path that the tree lacks is deleted instead of refused.
     store::Proposal options = {};
     bool is_from_file = false;  ///< so the tree has no place in this node's history
+    bool is_partial = false;    ///< the tree may lack directories and credentials that existed
 };
 ChangeSource restore_source(const ChangeContext& context, RestoreScope scope,
                             store::HistoryPoint& position);

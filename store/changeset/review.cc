@@ -170,8 +170,9 @@ private:
         if (is_named(path)) return;
         if (original_name(split_path(path).name) || path.starts_with(kTrialNoticePrefix))
             return leave(path, "");
-        if (kind == PathClass::Runtime || (proposal_.omits && proposal_.omits(path)))
-            return leave(path, "runtime state");
+        if (kind == PathClass::Runtime) return leave(path, "runtime state");
+        if (proposal_.omits && proposal_.omits(path))
+            return leave(path, "the source does not record it");
         if (has_trait(path, PathTrait::OnlyByName))
             return leave(path, "it changes only if it is named");
         if (!is_listed_file(is) || has_trait(path, PathTrait::OnlyGrows)) return;

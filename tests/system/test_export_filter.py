@@ -4,6 +4,7 @@ import hmac
 import json
 import os
 import pathlib
+import shutil
 
 import pytest
 
@@ -160,6 +161,26 @@ def test_a_restore_leaves_a_file_alone_that_differs_only_in_hidden_comments(daem
     for path, content in files.items():
         done = daemon.client("restore", "--yes", "--from", clone, path)
         assert daemon.get(path) == content and "without the notes" not in done.stderr
+
+
+@pytest.mark.parametrize("copy", ["clone", "without_git", "with_a_credential"])
+def test_a_restore_deletes_nothing_that_an_export_cannot_hold(daemon, copy):
+    for path in ("mapping", "priv/acme", "nodes/n2/qemu-server"):
+        os.makedirs(daemon.path(path), exist_ok=True)
+    credentials = ("priv/pve-root-ca.key", "priv/token.cfg", "nodes/n1/pve-ssl.key")
+    files = dict.fromkeys(credentials, KEY_BODY) | {planted.VM: b"cores: 1\n"}
+    clone = cloned_export(daemon, files)
+    if copy == "without_git":
+        shutil.rmtree(f"{clone}/.git")
+    elif copy == "with_a_credential":
+        os.mkdir(f"{clone}/priv")
+        pathlib.Path(clone, "priv/token.cfg").write_bytes(KEY_BODY)
+    exported = recordings.read_state(daemon.mount)
+    for options in ((), ("--credentials",)):
+        daemon.put("later.cfg", b"new\n")
+        said = daemon.client("restore", "--yes", "--from", clone, *options).stdout
+        assert recordings.read_state(daemon.mount) == exported
+        assert "skipped: priv/pve-root-ca.key (the source does not record it)" in said
 
 
 def test_a_restore_fills_in_the_hidden_text_that_the_live_file_has(daemon):

@@ -273,11 +273,13 @@ def test_a_checkout_is_edited_and_restored(daemon, tmp_path):
 
     (copy / "storage.cfg").write_text("edited\n")
     save(daemon, "later.cfg", "new\n")
+    os.mkdir(daemon.path("later"))
     save(daemon, "priv/token.cfg", "rotated\n")
     run(daemon, "restore", "--from", str(copy), "storage.cfg")
     assert text(daemon, "storage.cfg") == "edited\n" and exists(daemon, "later.cfg")
     assert "skipped: priv/token.cfg" in run(daemon, "restore", "--from", str(copy))
     assert text(daemon, "priv/token.cfg") == "rotated\n" and not exists(daemon, "later.cfg")
+    assert not exists(daemon, "later")
     assert not [name for name in os.listdir(os.path.dirname(daemon.control)) if "restore" in name]
 
 

@@ -62,7 +62,8 @@ ChangeOrder restore_order(const ControlContext& context, const requests::Restore
                                      {[&] { return tree_to_restore(context, request); },
                                       {path},
                                       options,
-                                      request.file.has_value()},
+                                      request.file.has_value(),
+                                      std::ranges::count(request.purged, "/") > 0},
                                      position),
             .keeps_present = request.all,
             .advice = request.all ? "leave that out with a narrower path, or " : ""};
