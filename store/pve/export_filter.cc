@@ -154,11 +154,28 @@ bool has_key(const KeySet& keys, std::string_view key) {
     return keys.contains(key.substr(0, key.find_last_not_of("0123456789") + 1));
 }
 
-/// File systems have many names for passwords and keys.
-bool has_unknown_mount_option(std::string_view entry) {
-    static const KeySet harmless = key_set("create dir_mode file_mode gid mode size uid vers");
-    return std::ranges::any_of(split_words(entry, " \t,"), [](std::string_view word) {
-        return word.find('=') != word.npos && !harmless.contains(word.substr(0, word.rfind('=')));
+/// Whether the value is a list of names, numbers, paths, addresses and options. An option must be
+/// listed unless its value has at most two characters, as in `ssd=1`. A URL, `USER%PASSWORD`,
+/// `USER:PASSWORD@HOST` and a comment have no such shape.
+bool has_harmless_shape(std::string_view value, bool may_have_spaces = false) {
+    static const KeySet options = key_set(
+        "account action aio bridge cache clipboard cn cpus cputype create creation-qemu ctime dc "
+        "device device-id dir_mode dirid discard domain domains down driver e1000 e1000e efitype "
+        "end-address exact:type file file_mode flags format gid gw ha host hv_spinlocks "
+        "hv_vendor_id hwaddr id iommugroup iops iops_rd iops_wr ip kvm lower macaddr mapping mbps "
+        "mbps_rd mbps_wr mdev media memory meta mode model mount mountoptions mp ms-cert mtu name "
+        "net network node order ou path phys-bits plugin policy rate rerror romfile rtl serial "
+        "shutdown_policy size source start-address storage subsystem-id tag trunks type uid up "
+        "upper user uuid vendor vendor-id vers version viommu virtio vmxnet volume werror wwn");
+    constexpr std::string_view kPlain =
+        "abcdefghijklmnopqrstuvwxyz0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZ-_.:;/+*=@!$()[]{}";
+    const auto has = [&](std::string_view part) { return value.find(part) != value.npos; };
+    if (has("//") || (has("@") && has(":"))) return false;
+    return std::ranges::all_of(split_words(value, may_have_spaces ? ", \t" : ","), [&](auto item) {
+        const std::size_t at = item.find('=');
+        if (item.find_first_not_of(kPlain) != item.npos || item.starts_with(';')) return false;
+        if (at == item.npos || at != item.rfind('=')) return at == item.npos;
+        return item.size() <= at + 3 || has_key(options, to_lower(item.substr(0, at)));
     });
 }
 
@@ -304,11 +321,12 @@ struct FileFilter {
         if (!is_listed(text, key, is_indented))
             return known.contains(key) ? hide(value, key) : hide(text);
         if (layout == Layout::Users) return filter_user_fields(text, key);
-        // Somebody may have added a comment where the format has none, or in ceph.conf.
-        if (text.find('#') != text.npos || text.find(" ;") != text.npos) return hide(value, key);
-        if (key.starts_with("lxc.mount") && has_unknown_mount_option(value))
-            return hide(value, key);
-        if (key == "smbios1" || key == "map") filter_items(value);
+        if (key == "smbios1" || key == "map") return filter_items(value);
+        static const KeySet with_spaces = key_set(
+            "cluster_network lxc.cap lxc.cgroup lxc.idmap lxc.mount mailto match-calendar mon_host "
+            "monhost nameserver peers public_network schedule searchdomain tags");
+        const bool is_rule = layout == Layout::Firewall && !listed->contains(key);
+        if (!has_harmless_shape(value, is_rule || has_key(with_spaces, key))) hide(value, key);
     }
 
     bool is_listed(std::string_view text, std::string_view key, bool is_indented) {
@@ -335,7 +353,7 @@ struct FileFilter {
     void filter_items(std::string_view value) {
         static const KeySet harmless = key_set("base64 id iommugroup node path subsystem-id uuid");
         for (const std::string_view item : split_words(value, ",")) {
-            if (!harmless.contains(key_of_line(item))) hide(item);
+            if (!harmless.contains(key_of_line(item)) || !has_harmless_shape(item)) hide(item);
         }
     }
 
@@ -350,8 +368,9 @@ struct FileFilter {
         for (std::size_t i = 0; i < fields.size(); ++i) {
             const char use = i < of_type->second.size() ? of_type->second[i] : 'h';
             // An "x" in place of a user's keys refers to priv/tfa.cfg.
-            if (use == 's' || fields[i].empty() || fields[i] == "x") continue;
-            if (use == 'h' || !named.contains("comments")) hide(fields[i]);
+            if (fields[i].empty() || fields[i] == "x") continue;
+            if (use == 's' && has_harmless_shape(fields[i])) continue;
+            if (use != 'c' || !named.contains("comments")) hide(fields[i]);
         }
     }
 

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 // What may leave the host of a file's content: in the Git export, in `watch -p` and in a drift check.
 //
-// A line is shown only if its file and its key are listed as harmless, or if the administrator has
-// named them in `export-show`. Everything else is replaced by a mark, so a secret in a place that nobody
+// A line is shown only if its file, its key and the shape of its value are known to be harmless, or
+// if `export-show` names it. Everything else is replaced by a mark, so a secret in a place that nobody
 // has thought of stays on the host. Known secrets, such as private keys, are hidden even in shown lines.
 //
 // A mark ends with a keyed hash of the file's name, the setting and the hidden text. It changes with that

@@ -13,6 +13,11 @@ TEMPLATES = {
     VM: "#$\nargs: -object secret,data=$\ncipassword: $\ndescription: $\nsshkeys: ssh-rsa%20$\n"
         "smbios1: base64=1,serial=&,uuid=0b0ebaa7-18d5-4900-8861-d49061622d0d\nname: web # $\n"
         "net0: virtio=BC:24:11:00:00:01,bridge=vmbr0\nhookscript: local:snippets/hook.pl\n"
+        "scsi0: local-lvm:vm-100-disk-0,cache=writeback,discard=on,iothread=1,size=32G\n"
+        "scsi1: iscsi://u%$@nas/iqn/1\nscsi2: rbd:pool/disk:id=admin:key=$\n"
+        "scsi3: rbd:pool/disk:key=$==\nscsi4: /dev/sdb,secret=$\nscsi5: u:$@nas:/disk\n"
+        "ide2: https://nas/a.iso?token=$,media=cdrom\nide3: https://nas/$/a.iso,media=cdrom\n"
+        "boot: order=scsi0;net0\ncicustom: user=local:snippets/a.yml\n"
         "future: $\n$: 1\n$\n\n[first]\n#$\nmemory: 512\n[special:cloudinit]\ncipassword: $\n",
     "nodes/n1/lxc/200.conf":
         "env: TOKEN=$\nentrypoint: /bin/app --key $\nlxc.environment: KEY=$\nlxc.init.cmd: $\n"
@@ -20,6 +25,7 @@ TEMPLATES = {
         "lxc.mount.entry: //nas/a a cifs password=$\nlxc.idmap: u 0 100000 65536\n"
         "lxc.mount.entry: 192.0.2.3:/ a ceph name=admin,secret=$ 0 0\n"
         "lxc.mount.entry: //nas/a a cifs uid=0,password2=$ 0 0\n"
+        "lxc.mount.entry: //u:$@nas/a a cifs ro 0 0\n"
         "lxc.mount.entry: /dev/dri dev/dri none bind,optional,create=dir\n",
     "nodes/n1/config": "#$\ndescription: $\nlocation: name=$\nwakeonlan: BC:24:11:00:00:02\n",
     "datacenter.cfg": "#$\nconsent-text: &\nhttp_proxy: http://proxy/$\nkeyboard: de\n",
@@ -28,7 +34,9 @@ TEMPLATES = {
         "\tbody &\n\tcomment $\n\tmethod post\n\ngotify: g\n\tserver https://g/?token=$\n\n"
         "smtp: s\n\tauthor $\n",
     "storage.cfg": "cifs: nas\n\tserver nas\n\toptions key=$\n\tpassword $\n\tkeyring $\n"
-                   "\tencryption-key $\n\nvendor: $\n\tapi_secret $\n\tcontent images\n",
+                   "\tusername bob%$\n\tencryption-key $\n\nvendor: $\n\tapi_secret $\n"
+                   "\tcontent images\n\npbs: p\n\tusername a@pbs!t\n"
+                   "\tprune-backups keep-daily=14\n",
     "domains.cfg": "openid: sso\r\n\tclient-id pve\r\n\tclient-key $\r\n\tcomment $\r\n"
                    "\ttfa type=yubico,id=$\r\n",
     "user.cfg": "user:a@pve:1:0:$:$:$:$:$:$\ntoken:a@pve!t:0:1:$:\ngroup:g:a@pve:$:\n"
@@ -36,7 +44,8 @@ TEMPLATES = {
     "status.cfg": "influxdb: db\n\tport 8086\n\ttoken $\n\tapi-path-prefix $\n\n"
                   "opentelemetry: o\n\totel-headers &\n\totel-path /$\n"
                   "\totel-resource-attributes &\n",
-    "jobs.cfg": "vzdump: nightly\n\tschedule 02:00\n\tcomment $\n\tnotes-template $\n",
+    "jobs.cfg": "vzdump: nightly\n\tschedule sat 02:00\n\tcomment $\n\tnotes-template $\n",
+    "vzdump.conf": "script: /hook.sh $\nexclude-path: /tmp\n",
     "vzdump.cron": "0 2 * * * root vzdump --notes-template $\n",
     "replication.cfg": "local: 100-0\n\ttarget n2\n\tcomment $\n",
     "ha/resources.cfg": "vm: 100\n\tcomment $\n\tstate started\n",
