@@ -103,6 +103,29 @@ def test_in_shadow_mode():
         shadow.remove()
 
 
+def test_a_slow_rewrite_in_shadow_mode_has_two_readings():
+    shadow = Shadow()
+    writer = SqliteWriter(shadow.source)
+
+    def write(path, content, seconds_ago):
+        writer.rows[0] = dataclasses.replace(writer.rows[0], mtime=now - seconds_ago)
+        writer.write(path, content)
+        shadow.counts()
+    now = int(time.time())
+    try:
+        shadow.start()
+        for content, seconds_ago in ((b"old\n", 200), (b"", 100), (b"1\n", 100), (b"1\n2\n", 96)):
+            write("f", content, seconds_ago)
+        done = shadow.client("undo", "f", "--dry-run", check=False)
+        said = recorded_undo.output_of(done)
+        assert done.returncode == 1 and "soon after it was rewritten" in said, said
+        other = said.split("another save: cfsgate restore ")[1].split()[0].strip("'")
+        assert shadow.client("cat", other).stdout == "old\n"
+    finally:
+        writer.kill()
+        shadow.remove()
+
+
 @pytest.mark.pmxcfs
 @pytest.mark.needs(machines.why_not, prerequisites.pmxcfs)
 def test_beside_pmxcfs():

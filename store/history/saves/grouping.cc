@@ -83,8 +83,8 @@ bool is_known_complete(const Save& save) {
 }
 
 /// Why the state between two saves of a file may be the middle of one way to save it; empty if it is
-/// a finished one.
-std::string_view sign_of_passing_state(const Save& previous, const Save& save) {
+/// a finished one. `first` has ended the file's last finished state.
+std::string_view sign_of_passing_state(const Save& first, const Save& previous, const Save& save) {
     if (is_known_complete(previous) || is_known_complete(save) || !save.after ||
         save.after->is_directory() || previous.kind == SaveKind::Transferred) {
         return {};
@@ -98,10 +98,11 @@ std::string_view sign_of_passing_state(const Save& previous, const Save& save) {
         return {};
     if (!save.before) return "had been missing for less than 30 s";
     if (is_blank(save.before)) return "had been empty for less than 30 s";
-    const bool is_append = save.kind == SaveKind::Partial && save.after->size > save.before->size;
-    return is_append && seconds <= kNextCallSeconds
-               ? "was appended to within 2 s of its last change"
-               : "";
+    if (save.kind != SaveKind::Partial || save.after->size <= save.before->size) return {};
+    if (seconds <= kNextCallSeconds) return "was appended to within 2 s of its last change";
+    // Only a mark shows whether the program that rewrote the file had closed it.
+    const bool is_rewrite = !first.after || (first.kind == SaveKind::Whole && is_in_place(first));
+    return is_rewrite && !is_marked(save) ? "was appended to soon after it was rewritten" : "";
 }
 
 /// Whether `save` is a further write through the open file that made `previous`.
@@ -267,7 +268,8 @@ private:
         if (is_same_content(save.before, save.after)) return;
         const auto [found, is_first] = runs_.try_emplace(save.path, Run{at_, at_});
         Run& run = found->second;
-        const std::string_view why = is_first ? "" : sign_of_passing_state(saves_[run.last], save);
+        const std::string_view why =
+            is_first ? "" : sign_of_passing_state(saves_[run.first], saves_[run.last], save);
         if (why.empty()) {
             run.first = at_;
         } else {

@@ -141,6 +141,19 @@ TEST_P(EditsTest, AnAppendThatFollowsAtOnceHasAnotherReading) {
     }
 }
 
+TEST_P(EditsTest, SlowAppendsToATruncatedFileHaveAnotherReading) {
+    for (const std::uint32_t seconds : {29U, 30U}) {
+        save("f", "old");
+        const Version whole = version();
+        change(WriteFile{"f", "", 0, true}, 60);
+        change(WriteFile{"f", "a"});
+        change(WriteFile{"f", "b", 1}, 4);
+        change(WriteFile{"f", "c", 2}, seconds);
+        const auto others = last_edit("f").other_beginnings;
+        EXPECT_EQ(others.empty() ? Version() : others[0].version, seconds < 30 ? whole : Version());
+    }
+}
+
 TEST_P(EditsTest, TheOtherBeginningLacksOnlyAFileThatTheSavesCreated) {
     for (const bool is_new : {false, true}) {
         const std::string path = is_new ? "new" : "moved";
