@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // What a change set does to the entries of shared files.
+#include <algorithm>
 #include <map>
 #include <set>
 #include <string>
@@ -10,6 +11,7 @@
 #include "store/pve/json_references.h"
 #include "store/pve/second_factors.h"
 #include "store/pve/section_config.h"
+#include "store/pve/storage_config.h"
 #include "store/pve/text.h"
 
 namespace cfsgate::store {
@@ -113,6 +115,18 @@ void check_subnet(const ChangeSet& changes, const std::string& label, Plan& plan
                                              "name, which rewinds all address allocations");
 }
 
+/// Names a storage or an API token that gets the source's settings, but keeps another secret.
+void check_secret(const ChangeSet& changes, const std::string& label, bool is_storage, Plan& plan) {
+    const std::string name = label.substr(label.rfind(' ') + 1);
+    const std::string file = is_storage ? "priv/storage/" + name + ".pw" : kTokenSecretFile;
+    const auto earlier = pve::split_lines(content_at(changes.source, file));
+    for (const std::string_view line : pve::split_lines(changes.content_after(file))) {
+        if (!earlier.empty() && (is_storage || line.starts_with(name + " ")) &&
+            std::ranges::count(earlier, line) == 0)
+            return plan.effects.push_back(label + " gets old settings, but keeps its new secret");
+    }
+}
+
 }  // namespace
 
 void check_entries(const ChangeSet& changes, Plan& plan) {
@@ -129,6 +143,8 @@ void check_entries(const ChangeSet& changes, Plan& plan) {
             const char* const verb = after.contains(label) ? ": adds " : ": removes ";
             if (path == pve::kUserFile || path == kRealmFile)
                 plan.effects.push_back(path + (is_kept ? ": changes " : verb) + label);
+            if (after.contains(label) && (path == pve::kStorageFile || label.starts_with("token ")))
+                check_secret(changes, label, path == pve::kStorageFile, plan);
             if (path == kSubnetFile && !is_kept) check_subnet(changes, label, plan);
             const std::string name = pve::to_lower(label.substr(label.rfind(' ') + 1));
             if (!after.contains(label) && !pve::is_digits(name)) removed[name] = label;

@@ -169,6 +169,27 @@ def test_a_token_that_returns_without_its_secret_is_named(host):
     assert "becomes valid" not in said
 
 
+def test_old_settings_that_meet_a_new_secret_are_named(host):
+    def configure(user, privsep, secret):
+        host.put("storage.cfg", f"cifs: nas\n\tusername {user}\n\ncifs: b\n\tusername {user}\n")
+        host.put("priv/storage/nas.pw", f"password={secret}\n")
+        host.put("user.cfg", "user:joe@pve:1:0::::::\n"
+                 f"token:joe@pve!a:0:{privsep}::\ntoken:joe@pve!b:0:{privsep}::\n")
+        host.put("priv/token.cfg", f"joe@pve!a {secret}\njoe@pve!b same\n")
+
+    def named(*words):
+        return {line.split(" gets ")[0] for line in host.run(*words).splitlines()
+                if "keeps its new secret" in line}
+    host.put("priv/storage/b.pw", "same\n")
+    configure("kim", 0, "old")
+    host.snapshot()
+    host.run("try", "storage.cfg")
+    configure("lee", 1, "new")
+    assert named("restore", "@then", "--dry-run") == {"cifs nas", "token joe@pve!a"}
+    assert not named("restore", "@then", "--dry-run", "--credentials")
+    assert named("try", "--rollback") == {"cifs nas"}
+
+
 def test_a_rollback_names_the_files_that_it_deletes(host):
     host.put("draft.fw", "mine\n")
     host.put("firewall/other.fw", "kept\n")
