@@ -2,6 +2,7 @@
 """What remove, rename-node, guests recover and join do to Proxmox VE's files."""
 import fcntl
 import os
+import signal
 
 import pytest
 
@@ -14,6 +15,7 @@ pytestmark = [pytest.mark.ci, pytest.mark.needs(machines.why_not), pytest.mark.l
               pytest.mark.seconds(400)]
 
 RRD = "/var/lib/rrdcached/db"
+JOIN = ("cluster", "join", "n1", "--allow", "latency", "--allow", "loss")
 
 
 @pytest.fixture(name="node", scope="module")
@@ -143,6 +145,48 @@ def test_rename_a_standalone_host():
         node.exec("openssl", "verify", "-verify_hostname", "beta", "-CAfile",
                   "/etc/pve/pve-root-ca.pem", "/etc/pve/local/pve-ssl.pem", check=True)
         assert "Nothing to do" in node.cfsgate("cluster", "rename-node", "alpha", "beta").stdout
+
+
+def join_and_write(node, step, writer, files, *options):
+    """The join is paused when `step` begins, while `writer` saves the files."""
+    def save(process):
+        process.send(signal.SIGSTOP)
+        try:
+            # nsenter stops after its child, and would miss an earlier SIGCONT.
+            os.waitid(os.P_PID, process.popen.pid, os.WSTOPPED | os.WEXITED | os.WNOWAIT)
+            write(writer, files)
+        finally:
+            process.send(signal.SIGCONT)
+    return machines.run_with(node, save, step, *JOIN, *options)
+
+
+def test_join_loses_no_guest_that_is_saved_meanwhile():
+    with machines.Machines(2) as hosts:
+        first, second = hosts.nodes
+        first.cfsgate("cluster", "create", "lab")
+        own = "nodes/n2/qemu-server/{}.conf".format
+        guests = {own(300): "name: new\n"}
+        printed = join_and_write(second, "[1/", second, guests)
+        assert "changed during the join: 300;" in printed
+        assert "All changes were rolled back" in printed
+        machines.agree([first], {"n1": 1})
+        assert read(second, guests) == guests
+
+        guests = {own(300): "name: changed\n", own(301): "name: late\n"}
+        # This is no guest, so it must not count as a change in the next join.
+        stray = {own("old"): "name: copy\n"}
+        printed = join_and_write(second, "[1/", second, {**guests, **stray}, "--keep-guests")
+        assert "changed during the join: 300, 301;" in printed
+        assert "All changes were rolled back" in printed
+
+        # Until they are imported, their VMIDs are free on every member, including this one.
+        taken = {own(300): "name: here\n", "nodes/n1/qemu-server/301.conf": "name: there\n"}
+        printed = join_and_write(second, "give n2 1 vote", first, taken, "--keep-guests")
+        assert "300.conf) failed" in printed
+        assert "already uses these VMIDs: 300, 301" in refusal(second, *JOIN, "--keep-guests")
+        second.cfsgate(*JOIN, "--keep-guests", "--renumber")
+        expected = {**taken, own(100): guests[own(300)], own(101): guests[own(301)]}
+        assert read(second, expected) == expected
 
 
 def test_join_brings_what_guests_need_and_rename_replaces_a_name_as_address():

@@ -35,10 +35,10 @@ public:
     Execution(Environment& environment, const Plan& plan, JoinEndpoint* endpoint, OperationLog* log)
         : environment_(environment), plan_(plan), runner_(environment, endpoint), log_(log) {}
 
-    Status run() {
+    Status run(const std::function<Status(const Action&)>& guard) {
         for (const std::string& warning : plan_.warnings)
             environment_.report("Warning: " + warning);
-        const Status done = perform_steps();
+        const Status done = perform_steps(guard);
         std::vector<std::string> failures;
         for (const Action& action : plan_.afterwards) {
             perform_reported("finally: ", action, failures);
@@ -54,13 +54,14 @@ public:
     }
 
 private:
-    Status perform_steps() {
+    Status perform_steps(const std::function<Status(const Action&)>& guard) {
         const std::size_t count = plan_.steps.size();
         for (std::size_t i = 0; i < count; ++i) {
             const std::string text = describe(plan_.steps[i].action);
             const std::string number = std::to_string(i + 1);
             Status done = log_ == nullptr ? Status() : log_->record(plan_, i);
             environment_.report("[" + number + "/" + std::to_string(count) + "] " + text);
+            if (done && guard) done = guard(plan_.steps[i].action);
             if (done) done = runner_.perform(plan_.steps[i].action);
             const std::string step = "step " + number + " (" + text + ")";
             if (!done && plan_.steps[i].is_optional && done.error().code != Errno::Interrupted) {
@@ -147,9 +148,9 @@ std::vector<Problem> preflight(Environment& environment, ClusterState state, con
 }
 
 Status execute(Environment& environment, const Plan& plan, JoinEndpoint* endpoint,
-               OperationLog* log) {
+               OperationLog* log, const std::function<Status(const Action&)>& guard) {
     environment.defer_signals();
-    return Execution(environment, plan, endpoint, log).run();
+    return Execution(environment, plan, endpoint, log).run(guard);
 }
 
 }  // namespace cfsgate::clients

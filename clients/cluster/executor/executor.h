@@ -2,6 +2,7 @@
 // Validates and executes plans.
 #pragma once
 
+#include <functional>
 #include <vector>
 
 #include "clients/cluster/executor/environment.h"
@@ -17,8 +18,9 @@ std::vector<Problem> preflight(Environment& environment, ClusterState state, con
 
 /// Reports each step and performs it. After a failure or a signal, rolls back to the last commit
 /// point. `endpoint` serves the actions that are directed at the join endpoint, and may be null if
-/// there are none. Errors: name the step, the cause and the resulting state.
+/// there are none. `guard` runs before each step's action, and its error fails that step.
+/// Errors: name the step, the cause and the resulting state.
 Status execute(Environment& environment, const Plan& plan, JoinEndpoint* endpoint,
-               OperationLog* log = nullptr);
+               OperationLog* log, const std::function<Status(const Action&)>& guard);
 
 }  // namespace cfsgate::clients

@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "clients/cluster/formats/guests.h"
 
-#include <string_view>
-
+#include "store/model/path.h"
 #include "store/pve/firewall.h"
 #include "store/tree/memory_tree.h"
 
@@ -23,14 +22,14 @@ std::vector<std::string> names_below(const store::MemoryTree& tree, const std::s
 }
 
 std::vector<Guest> guests_in(const store::MemoryTree& tree, const std::string& node) {
-    constexpr std::string_view kEnd = ".conf";
     std::vector<Guest> guests;
     for (const char* const folder : {pve::kVmDirectory, pve::kContainerDirectory}) {
         const std::string directory = "nodes/" + node + "/" + folder + "/";
         for (const std::string& name : names_below(tree, directory)) {
             const auto& [inode, content] = *tree.find(directory + name);
-            if (inode.is_directory() || !name.ends_with(kEnd)) continue;
-            const std::string id = name.substr(0, name.size() - kEnd.size());
+            const auto vmid = parse_guest_file_name(name);
+            if (inode.is_directory() || !vmid) continue;
+            const std::string id = std::to_string(*vmid);
             guests.push_back({id, folder, *content, text_in(tree, pve::firewall_file_of(id))});
         }
     }

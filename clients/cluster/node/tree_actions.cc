@@ -13,6 +13,7 @@
 #include "clients/cluster/node/lock.h"
 #include "store/base/files.h"
 #include "store/base/numbers.h"
+#include "store/model/path.h"
 #include "store/model/path_rules.h"
 #include "store/pve/guest_import.h"
 #include "store/pve/references.h"
@@ -93,6 +94,8 @@ Status TreeActions::operator()(const MakeTreeDirectory& make) const {
 }
 
 Status TreeActions::operator()(const WriteTreeFile& write) const {
+    if (parse_guest_path(write.path) && !CFSGATE_TRY(tree_.read(write.path)).empty())
+        return fail(Errno::Exists, "a guest with this VMID has been created meanwhile");
     return tree_.write(write.path, write.content);
 }
 

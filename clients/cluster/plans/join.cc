@@ -19,6 +19,7 @@ namespace cfsgate::clients {
 namespace {
 
 constexpr std::int64_t kClockSecondsMax = 5;
+constexpr const char* kJoinBackupPrefix = "store-before-join-";
 
 /// The Proxmox VE firewall drops the probe, but opens corosync's ports once a node is listed.
 bool is_explained_by_firewall(const JoinContact& peer, const Problem& problem) {
@@ -94,9 +95,7 @@ std::vector<Problem> problems_of_past(const ClusterState& state, const std::stri
              way_to_start(state) +
                  "; or join without them and keep the store as a backup: --allow guests"});
     }
-    if (guests) {
-        append(problems, guests->problems);
-    } else if (!state.guests.empty() && !began) {
+    if (!guests && !state.guests.empty() && !began) {
         problems.push_back(
             {"guests",
              "joining would discard the configurations of this node's guests: " +
@@ -163,7 +162,7 @@ std::vector<Step> steps_to_member(const ClusterState& state, const JoinContact& 
     // writes in the cluster. So a rollback does not start it again.
     if (is_outdated) steps.push_back(committed(StopService{Service::Corosync}));
     if (state.local.is_proxmox) steps.push_back(mark_api_reload());
-    const std::string backup = timestamped(state, "store-before-join-");
+    const std::string backup = timestamped(state, kJoinBackupPrefix);
     const Admission admission = listed ? Admission::Rejoin : Admission::NewNode;
     append(steps, {
                       {{member, AddMember{voteless(wanted), admission}}, std::move(delist)},
@@ -182,8 +181,11 @@ std::vector<Step> steps_to_member(const ClusterState& state, const JoinContact& 
 }
 
 /// The guests' texts outlive whatever ends the join, until they are in the cluster's tree.
-Step save_guests(const KeptGuests& guests) {
-    return {WriteHostFile{kSavedGuests, guests.own, 0600}, {RemoveFile{kSavedGuests}}};
+/// A rollback deletes them only if the store that has them is back in place.
+Step save_guests(const ClusterState& state, const KeptGuests& guests) {
+    const WriteHostFile save{kSavedGuests, guests.own, 0600};
+    if (guests.is_saved) return {save};
+    return {save, {RestoreStore{timestamped(state, kJoinBackupPrefix)}, RemoveFile{kSavedGuests}}};
 }
 
 /// Adds what makes this node a member without votes.
@@ -202,7 +204,7 @@ void plan_admission(Plan& plan, const ClusterState& state, const JoinContact& pe
                problems_after_join(state, possible.value_or(*peer.info.configuration)));
         plan.notes = notes_on_shared_links(peer, wanted.links);
     }
-    if (guests) plan.steps.push_back(save_guests(*guests));
+    if (guests) plan.steps.push_back(save_guests(state, *guests));
     append(plan.steps, steps_to_member(state, peer, wanted, corosync_settings(cluster).key_file,
                                        listed != nullptr));
     const std::string witness =
@@ -243,6 +245,7 @@ Plan plan_join(const ClusterState& state, const JoinContact& peer, const NewMemb
         if (peer.info.configuration) append(plan.problems, problems_of_past(state, name, guests));
     }
     if (!cluster || !peer.info.configuration) return plan;
+    if (guests) append(plan.problems, guests->problems);
 
     const auto members = members_of(*cluster);
     const ListedNode* const listed = find_member(members, wanted.name);

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <optional>
+#include <tuple>
 #include <utility>
 
 #include "clients/cluster/formats/lists.h"
@@ -13,6 +14,7 @@
 #include "store/base/numbers.h"
 #include "store/pve/datacenter.h"
 #include "store/pve/firewall.h"
+#include "store/pve/guest_comparison.h"
 #include "store/pve/guest_import.h"
 #include "store/pve/guest_resources.h"
 #include "store/pve/storage_config.h"
@@ -24,14 +26,26 @@ namespace {
 using nlohmann::json;
 
 /// The VMID in a volume's name is its owner: destroying the cluster's guest could delete it.
-Problem cannot_renumber(const Guest& guest, const std::vector<std::string>& volumes) {
+Problem cannot_renumber(const Guest& guest, const std::vector<std::string>& volumes, bool saved) {
     const std::string restore = guest.is_container() ? "pct restore" : "qmrestore";
+    // A saved guest is in no tree, so it cannot be backed up.
     return {"",
             "the cluster already uses VMID " + guest.id + ", and --renumber cannot change the " +
                 "VMID of a guest that has volumes: " + joined(volumes),
-            "back up the guest (vzdump), restore it under a VMID that is free here and in the "
-            "cluster (" +
-                restore + "), destroy the old guest, then join again"};
+            saved ? "back up the cluster's guest (vzdump), restore it under a free VMID, destroy "
+                    "the old one but not its unreferenced disks, then join again"
+                  : "back up the guest (vzdump), restore it under a VMID that is free here and in "
+                    "the cluster (" +
+                        restore + "), destroy the old guest, then join again"};
+}
+
+/// An imported guest may have been changed since, but a new one may also have taken its VMID.
+bool is_imported_as(const Guest& saved, const Guest& found) {
+    if (saved.id != found.id) return saved.configuration == found.configuration;  // renumbered
+    const auto own = pve::owned_volumes(saved);
+    const bool shares = std::ranges::find_first_of(own, pve::owned_volumes(found)) != own.end();
+    const auto by_volumes = shares ? pve::Identity::Same : pve::Identity::Unknown;
+    return pve::identity_of_guests(saved, found, by_volumes) == pve::Identity::Same;
 }
 
 /// The VMID of each guest that can be imported, by its current one.
@@ -47,7 +61,7 @@ std::map<std::string, std::string> assign_vmids(const OwnGuests& own, const Gues
             continue;
         }
         if (const auto volumes = pve::owned_volumes(guest); !volumes.empty()) {
-            kept.problems.push_back(cannot_renumber(guest, volumes));
+            kept.problems.push_back(cannot_renumber(guest, volumes, own.is_saved));
             continue;
         }
         const auto free = pve::next_free_vmid(used, pve::vmid_range(cluster.datacenter));
@@ -139,6 +153,7 @@ Result<OwnGuests> read_own_guests(std::string_view text) {
         return fail(Errno::Invalid, "cannot parse the guests saved by an interrupted join");
     }
     OwnGuests own;
+    own.is_saved = true;
     own.storages = CFSGATE_TRY(decode_base64(text_field(saved, {"storages"})));
     for (const json& one : list_field(saved, {"guests"})) {
         Guest guest;
@@ -153,16 +168,13 @@ Result<OwnGuests> read_own_guests(std::string_view text) {
     return own;
 }
 
-void leave_missing(OwnGuests& own, const std::vector<Guest>& there) {
+void leave_missing(OwnGuests& own, std::vector<Guest> there) {
     const auto imported = std::erase_if(own.guests, [&](const Guest& one) {
-        auto found = std::ranges::find(there, one.id, &Guest::id);
-        // It may have been renumbered.
-        if (found == there.end()) {
-            found = std::ranges::find(there, one.configuration, &Guest::configuration);
-        }
+        const auto found = std::ranges::find_if(there, std::bind_front(is_imported_as, one));
         if (found == there.end()) return false;
         // Existing rules may have been changed since.
         if (found->firewall.empty() && !one.firewall.empty()) own.rules[found->id] = one.firewall;
+        there.erase(found);  // Two saved guests can have the same configuration.
         return true;
     });
     // Backup jobs are imported before the first guest.
@@ -171,10 +183,28 @@ void leave_missing(OwnGuests& own, const std::vector<Guest>& there) {
     own.files.erase(pve::kCronFile);
 }
 
+Status check_unchanged(const OwnGuests& planned, const OwnGuests& now) {
+    const auto text = [](const Guest& one) {
+        return std::tie(one.id, one.folder, one.configuration, one.firewall);
+    };
+    const bool all = now.storages != planned.storages || now.files != planned.files;
+    std::vector<Guest> changed;
+    for (const Guest& one : now.guests) {
+        if (all || std::ranges::count(planned.guests, text(one), text) == 0) changed.push_back(one);
+    }
+    for (const Guest& one : planned.guests) {
+        if (std::ranges::count(now.guests, one.id, &Guest::id) == 0) changed.push_back(one);
+    }
+    if (changed.empty()) return {};
+    return fail(Errno::Busy, "these guests or their dependencies changed during the join: " +
+                                 ids_of(changed) + "; join again with --keep-guests");
+}
+
 KeptGuests keep_guests(const std::string& node, const OwnGuests& own, const GuestWorld& cluster,
                        TakenIds taken) {
     KeptGuests kept;
     kept.own = saved_text(own);
+    kept.is_saved = own.is_saved;
     const auto vmids = assign_vmids(own, cluster, taken, kept);
     std::vector<Guest> guests = own.guests;
     std::erase_if(guests, [&](const Guest& guest) { return !vmids.contains(guest.id); });

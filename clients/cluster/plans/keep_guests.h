@@ -33,13 +33,16 @@ struct OwnGuests {
     /// Firewall rules that an interrupted join has not written, by the VMIDs in the cluster.
     std::map<std::string, std::string> rules = {};
     pve::Files files = {};  ///< those of pve::files_for_import(), including credentials
+    bool is_saved = false;  ///< by an earlier join, which has replaced the host's store
 };
 
 /// Adds the files that the guests depend on. `read` returns an empty text for a missing file.
 Result<OwnGuests> with_dependencies(
     std::vector<Guest> guests, const std::function<Result<std::string>(const std::string&)>& read);
 /// Drops what an interrupted join has already imported. `there`: this node's guests in the cluster.
-void leave_missing(OwnGuests& own, const std::vector<Guest>& there);
+void leave_missing(OwnGuests& own, std::vector<Guest> there);
+/// Errors: Busy, which names the guests that were created, changed or deleted in between.
+Status check_unchanged(const OwnGuests& planned, const OwnGuests& now);
 /// For a file that outlives an interrupted join, which may have replaced the host's own store.
 std::string saved_text(const OwnGuests& own);
 /// Errors: Invalid.
@@ -50,7 +53,8 @@ struct KeptGuests {
     std::vector<Problem> problems;
     std::vector<std::string> warnings;
     std::vector<std::string> notes;
-    std::string own;  ///< saved_text() of the host's guests
+    std::string own;        ///< saved_text() of the host's guests
+    bool is_saved = false;  ///< see OwnGuests
 };
 
 KeptGuests keep_guests(const std::string& node, const OwnGuests& own, const GuestWorld& cluster,

@@ -130,6 +130,21 @@ Result<std::optional<OwnGuests>> guests_to_keep(const Arguments& arguments, Loca
     return std::optional(std::move(own));
 }
 
+/// The daemon accepts writes after the inspection, so its store is read again once it has stopped.
+StepGuard guard_of_guests(Environment& environment, const ClusterState& state,
+                          const std::optional<OwnGuests>& own) {
+    // The store is a copy of a cluster's, or --allow guests has given up its guests.
+    if (state.configuration || !state.guests_error.empty() || (!own && !state.guests.empty()))
+        return {};
+    return [&](const Action& action) -> Status {
+        if (!action.is<EmptyStore>()) return {};
+        auto tree = CFSGATE_TRY(environment.local().offline_tree());
+        const auto now =
+            CFSGATE_TRY(look_at_own_guests(environment.local(), {state, std::move(tree)}));
+        return check_unchanged(own && !own->is_saved ? *own : OwnGuests(), now);
+    };
+}
+
 std::map<std::string, std::string> ways_to_storages(LocalNode& local, const std::string& storages) {
     std::map<std::string, std::string> ways;
     for (const auto& [name, storage] : pve::parse_storages(storages)) {
@@ -231,7 +246,7 @@ Result<int> run_cluster_join(const Arguments& arguments, Environment& environmen
     // Last, so that the earlier steps can be repeated with the same token.
     if (named->token) plan.steps.push_back(committed(RevokeJoinToken{state.local.name}));
     return run_host_change(arguments, environment, joining_state(state, peer), std::move(plan),
-                           contacted.endpoint.get());
+                           contacted.endpoint.get(), guard_of_guests(environment, state, own));
 }
 
 const DeclaredCommand kClusterJoinCommand({

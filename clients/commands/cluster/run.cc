@@ -81,15 +81,15 @@ int print_done(const Arguments& arguments, const Plan& plan) {
 }
 
 int run_logged(const Arguments& arguments, Environment& environment, const ClusterState& state,
-               Plan plan, JoinEndpoint* endpoint, OperationLog* log,
-               const ResultCheck& check = {}) {
+               Plan plan, JoinEndpoint* endpoint, OperationLog* log, const ResultCheck& check = {},
+               const StepGuard& guard = {}) {
     if (arguments.has(kRestHa)) plan = with_ha_stopped(state, std::move(plan));
     if (log != nullptr) log->take_over_final_actions(state, plan);
     append(plan.problems, preflight(environment, state, plan));
     const auto problems = remaining(plan.problems, allowed_problems(arguments));
     if (!problems.empty()) return print_problems(arguments, problems);
     if (!arguments.has(kDryRun) && (has_work(plan) || log != nullptr)) {
-        const Status done = execute(environment, plan, endpoint, log);
+        const Status done = execute(environment, plan, endpoint, log, guard);
         if (!done) return refuse(arguments, done.error().detail, kFailed);
     }
     if (check && !arguments.has(kDryRun)) append(plan.unresolved, check());
@@ -104,13 +104,13 @@ int run_plan(const Arguments& arguments, Environment& environment, const Cluster
 }
 
 int run_host_change(const Arguments& arguments, Environment& environment, const ClusterState& state,
-                    Plan plan, JoinEndpoint* endpoint) {
+                    Plan plan, JoinEndpoint* endpoint, const StepGuard& guard) {
     if (arguments.has(kDryRun))
         return run_logged(arguments, environment, state, std::move(plan), endpoint, nullptr);
     OperationLog log(environment, arguments.state, LogScope::Host, arguments.command);
     if (const Status recovered = log.recover(); !recovered)
         return refuse(arguments, recovered.error().detail, kFailed);
-    return run_logged(arguments, environment, state, std::move(plan), endpoint, &log);
+    return run_logged(arguments, environment, state, std::move(plan), endpoint, &log, {}, guard);
 }
 
 int run_change(const Arguments& arguments, Environment& environment, const Planner& planner,

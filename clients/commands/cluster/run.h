@@ -19,9 +19,12 @@ namespace cfsgate::clients {
 int run_plan(const Arguments& arguments, Environment& environment, const ClusterState& state,
              Plan plan);
 
-/// The same with an operation log, for commands that hold Environment::lock_host().
+/// Runs before each step, to confirm what the plan has assumed. An error fails that step.
+using StepGuard = std::function<Status(const Action&)>;
+
+/// Like run_plan(), with an operation log, for commands that hold Environment::lock_host().
 int run_host_change(const Arguments& arguments, Environment& environment, const ClusterState& state,
-                    Plan plan, JoinEndpoint* endpoint = nullptr);
+                    Plan plan, JoinEndpoint* endpoint = nullptr, const StepGuard& guard = {});
 
 /// May add facts to the state, with inspect_hosts().
 using Planner = std::function<Plan(ClusterState&)>;

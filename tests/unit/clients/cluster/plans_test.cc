@@ -618,6 +618,64 @@ TEST(KeepGuests, RulesThatAnInterruptedJoinHasNotWrittenFollow) {
               (Texts{"write /etc/pve/firewall/200.fw", "write /etc/pve/nodes/node2/lxc/103.conf"}));
 }
 
+TEST(KeepGuests, ATakenVmidStopsARepeatedJoin) {
+    const OwnGuests own =
+        read_own_guests(saved_text({{{"101", "lxc", "rootfs: lvm:vm-101-disk-0\n"}}, ""})).value();
+    const KeptGuests kept = keep_guests("node2", own, {{101}, "", ""}, TakenIds::Renumber);
+    const std::string text = with_member(recorded("create-default.conf"), second()).value();
+    ClusterState host = member(text);
+    host.local.name = "node2";
+    const Plan plan = plan_join(host, peer(text), second(), kept);
+    ASSERT_EQ(plan.problems.size(), 1U);
+    EXPECT_TRUE(plan.problems[0].text.starts_with("the cluster already uses VMID 101"));
+    EXPECT_TRUE(plan.problems[0].cure.starts_with("back up the cluster's guest"));
+}
+
+TEST(KeepGuests, ARollbackDeletesTheirTextsOnlyWithTheirStoreInPlace) {
+    const auto undo_of_saving = [](const OwnGuests& own) {
+        const Plan plan =
+            plan_join(host_alone("node2", "10.0.0.2"), peer(recorded("create-default.conf")),
+                      second(), keep_guests("node2", own, {}, TakenIds::Refuse));
+        Texts texts;
+        for (const Action& action : plan.steps.at(0).undo) texts.push_back(describe(action));
+        return texts;
+    };
+    const OwnGuests own{{{"101", "lxc", "a: 1\n"}}, ""};
+    EXPECT_EQ(undo_of_saving(own), (Texts{"restore the previous store",
+                                          "delete /var/lib/pve-cluster/guests-that-join"}));
+    EXPECT_EQ(undo_of_saving(read_own_guests(saved_text(own)).value()), Texts{});
+}
+
+TEST(KeepGuests, AnotherGuestIsNotTakenForAnImportedOne) {
+    OwnGuests own{{{"101", "lxc", "a: 1\n"},
+                   {"102", "lxc", "a: 1\n"},
+                   {"103", "lxc", "rootfs: lvm:vm-103-disk-0\n"},
+                   {"104", "lxc", "rootfs: lvm:vm-104-disk-0\n"}},
+                  ""};
+    leave_missing(own, {{"101", "lxc", "a: 1\n"},
+                        {"103", "lxc", "memory: 64\nrootfs: lvm:vm-103-disk-0\n"},
+                        {"104", "lxc", "rootfs: lvm:vm-104-disk-1\n"}});
+    EXPECT_EQ(ids_of(own.guests), "102, 104");
+}
+
+TEST(KeepGuests, EveryChangeSinceThePlanIsNamed) {
+    const OwnGuests planned{{{"101", "lxc", "a: 1\n"}, {"102", "lxc", "b: 2\n"}}, ""};
+    const auto names = [&](const OwnGuests& now, const std::string& ids) {
+        const Status same = check_unchanged(planned, now);
+        return !same && same.error().detail.find(": " + ids + ";") != std::string::npos;
+    };
+    EXPECT_TRUE(check_unchanged(planned, planned).has_value());
+    OwnGuests now = planned;
+    now.storages = "dir: new\n";
+    EXPECT_TRUE(names(now, "101, 102"));
+    EXPECT_TRUE(check_unchanged({}, {{}, now.storages}).has_value());
+    now = planned;
+    now.guests[1].firewall = "[RULES]\n";
+    EXPECT_TRUE(names(now, "102"));
+    now.guests[0].id = "103";
+    EXPECT_TRUE(names(now, "103, 102, 101"));
+}
+
 TEST(Network, ProblemsAreJudgedByWhatCorosyncNeeds) {
     const auto names = [](const NetworkTrial& trial) {
         Texts found;
