@@ -174,11 +174,24 @@ Result<std::unique_ptr<LanePool>> LanePool::make(const std::string& parent,
         }
     }
     for (const auto& path : left) std::filesystem::remove_all(path, error);
-    std::string made = prefix + "XXXXXX";
+    std::unique_ptr<LanePool> pool(new LanePool(prefix));
+    CFSGATE_TRY(pool->ensure_directory());
+    return pool;
+}
+
+/// Administrators delete /dev/shm/qb-*. Any user can then take the old name, so it is not reused.
+Result<std::string> LanePool::ensure_directory() {
+    const MutexLock lock(mutex_);
+    struct stat info{};
+    if (::lstat(directory_.c_str(), &info) == 0 && S_ISDIR(info.st_mode) &&
+        info.st_uid == ::geteuid())
+        return directory_;
+    std::string made = prefix_ + "XXXXXX";
     if (::mkdtemp(made.data()) == nullptr || ::chmod(made.c_str(), 0711) != 0) {
         return fail_posix(errno, made);
     }
-    return std::unique_ptr<LanePool>(new LanePool(std::move(made)));
+    directory_ = made;
+    return made;
 }
 
 LanePool::~LanePool() {
@@ -207,9 +220,10 @@ Result<std::unique_ptr<Lane>> LanePool::take(Owner owner) {
 
 /// The client has to be able to unlink its files. It does so when the daemon was killed; if it cannot
 /// it cuts them short, and dies of that, because two of its rings are the same.
-Result<std::unique_ptr<Lane>> LanePool::make_lane(Owner owner, std::uint64_t number) const {
+Result<std::unique_ptr<Lane>> LanePool::make_lane(Owner owner, std::uint64_t number) {
+    const std::string directory = CFSGATE_TRY(ensure_directory());
     const std::string home =
-        directory_ + "/" + std::to_string(owner.uid) + "-" + std::to_string(owner.gid);
+        directory + "/" + std::to_string(owner.uid) + "-" + std::to_string(owner.gid);
     if (::mkdir(home.c_str(), 0700) == 0) {
         if (::lchown(home.c_str(), owner.uid, owner.gid) != 0) return fail_posix(errno, home);
     } else if (errno != EEXIST) {

@@ -86,11 +86,13 @@ public:
     void give_back(std::unique_ptr<Lane> lane) CFSGATE_EXCLUDES(mutex_);
 
 private:
-    explicit LanePool(std::string directory) : directory_(std::move(directory)) {}
-    Result<std::unique_ptr<Lane>> make_lane(Owner owner, std::uint64_t number) const;
+    explicit LanePool(std::string prefix) : prefix_(std::move(prefix)) {}
+    Result<std::string> ensure_directory() CFSGATE_EXCLUDES(mutex_);
+    Result<std::unique_ptr<Lane>> make_lane(Owner owner, std::uint64_t number);
 
-    const std::string directory_;
+    const std::string prefix_;
     Mutex mutex_;
+    std::string directory_ CFSGATE_GUARDED_BY(mutex_);
     /// Longest idle first.
     std::list<std::unique_ptr<Lane>> idle_ CFSGATE_GUARDED_BY(mutex_);
     std::uint64_t made_ CFSGATE_GUARDED_BY(mutex_) = 0;

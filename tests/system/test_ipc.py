@@ -1,10 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
 """The IPC service of a mounted daemon, asked by the stock client library."""
 import errno
+import glob
 import hashlib
 import json
 import os
 import random
+import shutil
 import socket
 import struct
 import subprocess
@@ -37,6 +39,21 @@ def test_a_write_through_the_mount_is_there_for_the_next_request(node):
             after = json.loads(client.text(1))["storage.cfg"]
             assert after > counter
             counter = after
+
+
+def test_clients_connect_after_the_shared_memory_was_deleted(node):
+    with Client(service()) as connected:
+        (directory,) = glob.glob(f"/dev/shm/qb-{service()}-lanes-*")
+        shutil.rmtree(directory)
+        # Another user takes the name.
+        os.mkdir(directory)
+        os.chown(directory, 65534, 65534)
+        try:
+            with Client(service()) as client:
+                assert client.text(1) == connected.text(1)
+                assert os.listdir(directory) == []
+        finally:
+            shutil.rmtree(directory)
 
 
 def vectors(name):
