@@ -71,6 +71,8 @@ std::string Quorum::why_not(const std::vector<NodeId>& members) const {
                std::to_string(votes_->expected) + " votes, " + std::to_string(votes_->needed) +
                " required with --ack=rotation";
     }
+    // The count is from before the last membership change, or wait_for_all withholds quorum.
+    if (votes_->total >= votes_->needed) return "corosync reports no quorum";
     return std::to_string(votes_->total) + " of " + std::to_string(votes_->expected) + " votes, " +
            std::to_string(votes_->needed) + " required";
 }

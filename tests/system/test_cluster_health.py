@@ -38,9 +38,13 @@ def test_an_edit_keeps_the_vote_of_the_qdevice():
         first.cfsgate("cluster", "qdevice-setup", "-", input=token + "\n")
         before = content(first, "corosync.conf")
 
-        def edit(text):
+        def attempt(text, *options):
             pathlib.Path(first.root + "/run/edited").write_text(text)
-            done = first.cfsgate("cluster", "edit", "--file", "/run/edited", check=False)
+            return first.cfsgate("cluster", "edit", "--file", "/run/edited", *options, check=False)
+
+        def edit(text):
+            done = attempt(text, "--allow", "outdated")
+            assert "restart corosync-qdevice" not in done.stdout, done.stdout
             assert has_vote(first), done.stdout
             assert first.exec("corosync-quorumtool", "-l").stdout.count(" A,V,") == 2, done.stdout
             return done
@@ -52,13 +56,20 @@ def test_an_edit_keeps_the_vote_of_the_qdevice():
             done = edit(before.replace(old, new))
             assert done.returncode == 1, done.stdout
             assert "All changes were rolled back" in done.stdout, done.stdout
+        done = attempt(before.replace("model: net", heuristics.format(30000)))
+        assert done.returncode == 1 and "--allow outdated" in done.stdout, done.stdout
         done = edit(before.replace("model: net", heuristics.format(30000)))
         assert done.returncode == 0, done.stdout
 
+        without = re.sub(r"(?ms)^  device {.*?^  }\n", "", before)
+        done = attempt(without)
+        assert done.returncode == 1 and "changes the section quorum" in done.stdout, done.stdout
+        done = attempt(without, "--allow", "outdated", "--dry-run")
+        assert done.returncode == 0 and "restart" not in done.stdout, done.stdout
+
         # On n2, corosync-qdevice exits at once whenever it is started again.
         findings.run(second, "mount --bind /bin/false $(command -v corosync-qdevice)")
-        pathlib.Path(first.root + "/run/edited").write_text(before)
-        done = first.cfsgate("cluster", "edit", "--file", "/run/edited", check=False)
+        done = attempt(before, "--allow", "outdated")
         assert "The rollback is incomplete" in done.stdout, done.stdout
         assert "does not vote for n2 (NR)" in done.stdout and has_vote(first), done.stdout
         findings.run(second, "umount $(command -v corosync-qdevice);"
@@ -72,9 +83,7 @@ def test_an_edit_keeps_the_vote_of_the_qdevice():
                          link["connected"] and link["node"] == 2
                          for link in machines.status(first)["links"]),
                      "n1 has quorum through the QDevice", 60, every=0.5)
-        pathlib.Path(first.root + "/run/edited").write_text(
-            before.replace("model: net", heuristics.format(30)))
-        done = first.cfsgate("cluster", "edit", "--file", "/run/edited", check=False)
+        done = attempt(before.replace("model: net", heuristics.format(30)), "--allow", "outdated")
         assert "would lose quorum" in done.stdout, done.stdout
         assert has_vote(first) and machines.status(first)["quorate"]
 

@@ -30,7 +30,8 @@ std::string flags_of(const DeviceState& state) {
 
 std::string describe_device(const DeviceState& state) {
     if (!state) return "not registered: corosync-qdevice is stopped or still starting";
-    std::string text = state->alive ? "alive" : "not alive: the QNetd server is unreachable";
+    std::string text =
+        state->alive ? "alive" : "not alive: corosync-qdevice does not report to corosync";
     text += state->casts_vote ? ", votes for this node" : ", does not vote for this node";
     return text + (state->master_wins ? ", and its partition is quorate regardless of size" : "");
 }

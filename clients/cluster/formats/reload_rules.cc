@@ -169,25 +169,21 @@ std::vector<std::string> reload_warnings(std::string_view before, std::string_vi
     if (corosync_settings(*old_root).encrypted && !corosync_settings(*new_root).encrypted) {
         warnings.emplace_back("this change disables encryption and authentication in corosync");
     }
-    const auto warn_if = [&](bool changed, const std::string& what, const char* service) {
+    const auto warn_if = [&](bool changed, const std::string& what) {
         if (!changed) return;
-        warnings.push_back("the change to " + what + " takes effect only after you restart " +
-                           service + " on each node");
-    };
-    const auto differs = [](const ConfSection& one, const ConfSection& other, const char* name) {
-        return to_text(one.section(name)) != to_text(other.section(name));
+        warnings.push_back("the change to " + what +
+                           " takes effect only after you restart corosync on each node");
     };
     const ConfSection& old_quorum = old_root->section("quorum");
     const ConfSection& new_quorum = new_root->section("quorum");
     for (const char* const key : kQuorumKeysReadAtStart) {
-        warn_if(old_quorum.value(key) != new_quorum.value(key), key, "corosync");
+        warn_if(old_quorum.value(key) != new_quorum.value(key), key);
     }
     warn_if(
         old_root->section("totem").value("ip_dscp") != new_root->section("totem").value("ip_dscp"),
-        "ip_dscp", "corosync");
-    warn_if(differs(*old_root, *new_root, "system"), "the system section", "corosync");
-    warn_if(differs(old_quorum.section("device"), new_quorum.section("device"), "net"),
-            "the QDevice", "corosync-qdevice");
+        "ip_dscp");
+    warn_if(to_text(old_root->section("system")) != to_text(new_root->section("system")),
+            "the system section");
     return warnings;
 }
 

@@ -11,6 +11,7 @@
 #include "clients/cluster/model/qdevice_rules.h"
 #include "clients/cluster/plans/checks.h"
 #include "clients/cluster/plans/steps.h"
+#include "store/base/display.h"
 
 namespace cfsgate::clients {
 namespace {
@@ -26,17 +27,33 @@ Problem to_edit_problem(const Misreading& misreading) {
     return {name, located_text(misreading), misreading.remedy};
 }
 
-/// A section's settings, without comments and layout.
+/// A section's settings, without comments, layout and order.
 std::string settings_text(const ConfSection& section) {
-    std::string text = section.name + "{\n";
-    for (const ConfValue& one : section.values) text += one.key + ":" + one.value + "\n";
-    for (const ConfSection& inner : section.sections) text += settings_text(inner);
-    return text + "}\n";
+    std::set<std::string> parts;
+    for (const ConfValue& one : section.values) parts.insert(one.key + ":" + one.value);
+    for (const ConfSection& inner : section.sections) parts.insert(settings_text(inner));
+    return section.name + "{\n" + joined({parts.begin(), parts.end()}, "\n") + "\n}";
 }
 
 std::string qdevice_settings(const std::string& text) {
     const auto parsed = parse_corosync_conf(text);
     return parsed ? settings_text(parsed->section("quorum").section("device")) : "";
+}
+
+/// A file with a lower version may lack changes that were made after it was copied.
+void check_outdated(const std::string& current, const std::string& text, Plan& plan) {
+    const std::uint64_t stored = config_version_of(current).value_or(0);
+    const auto before = parse_corosync_conf(current);
+    const auto after = parse_corosync_conf(text);
+    if (config_version_of(text).value_or(stored) >= stored || !before || !after) return;
+    plan.warnings.push_back("the file is older than the cluster's config_version " +
+                            std::to_string(stored) + ", and reverts any later change");
+    for (const std::string name : {"nodelist", "quorum"}) {
+        if (settings_text(before->section(name)) == settings_text(after->section(name))) continue;
+        plan.problems.push_back({"outdated", "the outdated file changes the section " + name,
+                                 "repeat your change on the current corosync.conf, unless you "
+                                 "intend the whole difference, as after a rollback"});
+    }
 }
 
 /// The online members for which the QDevice votes. If votequorum did not answer, this node stands for all.
@@ -113,15 +130,8 @@ Plan plan_edit(const ClusterState& state, const std::string& text) {
     for (const Misreading& misreading : new_misreadings(*state.configuration, text)) {
         plan.problems.push_back(to_edit_problem(misreading));
     }
-    const auto listed = members_in(text);
-    for (const ListedNode& member : state.members()) {
-        if (config_version_of(text).value_or(stored) >= stored || !state.is_online(member.name) ||
-            std::ranges::count(listed, member.id, &ListedNode::id) > 0)
-            continue;
-        plan.problems.push_back({"", "the file is outdated, and would expel " + member.name,
-                                 "repeat your change on the current corosync.conf"});
-    }
     plan.warnings = reload_warnings(*state.configuration, text);
+    check_outdated(*state.configuration, text, plan);
     for (const Misreading& misreading : find_misreadings(text)) {
         plan.warnings.push_back(located_text(misreading));
     }
@@ -131,6 +141,10 @@ Plan plan_edit(const ClusterState& state, const std::string& text) {
         return plan;
     }
 
+    // with_qdevice_check() restarts it only on its voters, and corosync drops a removed one at once.
+    if (has_qdevice(*next) && qdevice_settings(*state.configuration) != qdevice_settings(*next) &&
+        qdevice_voters(state).size() <= state.others_online().size())
+        plan.warnings.emplace_back("restart corosync-qdevice on the nodes that lack its vote now");
     ClusterState after = state;
     after.configuration = *next;
     const std::set<unsigned> links = links_in(after.members());

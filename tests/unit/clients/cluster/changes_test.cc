@@ -256,14 +256,25 @@ TEST(PlanEdit, RejectsMisreadTextAndWarnsOfConsequences) {
               Texts{"this change disables encryption and authentication in corosync"});
 }
 
-TEST(PlanEdit, RefusesAnOutdatedFileThatLacksAnOnlineMember) {
-    const auto host = member(recorded("after-addnode.conf"));
-    ASSERT_TRUE(host.is_online("node2"));
-    const std::string without = without_member(*host.configuration, "node2").value();
-    const Plan plan = plan_edit(host, with_config_version(without, 1).value());
-    EXPECT_EQ(std::ranges::count(plan.problems, "the file is outdated, and would expel node2",
-                                 &Problem::text),
-              1);
+TEST(PlanEdit, RefusesAnOutdatedFileThatChangesNodesOrQuorum) {
+    const std::string current =
+        with_device(recorded("after-addnode.conf"), {"10.0.0.9", "ffsplit", 1}).value();
+    const ClusterState host = member(current);
+    const auto outdated = [&](const std::string& text) {
+        return plan_edit(host, with_config_version(text, 1).value());
+    };
+    for (const std::string& text :
+         {without_member(current, "node2").value(), recorded("after-addnode.conf"),
+          with_member(current, {"node3", {}, 1, {{0, {"10.0.0.3"}}}}).value()}) {
+        EXPECT_EQ(problems(outdated(text)), Texts{"outdated"}) << text;
+    }
+    const Plan other = outdated(replaced(current, "secauth: on", "secauth: on\n  token: 4000"));
+    EXPECT_EQ(problems(other), Texts());
+    EXPECT_EQ(
+        other.warnings,
+        Texts{
+            "the file is older than the cluster's config_version 3, and reverts any later change"});
+    EXPECT_EQ(problems(outdated(current)), Texts()) << "an interrupted edit is repeated";
 }
 
 TEST(PlanEdit, GivesTheTextANewVersion) {
