@@ -118,7 +118,7 @@ private:
         if (has_checked_start) {
             add(health::passed(check, "the next start passes its checks"));
         } else if (status_->service) {
-            add(health::not_checked(check, "the start check did not finish"));
+            add(health::not_checked(check, "the start check did not finish, or dpkg is running"));
         }
         add(health::passed(check, "all probes have passed"));
     }
@@ -131,8 +131,9 @@ private:
             return;
         }
         const bool is_on_host = is_on_host_of(arguments_.control, *status_);
-        const auto start =
-            is_on_host ? check_next_start(arguments_.control, *status_, true) : std::nullopt;
+        const auto start = is_on_host
+                               ? check_next_start(arguments_.control, *status_, Inquirer::Doctor)
+                               : std::nullopt;
         // These include the result of the start check.
         health::Findings findings = find_own_problems(arguments_.control, *status_);
         if (std::ranges::count(findings, health::kServiceCheck, &health::Finding::check) == 0)

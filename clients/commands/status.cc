@@ -80,7 +80,8 @@ int run_status(const Arguments& arguments) {
         answer = ask_status(arguments.control, {.checksum = true});
     if (!answer.status) return report(answer.error);
     const responses::Status& status = *answer.status;
-    const health::Findings own = find_own_problems(arguments.control, status);
+    const Inquirer inquirer = arguments.json ? Inquirer::Poller : Inquirer::Person;
+    const health::Findings own = find_own_problems(arguments.control, status, inquirer);
     const health::Findings all = health::with_others(status, own);
     if (arguments.json) {
         answer.document["mirrors"] =

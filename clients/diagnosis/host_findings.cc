@@ -13,7 +13,6 @@
 #include "clients/cluster/node/lock.h"
 #include "clients/diagnosis/backup_record.h"
 #include "clients/diagnosis/doctor_checks.h"
-#include "clients/diagnosis/next_start.h"
 #include "clients/diagnosis/probes.h"
 #include "clients/git/outcomes.h"
 #include "clients/host/corosync_settings.h"
@@ -166,13 +165,14 @@ void check_standalone(const std::string& control, const responses::Status& statu
 }
 
 void check_service(const std::string& control, const responses::Status& status,
-                   const std::vector<std::string>& export_mounts, health::Report& report) {
+                   const std::vector<std::string>& export_mounts, Inquirer inquirer,
+                   health::Report& report) {
     health::Findings found = probe_service(control, status, export_mounts);
     // The steps of a cluster command pass through states in which the node would not start.
     if (!is_command_running(LogScope::Host) && !is_command_running(LogScope::Cluster)) {
         check_standalone(control, status, report);
         // The start check would wait for whatever a probe has waited for.
-        if (found.empty()) found = check_next_start(control, status, false).value_or(found);
+        if (found.empty()) found = check_next_start(control, status, inquirer).value_or(found);
     }
     report.add(found);
 }
@@ -186,7 +186,8 @@ void check_operation_logs(const std::string& state_directory, health::Report& re
     }
 }
 
-health::Findings find_own_problems(const std::string& control, const responses::Status& status) {
+health::Findings find_own_problems(const std::string& control, const responses::Status& status,
+                                   Inquirer inquirer) {
     health::Report report(status.node);
     if (!status.store.directory.empty()) {
         check_operation_logs(status.store.directory, report);
@@ -205,7 +206,7 @@ health::Findings find_own_problems(const std::string& control, const responses::
     for (const responses::FindingRecord& outcome : git::read_outcomes(control))
         report.add(outcome.findings);
     const bool is_on_host = is_on_host_of(control, status);
-    if (is_on_host) check_service(control, status, export_mounts, report);
+    if (is_on_host) check_service(control, status, export_mounts, inquirer, report);
     for (const health::Finding& last : status.findings) {
         if (!is_on_host && last.check == health::kServiceCheck && last.reporter == status.node)
             report.add(last);

@@ -4,6 +4,7 @@
 
 #include <string>
 
+#include "clients/diagnosis/next_start.h"
 #include "gateway/health/findings.h"
 
 namespace cfsgate::clients {
@@ -11,7 +12,8 @@ namespace cfsgate::clients {
 /// Those of health::find_problems(), and those that the daemon lacks the facts for: the probes, the next
 /// start, mirrors, mount units, Git exports, an unfinished cluster command and the last SSH check. It
 /// records the latter for the daemon. `control` is the path of the control socket.
-health::Findings find_own_problems(const std::string& control, const responses::Status& status);
+health::Findings find_own_problems(const std::string& control, const responses::Status& status,
+                                   Inquirer inquirer = Inquirer::Poller);
 
 /// Only the unfinished cluster commands, for a host on which no daemon answers.
 void check_operation_logs(const std::string& state_directory, health::Report& report);

@@ -1,38 +1,104 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "clients/diagnosis/next_start.h"
 
+#include <fcntl.h>
+#include <sched.h>
+#include <sys/mount.h>
+#include <unistd.h>
+
 #include <chrono>
 #include <filesystem>
+#include <future>
+#include <iomanip>
 #include <sstream>
 #include <system_error>
 #include <vector>
 
 #include "clients/cluster/node/host_operations.h"
+#include "clients/host/corosync_settings.h"
 #include "gateway/health/host_record.h"
 #include "store/base/default_paths.h"
+#include "store/base/display.h"
 #include "store/base/files.h"
 #include "store/base/process.h"
+#include "store/base/text.h"
 
 namespace cfsgate::clients {
 namespace {
 
 constexpr std::chrono::seconds kStartCheckTimeout{20};
-/// The start also depends on what describe_start_inputs() omits, such as libraries and certificates.
-constexpr int kPassedCheckSecondsMax = 3600;
+constexpr int kPollerCheckSecondsMax = 10;
+constexpr int kTimerCheckSecondsMax = 240;
 
-/// Runs the installed program with the running daemon's arguments. Empty if it would start.
+/// The text between the first `start` and the next `end`. Empty without `start`.
+std::string text_between(std::string_view text, std::string_view start, std::string_view end) {
+    if (text.find(start) == std::string_view::npos) return "";
+    text.remove_prefix(text.find(start) + start.size());
+    return std::string(text.substr(0, text.find(end)));
+}
+
+/// The words to which systemd expands `$NAME`, from the output of `systemctl show`.
+std::vector<std::string> expand_variable(const std::string& shown, std::string_view name) {
+    std::string lines;
+    std::istringstream assigned(text_between(shown, "\nEnvironment=", "\n"));
+    for (std::string one; assigned >> std::quoted(one);) lines += one + "\n";
+    for (const std::string_view line : split_lines(shown))
+        lines += read_small_file(text_between(line, "EnvironmentFiles=", " (")).value_or("") + "\n";
+    std::vector<std::string_view> words;
+    for (std::string_view line : split_lines(lines)) {
+        if (trim(take_until(line, '=')) == name) words = split_words(line, " \t\r\n\"'\\");
+    }
+    return {words.begin(), words.end()};
+}
+
+/// The words of a service's ExecStart=. systemctl prints no quotes, so an argument with a space is
+/// split. Empty if they are unknown, or do not run `program` itself: a wrapper could ignore the option
+/// that asks only for a check. Errors: TimedOut; any other is a reason why it would not start.
+Result<std::vector<std::string>> read_start_command(const std::string& name, const char* program) {
+    const auto done = CFSGATE_TRY(read_program(
+        {"systemctl", "show", "-pLoadState,ExecStart,Environment,EnvironmentFiles", name},
+        kStartCheckTimeout));
+    std::vector<std::string> words;
+    if (done.code != 0) return words;
+    const std::string shown = "\n" + done.output;
+    if (const std::string state = text_between(shown, "\nLoadState=", "\n"); state != "loaded")
+        return fail(Errno::NotFound, "systemd cannot load " + name + ".service (" + state + ")");
+    const std::string path = text_between(shown, "\nExecStart={ path=", " ; ");
+    if (path.starts_with('/') && ::access(path.c_str(), X_OK) != 0) return fail_posix(errno, path);
+    const std::string command = text_between(shown, " ; argv[]=", " ; ignore_errors=");
+    std::error_code unknown;
+    if (!command.starts_with(path) || command.find("${") != std::string::npos ||
+        std::filesystem::canonical(path, unknown).filename() != program)
+        return words;
+    for (const std::string_view word : split_words(command)) {
+        const auto parts = word.starts_with('$') ? expand_variable(shown, word.substr(1))
+                                                 : std::vector{std::string(word)};
+        words.insert(words.end(), parts.begin(), parts.end());
+    }
+    return words;
+}
+
+/// Runs the unit's command, or else the installed program with the running daemon's arguments. Empty
+/// if it would start.
 /// Errors: TimedOut, also if the running daemon has exited before the check; system errors.
 Result<std::string> daemon_rejection(const responses::Status& status) {
     const std::string process = "/proc/" + std::to_string(status.pid);
     std::error_code error;
-    const std::string program = std::filesystem::read_symlink(process + "/exe", error);
+    std::string program = std::filesystem::read_symlink(process + "/exe", error);
     std::istringstream line(read_small_file(process + "/cmdline").value_or(""));
     std::vector<std::string> words;
     for (std::string word; std::getline(line, word, '\0');) words.push_back(word);
     if (error || words.empty()) return fail(Errno::TimedOut, "the daemon has exited");
-    words.emplace_back("--check-start");
-    const auto done = read_program(words, kStartCheckTimeout, {},
-                                   {.program = program.substr(0, program.rfind(" (deleted)"))});
+    program = program.substr(0, program.rfind(" (deleted)"));
+    if (status.service) {
+        const auto command = CFSGATE_TRY(read_start_command(*status.service, "cfsgated"));
+        if (!command.empty()) program = command.front();
+        // Only the running daemon's arguments show which spaces are quoted.
+        if (!command.empty() && joined(command, " ") != joined(words, " ")) words = command;
+    }
+    // First, so that no option can take it as its value.
+    words.insert(words.begin() + 1, "--check-start");
+    const auto done = read_program(words, kStartCheckTimeout, {}, {.program = program});
     if (!done) return tl::unexpected(done.error());
     constexpr std::string_view kUnusable = "\nunusable: ";
     if (const std::size_t at = done->output.find(kUnusable); at != std::string::npos) {
@@ -46,44 +112,69 @@ Result<std::string> daemon_rejection(const responses::Status& status) {
                         : text.substr(text.rfind('\n') + 1);
 }
 
-std::string describe_start_inputs(const responses::Status& status) {
-    std::string text = std::to_string(status.pid) + (status.is_installed ? "" : " replaced");
-    for (const char* const path : {default_paths::kConfig, "/etc/hosts", "/etc/hostname",
-                                   "/etc/corosync", default_paths::kCorosyncConf}) {
-        std::error_code missing;
-        text +=
-            " " + std::to_string(
-                      std::filesystem::last_write_time(path, missing).time_since_epoch().count());
-    }
-    return text;
+Result<std::string> corosync_start_rejection(const responses::Status& status) {
+    std::vector<std::string> words;
+    if (status.service) words = CFSGATE_TRY(read_start_command("corosync", "corosync"));
+    if (words.empty()) words = {"corosync"};
+    words.insert(words.begin() + 1, "-t");
+    // The test logs that corosync is exiting. A thread with its own mounts hides syslog from it.
+    const auto test = [&] {
+        if (::unshare(CLONE_NEWNS) == 0 &&
+            ::mount(nullptr, "/", nullptr, MS_REC | MS_PRIVATE, nullptr) == 0)
+            ::mount("/dev/null", "/dev/log", nullptr, MS_BIND, nullptr);
+        return read_program(words, kStartCheckTimeout);
+    };
+    return corosync_rejection(std::async(std::launch::async, test).get());
+}
+
+/// apt also holds this lock, while it waits for an answer.
+bool is_dpkg_running() {
+    const UniqueFd file(::open("/var/lib/dpkg/lock", O_RDONLY | O_CLOEXEC));
+    struct flock lock{};
+    lock.l_type = F_WRLCK;
+    return ::fcntl(file.get(), F_GETLK, &lock) == 0 && lock.l_type != F_UNLCK &&
+           read_small_file("/proc/" + std::to_string(lock.l_pid) + "/comm") == "dpkg\n";
+}
+
+health::Finding describe_start_failure(const std::string& program, const std::string& rejection) {
+    const health::Kind kind = health::problem("start-fails", health::kServiceCheck);
+    if (rejection.find(kRingKey) == std::string::npos)
+        return make_finding(kind, program + " would not start or serve as configured: " + rejection,
+                            "Fix the cause before you restart it or reboot");
+    // corosync's unit runs `cluster catch-up` first.
+    return make_finding(kind, program + " would start only if it can fetch its key: " + rejection,
+                        "To fetch it now from a member with quorum: `cfsgate cluster catch-up`");
 }
 
 }  // namespace
 
 std::optional<health::Findings> check_next_start(const std::string& control,
-                                                 const responses::Status& status, bool always) {
+                                                 const responses::Status& status,
+                                                 Inquirer inquirer) {
     if (!status.service && control != default_paths::kControl) return {};
-    const std::string inputs = describe_start_inputs(status);
+    // Other findings explain a corosync that is not running.
+    const bool has_corosync = status.cluster && status.cluster->is_in_sync();
+    const std::string inputs = std::to_string(status.pid) + (has_corosync ? " corosync" : "");
     const responses::FindingRecord last = health::read_record(control, "start");
     health::Findings found;
-    const bool is_recent = health::seconds_since_boot() - last.time < kPassedCheckSecondsMax;
-    const bool is_current = is_recent && last.context == inputs;
-    if (!always && last.findings.empty() && (is_current || !status.service)) return found;
+    const bool is_timer = ::secure_getenv("TRIGGER_UNIT") != nullptr;
+    const auto due = last.time + (is_timer ? kTimerCheckSecondsMax : kPollerCheckSecondsMax);
+    const bool is_current = last.context == inputs && health::seconds_since_boot() < due;
+    const bool stands =
+        status.service ? inquirer == Inquirer::Poller && is_current : inquirer != Inquirer::Doctor;
+    if (stands && last.findings.empty()) return found;
     bool is_unchecked = false;
     const auto add = [&](const std::string& program, const Result<std::string>& tested) {
         const std::string rejection = tested ? *tested : tested.error().detail;
-        const bool has_verdict = tested || tested.error().code != Errno::TimedOut;
-        if (!has_verdict) is_unchecked = true;
-        if (!has_verdict || rejection.empty()) return;
-        found.push_back(
-            make_finding(health::problem("start-fails", health::kServiceCheck),
-                         program + " would not start or serve as configured: " + rejection,
-                         "Fix the cause before you restart it or reboot"));
+        if (rejection.empty()) return;
+        // In the middle of an upgrade, a program can lack its libraries or its unit.
+        const bool has_verdict =
+            (tested || tested.error().code != Errno::TimedOut) && !is_dpkg_running();
+        if (has_verdict) found.push_back(describe_start_failure(program, rejection));
+        is_unchecked = is_unchecked || !has_verdict;
     };
     add("The daemon", daemon_rejection(status));
-    // Other findings explain a corosync that is not running.
-    if (status.cluster && status.cluster->is_in_sync())
-        add("corosync", corosync_rejection(read_program({"corosync", "-t"}, kStartCheckTimeout)));
+    if (has_corosync) add("corosync", corosync_start_rejection(status));
     if (is_unchecked && found.empty())
         return last.findings.empty() ? std::nullopt : std::optional(last.findings);
     // Without the record, the check is only repeated sooner.

@@ -2,6 +2,7 @@
 // Asks the installed daemon, and on a member also corosync, whether they would start again.
 #pragma once
 
+#include <cstdint>
 #include <optional>
 #include <string>
 
@@ -9,12 +10,17 @@
 
 namespace cfsgate::clients {
 
-/// That takes too long for every `status`. Unless `always` is set, a check that has passed is repeated only
-/// for a service, after an hour, a restart or a change of the host's configuration files.
+/// A check that has passed is repeated for a Poller, such as a script or the console, after some seconds,
+/// or minutes if a systemd timer runs it. Only Doctor begins to check a daemon that is not a service.
+enum class Inquirer : std::uint8_t { Doctor, Person, Poller };
+
+/// A check that has failed is always repeated.
 ///
 /// Requires is_on_host_of(). Returns nothing for a further instance that was started by hand, whose
-/// next start is unknown. After a timeout or the daemon's exit, returns the last failure or nothing.
+/// next start is unknown. After a timeout or the daemon's exit, and while dpkg replaces files, returns
+/// the last failure or nothing.
 std::optional<health::Findings> check_next_start(const std::string& control,
-                                                 const responses::Status& status, bool always);
+                                                 const responses::Status& status,
+                                                 Inquirer inquirer);
 
 }  // namespace cfsgate::clients

@@ -3,6 +3,7 @@
 
 #include <dlfcn.h>
 #include <fcntl.h>
+#include <grp.h>
 #include <linux/magic.h>
 #include <poll.h>
 #include <sys/file.h>
@@ -27,6 +28,7 @@
 #include "clients/instance/control_client.h"
 #include "store/base/fnv1a.h"
 #include "store/base/unique_fd.h"
+#include "store/model/mode.h"
 
 namespace cfsgate::clients {
 namespace {
@@ -67,7 +69,7 @@ Status use_directory(const std::string& path, std::uint64_t bytes) {
 }
 
 /// Uses the library of Proxmox VE's clients. It is loaded here, so that other commands start without it.
-Status use_ipc(const responses::IpcServer& ipc) {
+Status request_over_ipc(const responses::IpcServer& ipc, const std::string& user) {
     // libqb opens the files that its server names, so it must never connect to a stranger.
     if (!ipc.listening) return fail(Errno::Busy, "another process has taken its name");
     void* const library = ::dlopen("libqb.so.100", RTLD_LAZY);
@@ -77,7 +79,7 @@ Status use_ipc(const responses::IpcServer& ipc) {
     const auto connect = reinterpret_cast<Connect>(::dlsym(library, "qb_ipcc_connect"));
     const auto call = reinterpret_cast<Call>(::dlsym(library, "qb_ipcc_sendv_recv"));
     void* const connection = connect(ipc.service.c_str(), kIpcRingBytes);
-    if (connection == nullptr) return fail_posix(errno, "connect");
+    if (connection == nullptr) return fail_posix(errno, "connect as " + user);
     // Each header field is aligned to 8 bytes: ID, size and, in the response, the error.
     std::array<std::int32_t, 4> get_fs_version{1, 0, sizeof get_fs_version, 0};
     const iovec request{get_fs_version.data(), sizeof get_fs_version};
@@ -85,8 +87,23 @@ Status use_ipc(const responses::IpcServer& ipc) {
     const ssize_t size = call(connection, &request, 1, response.data(), kIpcRingBytes, -1);
     if (const int error = size < 0 ? static_cast<int>(size) : response[4]; error != 0)
         return fail_posix(-error, "request");
-    // This connection may have reused the rings of an earlier one.
-    return use_directory("/dev/shm", 3 * kIpcRingBytes);
+    return {};
+}
+
+/// As root, and then with the group of pveproxy. The calling process cannot become root again.
+Status use_ipc(const responses::IpcServer& ipc) {
+    // Debian assigns this ID to no user, so no other process can write to the probe's rings.
+    constexpr uid_t kUnusedUser = 65533;
+    CFSGATE_TRY(request_over_ipc(ipc, "root"));
+    // That connection may have reused the rings of an earlier one.
+    CFSGATE_TRY(use_directory("/dev/shm", 3 * kIpcRingBytes));
+    // NOLINTNEXTLINE(concurrency-mt-unsafe): a probe's process has one thread
+    const group* const readers = ::getgrnam(kOwningGroup);
+    // The start check reports a missing group, and a caller's own restrictions are not a fault.
+    if (readers == nullptr || ::setgroups(0, nullptr) != 0 || ::setgid(readers->gr_gid) != 0 ||
+        ::setuid(kUnusedUser) != 0)
+        return {};
+    return request_over_ipc(ipc, kOwningGroup);
 }
 
 /// Starts a child, which prints kProbePassed or its error.
@@ -177,7 +194,7 @@ health::Findings probe_service(const std::string& control, const responses::Stat
               make_finding(
                   health::problem("ipc-failed", health::kServiceCheck),
                   "Proxmox VE's tools cannot use the IPC service " + status.ipc->service,
-                  "Free up space in /dev/shm if it is full; otherwise check the daemon's log"));
+                  "Check that /dev/shm has free space and mode 1777, then the daemon's log"));
     }
     const std::string run = std::filesystem::absolute(control).parent_path();
     for (const std::string& directory : {status.store.directory, run}) {

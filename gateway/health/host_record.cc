@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "gateway/health/host_record.h"
 
+#include <unistd.h>
+
 #include <chrono>
 #include <cstddef>
 #include <filesystem>
@@ -28,7 +30,15 @@ Status record_findings(const std::string& control, const std::string& job, Findi
     nlohmann::json record = responses::encode(
         responses::FindingRecord{seconds_since_boot(), std::move(context), std::move(findings)});
     encode_byte_strings(record);
-    return write_file_atomically(record_path(control, job), record.dump(), 0600, Flush::No);
+    const std::string path = record_path(control, job);
+    const std::string text = record.dump();
+    const Status replaced = write_file_atomically(path, text, 0600, Flush::No);
+    if (replaced || replaced.error().code != Errno::NoSpace || job != kHostJob) return replaced;
+    // The metric must show a full /run. This reuses the old record's space, and if that is not
+    // enough, it leaves an unreadable record.
+    const UniqueFd file = CFSGATE_TRY(create_file(path));
+    const ssize_t written = ::write(file.get(), text.data(), text.size());
+    return written == static_cast<ssize_t>(text.size()) ? Status() : replaced;
 }
 
 responses::FindingRecord read_record(const std::string& control, const std::string& job) {

@@ -100,10 +100,67 @@ def test_probes_that_no_timer_runs(n1):
         n1("rmdir /run/cfsgate/control.host-findings; systemctl start cfsgate-health.timer")
 
 
-def test_status_checks_the_next_start_after_an_edit(n1):
-    n1(f"cfsgate status; echo 'histroy-days = 9' >>{SETTINGS}")
-    with findings.shown(n1, "start-fails"):
-        n1(f"sed -i '$d' {SETTINGS}")
+def check_failing_start(host, fault, cause, repair):
+    """The first `status` after the fault reports it, although the one before has just passed."""
+    host(f"cfsgate status; {fault}; systemctl daemon-reload")
+    done = host.run("cfsgate status")
+    assert done.returncode == 1 and "would not start" in done.stdout and cause in done.stdout, done
+    assert 'id="start-fails"' in host("cfsgate metrics")
+    host(f"{repair}; systemctl daemon-reload; cfsgate status")
+
+
+def test_status_checks_the_next_start_of_the_daemon(lab, n1):
+    unit = lab.profile.unit.removesuffix(".service")
+    program = "/usr/bin/" + ("pmxcfs" if unit == "pve-cluster" else "cfsgated")
+    drop_in = f"/run/systemd/system/{unit}.service.d/test.conf"
+    pid = n1.unit(unit, "MainPID")
+    override(n1, unit)
+    for fault in [
+        (f"echo 'histroy-days = 9' >>{SETTINGS}", "histroy-days", f"sed -i '$d' {SETTINGS}"),
+        ("chmod o+w /var/lib/pve-cluster", "insecure", "chmod o-w /var/lib/pve-cluster"),
+        ("mv /usr/bin/cfsgated .", f"{program}: No such file", "mv cfsgated /usr/bin"),
+        (f"systemctl mask {unit}", "(masked)", f"systemctl unmask {unit}"),
+        *((f"printf '%s\\n' {lines} >>{drop_in}", cause, f"sed -i '2,$d' {drop_in}")
+          for lines, cause in [
+              (f"ExecStart= 'ExecStart={program} -f --debgu'", "debgu"),
+              (f"'Environment=\"A=-f --debgu\"' ExecStart= 'ExecStart={program} $A'", "debgu"),
+              (f"ExecStart={program}", "(bad-setting)")]),
+    ]:
+        check_failing_start(n1, *fault)
+
+    # A wrapper could start a second daemon, so it is not run.
+    override(n1, unit, "ExecStart=", "ExecStart=/bin/sh -c 'touch /run/started'")
+    n1("cfsgate status; test ! -e /run/started")
+    # dpkg calls this script while the program is missing.
+    override(n1, unit)
+    n1("""mkdir -p p/DEBIAN
+          printf '%s\\n' 'Package: p1' 'Version: 1' 'Architecture: all' >p/DEBIAN/control
+          printf '#!/bin/sh\\ncfsgate status\\n' >p/DEBIAN/preinst; chmod 755 p/DEBIAN/preinst
+          dpkg-deb --build p; mv /usr/bin/cfsgated .; dpkg -i p.deb; mv cfsgated /usr/bin""")
+    assert n1.unit(unit, "MainPID") == pid
+
+
+def test_status_checks_the_next_start_of_corosync(debian):
+    _, n2 = scenarios.start(debian, scenarios.two_nodes, "n1", "n2")
+    cfs.wait_for(lambda: n2.succeeds("cfsgate status"), "n2 is healthy", 60, every=0.5)
+    since = n2("date +@%s.%6N")
+    defaults = "/etc/default/corosync"
+    for fault in [
+        (f"echo 'COROSYNC_OPTIONS=\"-d\"' >>{defaults}", "usage", f"sed -i '$d' {defaults}"),
+        ("systemctl mask corosync", "(masked)", "systemctl unmask corosync"),
+        ("mv /var/lib/corosync .", "/var/lib/corosync", "mv corosync /var/lib"),
+    ]:
+        check_failing_start(n2, *fault)
+    n2("rm /etc/corosync/authkey; ! cfsgate status")
+    assert "only if" in findings.cure(n2, "start-fails", "cfsgate cluster")["summary"]
+    assert "exiting" not in n2(f"journalctl --sync; journalctl -t corosync --since {since}")
+
+
+@pytest.mark.long
+def test_the_timer_checks_the_next_start(n1):
+    n1("cfsgate status; chmod o+w /var/lib/pve-cluster")
+    cfs.wait_for(lambda: 'id="start-fails"' in n1("cfsgate metrics"), "the timer checks it", 330,
+                 every=5)
 
 
 def test_a_restart_mounts_a_detached_mount_again(n1):

@@ -51,6 +51,15 @@ def test_ipc_without_shared_memory(host):
 
 @pytest.mark.ci
 @on_hosts
+def test_ipc_that_only_root_can_use(host):
+    findings.run(host, "chmod 700 /dev/shm")
+    with findings.shown(host, "ipc-failed") as finding:
+        assert "as www-data" in finding["summary"]
+        findings.run(host, "chmod 1777 /dev/shm")
+
+
+@pytest.mark.ci
+@on_hosts
 @pytest.mark.parametrize("key, value", [("histroy-days", "9"), ("nfs-listen", "10.77.0.111")])
 def test_a_setting_that_prevents_the_next_start(host, key, value):
     findings.run(host, f"mkdir -p /etc/cfsgate; echo '{key} = {value}' >/etc/cfsgate/cfsgate.conf")
@@ -90,6 +99,25 @@ def test_a_state_directory_without_inodes(make_daemon):
         filler.touch()
         with findings.shown(daemon, "directory-unwritable"):
             filler.unlink()
+        daemon.stop()
+
+
+@pytest.mark.parametrize("has_record, name", [(True, "directory-unwritable"),
+                                              (False, "record-unreadable")])
+def test_the_metric_shows_a_full_run_directory(make_daemon, has_record, name):
+    with disks.tmpfs(1) as disk:
+        daemon = make_daemon()
+        daemon.control = f"{disk}/control"
+        daemon.start()
+        daemon.client("status")
+        if not has_record:
+            os.unlink(f"{daemon.control}.host-findings")
+        assert "No space left" in cfs.run("cp", "/dev/zero", f"{disk}/filler").stderr
+        daemon.client("status", "--json")
+        assert f'cfsgate_finding{{id="{name}",severity="problem"' in daemon.client("metrics").stdout
+        os.unlink(f"{disk}/filler")
+        daemon.client("status")
+        assert "cfsgate_finding{" not in daemon.client("metrics").stdout
         daemon.stop()
 
 
