@@ -16,8 +16,9 @@
 #include "clients/cluster/node/member_ssh.h"
 #include "clients/cluster/node/ssh_access.h"
 #include "clients/cluster/plans/repair_configuration.h"
+#include "clients/commands/cluster/cluster_commands.h"
 #include "clients/commands/cluster/options.h"
-#include "clients/commands/cluster/repair_configuration.h"
+#include "clients/commands/cluster/run.h"
 #include "clients/commands/command_table.h"
 #include "clients/diagnosis/doctor_checks.h"
 #include "clients/diagnosis/host_findings.h"
@@ -204,7 +205,10 @@ private:
         }
         const auto parsed = parse_corosync_conf(*text);
         if (!parsed) return add(make_finding(kConfInvalid, path + " " + parsed.error().detail, ""));
-        look_at_settings(corosync_settings(*parsed));
+        const CorosyncSettings settings = corosync_settings(*parsed);
+        add(check_node_list(name_, settings));
+        add(check_key(settings, read_key(settings.key_file)));
+        add(check_timeouts(settings));
         append(found_, check_conf_text(*text));
         const auto members = members_of(*parsed);
         if (const ListedNode* const self = find_member(members, name_)) {
@@ -218,12 +222,6 @@ private:
 
     std::vector<std::string> faults_of(const std::string& text) const {
         return faults_at_start(name_, interface_addresses(), text, resolve);
-    }
-
-    void look_at_settings(const CorosyncSettings& settings) {
-        add(check_node_list(name_, settings));
-        add(check_key(settings, read_key(settings.key_file)));
-        add(check_timeouts(settings));
     }
 
     void look_at_ssh(const responses::Cluster& members) {
@@ -309,7 +307,7 @@ constexpr Option kMend{.name = "fix",
                        .alias = "mend"};
 
 int run_doctor(const Arguments& arguments) {
-    if (arguments.has(kMend)) return mend_configuration(arguments);
+    if (arguments.has(kMend)) return run_on_this_host(run_doctor_fix, arguments);
     const health::Findings findings = Doctor(arguments).run();
     const auto problems = std::ranges::count_if(findings, &health::Finding::is_problem);
     if (arguments.json) {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "clients/commands/cluster/repair_configuration.h"
+#include "clients/cluster/plans/repair_configuration.h"
 
 #include <algorithm>
 #include <cstddef>
@@ -7,7 +7,6 @@
 
 #include "clients/cluster/executor/inspection.h"
 #include "clients/cluster/formats/reload_rules.h"
-#include "clients/cluster/plans/repair_configuration.h"
 #include "clients/commands/cluster/cluster_commands.h"
 #include "clients/commands/cluster/run.h"
 #include "store/base/default_paths.h"
@@ -84,10 +83,6 @@ Result<int> run_doctor_fix(const Arguments& arguments, Environment& environment)
         first_accepted(local, saved);
     }
     return run_plan(arguments, environment, state, plan_repair(state, saved, silent));
-}
-
-int mend_configuration(const Arguments& arguments) {
-    return run_on_this_host(run_doctor_fix, arguments);
 }
 
 }  // namespace cfsgate::clients
