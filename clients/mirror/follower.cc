@@ -15,10 +15,6 @@ constexpr std::chrono::seconds kAfterFailure{2};
 /// In a comparison, a file this old needs no second look.
 constexpr std::int64_t kSettledAgeSeconds = 5;
 
-tl::unexpected<Error> daemon_failure(const AskError& error) {
-    return fail(Errno::InputOutput, error.text);
-}
-
 }  // namespace
 
 Follower::Follower(std::string control, const Declaration& declaration, Target& target)
@@ -34,7 +30,7 @@ bool Follower::succeeded(const Result<T>& result) {
 
 Result<Follower::Fetched> Follower::fetch(const std::string& source) const {
     auto answer = ask(control_, requests::Fetch{.path = source});
-    if (!answer.response) return daemon_failure(answer.error);
+    if (!answer.response) return fail(Errno::InputOutput, answer.error.text);
     Fetched entry = answer.decoded();
     entry.body = std::move(answer.body);
     return entry;
@@ -56,7 +52,7 @@ Status Follower::advance(std::chrono::milliseconds wait) {
 Status Follower::compare_all() {
     // First, so that the feed repeats whatever changes during the comparison.
     const auto present = ask(control_, requests::Watch{});
-    if (!present.response) return daemon_failure(present.error);
+    if (!present.response) return fail(Errno::InputOutput, present.error.text);
     std::vector<SelectedPath> paths;
     missing_.clear();
     for (const std::string& path : declaration_.paths) {
@@ -98,7 +94,7 @@ Status Follower::follow(std::chrono::milliseconds wait) {
                                       .wait_ms = static_cast<std::uint64_t>(wait.count())});
     // The change at the cursor is no longer in the journal.
     if (answer.error.name == "NotFound") return compare_all();
-    if (!answer.response) return daemon_failure(answer.error);
+    if (!answer.response) return fail(Errno::InputOutput, answer.error.text);
     const responses::Feed feed = answer.decoded();
     if (std::ranges::count(feed.events, "replaced", &responses::Record::what) > 0) {
         unsettled_.clear();

@@ -33,16 +33,10 @@ struct ProgressRecord : Progress {
 
 std::string progress_directory(const std::string& control) { return control + ".mirrors"; }
 
-struct flock whole_file_lock() {
-    struct flock lock{};
-    lock.l_type = F_WRLCK;
-    lock.l_whence = SEEK_SET;
-    return lock;
-}
-
 bool is_locked(const std::string& path) {
     const auto file = store::open_file(path, O_RDONLY);
-    struct flock lock = whole_file_lock();
+    struct flock lock{};
+    lock.l_type = F_WRLCK;
     return file && ::fcntl(file->get(), F_OFD_GETLK, &lock) == 0 && lock.l_type != F_UNLCK;
 }
 
@@ -73,7 +67,8 @@ Result<ProgressFile> ProgressFile::open(const std::string& control,
     CFSGATE_TRY(make_directory(progress_directory(control), 0700));
     file.path_ = progress_directory(control) + "/" + declaration.name;
     file.lock_ = CFSGATE_TRY(store::open_file(file.path_ + kLockSuffix, O_RDWR | O_CREAT));
-    struct flock lock = whole_file_lock();
+    struct flock lock{};
+    lock.l_type = F_WRLCK;
     if (::fcntl(file.lock_.get(), F_OFD_SETLK, &lock) == 0) return file;
     if (errno != EAGAIN) return fail_posix(errno, "cannot lock " + file.path_ + kLockSuffix);
     return fail(Errno::Busy,

@@ -44,11 +44,6 @@ Result<std::set<std::string>> list_names(int directory) {
     return std::set<std::string>(names.begin(), names.end());
 }
 
-std::string parent_of(const std::string& path) {
-    const std::size_t slash = path.rfind('/');
-    return slash == std::string::npos ? "" : path.substr(0, slash);
-}
-
 }  // namespace
 
 Target::Target(const Declaration& declaration)
@@ -186,17 +181,23 @@ Status Target::publish(const Place& place, const std::string& path) {
     return place.entry ? unlink_any(staging, marker_of(*place.entry), staging_name_) : Status();
 }
 
-/// Creates it, and its parents, in place of whatever the mirror has there.
-Result<UniqueFd> Target::open_directory(const std::string& path) {
+/// Creates the missing parents, and removes an entry of the other kind.
+Result<Target::Place> Target::make_room(const std::string& path, bool for_directory) {
     Place place = CFSGATE_TRY(find(path));
     if (!place.directory.valid()) {
-        place.directory = CFSGATE_TRY(open_directory(parent_of(path)));
+        place.directory = CFSGATE_TRY(open_directory(std::filesystem::path(path).parent_path()));
         place.name = cfsgate::split_path(path).name;
     }
-    if (place.entry && !S_ISDIR(place.entry->st_mode)) {
+    if (place.entry && S_ISDIR(place.entry->st_mode) != for_directory) {
         CFSGATE_TRY(remove(path));
         place.entry.reset();
     }
+    return place;
+}
+
+/// Creates it, and its parents, in place of whatever the mirror has there.
+Result<UniqueFd> Target::open_directory(const std::string& path) {
+    const Place place = CFSGATE_TRY(make_room(path, true));
     if (!place.entry) {
         CFSGATE_TRY(unlink_any(staging_.get(), kStaged, staging_name_));
         CFSGATE_TRY(
@@ -237,15 +238,7 @@ Status Target::write(const std::string& path, std::string_view content) {
         return fail(Errno::NotDirectory,
                     "base is a file; set it to the directory that holds the file");
     }
-    Place place = CFSGATE_TRY(find(path));
-    if (!place.directory.valid()) {
-        place.directory = CFSGATE_TRY(open_directory(parent_of(path)));
-        place.name = cfsgate::split_path(path).name;
-    }
-    if (place.entry && S_ISDIR(place.entry->st_mode)) {
-        CFSGATE_TRY(remove(path));
-        place.entry.reset();
-    }
+    const Place place = CFSGATE_TRY(make_room(path, false));
     CFSGATE_TRY(unlink_any(staging_.get(), kStaged, staging_name_));
     UniqueFd file(::openat(staging_.get(), kStaged, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600));
     if (!file.valid()) return fail_posix(errno, "cannot write " + shown(path));

@@ -58,6 +58,7 @@ private:
     Result<std::optional<struct stat>> inspect(int directory, const std::string& name,
                                                const std::string& path) const;
     Result<Place> find(const std::string& path) const;
+    Result<Place> make_room(const std::string& path, bool for_directory);
     Result<UniqueFd> open_directory(const std::string& path);
     Result<std::set<std::string>> names_in(const Place& place, const std::string& path) const;
     Status set_access(int descriptor, mode_t mode, const std::string& path) const;
