@@ -36,13 +36,6 @@ Result<std::string> check_startup_choice(const std::string& directory,
     return std::string("the next start sets the current state aside and starts empty");
 }
 
-Result<std::string> record_startup_choice(const std::string& directory,
-                                          store::StartupChoice choice) {
-    std::string effect = CFSGATE_TRY(check_startup_choice(directory, choice));
-    CFSGATE_TRY(store::record_choice(directory, choice));
-    return effect;
-}
-
 Result<std::string> choose_among_leftovers(const std::string& directory, store::Keep keep) {
     CFSGATE_TRY(store::finish_exchange(directory));
     if (CFSGATE_TRY(store::inspect_leftovers(directory)).action == store::LeftoverAction::None) {
@@ -68,7 +61,8 @@ Result<int> run_choose(const Arguments& arguments) {
     const store::Keep keep = word == "archive" ? store::Keep::Archive : store::Keep::Newest;
     const auto effect =
         CFSGATE_TRY(is_about_leftovers ? choose_among_leftovers(arguments.state, keep)
-                                       : record_startup_choice(arguments.state, choice));
+                                       : check_startup_choice(arguments.state, choice));
+    if (!is_about_leftovers) CFSGATE_TRY(store::record_choice(arguments.state, choice));
     return report_success(arguments, {{"ok", true}, {"choice", word}},
                           {arguments.state + ": " + effect});
 }

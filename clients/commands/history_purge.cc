@@ -45,25 +45,6 @@ void print_purged(const Arguments& arguments, const responses::Purged& purged,
     std::puts("Backups and pmxcfs nodes were not purged.");
 }
 
-int report_missed(const responses::Purged& purged) {
-    if (!purged.nodes || purged.nodes->missed.empty()) return kOk;
-    return report({kFailed, "cannot purge on offline nodes: " + joined(purged.nodes->missed) +
-                                "; repeat the command when they are online"});
-}
-
-int report_unmerged(const responses::Purged& purged) {
-    int code = kOk;
-    for (const responses::UnmergedFile& file : purged.unmerged) {
-        code = report({kFailed, "cannot purge " + file.path + "@" + file.snapshot +
-                                    ": it awaits a merge; run cfsgate merge or cfsgate merge "
-                                    "--discard, then repeat the purge"});
-    }
-    if (!purged.nodes || !purged.nodes->unmerged) return code;
-    return report({kFailed, "the purge may be incomplete on " + joined(*purged.nodes->unmerged) +
-                                ": content that awaits a merge is kept; run cfsgate merge or "
-                                "cfsgate merge --discard there, then repeat the purge"});
-}
-
 int run_history_purge(const Arguments& arguments) {
     int code = kOk;
     const std::string path = tree_path(arguments, arguments.operands[0]);
@@ -88,8 +69,21 @@ int run_history_purge(const Arguments& arguments) {
     if (arguments.json) print_json(*answer.response);
     if (!arguments.json && (code == kOk || arguments.has(kAllNodes)))
         print_purged(arguments, purged, git_exports, path);
-    if (const int missed = report_missed(purged); missed != kOk) code = missed;
-    if (const int unmerged = report_unmerged(purged); unmerged != kOk) code = unmerged;
+    if (purged.nodes && !purged.nodes->missed.empty()) {
+        code = report({kFailed, "cannot purge on offline nodes: " + joined(purged.nodes->missed) +
+                                    "; repeat the command when they are online"});
+    }
+    for (const responses::UnmergedFile& file : purged.unmerged) {
+        code = report({kFailed, "cannot purge " + file.path + "@" + file.snapshot +
+                                    ": it awaits a merge; run cfsgate merge or cfsgate merge "
+                                    "--discard, then repeat the purge"});
+    }
+    if (purged.nodes && purged.nodes->unmerged) {
+        code =
+            report({kFailed, "the purge may be incomplete on " + joined(*purged.nodes->unmerged) +
+                                 ": content that awaits a merge is kept; run cfsgate merge or "
+                                 "cfsgate merge --discard there, then repeat the purge"});
+    }
     for (const std::string& file : purged.unreadable) {
         code =
             report({kFailed, file + ": cannot purge this file because it is corrupt; it may still "

@@ -46,14 +46,6 @@ std::string gap_text(const responses::RecordGap& gap) {
     return "records " + (first == 0 ? "" : "#" + std::to_string(first) + " ") + "to " + end;
 }
 
-int report_gaps(const std::vector<responses::RecordGap>& gaps) {
-    int code = kOk;
-    for (const responses::RecordGap& gap : gaps) {
-        code = report({kFailed, "the journal is corrupt: this list omits " + gap_text(gap)});
-    }
-    return code;
-}
-
 /// Prints one page at a time, so that memory use does not depend on the number of records.
 class LogPrinter {
 public:
@@ -130,7 +122,9 @@ int print_log(const Arguments& arguments, requests::Log request) {
     if (std::fflush(stdout) != 0 || std::ferror(stdout) != 0) {
         return report({kFailed, "cannot write to standard output; the list is incomplete"});
     }
-    return gaps.empty() ? code : report_gaps(gaps);
+    for (const responses::RecordGap& gap : gaps)
+        code = report({kFailed, "the journal is corrupt: this list omits " + gap_text(gap)});
+    return code;
 }
 
 int run_log(const Arguments& arguments) {

@@ -150,21 +150,11 @@ Result<int> run_mount_nfs(const Arguments& arguments) {
 
 // --- 9P ---
 
-constexpr std::size_t kFileSystemsBytesMax = 65536;
-
-/// Whether somebody serves the socket.
-Status look_for_server(const std::string& socket) {
-    const auto probe = connect_socket(socket);
-    if (probe) return {};
-    if (probe.error().code != Errno::NameTooLong) return tl::unexpected(probe.error());
-    return fail(Errno::NameTooLong, socket + ": socket path is too long");
-}
-
 /// The kernel loads most modules by itself when it mounts, but not the one for sockets of older kernels.
 bool kernel_has_9p() {
     static_cast<void>(
         run_program({"modprobe", "-a", "9p", "9pnet_fd"}, kMountLimit, Messages::Hide));
-    const auto known = read_small_file("/proc/filesystems", kFileSystemsBytesMax);
+    const auto known = read_small_file("/proc/filesystems");
     return !known || known->find("\t9p\n") != std::string::npos;
 }
 
@@ -178,10 +168,12 @@ std::string p9_mount_options(const Arguments& arguments) {
 Result<int> run_mount_9p(const Arguments& arguments) {
     const auto place = CFSGATE_TRY(free_place(arguments.operands[0]));
     const std::string socket = std::filesystem::path(arguments.control).replace_filename("9p");
-    if (const Status served = look_for_server(socket); !served) {
-        return report({kNotReachable,
-                       served.error().detail +
-                           "; check that cfsgated is running with 9p = on, and run this as root"});
+    if (const auto served = connect_socket(socket); !served) {
+        const bool is_too_long = served.error().code == Errno::NameTooLong;
+        return report(
+            {kNotReachable,
+             (is_too_long ? socket + ": socket path is too long" : served.error().detail) +
+                 "; check that cfsgated is running with 9p = on, and run this as root"});
     }
     if (!kernel_has_9p()) {
         return report({kFailed,

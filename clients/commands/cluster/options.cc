@@ -31,28 +31,22 @@ constexpr std::array kRenamedProblems{
     RenamedProblem{"gone", "unreachable-cluster"},
 };
 
-std::vector<Option> with_change_options(std::vector<Option> options) {
-    options.insert(options.end(), {kDryRun, kAllow, kCorosyncConf});
-    return options;
-}
-
 }  // namespace
 
-std::vector<Option> change_options(std::initializer_list<Option> own) {
-    return with_change_options(own);
+std::vector<Option> change_options(std::vector<Option> own) {
+    own.insert(own.end(), {kDryRun, kAllow, kCorosyncConf});
+    return own;
 }
 
-std::vector<Option> restart_options(std::initializer_list<Option> own) {
-    std::vector<Option> options = own;
-    options.push_back(kRestHa);
-    return with_change_options(std::move(options));
+std::vector<Option> restart_options(std::vector<Option> own) {
+    own.push_back(kRestHa);
+    return change_options(std::move(own));
 }
 
-std::vector<Option> member_options(std::initializer_list<Option> own) {
-    std::vector<Option> options = own;
-    options.insert(options.end(), kLinks.begin(), kLinks.end());
-    options.insert(options.end(), {kNodeId, kVotes});
-    return with_change_options(std::move(options));
+std::vector<Option> member_options(std::vector<Option> own) {
+    own.insert(own.end(), kLinks.begin(), kLinks.end());
+    own.insert(own.end(), {kNodeId, kVotes});
+    return change_options(std::move(own));
 }
 
 std::string allow_name(const std::string& problem) {

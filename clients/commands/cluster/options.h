@@ -3,7 +3,6 @@
 #pragma once
 
 #include <cstdint>
-#include <initializer_list>
 #include <limits>
 #include <string>
 #include <vector>
@@ -36,11 +35,11 @@ inline constexpr Option kRestHa{
 
 /// Options of each command that changes something: --allow, --dry-run and --corosync-conf. `own`, here and below:
 /// the command's own options, which come first.
-std::vector<Option> change_options(std::initializer_list<Option> own = {});
+std::vector<Option> change_options(std::vector<Option> own = {});
 /// The same and --stop-ha, for commands that may keep a node from quorum or its tree for a minute.
-std::vector<Option> restart_options(std::initializer_list<Option> own = {});
+std::vector<Option> restart_options(std::vector<Option> own = {});
 /// Options of a command that brings a new member: links, id and votes, and those of every change.
-std::vector<Option> member_options(std::initializer_list<Option> own = {});
+std::vector<Option> member_options(std::vector<Option> own = {});
 
 /// The name by which --allow overrides a problem. JSON output keeps `Problem::name`.
 std::string allow_name(const std::string& problem);
