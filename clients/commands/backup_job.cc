@@ -26,6 +26,7 @@
 #include "store/base/files.h"
 #include "store/base/last_backup.h"
 #include "store/base/process.h"
+#include "store/base/text.h"
 #include "store/files/file_io.h"
 
 namespace cfsgate::clients {
@@ -55,8 +56,6 @@ constexpr Option kKept{.name = "keep",
                        .file_key = "backup.keep"};
 
 constexpr const char* kEnding = ".cfsgate";
-
-bool is_digit(char letter) { return letter >= '0' && letter <= '9'; }
 
 /// "20261221T010342Z".
 bool is_time_name(std::string_view text) {
@@ -179,13 +178,10 @@ Result<int> back_up_once(const Arguments& arguments) {
     CFSGATE_TRY(write_file_atomically(noted, name + "\n", 0600, Flush::Yes));
     answer["name"] = name;
     answer["removed"] = removed;
-    if (arguments.json) {
-        print_json(answer);
-        return report_unreadable(host);
-    }
-    print_line(name + ": " + std::to_string(sealed->size()) + " bytes, " +
-               (directory.empty() ? "passed to the backup command" : "in " + directory) +
-               (removed == 0 ? "" : "; old backups deleted: " + std::to_string(removed)));
+    report_success(arguments, answer,
+                   {name + ": " + std::to_string(sealed->size()) + " bytes, " +
+                    (directory.empty() ? "passed to the backup command" : "in " + directory) +
+                    (removed == 0 ? "" : "; old backups deleted: " + std::to_string(removed))});
     return report_unreadable(host);
 }
 

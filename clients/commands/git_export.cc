@@ -39,8 +39,7 @@ Pushes push_everywhere(const git::Repository& repository) {
 void print_update(const git::Update& update, const std::string& directory,
                   const std::optional<Pushes>& pushes) {
     print_line(directory + " is at version " + std::to_string(update.version) + ": " +
-               std::to_string(update.commits) +
-               (update.commits == 1 ? " new commit" : " new commits"));
+               counted(update.commits, "new commit"));
     if (update.previous_format < git::kPositionFormat && update.hidden > 0) {
         print_line(
             "hid " + counted(update.hidden, "value") +

@@ -16,6 +16,7 @@
 #include "clients/terminal/output.h"
 #include "clients/terminal/progress.h"
 #include "clients/terminal/read_input.h"
+#include "store/base/text.h"
 
 namespace cfsgate::clients {
 namespace {
@@ -62,10 +63,8 @@ int run_over_nfs(const Arguments& arguments, const std::function<Status(NfsConne
 /// Operand `index` as a path inside the export; the root where it is missing.
 std::string nfs_path(const Arguments& arguments, std::size_t index = 0) {
     if (index >= arguments.operands.size()) return "";
-    std::string path = inside_export(arguments.operands[index], arguments.text(kNfsExport));
-    while (path.starts_with('/')) path.erase(0, 1);
-    while (path.ends_with('/')) path.pop_back();
-    return path;
+    const std::string path = inside_export(arguments.operands[index], arguments.text(kNfsExport));
+    return std::string(trim(path, "/"));
 }
 
 /// The target of a link; nothing if the link is gone again.

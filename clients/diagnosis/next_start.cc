@@ -101,10 +101,8 @@ Result<std::string> daemon_rejection(const responses::Status& status) {
     const auto done = read_program(words, kStartCheckTimeout, {}, {.program = program});
     if (!done) return tl::unexpected(done.error());
     constexpr std::string_view kUnusable = "\nunusable: ";
-    if (const std::size_t at = done->output.find(kUnusable); at != std::string::npos) {
-        const std::string rest = done->output.substr(at + kUnusable.size());
-        return rest.substr(0, rest.find('\n'));
-    }
+    if (done->output.find(kUnusable) != std::string::npos)
+        return text_between(done->output, kUnusable, "\n");
     // A shadow also lists the obstacles to replacing pmxcfs. Only code 1 concerns its own start.
     if (done->code == 0 || (status.shadow && done->code != 1)) return std::string();
     const std::string text = done->errors.substr(0, done->errors.find_last_not_of('\n') + 1);

@@ -67,8 +67,7 @@ Status GuestLocks::take(const responses::Changes& changes) {
     const auto members = answer.status->nodes();
     for (const auto& wanted : by_node) {
         const std::string& node = wanted.first;
-        const auto member = std::find_if(members.begin(), members.end(),
-                                         [&](const auto& one) { return one.name == node; });
+        const auto member = std::ranges::find(members, node, &responses::Node::name);
         if (node == answer.status->node) {
             CFSGATE_TRY(take_here(wanted.second));
         } else if (!answer.status->shadow && (member == members.end() || !member->online)) {

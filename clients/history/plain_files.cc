@@ -11,6 +11,7 @@
 #include <sstream>
 #include <utility>
 
+#include "clients/cluster/formats/lists.h"
 #include "clients/instance/offline_store.h"
 #include "clients/instance/status_client.h"
 #include "store/base/base64.h"
@@ -180,10 +181,7 @@ Result<PlainFiles> read_plain_files(const std::string& directory, const std::str
         const auto [parent, number] = std::move(waiting.back());
         waiting.pop_back();
         for (const std::string& name : CFSGATE_TRY(store::list_files(parent, ""))) {
-            if (number == kRootInode && std::find(kSkippedAtTop.begin(), kSkippedAtTop.end(),
-                                                  name) != kSkippedAtTop.end()) {
-                continue;
-            }
+            if (number == kRootInode && contains(kSkippedAtTop, name)) continue;
             const std::string file = parent + "/" + name;
             struct stat info{};
             if (::lstat(file.c_str(), &info) != 0) return fail_posix(errno, file);

@@ -53,8 +53,7 @@ std::string guest_line(const responses::PlannedGuest& guest) {
                         " differ; the storage is not changed, so check that they exist");
     if (!guest.settings.empty()) parts.push_back("changes " + joined(guest.settings));
     if (parts.empty()) parts.emplace_back("no setting that is in effect changes");
-    for (const std::string& part : parts) line += (&part == parts.data() ? "" : "; ") + part;
-    return line;
+    return line + joined(parts, "; ");
 }
 
 void print_preview(const Preview& preview) {

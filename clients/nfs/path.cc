@@ -58,10 +58,8 @@ std::string inside_export(const std::string& operand, const std::string& export_
 
 std::string temporary_path(const std::string& path, std::uint32_t number) {
     const std::string suffix = ".tmp." + hex_digits(number, 8);
-    const std::size_t end = path.find_last_not_of('/');
-    const std::string whole = path.substr(0, end == std::string::npos ? 0 : end + 1);
-    const std::size_t slash = whole.rfind('/');
-    const std::size_t name = slash == std::string::npos ? 0 : slash + 1;
+    const std::string whole = path.substr(0, path.find_last_not_of('/') + 1);
+    const std::size_t name = whole.rfind('/') + 1;
     const std::size_t kept = limits::kNameBytesMax - suffix.size();
     return whole.substr(0, name) + whole.substr(name, kept) + suffix;
 }

@@ -24,13 +24,10 @@ constexpr Option kGuest{
 Status keep_wanted(const std::vector<std::string>& ids, std::vector<Guest>& guests) {
     if (ids.empty()) return {};
     for (const std::string& id : ids) {
-        const bool is_there = std::any_of(guests.begin(), guests.end(),
-                                          [&](const Guest& guest) { return guest.id == id; });
-        if (!is_there) return fail(Errno::NotFound, "guest " + id + " does not exist on that node");
+        if (std::ranges::count(guests, id, &Guest::id) == 0)
+            return fail(Errno::NotFound, "guest " + id + " does not exist on that node");
     }
-    std::erase_if(guests, [&](const Guest& guest) {
-        return std::find(ids.begin(), ids.end(), guest.id) == ids.end();
-    });
+    std::erase_if(guests, [&](const Guest& guest) { return !contains(ids, guest.id); });
     return {};
 }
 
