@@ -72,32 +72,12 @@ void check_links(const std::vector<ListedNode>& before, const std::vector<Listed
     }
 }
 
-void check_keys(const ConfSection& before, const ConfSection& after, Reasons& reasons) {
-    for (const char* const key : kFixedKeys) {
-        if (before.section("totem").value(key) == after.section("totem").value(key)) continue;
-        reasons.push_back(std::string(key) + " cannot be changed while corosync runs");
-    }
-}
-
-std::string value_of_link(const ConfSection& root, unsigned link, const char* key) {
-    for (const ConfSection& one : root.section("totem").sections) {
-        if (one.name == "interface" && one.number("linknumber", 0) == link) return one.value(key);
-    }
-    return "";
-}
-
-void check_fixed_keys_of_links(const ConfSection& before, const ConfSection& after,
-                               Reasons& reasons) {
-    const auto stay = links_in(members_of(after));
-    for (const unsigned link : links_in(members_of(before))) {
-        for (const char* const key : kFixedKeysOfLinks) {
-            if (!stay.contains(link) ||
-                value_of_link(before, link, key) == value_of_link(after, link, key)) {
-                continue;
-            }
-            reasons.push_back(std::string(key) + " of link " + std::to_string(link) +
-                              " cannot be changed while corosync runs");
-        }
+/// `place` follows the key in a reason.
+void check_fixed_keys(const auto& keys, const ConfSection& before, const ConfSection& after,
+                      const std::string& place, Reasons& reasons) {
+    for (const char* const key : keys) {
+        if (before.value(key) == after.value(key)) continue;
+        reasons.push_back(key + place + " cannot be changed while corosync runs");
     }
 }
 
@@ -150,8 +130,13 @@ Reasons impossible_changes(std::string_view before, std::string_view after) {
     check_nodes(members, reasons);
     if (!old_root || members.empty()) return reasons;
     check_links(members_of(*old_root), members, reasons);
-    check_keys(*old_root, *new_root, reasons);
-    check_fixed_keys_of_links(*old_root, *new_root, reasons);
+    check_fixed_keys(kFixedKeys, old_root->section("totem"), new_root->section("totem"), "",
+                     reasons);
+    for (const unsigned link : links_in(members_of(*old_root))) {
+        if (!links_in(members).contains(link)) continue;
+        check_fixed_keys(kFixedKeysOfLinks, link_settings(before, link), link_settings(after, link),
+                         " of link " + std::to_string(link), reasons);
+    }
     check_device(*new_root, members, reasons);
     check_tie_breaker(new_root->section("quorum"), members, reasons);
     if (old_root->section("quorum").value("provider") !=
