@@ -12,17 +12,11 @@ namespace {
 
 using Message = std::unique_ptr<CMS_ContentInfo, Free<CMS_ContentInfo_free>>;
 
-struct FreeCertificates {
-    /// The certificates in it belong to others.
-    void operator()(STACK_OF(X509) * stack) const { sk_X509_free(stack); }
-};
-using Recipients = std::unique_ptr<STACK_OF(X509), FreeCertificates>;
-
 }  // namespace
 
 Result<std::string> encrypt_for(const std::string& certificate, const std::string& bytes) {
     const Certificate recipient = CFSGATE_TRY(read_certificate(certificate));
-    const Recipients recipients(sk_X509_new_null());
+    const BorrowedCertificates recipients(sk_X509_new_null());
     CFSGATE_TRY(check(recipients && sk_X509_push(recipients.get(), recipient.get()) > 0, "memory"));
     const Message message(
         ::CMS_encrypt(recipients.get(), reader(bytes).get(), ::EVP_aes_256_gcm(), CMS_BINARY));

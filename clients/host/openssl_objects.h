@@ -23,6 +23,9 @@ struct Free {
 using Bio = std::unique_ptr<BIO, Free<BIO_free_all>>;
 using Key = std::unique_ptr<EVP_PKEY, Free<EVP_PKEY_free>>;
 using Certificate = std::unique_ptr<X509, Free<X509_free>>;
+/// The certificates in it belong to others.
+inline void free_borrowing_stack(STACK_OF(X509) * stack) { sk_X509_free(stack); }
+using BorrowedCertificates = std::unique_ptr<STACK_OF(X509), Free<free_borrowing_stack>>;
 
 /// The last error of this thread, behind `what`.
 tl::unexpected<Error> openssl_error(const std::string& what);

@@ -4,10 +4,10 @@
 #include <algorithm>
 #include <array>
 #include <memory>
-#include <string_view>
 #include <vector>
 
 #include <openssl/bio.h>
+#include <openssl/crypto.h>
 #include <openssl/err.h>
 #include <openssl/evp.h>
 #include <openssl/pem.h>
@@ -31,11 +31,6 @@ constexpr const char* kAuthorityOrganisation = "PVE Cluster Manager CA";
 
 using Extension = std::unique_ptr<X509_EXTENSION, Free<X509_EXTENSION_free>>;
 using Names = std::unique_ptr<GENERAL_NAMES, Free<GENERAL_NAMES_free>>;
-
-Result<std::string> write_certificate(X509* certificate) {
-    return written_by([&](BIO* out) { return ::PEM_write_bio_X509(out, certificate); },
-                      "certificate");
-}
 
 Status add_name(X509_NAME* subject, const char* field, const std::string& value) {
     const auto* bytes = reinterpret_cast<const unsigned char*>(value.data());
@@ -93,7 +88,8 @@ Result<Certificate> begin(EVP_PKEY* key, std::uint64_t serial, Moment now, Momen
 
 Result<std::string> finish(X509* certificate, EVP_PKEY* key) {
     CFSGATE_TRY(check(::X509_sign(certificate, key, ::EVP_sha256()) > 0, "signature"));
-    return write_certificate(certificate);
+    return written_by([&](BIO* out) { return ::PEM_write_bio_X509(out, certificate); },
+                      "certificate");
 }
 
 /// Signs itself; the subject is set.
@@ -141,8 +137,6 @@ std::vector<Certificate> read_all_certificates(const std::string& pem) {
     ::ERR_clear_error();
     return certificates;
 }
-
-void free_borrowing_stack(STACK_OF(X509) * stack) { sk_X509_free(stack); }
 
 }  // namespace
 
@@ -193,7 +187,7 @@ Status verify_certificate(const std::string& chain, const std::string& trusted, 
     const std::vector<Certificate> presented = read_all_certificates(chain);
     if (presented.empty()) return fail(Errno::Invalid, "not a valid certificate");
     const std::unique_ptr<X509_STORE, Free<X509_STORE_free>> anchors(::X509_STORE_new());
-    const std::unique_ptr<STACK_OF(X509), Free<free_borrowing_stack>> issuers(sk_X509_new_null());
+    const BorrowedCertificates issuers(sk_X509_new_null());
     const std::unique_ptr<X509_STORE_CTX, Free<X509_STORE_CTX_free>> context(
         ::X509_STORE_CTX_new());
     CFSGATE_TRY(check(anchors && issuers && context, "verification"));
@@ -308,14 +302,11 @@ Result<std::string> certificate_fingerprint(const std::string& certificate) {
     unsigned size = 0;
     CFSGATE_TRY(
         check(::X509_digest(read.get(), ::EVP_sha256(), digest.data(), &size) == 1, "digest"));
-    constexpr std::string_view kDigits = "0123456789ABCDEF";
-    std::string text;
-    for (std::size_t i = 0; i < size; ++i) {
-        if (i > 0) text += ':';
-        text += kDigits[digest.at(i) >> 4];
-        text += kDigits[digest.at(i) & 15];
-    }
-    return text;
+    std::array<char, 3 * EVP_MAX_MD_SIZE> text{};
+    const int done =
+        ::OPENSSL_buf2hexstr_ex(text.data(), text.size(), nullptr, digest.data(), size, ':');
+    CFSGATE_TRY(check(done == 1, "digest"));
+    return std::string(text.data());
 }
 
 }  // namespace cfsgate::clients

@@ -60,10 +60,8 @@ std::string numbers_text(const std::set<unsigned>& numbers) {
 }
 
 Status check_links(const std::vector<ListedNode>& members, const Links& links) {
-    std::set<unsigned> there;
     for (const ListedNode& member : members) {
         for (const auto& [number, address] : member.addresses) {
-            there.insert(number);
             for (const auto& [own, link] : links) {
                 if (link.address != address) continue;
                 return fail(Errno::Exists, "the address " + address + " for link " +
@@ -72,6 +70,7 @@ Status check_links(const std::vector<ListedNode>& members, const Links& links) {
             }
         }
     }
+    const std::set<unsigned> there = links_in(members);
     std::set<unsigned> given;
     for (const auto& [number, link] : links) given.insert(number);
     if (given == there) return {};

@@ -5,7 +5,9 @@
 #include <array>
 #include <string>
 
+#include "clients/cluster/formats/lists.h"
 #include "store/base/numbers.h"
+#include "store/base/text.h"
 
 namespace cfsgate::clients {
 namespace {
@@ -93,11 +95,6 @@ constexpr std::array kSettingGroups = std::to_array<SettingGroup>({
     {"uidgid", "gid uid", kTextSetting},
 });
 
-bool is_listed_word(std::string_view list, std::string_view word) {
-    if (word.empty() || word.find(' ') != std::string_view::npos) return false;
-    return (" " + std::string(list) + " ").find(" " + std::string(word) + " ") != std::string::npos;
-}
-
 }  // namespace
 
 bool is_corosync_section(std::string_view path) {
@@ -108,7 +105,7 @@ bool is_corosync_section(std::string_view path) {
 std::optional<SettingRule> corosync_setting(std::string_view path, std::string_view key) {
     if (path == kHeuristicsPath && key.starts_with("exec_")) return kTextSetting;
     for (const SettingGroup& group : kSettingGroups) {
-        if (group.path == path && is_listed_word(group.keys, key)) return group.rule;
+        if (group.path == path && contains(split_words(group.keys), key)) return group.rule;
     }
     return {};
 }
@@ -116,7 +113,7 @@ std::optional<SettingRule> corosync_setting(std::string_view path, std::string_v
 bool satisfies(const SettingRule& rule, std::string_view value) {
     switch (rule.type) {
         case SettingType::Text: return true;
-        case SettingType::Choice: return is_listed_word(rule.choices, value);
+        case SettingType::Choice: return contains(split_words(rule.choices), value);
         case SettingType::Number: break;
     }
     // Proxmox VE compares numbers as text, and increments "09" as text.

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "clients/cluster/formats/ssh_keys.h"
 
-#include <algorithm>
 #include <optional>
 
 #include "store/base/base64.h"
@@ -12,10 +11,6 @@ namespace cfsgate::clients {
 namespace {
 
 constexpr std::string_view kSshBlanks = " \t\r\n";
-
-void skip_ssh_blanks(std::string_view& line) {
-    line.remove_prefix(std::min(line.find_first_not_of(kSshBlanks), line.size()));
-}
 
 /// The options are one field; their quoted values may contain blanks and escaped quotes.
 std::string_view take_ssh_field(std::string_view& line) {
@@ -31,8 +26,7 @@ std::string_view take_ssh_field(std::string_view& line) {
         }
     }
     const std::string_view taken = line.substr(0, end);
-    line.remove_prefix(end);
-    skip_ssh_blanks(line);
+    line = trim(line.substr(end), kSshBlanks);
     return taken;
 }
 
@@ -42,7 +36,7 @@ bool is_ssh_key_type(std::string_view word) {
 }
 
 std::optional<SshKeyEntry> parse_ssh_key_line(std::string_view line) {
-    skip_ssh_blanks(line);
+    line = trim(line, kSshBlanks);
     if (line.starts_with('#')) return {};
     std::string_view type = take_ssh_field(line);
     if (!is_ssh_key_type(type)) type = take_ssh_field(line);
@@ -53,8 +47,7 @@ std::optional<SshKeyEntry> parse_ssh_key_line(std::string_view line) {
         key.find_first_not_of(kBase64Letters) != std::string_view::npos) {
         return {};
     }
-    const std::string_view comment = line.substr(0, line.find_last_not_of(kSshBlanks) + 1);
-    return SshKeyEntry{std::string(type), std::string(key), std::string(comment)};
+    return SshKeyEntry{std::string(type), std::string(key), std::string(line)};
 }
 
 }  // namespace

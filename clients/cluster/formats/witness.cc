@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "clients/cluster/formats/witness.h"
 
-#include <algorithm>
 #include <array>
 #include <utility>
 
 #include "clients/cluster/formats/configuration.h"
 #include "store/base/base64.h"
+#include "store/base/text.h"
 
 namespace cfsgate::clients {
 namespace {
@@ -29,10 +29,7 @@ Result<Witness> read_witness(std::string_view text) {
     const bool has_ends = is_witness_text(text) && text.ends_with(kWitnessEnd);
     text =
         has_ends ? text.substr(kWitnessBegin.size(), text.size() - kWitnessBegin.size() - 1) : "";
-    for (std::string& field : fields) {
-        field = text.substr(0, text.find(','));
-        text.remove_prefix(std::min(field.size() + 1, text.size()));
-    }
+    for (std::string& field : fields) field = take_until(text, ',');
     auto authority = decode_base64(fields[2]);
     auto keys = decode_base64(fields[3]);
     const bool is_whole = !fields[0].empty() && is_name(fields[1], kClusterNameMax) && authority &&
