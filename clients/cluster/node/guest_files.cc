@@ -55,19 +55,15 @@ Result<std::vector<Guest>> look_at_guests(const TreeFiles& tree, const std::stri
     return guests;
 }
 
-Result<pve::Files> read_tree_files(const TreeFiles& tree, const std::vector<std::string>& paths) {
+Result<pve::Files> read_referring_files(const TreeFiles& tree, const std::string& node) {
+    std::vector<std::string> paths = pve::referring_files(node);
+    paths.emplace_back(pve::kSdnTokenFile);
     pve::Files files;
     for (const std::string& path : paths) {
         std::string text = CFSGATE_TRY(tree.read(path));
         if (!text.empty()) files[path] = std::move(text);
     }
     return files;
-}
-
-Result<pve::Files> read_referring_files(const TreeFiles& tree, const std::string& node) {
-    std::vector<std::string> paths = pve::referring_files(node);
-    paths.emplace_back(pve::kSdnTokenFile);
-    return read_tree_files(tree, paths);
 }
 
 bool runs_here(const Guest& guest) {

@@ -20,9 +20,8 @@ Result<std::vector<std::string>> directory_names_in(const TreeFiles& tree,
 /// The guests in nodes/NODE, with their firewall rules.
 Result<std::vector<Guest>> look_at_guests(const TreeFiles& tree, const std::string& node);
 
-/// Omits files that are missing or empty.
-Result<pve::Files> read_tree_files(const TreeFiles& tree, const std::vector<std::string>& paths);
 /// The files that can refer to the node or its guests, and the SDN lock token.
+/// Omits files that are missing or empty.
 Result<pve::Files> read_referring_files(const TreeFiles& tree, const std::string& node);
 
 /// Whether the guest is running on this host, judged by the files that Proxmox VE creates for it.

@@ -34,9 +34,11 @@ constexpr double kGoodMs = 5;
 constexpr double kBadMs = 10;
 constexpr double kLossMax = 0.01;
 
+/// An address at kProbePort, and a UDP socket of its family.
 struct Place {
     sockaddr_storage address{};
     socklen_t size = 0;
+    UniqueFd socket;
 
     const sockaddr* generic() const {
         return static_cast<const sockaddr*>(static_cast<const void*>(&address));
@@ -58,14 +60,10 @@ Result<Place> place_at(const std::string& address) {
     } else {
         return fail(Errno::Invalid, address + ": no address");
     }
+    const int family = place.address.ss_family;
+    place.socket.reset(::socket(family, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
+    if (!place.socket.valid()) return fail_posix(errno, "socket");
     return place;
-}
-
-Result<UniqueFd> udp_socket(const Place& place) {
-    UniqueFd socket(
-        ::socket(place.address.ss_family, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
-    if (!socket.valid()) return fail_posix(errno, "socket");
-    return socket;
 }
 
 void wait_for_packet(const UniqueFd& socket, Clock::time_point until) {
@@ -147,10 +145,9 @@ std::string milliseconds_text(double time) {
 Result<NetworkTrial> try_network(const std::string& address, Milliseconds time,
                                  const IsPending& is_pending) {
     const Place place = CFSGATE_TRY(place_at(address));
-    const UniqueFd socket = CFSGATE_TRY(udp_socket(place));
-    Trial trial(socket);
+    Trial trial(place.socket);
     // Without a way there nothing can be answered.
-    if (::connect(socket.get(), place.generic(), place.size) != 0) return trial.result();
+    if (::connect(place.socket.get(), place.generic(), place.size) != 0) return trial.result();
     const auto give_up = Clock::now() + kToStart;
     while (!trial.has_answer() && (Clock::now() < give_up || (is_pending && is_pending()))) {
         trial.send();
@@ -172,26 +169,26 @@ Result<NetworkTrial> try_network(const std::string& address, Milliseconds time,
 Status answer_trials(const std::string& address, Milliseconds time, Trials trials,
                      const IsPending& is_pending) {
     const Place place = CFSGATE_TRY(place_at(address));
-    const UniqueFd socket = CFSGATE_TRY(udp_socket(place));
-    if (::bind(socket.get(), place.generic(), place.size) != 0) {
+    if (::bind(place.socket.get(), place.generic(), place.size) != 0) {
         return fail_posix(errno, address + ", UDP port " + std::to_string(kProbePort));
     }
     const auto end = Clock::now() + time;
     while (Clock::now() < end || (is_pending && is_pending())) {
-        wait_for_packet(socket, std::max(end, Clock::now() + 10 * kBetweenPackets));
+        wait_for_packet(place.socket, std::max(end, Clock::now() + 10 * kBetweenPackets));
         std::array<char, kLargeBytes> packet{};
         sockaddr_storage from{};
         socklen_t from_size = sizeof(from);
         auto* const sender = static_cast<sockaddr*>(static_cast<void*>(&from));
         const ssize_t size =
-            ::recvfrom(socket.get(), packet.data(), packet.size(), 0, sender, &from_size);
+            ::recvfrom(place.socket.get(), packet.data(), packet.size(), 0, sender, &from_size);
         if (size <= 0) continue;
         std::uint32_t number = 0;
         std::memcpy(&number, packet.data(), sizeof(number));
         if (number == kEndMark && trials == Trials::One) return {};
         if (number == kEndMark) continue;
-        [[maybe_unused]] const ssize_t sent = ::sendto(
-            socket.get(), packet.data(), static_cast<std::size_t>(size), 0, sender, from_size);
+        [[maybe_unused]] const ssize_t sent =
+            ::sendto(place.socket.get(), packet.data(), static_cast<std::size_t>(size), 0, sender,
+                     from_size);
     }
     return {};
 }

@@ -7,7 +7,7 @@
 #include "clients/cluster/model/qdevice_rules.h"
 #include "clients/cluster/plans/checks.h"
 #include "clients/cluster/plans/steps.h"
-#include "clients/terminal/output.h"
+#include "store/base/display.h"
 
 namespace cfsgate::clients {
 
@@ -62,8 +62,7 @@ Plan plan_end_forced_quorum() {
 Plan plan_expected_votes(unsigned votes) {
     Plan plan;
     // corosync accepts the request, but keeps expecting the vote of a registered QDevice.
-    plan.done = "corosync was asked to expect " + std::to_string(votes) +
-                (votes == 1 ? " vote" : " votes") +
+    plan.done = "corosync was asked to expect " + counted(votes, "vote") +
                 "; 'cfsgate status' shows whether this node has quorum";
     plan.steps.push_back(committed(SetExpectedVotes{votes}));
     plan.exceptions.loses_quorum = true;

@@ -128,10 +128,6 @@ std::vector<Problem> problems_of_qdevice_join(const JoinContact& peer, const New
                                      with_votes(text, wanted.name, wanted.votes).value_or(text));
 }
 
-Step start_qdevice_if_possible() {
-    return {.action = StartService{Service::QDevice}, .is_optional = true};
-}
-
 /// Whether this node has missed a change of the cluster's corosync.conf.
 bool was_off(const ClusterState& state, const std::string& newest) {
     const std::string& own = state.local.file.value_or("");
@@ -192,9 +188,8 @@ Step save_guests(const ClusterState& state, const KeptGuests& guests) {
 void plan_admission(Plan& plan, const ClusterState& state, const JoinContact& peer,
                     const NewMember& wanted, const std::optional<KeptGuests>& guests) {
     const auto cluster = parse_corosync_conf(*peer.info.configuration).value();
-    const auto members = members_of(cluster);
-    const ListedNode* const listed = find_member(members, wanted.name);
-    if (listed == nullptr) {
+    const bool listed = has_member(*peer.info.configuration, wanted.name);
+    if (!listed) {
         const auto possible = with_member(*peer.info.configuration, voteless(wanted));
         if (!possible) {
             plan.problems.push_back({"", possible.error().detail,
@@ -205,12 +200,12 @@ void plan_admission(Plan& plan, const ClusterState& state, const JoinContact& pe
         plan.notes = notes_on_shared_links(peer, wanted.links);
     }
     if (guests) plan.steps.push_back(save_guests(state, *guests));
-    append(plan.steps, steps_to_member(state, peer, wanted, corosync_settings(cluster).key_file,
-                                       listed != nullptr));
+    append(plan.steps,
+           steps_to_member(state, peer, wanted, corosync_settings(cluster).key_file, listed));
     const std::string witness =
         cluster.section("quorum").section("device").section("net").value("host");
     // A reinstalled host is still in the node list, but has no QDevice certificate.
-    if (listed != nullptr && !state.own_facts().has_qdevice_certificate && !witness.empty()) {
+    if (listed && !state.own_facts().has_qdevice_certificate && !witness.empty()) {
         plan.notes.push_back("the QDevice does not vote for this node yet; on " + peer.host + ": " +
                              "cfsgate cluster qdevice-setup " + witness);
     }
@@ -281,7 +276,8 @@ Plan plan_join(const ClusterState& state, const JoinContact& peer, const NewMemb
         append(plan.warnings, guests->warnings);
         append(plan.notes, guests->notes);
     }
-    if (starts_qdevice) plan.steps.push_back(start_qdevice_if_possible());
+    if (starts_qdevice)
+        plan.steps.push_back({.action = StartService{Service::QDevice}, .is_optional = true});
     return plan;
 }
 

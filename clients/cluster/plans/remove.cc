@@ -138,8 +138,7 @@ Plan plan_remove(const ClusterState& state, const std::vector<std::string>& node
     for (const std::string& node : nodes) append(plan.problems, problems_of_guests(node, traces));
     std::vector<std::string> listed;
     for (const ListedNode& member : state.members()) {
-        const bool goes = std::find(nodes.begin(), nodes.end(), member.name) != nodes.end();
-        if (goes) listed.push_back(member.name);
+        if (contains(nodes, member.name)) listed.push_back(member.name);
     }
     const auto text = without_members(*state.configuration, listed);
     if (!text) {

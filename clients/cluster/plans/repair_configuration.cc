@@ -43,12 +43,6 @@ std::vector<std::string> faults_of_own(const std::vector<std::string>& interface
     return faults;
 }
 
-std::vector<SavedConfiguration>::const_iterator first_without_faults(
-    const std::vector<SavedConfiguration>& saved) {
-    return std::find_if(saved.begin(), saved.end(),
-                        [](const SavedConfiguration& one) { return one.faults.empty(); });
-}
-
 std::uint64_t newest_version(const ClusterState& state,
                              const std::vector<SavedConfiguration>& saved) {
     std::uint64_t newest = config_version_of(state.configuration.value_or("")).value_or(0);
@@ -193,23 +187,11 @@ Plan plan_while_it_runs(const ClusterState& state, const std::vector<SavedConfig
 }
 
 std::vector<Step> steps_to_start(const SilentMember& member, const std::string& text) {
-    if (!member.error.empty()) return {};
     const Target target{Target::Kind::Ssh, member.name, {{0, member.address}}};
     std::vector<Step> steps{committed({target, WriteHostFile{default_paths::kCorosyncConf, text}}),
                             committed({target, RestartService{Service::Corosync}})};
     if (has_qdevice(text)) steps.push_back(start_qdevice_on(target));
     return steps;
-}
-
-std::vector<std::string> warnings_of(const std::vector<SilentMember>& silent) {
-    std::vector<std::string> warnings;
-    for (const SilentMember& member : silent) {
-        if (member.error.empty()) continue;
-        warnings.push_back("cannot reach " + member.name + " over SSH at " + member.address + " (" +
-                           member.error + "). If its corosync is not running, copy " +
-                           default_paths::kCorosyncConf + " there, and start it");
-    }
-    return warnings;
 }
 
 }  // namespace
@@ -276,7 +258,8 @@ Plan plan_repair(const ClusterState& state, const std::vector<SavedConfiguration
              "systemctl start " + (state.local.unit.empty() ? "cfsgated" : state.local.unit)});
         return plan;
     }
-    const auto good = first_without_faults(saved);
+    const auto good =
+        std::ranges::find_if(saved, [](const auto& one) { return one.faults.empty(); });
     for (auto one = saved.begin(); one != good; ++one) {
         for (const std::string& fault : one->faults) {
             const std::string text = one->place + ": " + fault;
@@ -307,10 +290,15 @@ Plan plan_repair(const ClusterState& state, const std::vector<SavedConfiguration
         plan.steps.push_back(start_qdevice_on(Target()));
     AwaitMember restarted;
     for (const SilentMember& member : silent) {
-        append(plan.steps, steps_to_start(member, text));
-        if (member.error.empty()) restarted.others.push_back(member.name);
+        if (member.error.empty()) {
+            append(plan.steps, steps_to_start(member, text));
+            restarted.others.push_back(member.name);
+            continue;
+        }
+        plan.warnings.push_back("cannot reach " + member.name + " over SSH at " + member.address +
+                                " (" + member.error + "). If its corosync is not running, copy " +
+                                file + " there, and start it");
     }
-    plan.warnings = warnings_of(silent);
     plan.done = repaired_text(restarted.others.size() + 1 == members_in(text).size());
     // Quorum is not enough: a corosync that joins after the version was raised exits.
     plan.steps.push_back(committed(std::move(restarted)));

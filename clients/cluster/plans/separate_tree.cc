@@ -17,12 +17,6 @@ void remove_path(store::MemoryTree& tree, const std::string& path) {
 }
 
 void remove_others(store::MemoryTree& tree, const std::string& node) {
-    for (const std::string& name : names_below(tree, "nodes")) {
-        if (name != node) remove_path(tree, "nodes/" + name);
-    }
-}
-
-void remove_references(store::MemoryTree& tree, const std::string& node) {
     pve::NameSet others;
     pve::GuestsByNode guests;
     for (const std::string& name : names_below(tree, "nodes")) {
@@ -40,6 +34,7 @@ void remove_references(store::MemoryTree& tree, const std::string& node) {
         tree.put(inode, content);
     }
     for (const std::string& path : removal.obsolete_files) remove_path(tree, path);
+    for (const std::string& name : others) remove_path(tree, "nodes/" + name);
 }
 
 }  // namespace
@@ -48,7 +43,6 @@ void separate_tree(store::MemoryTree& tree, const std::string& node) {
     TreeHead head = tree.head();
     head.version = Version(head.version.value() + 1);
     tree.set_head(head);
-    remove_references(tree, node);
     remove_others(tree, node);
     for (const std::string& directory :
          {std::string(), std::string("priv"), std::string("ha"), "nodes/" + node}) {
