@@ -4,6 +4,7 @@ import contextlib
 import json
 import pathlib
 import re
+import subprocess
 
 import cluster
 from harness.pve_cluster import PveCluster, in_parallel
@@ -75,8 +76,12 @@ def current_problems(pve):
 def run(scenario, daemon, count, **options):
     """Returns the problems that the scenario recorded, and those that outlast it."""
     with PveCluster(daemon, count, **options) as pve:
-        pve.form()
-        scenario(pve)
+        try:
+            pve.form()
+            scenario(pve)
+        except subprocess.TimeoutExpired as error:
+            print(f"=== {daemon}: {error.output}\n{pve.logs()}")
+            raise
         with contextlib.suppress(cluster.LabError):  # the result below names what remains
             pve.wait(lambda: not current_problems(pve), SETTLE_SECONDS, "the cluster has settled")
         problems = pve.problems | current_problems(pve)

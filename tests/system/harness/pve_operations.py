@@ -111,7 +111,9 @@ PATHS = [f"{guest}/{part}" for guest in (VM, CONTAINER)
 def _ordered(value):
     """Perl lists the keys of a hash in any order, also within a string."""
     if isinstance(value, dict):
-        return {key: _ordered(one) for key, one in sorted(value.items()) if key != "digest"}
+        # A job's next run follows from its schedule and the current time.
+        return {key: _ordered(one) for key, one in sorted(value.items())
+                if key not in ("digest", "next-run")}
     if isinstance(value, list):
         return sorted(map(_ordered, value), key=str)
     return ",".join(sorted(str(value).split(",")))
