@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include <fmt/core.h>
-
+#include <algorithm>
 #include <optional>
 #include <string>
 #include <vector>
@@ -34,11 +33,14 @@ constexpr Option kRejoin{.name = "rejoin",
 
 Preview preview_merge(const responses::Merged& merge, bool discards) {
     Preview preview{merge};
+    const auto padded = [](std::string text, std::size_t width) {
+        return text.append(width - std::min(width, text.size()), ' ');
+    };
     if (!merge.paths.empty()) preview.lines.emplace_back("ACTION    THIS NODE  CLUSTER    PATH");
     for (const responses::MergedPath& path : merge.paths) {
-        preview.lines.push_back(
-            fmt::format("{:10}{:11}{:11}", path.action, path.fork, path.cluster) + path.path +
-            (path.why.empty() ? "" : " (" + path.why + ")"));
+        preview.lines.push_back(padded(path.action, 10) + padded(path.fork, 11) +
+                                padded(path.cluster, 11) + path.path +
+                                (path.why.empty() ? "" : " (" + path.why + ")"));
     }
     for (const responses::DoubleGuest& guest : merge.double_guests) {
         preview.lines.push_back("warning: guest " + std::to_string(guest.vmid) +

@@ -2,7 +2,6 @@
 #include "clients/diagnosis/doctor_checks.h"
 
 #include <fcntl.h>
-#include <fmt/core.h>
 #include <sys/mount.h>
 
 #include <algorithm>
@@ -39,6 +38,12 @@ constexpr std::uint32_t kSkewSeconds = 5;
 
 /// Whether anybody but its owner may read or change it.
 bool is_open_to_others(mode_t mode) { return (mode & 077) != 0; }
+
+std::string octal(mode_t mode) {
+    std::string text = "0000";
+    for (std::size_t i = 4; i-- > 1; mode >>= 3) text[i] = static_cast<char>('0' + (mode & 7));
+    return text;
+}
 
 // --- Files under a mount ---
 
@@ -204,10 +209,10 @@ health::Finding check_key(const CorosyncSettings& settings, const Result<KeyFile
                             copy);
     }
     if (key->owner != 0 || is_open_to_others(key->mode)) {
-        return make_finding(kKeyExposed,
-                            path + " has mode " + fmt::format("{:04o}", key->mode & 0777U) +
-                                " and owner " + std::to_string(key->owner),
-                            "Give it the owner root and the mode 0400");
+        return make_finding(
+            kKeyExposed,
+            path + " has mode " + octal(key->mode) + " and owner " + std::to_string(key->owner),
+            "Give it the owner root and the mode 0400");
     }
     return health::passed(
         "key", path + " has fingerprint " + key->fingerprint +
