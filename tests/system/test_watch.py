@@ -210,7 +210,8 @@ def edit_with_secrets(daemon):
     daemon.client("mv", "priv/two", "existing")
     daemon.client("rm", "pve-www.key")
     os.mkdir(daemon.path("~!command"))
-    daemon.put("user.cfg", b"user:kim@pve\x1b[2J:1:0:::::\n")
+    os.mkdir(daemon.path("clear\x1b[2J"))
+    daemon.put("user.cfg", b"user:kim@pve:1:0:::::\nuser:eve@pve\x1b[2J:1:0:::::\n")
 
 
 def test_use_report_by_mail(daemon, tmp_path):
@@ -221,10 +222,11 @@ def test_use_report_by_mail(daemon, tmp_path):
                     PATH=f"{tmp_path}:{os.environ['PATH']}")
     try:
         edit_with_secrets(daemon)
-        cfs.wait_for(lambda: mail.exists() and b"\n+user:kim@pve\\x1b" in mail.read_bytes(), "the mail")
+        cfs.wait_for(lambda: mail.exists() and b"\n+user:kim@pve:" in mail.read_bytes(), "the mail")
     finally:
         ended(popen)
     assert b"pve-www.key: a credential" in mail.read_bytes()
+    assert b"clear\\x1b[2J" in mail.read_bytes() and b"\x1b" not in mail.read_bytes()
     assert SECRET not in mail.read_bytes() and b"\n~" not in mail.read_bytes()
 
 
