@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Durability and consistency as docs/reference/guarantees.md states them, through each kind of mount.
+"""Durability and consistency as docs/reference/guarantees.md states them, on each kind of mount.
 
 The kernel's clients mount one daemon in a guest. test_power.py cuts the power of a real disk, and
 test_guarantees_cluster.py covers the sentences about other nodes.
