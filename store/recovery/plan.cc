@@ -18,8 +18,10 @@ Sequence last_stored_record(const Survey& survey) {
 
 /// Without `state`, only tree.mdb can confirm that no segment is missing at the end.
 bool may_have_more_records(const Survey& survey) {
+    // A journal that ends before a snapshot has lost a segment, which may have had later records.
     const bool confirmed = survey.tree.condition == TreeCondition::Sound &&
-                           survey.tree.at == last_stored_record(survey);
+                           survey.tree.at == last_stored_record(survey) &&
+                           survey.tree.at == survey.journal.end();
     return survey.journal.open_end || (!survey.state_known && !confirmed);
 }
 

@@ -177,6 +177,27 @@ TEST_F(StartTest, WithTwoFilesMissingItServesAllOrChangesNothing) {
     }
 }
 
+TEST_F(StartTest, ATreeAtASnapshotDoesNotHideTheLossOfTheLastSegment) {
+    restore({});
+    directory.options.checkpoint_after = {};
+    auto store = directory.open();
+    EXPECT_EQ(result_of(*store, CreateFile{"f"}), 0);
+    write(*store, 0, 16);
+    take(store->past().write_snapshot());
+    const std::string at_snapshot = files().at("tree.mdb");
+    write(*store, 16, 20);
+    expected = checksum_of(*store);
+    Files damaged = files();
+    store.reset();
+
+    damaged["tree.mdb"] = at_snapshot;
+    ASSERT_EQ(damaged.erase("journal.000000000004") + damaged.erase("state"), 2U);
+    std::erase_if(damaged, [](const auto& file) { return file.first.starts_with("spare."); });
+    restore(damaged);
+    expect_all_or_nothing();
+    EXPECT_EQ(refused, 1);
+}
+
 TEST_F(StartTest, AnyFileOfAStoreCountsAsOne) {
     const std::vector<Entry> nothing;
     for (const auto& [name, bytes] : left[End::Clean]) {
