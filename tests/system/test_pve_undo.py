@@ -2,7 +2,7 @@
 """After undo, restore and merge, Proxmox VE's guests still start and migrate."""
 import pytest
 
-from harness import pve_cluster, pve_operations
+from harness import prerequisites, pve_cluster, pve_operations
 from harness.pve_cluster import in_parallel
 from harness.pve_comparison import run
 from harness.recorded_operations import FUNCTIONS, STAND_INS
@@ -82,31 +82,40 @@ def test_a_web_edit_is_one_edit_of_the_web_user():
     assert not run(scenario, "cfsgate", 2, qdevice=False)
 
 
-@pytest.mark.seconds(3000)
-def test_an_undo_restores_the_api_responses_and_the_disks_or_refuses():
+def undo_each(operations, paths):
     def scenario(pve):
         node = pve[1]
         node.sh(STAND_INS + pve_operations.SETUP)
         wrong = []
-        before = pve_operations.observe(node)
-        for command, refusal in pve_operations.OPERATIONS:
+        before = pve_operations.observe(node, paths)
+        for command, refusal in operations:
             node.sh(FUNCTIONS + command)
-            after = pve_operations.observe(node)
+            after = pve_operations.observe(node, paths)
             assert after != before, command
             done = node.exec("cfsgate", "undo", "/")
             print(f"exit {done.returncode}: {command}")
             if (done.returncode != 0) != bool(refusal) or (refusal or "") not in done.stdout:
                 wrong.append(f"{command}: {done.stdout}")
             if done.returncode == 0:
-                if changed := pve_operations.observe(node) ^ before:
+                if changed := pve_operations.observe(node, paths) ^ before:
                     wrong.append(f"{command}: the undo leaves {sorted(changed)}")
                 node.sh("cfsgate undo / --force")
-            before = pve_operations.observe(node)
+            before = pve_operations.observe(node, paths)
             if changed := before ^ after:
                 wrong.append(f"{command}: a refusal or a second undo leaves {sorted(changed)}")
         assert not wrong, "\n".join(wrong)
 
     assert not run(scenario, "cfsgate", 1, qdevice=False)
+
+
+@pytest.mark.seconds(3000)
+def test_an_undo_restores_the_api_responses_and_the_disks_or_refuses():
+    undo_each(pve_operations.OPERATIONS, pve_operations.PATHS)
+
+
+@pytest.mark.needs(prerequisites.proxmox_notifications)
+def test_an_undo_restores_the_notification_settings_and_their_secrets():
+    undo_each(pve_operations.NOTIFICATION_OPERATIONS, pve_operations.NOTIFICATION_PATHS)
 
 
 def test_an_ha_guest():

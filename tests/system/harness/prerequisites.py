@@ -28,6 +28,13 @@ def path_in(variable, meaning):
     return check
 
 
+def proxmox_notifications():
+    root = os.environ.get("CFSGATE_PEER_ROOT", "/")
+    if os.path.exists(os.path.join(root, "usr/share/perl5/Proxmox/Lib/PVE.pm")):
+        return None
+    return "libpve-rs-perl and libproxmox-rs-perl in CFSGATE_PEER_ROOT"
+
+
 pmxcfs = path_in("CFSGATE_PEER", "the pmxcfs binary")
 proxmox_tools = path_in("CFSGATE_PEER_ROOT", "a tree with Proxmox VE's tools and Perl modules")
 suites = path_in("CFSGATE_SUITES", "a directory with the third-party suites")

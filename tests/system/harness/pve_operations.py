@@ -107,6 +107,32 @@ PATHS = [f"{guest}/{part}" for guest in (VM, CONTAINER)
         "firewall/rules", "sdn/zones", "sdn/vnets", "sdn/vnets/net1/subnets", "ha/resources",
         "ha/rules"))]
 
+ENDPOINTS = "/cluster/notifications/endpoints"
+MATCHERS = "/cluster/notifications/matchers"
+# No undo of these may be refused. A webhook's values are in Base64.
+NOTIFICATION_OPERATIONS = [(command, None) for command in [
+    f"web POST {ENDPOINTS}/gotify name=push server=http://127.0.0.1 token=first-token",
+    f"web PUT {ENDPOINTS}/gotify/push token=second-token",
+    f"web POST {ENDPOINTS}/sendmail name=local mailto-user=kim@pve",
+    f"web PUT {ENDPOINTS}/sendmail/mail-to-root disable=1",
+    f"pvesh create {ENDPOINTS}/smtp --name relay --server 127.0.0.1 --mailto-user kim@pve "
+    "--from-address pve@lab.invalid --username pve --password first-password",
+    f"web PUT {ENDPOINTS}/smtp/relay port=2525 password=second-password",
+    f"web POST {ENDPOINTS}/webhook name=hook method=post url=http://127.0.0.1/a body=dGV4dA== "
+    "header=name=X-Source,value=bGFi secret=name=key,value=Zmlyc3Q=",
+    f"web PUT {ENDPOINTS}/webhook/hook url=http://127.0.0.1/b secret=name=key,value=c2Vjb25k",
+    f"web POST {MATCHERS} name=errors match-severity=error target=push target=relay",
+    f"web PUT {MATCHERS}/errors match-field=exact:type=vzdump target=hook",
+    f"web DELETE {MATCHERS}/errors",
+    f"web DELETE {ENDPOINTS}/sendmail/local",
+    f"web DELETE {ENDPOINTS}/webhook/hook",
+    f"pvesh delete {ENDPOINTS}/smtp/relay",
+    f"web DELETE {ENDPOINTS}/gotify/push",
+]]
+NOTIFICATION_PATHS = [
+    "/cluster/notifications/targets", MATCHERS,
+    *(f"{ENDPOINTS}/{kind}" for kind in ("gotify", "sendmail", "smtp", "webhook"))]
+
 
 def _ordered(value):
     """Perl lists the keys of a hash in any order, also within a string."""
@@ -119,11 +145,11 @@ def _ordered(value):
     return ",".join(sorted(str(value).split(",")))
 
 
-def observe(node):
+def observe(node, paths):
     """A set of lines: the API's responses, and the checksums of the disks and the passwords."""
-    urls = " ".join(f"'https://127.0.0.1:8006/api2/json{path}'" for path in PATHS)
+    urls = " ".join(f"'https://127.0.0.1:8006/api2/json{path}'" for path in paths)
     responses = node.sh(f"curl -sk -H @/run/web-headers -w '\\n' {urls}").splitlines()
     sums = node.sh("find /var/lib/shared/images /etc/pve/priv -type f -size +0 "
                    r"\( -path '*/images/*' -o -name '*.pw' -o -name '*.cfg' \) -exec md5sum {} +")
     return {*sums.splitlines(), *(f"{path} {_ordered(json.loads(response)['data'])}"
-                                  for path, response in zip(PATHS, responses, strict=True))}
+                                  for path, response in zip(paths, responses, strict=True))}

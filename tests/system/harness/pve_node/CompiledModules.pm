@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # Stand-ins for Proxmox VE's compiled Perl modules. boot.sh makes each package loadable by its name.
 # No user has a second factor, no notification is sent, and there is no subscription, SDN or Ceph.
+# boot.sh omits Proxmox::RS::Notify if the real module is installed.
 use strict;
 
 package PVE::RADOS { sub new { die "Ceph is not available in the test lab\n" } }

@@ -72,6 +72,9 @@ install_stand_ins() {
     done
     cd /usr/share/perl5
     cp /run/lab/CompiledModules.pm .
+    if [ -e Proxmox/Lib/PVE.pm ]; then # the loader of the real Rust library
+        sed -i '/^package Proxmox::RS::Notify {$/,/^}$/d' CompiledModules.pm
+    fi
     awk '$1 == "package" {gsub("::", "/"); print $2}' CompiledModules.pm | while read -r module; do
         mkdir -p "${module%/*}"
         echo 'require CompiledModules;' >"$module.pm"
