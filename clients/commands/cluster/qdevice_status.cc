@@ -126,8 +126,8 @@ const DeclaredCommand kClusterQdeviceStatusCommand({
     .name = "cluster qdevice-status",
     .summary = "Show each member's view of the QDevice",
     .description =
-        "The flags are A (server reachable), V (voting) and MW (master wins), prefixed with N if "
-        "false. NR means that corosync-qdevice is not running.",
+        "The flags are A (corosync-qdevice responds), V (voting) and MW (master wins), prefixed "
+        "with N if false. NR means that corosync-qdevice is not running.",
     .run = on_this_host<run_qdevice_status>,
     .listed = {Section::Quorum, 5},
     .use = {Reach::Daemon, InShadow::Refused},
