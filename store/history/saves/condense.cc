@@ -79,9 +79,9 @@ private:
 }  // namespace
 
 Result<SaveTracker> tracker_after(const PastSource& source, const SaveLog& log,
-                                  const IgnoredPaths& ignored) {
-    if (log.parts().empty()) return SaveTracker::open_oldest(source, Sequence(), ignored);
-    const Sequence end = log.parts().back().header.end.sequence;
+                                  const IgnoredPaths& ignored, Sequence end) {
+    if (!log.parts().empty()) end = std::max(end, log.parts().back().header.end.sequence);
+    if (end == Sequence()) return SaveTracker::open_oldest(source, end, ignored);
     auto tracker = SaveTracker::open(source, end, ignored);
     if (tracker || tracker.error().code != Errno::NotFound) return tracker;
     return SaveTracker::open_oldest(source, end, ignored);

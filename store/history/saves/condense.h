@@ -23,9 +23,10 @@ struct CondenseOptions {
     std::uint64_t free_bytes_min = 0;
 };
 
-/// A tracker at the end of the saves. If that state is lost, at the oldest later one.
+/// A tracker at the end of the saves, or after the record `end` if that is later. If that state is
+/// lost, at the oldest later one.
 Result<SaveTracker> tracker_after(const PastSource& source, const SaveLog& log,
-                                  const IgnoredPaths& ignored);
+                                  const IgnoredPaths& ignored, Sequence end = {});
 
 /// Extends the saves to the record `upto`, which must be durable. Each file is replaced atomically
 /// and is durable on return, so an interrupted call only leaves work for the next one. Calls must

@@ -23,6 +23,12 @@ constexpr std::int64_t kIdleSecondsMax = 60;
 constexpr std::uint64_t kFollowedBytes = 12ULL << 20;
 constexpr std::size_t kRecordsPerRead = 10'000;
 
+template <class T>
+void remove_marked(std::vector<T>& items, const std::vector<bool>& marks) {
+    std::erase_if(items, [&](const T& item) { return marks[std::size_t(&item - items.data())]; });
+    items.shrink_to_fit();
+}
+
 }  // namespace
 
 EditFollower::EditFollower(std::string directory, IgnoredPaths ignored, FollowPosition start,
@@ -199,20 +205,9 @@ std::vector<EndedEdit> EditFollower::take(std::size_t most, Release release) {
             ended.push_back(std::move(one));
         }
     }
-    remove(is_taken);
+    remove_marked(saves_, is_taken);
+    remove_marked(arrivals_, is_taken);
     return ended;
-}
-
-void EditFollower::remove(const std::vector<bool>& is_taken) {
-    std::vector<Save> saves;
-    std::vector<Arrival> arrivals;
-    for (std::size_t index = 0; index < saves_.size(); ++index) {
-        if (is_taken[index]) continue;
-        saves.push_back(std::move(saves_[index]));
-        arrivals.push_back(arrivals_[index]);
-    }
-    saves_ = std::move(saves);
-    arrivals_ = std::move(arrivals);
 }
 
 FollowPosition EditFollower::position() const {

@@ -88,7 +88,6 @@ private:
     void skip(Sequence from, Sequence to);
     std::int64_t pause_of(const SaveGroup& group, const LatestSaves& latest) const;
     std::vector<bool> find_open(const std::vector<SaveGroup>& groups, Release release);
-    void remove(const std::vector<bool>& is_taken);
 
     std::string directory_;
     IgnoredPaths ignored_;

@@ -15,16 +15,6 @@ bool is_lost_state(const Error& error) {
     return error.code == Errno::NotFound || error.code == Errno::Corrupt;
 }
 
-Result<SaveTracker> first_tracker_from(const SaveSource& source, const SaveLog& log,
-                                       Sequence from) {
-    const Sequence condensed =
-        log.parts().empty() ? Sequence() : log.parts().back().header.end.sequence;
-    if (from <= condensed) return tracker_after(source.files, log, source.ignored);
-    auto tracker = SaveTracker::open(source.files, from, source.ignored);
-    if (tracker || !is_lost_state(tracker.error())) return tracker;
-    return SaveTracker::open_oldest(source.files, from, source.ignored);
-}
-
 Result<SaveSlice> read_condensed_slice(const SaveLog& log, const SavesPart& part, Sequence after) {
     SaveSlice slice{{}, part.header.end.sequence};
     std::uint64_t bytes = 0;
@@ -48,7 +38,7 @@ Result<SavedState> first_state_from(const SaveSource& source, Sequence from) {
         auto state = log.state_at(std::max(from, part.header.start.sequence));
         if (state || !is_lost_state(state.error())) return state;
     }
-    const SaveTracker tracker = CFSGATE_TRY(first_tracker_from(source, log, from));
+    const SaveTracker tracker = CFSGATE_TRY(tracker_after(source.files, log, source.ignored, from));
     PathTree tree = CFSGATE_TRY(tracker.tree());
     return SavedState{tracker.point(), std::move(tree), source.ignored};
 }
