@@ -3,6 +3,7 @@
 // commands/, which returns the Response of its request; commands.cc lists them.
 #pragma once
 
+#include <algorithm>
 #include <atomic>
 #include <chrono>
 #include <cstdint>
@@ -25,7 +26,6 @@ namespace cfsgate::store {
 class ChangeFeed;
 class EditSearch;
 class Store;
-struct Cursor;
 }  // namespace cfsgate::store
 namespace cfsgate::replication {
 class ClusterSequencer;
@@ -51,22 +51,29 @@ class TreeAccess;
 class Trial;
 struct EditStream;
 
-/// The feeds of those who watch, between their questions: the next one goes on where the last one ended,
-/// without searching that place. Who asks nothing more costs nothing. Threads: any.
-class KeptFeeds {
+/// The readers of history that clients follow, between their requests: the next one continues where
+/// the last one ended, without searching that place. Threads: any.
+template <class Reader>
+class KeptReaders {
 public:
-    static constexpr std::size_t kMost = 32;
-
-    KeptFeeds();
-    ~KeptFeeds();
-    /// The one that stands at the cursor; null if it is not kept any more.
-    std::unique_ptr<store::ChangeFeed> take(const store::Cursor& cursor) CFSGATE_EXCLUDES(mutex_);
-    void keep(std::unique_ptr<store::ChangeFeed> feed) CFSGATE_EXCLUDES(mutex_);
+    /// Null if none that matches is still kept.
+    std::shared_ptr<Reader> take(const auto& matches) CFSGATE_EXCLUDES(mutex_) {
+        const MutexLock lock(mutex_);
+        const auto found = std::ranges::find_if(readers_, matches);
+        if (found == readers_.end()) return nullptr;
+        std::shared_ptr<Reader> reader = std::move(*found);
+        readers_.erase(found);
+        return reader;
+    }
+    void keep(std::shared_ptr<Reader> reader, std::size_t most) CFSGATE_EXCLUDES(mutex_) {
+        const MutexLock lock(mutex_);
+        readers_.push_front(std::move(reader));
+        if (readers_.size() > most) readers_.pop_back();
+    }
 
 private:
     Mutex mutex_;
-    /// The last one first.
-    std::list<std::unique_ptr<store::ChangeFeed>> feeds_ CFSGATE_GUARDED_BY(mutex_);
+    std::list<std::shared_ptr<Reader>> readers_ CFSGATE_GUARDED_BY(mutex_);  ///< newest first
 };
 
 struct KeptSearch {
@@ -91,10 +98,9 @@ struct ControlContext : ChangeContext {
     Trial* trial = nullptr;  ///< set before the first request
     /// The long listings of edits, between their pages. Guarded by `past_mutex`.
     std::list<KeptSearch> searches = {};
-    /// The followers of edits, between their requests. Guarded by `past_mutex`.
-    std::list<std::shared_ptr<EditStream>> streams = {};
     std::vector<std::string> export_show = {};
-    KeptFeeds feeds = {};
+    KeptReaders<store::ChangeFeed> feeds = {};
+    KeptReaders<EditStream> streams = {};
     std::atomic<unsigned> target_writes = 0;  ///< in progress; see target_file.h
 };
 
@@ -104,10 +110,5 @@ Result<responses::Status> full_status(const ControlContext& context, bool with_c
 queries::Source query_source(const ControlContext& context);
 /// Creates the key at its first use. Hold `past_mutex`.
 Result<pve::ExportFilter> export_filter(const ControlContext& context);
-/// At a cursor or a position, or else at the current state.
-Result<std::unique_ptr<store::ChangeFeed>> open_feed(ControlContext& context,
-                                                     const std::optional<std::string>& since);
-/// Errors: Invalid.
-Status check_count(const requests::Watch& request);
 
 }  // namespace cfsgate::gateway::daemon

@@ -15,7 +15,6 @@ add_library(cfsgate_daemon STATIC
   control/commands/cluster.cc
   control/commands/copies.cc
   control/commands/diagnostics.cc
-  control/commands/edits.cc
   control/commands/files.cc
   control/commands/history_purge.cc
   control/commands/merge.cc

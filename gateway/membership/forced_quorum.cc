@@ -103,17 +103,17 @@ Status ForcedQuorum::begin(std::chrono::minutes time, const std::string& snapsho
 }
 
 Status ForcedQuorum::force(std::uint32_t votes) const {
-    using Clock = std::chrono::steady_clock;
+    using std::chrono::steady_clock;
     CFSGATE_TRY(ring_.expect(votes));
-    const auto end = Clock::now() + kForForcedQuorum;
-    auto next_step = Clock::now() + kForExpectedVotes;
+    const auto end = steady_clock::now() + kForForcedQuorum;
+    auto next_step = steady_clock::now() + kForExpectedVotes;
     while (true) {
         const auto now = CFSGATE_TRY(ring_.votes());
         if (now.quorate) return {};
-        if (Clock::now() > end) break;
-        if (Clock::now() > next_step && now.needed > now.total) {
+        if (steady_clock::now() > end) break;
+        if (steady_clock::now() > next_step && now.needed > now.total) {
             CFSGATE_TRY(ring_.weigh(now.own + now.needed - now.total));
-            next_step = Clock::now() + kForExpectedVotes;
+            next_step = steady_clock::now() + kForExpectedVotes;
         }
         std::this_thread::sleep_for(std::chrono::milliseconds(50));
     }
