@@ -133,7 +133,6 @@ add_library(cfsgate_client_parts STATIC
   diagnosis/host_findings.cc
   diagnosis/next_start.cc
   diagnosis/probes.cc
-  git/commits.cc
   git/outcomes.cc
   git/repository.cc
   git/update.cc

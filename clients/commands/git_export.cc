@@ -2,13 +2,13 @@
 #include <filesystem>
 
 #include "clients/commands/command_table.h"
-#include "clients/git/commits.h"
 #include "clients/git/outcomes.h"
 #include "clients/git/update.h"
 #include "clients/instance/control_client.h"
 #include "clients/instance/tree_path.h"
 #include "clients/terminal/output.h"
 #include "store/base/display.h"
+#include "store/base/text.h"
 
 namespace cfsgate::clients {
 namespace {
@@ -21,12 +21,15 @@ struct Pushes {
     std::string problem;
 };
 
+/// Never forced, so a remote branch with other commits is a problem.
 Pushes push_everywhere(const git::Repository& repository) {
-    const auto remotes = repository.remotes();
+    const auto remotes = repository.run({"remote"});
     if (!remotes) return {{}, remotes.error().detail};
+    const std::string refspec = std::string(git::kBranch) + ":" + git::kBranch;
     Pushes pushes;
-    for (const std::string& remote : *remotes) {
-        if (const Status pushed = repository.push(remote)) {
+    for (const std::string_view name : split_words(*remotes, "\n")) {
+        const std::string remote(name);
+        if (const auto pushed = repository.run({"push", "--quiet", "--", remote, refspec})) {
             pushes.done.push_back(remote);
         } else {
             pushes.problem +=

@@ -5,12 +5,12 @@
 #include <sys/file.h>
 #include <sys/stat.h>
 
-#include <algorithm>
 #include <cerrno>
 #include <chrono>
 
 #include "store/base/directories.h"
 #include "store/base/files.h"
+#include "store/base/process.h"
 #include "store/base/text.h"
 #include "store/files/file_io.h"
 
@@ -21,14 +21,7 @@ namespace {
 constexpr const char* kMarker = "cfsgate-export";
 constexpr std::chrono::seconds kLocalTimeout{1800};
 constexpr std::chrono::seconds kPushTimeout{600};
-
-std::vector<std::string> lines_of(const std::string& text) {
-    std::vector<std::string> lines;
-    for (const std::string_view line : split_words(text, "\n")) {
-        if (!line.starts_with("hint:")) lines.emplace_back(line);
-    }
-    return lines;
-}
+constexpr std::size_t kErrorLinesShown = 3;
 
 }  // namespace
 
@@ -65,10 +58,10 @@ Status Repository::prepare() const {
         if (exists(directory_ + "/" + name))
             CFSGATE_TRY(store::remove_file(directory_ + "/" + name));
     }
-    if (CFSGATE_TRY(run({"rev-parse", "--git-dir"})).code != 0) {
+    if (!run({"rev-parse", "--git-dir"})) {
         CFSGATE_TRY(store::remove_file(directory_ + "/config.lock"));
-        CFSGATE_TRY(output_of({"init", "--quiet", "--bare", "--shared=false",
-                               "--template=", "--initial-branch=main"}));
+        CFSGATE_TRY(run({"init", "--quiet", "--bare", "--shared=false",
+                         "--template=", "--initial-branch=main"}));
     }
     const std::string packs = directory_ + "/objects/pack/";
     if (!exists(packs)) return {};
@@ -80,60 +73,28 @@ Status Repository::prepare() const {
     return {};
 }
 
-Result<std::optional<std::string>> Repository::tip() const {
-    std::string text =
-        CFSGATE_TRY(output_of({"for-each-ref", "--format=%(committer)%0a%(contents)", kBranch}));
-    return text.empty() ? std::nullopt : std::optional(std::move(text));
-}
-
-Status Repository::import(std::string_view commands) const {
-    CFSGATE_TRY(output_of({"fast-import", "--quiet", "--done"}, commands));
-    return {};
-}
-
-Status Repository::compact() const {
-    // Not `git gc`, whose memory and time grow with the whole history.
-    CFSGATE_TRY(output_of({"maintenance", "run", "--auto", "--quiet", "--task=loose-objects"}));
-    return {};
-}
-
-Result<std::vector<std::string>> Repository::remotes() const {
-    return lines_of(CFSGATE_TRY(output_of({"remote"})));
-}
-
-Status Repository::push(const std::string& remote) const {
-    CFSGATE_TRY(output_of({"push", "--quiet", "--", remote, std::string(kBranch) + ":" + kBranch}));
-    return {};
-}
-
-Result<ProgramOutput> Repository::run(std::vector<std::string> words,
-                                      std::string_view input) const {
-    // A push can leave an SSH master or a credential cache behind, which must not keep the lock.
-    const bool is_push = words.front() == "push";
-    const bool is_import = words.front() == "fast-import";
+Result<std::string> Repository::run(std::vector<std::string> words, std::string_view input) const {
+    const std::string command = words.front();
     words.insert(words.begin(),
                  {"git", "--git-dir=" + directory_, "-c", "core.fsync=committed,reference", "-c",
                   "core.ignoreCase=false", "-c", "core.packedGitLimit=32m", "-c",
                   "maintenance.loose-objects.auto=6000"});
     // Otherwise glibc returns zlib's buffers to the kernel after each object, which takes most of the time.
-    if (is_import) words.insert(words.begin(), {"env", "MALLOC_TRIM_THRESHOLD_=4194304"});
-    auto done = read_program(words, is_push ? kPushTimeout : kLocalTimeout, input,
-                             {.reset_signals = true, .close_descriptors = is_push});
+    if (command == "fast-import")
+        words.insert(words.begin(), {"env", "MALLOC_TRIM_THRESHOLD_=4194304"});
+    // A push can leave an SSH master or a credential cache behind, which must not keep the lock.
+    auto done = read_program(words, command == "push" ? kPushTimeout : kLocalTimeout, input,
+                             {.reset_signals = true, .close_descriptors = command == "push"});
     if (!done && done.error().code == Errno::NotFound)
         return fail(Errno::NotFound, "git is not installed; run: apt install git");
-    return done;
-}
-
-Result<std::string> Repository::output_of(const std::vector<std::string>& words,
-                                          std::string_view input) const {
-    constexpr std::size_t kLinesShown = 3;
-    ProgramOutput done = CFSGATE_TRY(run(words, input));
-    if (done.code == 0) return std::move(done.output);
-    std::vector<std::string> lines = lines_of(done.errors);
-    lines.resize(std::min(lines.size(), kLinesShown));
-    std::string text =
-        "git " + words.front() + " failed with exit code " + std::to_string(done.code);
-    for (const std::string& line : lines) text += "; " + line;
+    if (!done) return tl::unexpected(done.error());
+    if (done->code == 0) return std::move(done->output);
+    std::string text = "git " + command + " failed with exit code " + std::to_string(done->code);
+    std::size_t lines = 0;
+    for (const std::string_view line : split_words(done->errors, "\n")) {
+        if (!line.starts_with("hint:") && ++lines <= kErrorLinesShown)
+            text.append("; ").append(line);
+    }
     return fail(Errno::InputOutput, std::move(text));
 }
 

@@ -10,6 +10,9 @@
 
 namespace cfsgate::clients::git {
 
+/// Format 1 is the same, but its release exports everything except known secrets, and must not continue.
+inline constexpr std::uint64_t kPositionFormat = 2;
+
 struct Update {
     std::uint64_t commits = 0;
     std::uint64_t gaps = 0;     ///< commits that mark one
