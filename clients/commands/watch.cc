@@ -6,6 +6,7 @@
 #include <set>
 #include <string>
 #include <thread>
+#include <utility>
 
 #include "clients/commands/command_table.h"
 #include "clients/history/edit_text.h"
@@ -121,7 +122,6 @@ void add_diff(responses::EditedFile& entry) {
 Result<int> watch(const Arguments& arguments, requests::FollowEdits request) {
     const std::string file = arguments.text(kCursorFile);
     std::uint64_t left = arguments.has(kChangesMax) ? arguments.number(kChangesMax) : UINT64_MAX;
-    std::string saved = request.since.value_or("");
     while (left > 0) {
         request.count = std::min(left, requests::Watch::kCountMax);
         Answer answer = ask_until_there(arguments, request);
@@ -140,11 +140,8 @@ Result<int> watch(const Arguments& arguments, requests::FollowEdits request) {
         if (request.patch) std::ranges::for_each(edits, add_diff);
         if (!tell(arguments, feed.events) || !tell(arguments, edits))
             return report({kFailed, "cannot write to standard output"});
-        request.since = feed.cursor;
-        if (!file.empty() && saved != request.since) {
-            saved = *request.since;
-            CFSGATE_TRY(write_file_atomically(file, saved + "\n", 0600, Flush::Yes));
-        }
+        if (std::exchange(request.since, feed.cursor) != feed.cursor && !file.empty())
+            CFSGATE_TRY(write_file_atomically(file, feed.cursor + "\n", 0600, Flush::Yes));
     }
     return kOk;
 }
