@@ -4,12 +4,13 @@ import hmac
 import json
 import os
 import pathlib
+import re
 import shutil
 
 import pytest
 
 import cfs
-from harness import planted, recordings, released_build
+from harness import planted, recordings, released_build, releases
 from harness.git_exports import HIDDEN, LEFT_OUT, SHOW_ALL, Export, without_hashes
 
 KEY_BODY = b"MIIEvQIBADANBgkqhkiG9w0BAQEFAASC"
@@ -262,6 +263,43 @@ def test_lost_notes_are_announced_for_the_files_that_a_restore_adds(daemon):
     daemon.put(moved, b"#why\nmemory: 1024\n")
     assert announced(moved) == {planted.VM}
     assert daemon.get(moved) == b"memory: 512\n"
+
+
+@pytest.mark.parametrize("created_with_setting", [False, True])
+def test_a_released_export_is_continued_with_reftable(make_daemon, tmp_path, monkeypatch,
+                                                      created_with_setting):
+    """The sample's store is one edit ahead of its export. Git before 2.47 ignores the setting."""
+    monkeypatch.setenv("GIT_CONFIG_GLOBAL", str(tmp_path / "config"))
+    cfs.run("git", "config", "--global", "init.defaultRefFormat", "reftable", check=True)
+    cfs.run("tar", "-xf", releases.samples("129cd1c5"), "-C", tmp_path, "git-export", check=True)
+    daemon = make_daemon(node_name="n1", arguments=["--history-days", "36500"])
+    shutil.copytree(tmp_path / "git-export/store", daemon.state, dirs_exist_ok=True)
+    export, sample = Export(daemon.start()), tmp_path / "git-export/repository"
+    if created_with_setting:
+        # The release creates its repository with this command.
+        export.git("init", "--quiet", "--bare", "--template=", "--initial-branch=main")
+        export.git("fetch", "--quiet", sample, "main:main")
+        pathlib.Path(export.directory, "cfsgate-export").touch()
+    else:
+        shutil.copytree(sample, export.directory)
+    version = tuple(map(int, re.findall(rb"\d+", export.git("version"))[:2]))
+    tables = pathlib.Path(export.directory, "reftable/tables.list")
+    assert tables.exists() == (created_with_setting and version >= (2, 47))
+    if tables.exists():
+        tables.with_suffix(".list.lock").touch()  # as a killed git leaves it
+    released = export.log("%H")
+
+    update = export.update()
+    assert (update["commits"], update["gaps"]) == (2, 1)
+    assert export.trailers("Gap") == ["from here on, only values known to be harmless are exported"]
+    assert without_hashes(export.files()["storage.cfg"]) == HIDDEN
+    daemon.put("datacenter.cfg", b"keyboard: de\n")
+    assert [export.update()["commits"] for _ in range(2)] == [1, 0]
+    assert export.log("%H")[:-3] == released
+    assert export.files()["datacenter.cfg"] == b"keyboard: de\n"
+    assert "moved.cfg" not in export.files(), "it is a renamed credential"
+    export.git("fsck", "--strict", "--no-progress")
+    daemon.stop()
 
 
 @pytest.mark.long
