@@ -119,7 +119,7 @@ private:
         if (has_checked_start) {
             add(health::passed(check, "the next start passes its checks"));
         } else if (status_->service) {
-            add(health::not_checked(check, "the start check did not finish, or dpkg is running"));
+            add(health::not_checked(check, "the next start was not checked"));
         }
         add(health::passed(check, "all probes have passed"));
     }

@@ -8,6 +8,7 @@
 
 #include <chrono>
 #include <filesystem>
+#include <functional>
 #include <future>
 #include <iomanip>
 #include <sstream>
@@ -29,6 +30,8 @@ namespace {
 constexpr std::chrono::seconds kStartCheckTimeout{20};
 constexpr int kPollerCheckSecondsMax = 10;
 constexpr int kTimerCheckSecondsMax = 240;
+/// The error of a check that has no result. Any other error is a reason why a start would fail.
+constexpr Errno kNoVerdict = Errno::TimedOut;
 
 /// The text between the first `start` and the next `end`. Empty without `start`.
 std::string text_between(std::string_view text, std::string_view start, std::string_view end) {
@@ -52,15 +55,14 @@ std::vector<std::string> expand_variable(const std::string& shown, std::string_v
 }
 
 /// The words of a service's ExecStart=. systemctl prints no quotes, so an argument with a space is
-/// split. Empty if they are unknown, or do not run `program` itself: a wrapper could ignore the option
-/// that asks only for a check. Errors: TimedOut; any other is a reason why it would not start.
+/// split. They must run `program` itself: a wrapper could ignore the option that asks only for a check.
 Result<std::vector<std::string>> read_start_command(const std::string& name, const char* program) {
-    const auto done = CFSGATE_TRY(read_program(
-        {"systemctl", "show", "-pLoadState,ExecStart,Environment,EnvironmentFiles", name},
-        kStartCheckTimeout));
-    std::vector<std::string> words;
-    if (done.code != 0) return words;
-    const std::string shown = "\n" + done.output;
+    const auto answer = checked_output(
+        "systemctl", read_program({"systemctl", "show",
+                                   "-pLoadState,ExecStart,Environment,EnvironmentFiles", name},
+                                  kStartCheckTimeout));
+    if (!answer) return fail(kNoVerdict, "cannot query systemd: " + answer.error().detail);
+    const std::string shown = "\n" + *answer;
     if (const std::string state = text_between(shown, "\nLoadState=", "\n"); state != "loaded")
         return fail(Errno::NotFound, "systemd cannot load " + name + ".service (" + state + ")");
     const std::string path = text_between(shown, "\nExecStart={ path=", " ; ");
@@ -69,7 +71,8 @@ Result<std::vector<std::string>> read_start_command(const std::string& name, con
     std::error_code unknown;
     if (!command.starts_with(path) || command.find("${") != std::string::npos ||
         std::filesystem::canonical(path, unknown).filename() != program)
-        return words;
+        return fail(kNoVerdict, "ExecStart= of " + name + ".service has a wrapper or ${...}");
+    std::vector<std::string> words;
     for (const std::string_view word : split_words(command)) {
         const auto parts = word.starts_with('$') ? expand_variable(shown, word.substr(1))
                                                  : std::vector{std::string(word)};
@@ -78,41 +81,32 @@ Result<std::vector<std::string>> read_start_command(const std::string& name, con
     return words;
 }
 
-/// Runs the unit's command, or else the installed program with the running daemon's arguments. Empty
-/// if it would start.
-/// Errors: TimedOut, also if the running daemon has exited before the check; system errors.
-Result<std::string> daemon_rejection(const responses::Status& status) {
+/// Runs `command`. If that is empty, runs the installed program with the running daemon's arguments.
+Status test_daemon_start(const responses::Status& status, const std::vector<std::string>& command) {
     const std::string process = "/proc/" + std::to_string(status.pid);
     std::error_code error;
     std::string program = std::filesystem::read_symlink(process + "/exe", error);
     std::istringstream line(read_small_file(process + "/cmdline").value_or(""));
     std::vector<std::string> words;
     for (std::string word; std::getline(line, word, '\0');) words.push_back(word);
-    if (error || words.empty()) return fail(Errno::TimedOut, "the daemon has exited");
-    program = program.substr(0, program.rfind(" (deleted)"));
-    if (status.service) {
-        const auto command = CFSGATE_TRY(read_start_command(*status.service, "cfsgated"));
-        if (!command.empty()) program = command.front();
-        // Only the running daemon's arguments show which spaces are quoted.
-        if (!command.empty() && joined(command, " ") != joined(words, " ")) words = command;
-    }
+    if (error || words.empty()) return fail(kNoVerdict, "the daemon has exited");
+    program = command.empty() ? program.substr(0, program.rfind(" (deleted)")) : command.front();
+    // Only the running daemon's arguments show which spaces are quoted.
+    if (!command.empty() && joined(command, " ") != joined(words, " ")) words = command;
     // First, so that no option can take it as its value.
     words.insert(words.begin() + 1, "--check-start");
-    const auto done = read_program(words, kStartCheckTimeout, {}, {.program = program});
-    if (!done) return tl::unexpected(done.error());
-    constexpr std::string_view kUnusable = "\nunusable: ";
-    if (done->output.find(kUnusable) != std::string::npos)
-        return text_between(done->output, kUnusable, "\n");
+    const auto done =
+        CFSGATE_TRY(read_program(words, kStartCheckTimeout, {}, {.program = program}));
+    const std::string unusable = text_between(done.output, "\nunusable: ", "\n");
+    if (!unusable.empty()) return fail(Errno::Invalid, unusable);
     // A shadow also lists the obstacles to replacing pmxcfs. Only code 1 concerns its own start.
-    if (done->code == 0 || (status.shadow && done->code != 1)) return std::string();
-    const std::string text = done->errors.substr(0, done->errors.find_last_not_of('\n') + 1);
-    return text.empty() ? "exit code " + std::to_string(done->code)
-                        : text.substr(text.rfind('\n') + 1);
+    if (done.code == 0 || (status.shadow && done.code != 1)) return {};
+    const std::string text = done.errors.substr(0, done.errors.find_last_not_of('\n') + 1);
+    return fail(Errno::Invalid, text.empty() ? "exit code " + std::to_string(done.code)
+                                             : text.substr(text.rfind('\n') + 1));
 }
 
-Result<std::string> corosync_start_rejection(const responses::Status& status) {
-    std::vector<std::string> words;
-    if (status.service) words = CFSGATE_TRY(read_start_command("corosync", "corosync"));
+Status test_corosync_start(std::vector<std::string> words) {
     if (words.empty()) words = {"corosync"};
     words.insert(words.begin() + 1, "-t");
     // The test logs that corosync is exiting. A thread with its own mounts hides syslog from it.
@@ -122,7 +116,20 @@ Result<std::string> corosync_start_rejection(const responses::Status& status) {
             ::mount("/dev/null", "/dev/log", nullptr, MS_BIND, nullptr);
         return read_program(words, kStartCheckTimeout);
     };
-    return corosync_rejection(std::async(std::launch::async, test).get());
+    const auto rejection =
+        CFSGATE_TRY(corosync_rejection(std::async(std::launch::async, test).get()));
+    return rejection.empty() ? Status() : fail(Errno::Invalid, rejection);
+}
+
+/// Calls `test` with the command of the unit. If that is unknown, `test` gets no words, and can still
+/// find a fault in the configuration. An empty `unit` stands for a program that was started by hand.
+Status test_start(const std::string& unit, const char* program,
+                  const std::function<Status(const std::vector<std::string>&)>& test) {
+    if (unit.empty()) return test({});
+    const auto command = read_start_command(unit, program);
+    if (command) return test(*command);
+    if (command.error().code == kNoVerdict) CFSGATE_TRY(test({}));
+    return tl::unexpected(command.error());
 }
 
 /// apt also holds this lock, while it waits for an answer.
@@ -134,7 +141,17 @@ bool is_dpkg_running() {
            read_small_file("/proc/" + std::to_string(lock.l_pid) + "/comm") == "dpkg\n";
 }
 
-health::Finding describe_start_failure(const std::string& program, const std::string& rejection) {
+health::Finding describe_start_failure(const std::string& program, const Error& error) {
+    const std::string& rejection = error.detail;
+    // In the middle of an upgrade, a program can lack its libraries or its unit.
+    if (error.code == kNoVerdict || is_dpkg_running()) {
+        return make_finding(health::warning("start-unchecked", health::kServiceCheck),
+                            program + "'s next start was not checked" +
+                                (error.code == kNoVerdict ? ": " : " while dpkg runs: ") +
+                                rejection,
+                            "When the cause has ended, check again before you restart it or "
+                            "reboot: `cfsgate status`");
+    }
     const health::Kind kind = health::problem("start-fails", health::kServiceCheck);
     if (rejection.find(kRingKey) == std::string::npos)
         return make_finding(kind, program + " would not start or serve as configured: " + rejection,
@@ -161,20 +178,14 @@ std::optional<health::Findings> check_next_start(const std::string& control,
     const bool stands =
         status.service ? inquirer == Inquirer::Poller && is_current : inquirer != Inquirer::Doctor;
     if (stands && last.findings.empty()) return found;
-    bool is_unchecked = false;
-    const auto add = [&](const std::string& program, const Result<std::string>& tested) {
-        const std::string rejection = tested ? *tested : tested.error().detail;
-        if (rejection.empty()) return;
-        // In the middle of an upgrade, a program can lack its libraries or its unit.
-        const bool has_verdict =
-            (tested || tested.error().code != Errno::TimedOut) && !is_dpkg_running();
-        if (has_verdict) found.push_back(describe_start_failure(program, rejection));
-        is_unchecked = is_unchecked || !has_verdict;
+    const auto add = [&](const char* program, const Status& tested) {
+        if (!tested) found.push_back(describe_start_failure(program, tested.error()));
     };
-    add("The daemon", daemon_rejection(status));
-    if (has_corosync) add("corosync", corosync_start_rejection(status));
-    if (is_unchecked && found.empty())
-        return last.findings.empty() ? std::nullopt : std::optional(last.findings);
+    add("The daemon", test_start(status.service.value_or(""), "cfsgated",
+                                 std::bind_front(test_daemon_start, std::cref(status))));
+    if (has_corosync)
+        add("corosync",
+            test_start(status.service ? "corosync" : "", "corosync", test_corosync_start));
     // Without the record, the check is only repeated sooner.
     [[maybe_unused]] const Status saved = health::record_findings(control, "start", found, inputs);
     return found;

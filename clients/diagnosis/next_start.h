@@ -14,11 +14,10 @@ namespace cfsgate::clients {
 /// or minutes if a systemd timer runs it. Only Doctor begins to check a daemon that is not a service.
 enum class Inquirer : std::uint8_t { Doctor, Person, Poller };
 
-/// A check that has failed is always repeated.
+/// A check that has failed or has no result is a finding, and is always repeated.
 ///
 /// Requires is_on_host_of(). Returns nothing for a further instance that was started by hand, whose
-/// next start is unknown. After a timeout or the daemon's exit, and while dpkg replaces files, returns
-/// the last failure or nothing.
+/// next start is unknown.
 std::optional<health::Findings> check_next_start(const std::string& control,
                                                  const responses::Status& status,
                                                  Inquirer inquirer);

@@ -115,8 +115,9 @@ def test_status_checks_the_next_start_of_the_daemon(lab, n1):
     drop_in = f"/run/systemd/system/{unit}.service.d/test.conf"
     pid = n1.unit(unit, "MainPID")
     override(n1, unit)
+    typo = (f"echo 'histroy-days = 9' >>{SETTINGS}", "histroy-days", f"sed -i '$d' {SETTINGS}")
     for fault in [
-        (f"echo 'histroy-days = 9' >>{SETTINGS}", "histroy-days", f"sed -i '$d' {SETTINGS}"),
+        typo,
         ("chmod o+w /var/lib/pve-cluster", "insecure", "chmod o-w /var/lib/pve-cluster"),
         ("mv /usr/bin/cfsgated .", f"{program}: No such file", "mv cfsgated /usr/bin"),
         (f"systemctl mask {unit}", "(masked)", f"systemctl unmask {unit}"),
@@ -130,9 +131,14 @@ def test_status_checks_the_next_start_of_the_daemon(lab, n1):
 
     # A wrapper could start a second daemon, so it is not run.
     override(n1, unit, "ExecStart=", "ExecStart=/bin/sh -c 'touch /run/started'")
-    n1("cfsgate status; test ! -e /run/started")
+    with findings.shown(n1, "start-unchecked") as finding:
+        assert "wrapper" in finding["summary"]
+        check_failing_start(n1, *typo)
+        n1("test ! -e /run/started")
+        override(n1, unit)
+    assert "cannot query systemd" in n1(
+        "mkdir bin; ln -s /bin/false bin/systemctl; PATH=$PWD/bin:$PATH cfsgate status")
     # dpkg calls this script while the program is missing.
-    override(n1, unit)
     n1("""mkdir -p p/DEBIAN
           printf '%s\\n' 'Package: p1' 'Version: 1' 'Architecture: all' >p/DEBIAN/control
           printf '#!/bin/sh\\ncfsgate status\\n' >p/DEBIAN/preinst; chmod 755 p/DEBIAN/preinst

@@ -153,7 +153,8 @@ TEST(FindingsTest, TheReferenceListsExactlyThese) {
     std::set<std::string> expected{
         "mirror-behind",        "mount-unit-stopped", "operation-unfinished",  "backup-failed",
         "git-export-failed",    "ssh-failed",         "mount-failed",          "ipc-failed",
-        "directory-unwritable", "start-fails",        "standalone-in-cluster", "record-unreadable"};
+        "directory-unwritable", "start-fails",        "standalone-in-cluster", "record-unreadable",
+        "start-unchecked"};
     for (const auto& entry : patches_by_finding()) expected.insert(entry.first);
     std::ifstream page(test::data_path("../../docs/reference/diagnostics.md"));
     std::set<std::string> listed;
