@@ -128,7 +128,6 @@ target_link_libraries(cfsgate_cluster_manager PUBLIC cfsgate_cluster_plans)
 
 # What several commands share.
 add_library(cfsgate_client_parts STATIC
-  diagnosis/backup_record.cc
   diagnosis/doctor_checks.cc
   diagnosis/host_findings.cc
   diagnosis/next_start.cc

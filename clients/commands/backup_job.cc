@@ -18,10 +18,10 @@
 #include "clients/cli/settings.h"
 #include "clients/commands/backup_file.h"
 #include "clients/commands/command_table.h"
-#include "clients/diagnosis/backup_record.h"
 #include "clients/host/encryption.h"
 #include "clients/terminal/output.h"
 #include "clients/terminal/read_input.h"
+#include "gateway/health/host_record.h"
 #include "store/base/display.h"
 #include "store/base/files.h"
 #include "store/base/last_backup.h"
@@ -205,7 +205,8 @@ int check_backup_section(const Arguments& arguments) {
 
 /// A full or read-only state directory is no reason to go without a backup.
 UniqueFd mark_started(const Arguments& arguments) {
-    auto marker = mark_backup_started(arguments.state);
+    auto marker =
+        health::mark_running(arguments.state + "/" + kBackupMarkerFile, /*is_exclusive=*/false);
     if (marker) return std::move(*marker);
     report({kFailed, "warning: status cannot show this job's result: " + marker.error().detail});
     return {};
@@ -216,7 +217,7 @@ Result<int> run_backup_job(const Arguments& arguments) {
     const int settings_code = check_backup_section(arguments);
     if (const int code = CFSGATE_TRY(back_up_once(arguments)); code != kOk) return code;
     if (settings_code != kOk || !marker.valid()) return settings_code;
-    const Status removed = store::remove_file(backup_marker_path(arguments.state));
+    const Status removed = store::remove_file(arguments.state + "/" + kBackupMarkerFile);
     return removed ? kOk : report({kFailed, removed.error().detail});
 }
 

@@ -11,7 +11,6 @@
 
 #include "clients/cluster/model/operation_record.h"
 #include "clients/cluster/node/lock.h"
-#include "clients/diagnosis/backup_record.h"
 #include "clients/diagnosis/doctor_checks.h"
 #include "clients/diagnosis/probes.h"
 #include "clients/git/outcomes.h"
@@ -20,6 +19,7 @@
 #include "gateway/health/host_record.h"
 #include "store/base/default_paths.h"
 #include "store/base/files.h"
+#include "store/base/last_backup.h"
 #include "store/base/process.h"
 #include "store/base/quoting.h"
 #include "store/model/limits.h"
@@ -127,14 +127,15 @@ void check_mirror_units(const std::vector<mirror::MirrorStatus>& known, health::
 }
 
 void check_backup_job(const responses::Status& status, health::Report& report) {
-    const auto has_failed = has_backup_failed(status.store.directory);
-    if (has_failed && !*has_failed) return;
+    const std::string marker = status.store.directory + "/" + kBackupMarkerFile;
+    const auto runs = health::is_marked_running(marker);
+    if (runs ? *runs : runs.error().code == Errno::NotFound) return;
     report.add(health::warning("backup-failed", "backup"),
-               has_failed ? "The last backup job failed or is incomplete"
-                          : "Cannot check the last backup job: " + has_failed.error().detail,
+               runs ? "The last backup job failed or is incomplete"
+                    : "Cannot check the last backup job: " + runs.error().detail,
                "To repeat it and see the cause, run: `cfsgate backup-job`; if this node needs no "
                "such backups, delete " +
-                   backup_marker_path(status.store.directory));
+                   marker);
 }
 
 /// `doctor` records them, so that `status` does not wait for SSH.

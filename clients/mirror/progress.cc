@@ -1,15 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "clients/mirror/progress.h"
 
-#include <fcntl.h>
-
-#include <cerrno>
 #include <cstdint>
 #include <ctime>
 #include <utility>
 
 #include "clients/instance/control_client.h"
 #include "clients/terminal/listing.h"
+#include "gateway/health/host_record.h"
 #include "store/base/directories.h"
 #include "store/base/files.h"
 #include "store/base/json_bytes.h"
@@ -32,13 +30,6 @@ struct ProgressRecord : Progress {
 };
 
 std::string progress_directory(const std::string& control) { return control + ".mirrors"; }
-
-bool is_locked(const std::string& path) {
-    const auto file = store::open_file(path, O_RDONLY);
-    struct flock lock{};
-    lock.l_type = F_WRLCK;
-    return file && ::fcntl(file->get(), F_OFD_GETLK, &lock) == 0 && lock.l_type != F_UNLCK;
-}
 
 std::string find_missed_change(const std::string& control, const Progress& record) {
     const auto cursor = store::parse_cursor(record.cursor);
@@ -66,13 +57,13 @@ Result<ProgressFile> ProgressFile::open(const std::string& control,
     CFSGATE_TRY(make_directory(control.substr(0, control.rfind('/') + 1) + ".", 0750));
     CFSGATE_TRY(make_directory(progress_directory(control), 0700));
     file.path_ = progress_directory(control) + "/" + declaration.name;
-    file.lock_ = CFSGATE_TRY(store::open_file(file.path_ + kLockSuffix, O_RDWR | O_CREAT));
-    struct flock lock{};
-    lock.l_type = F_WRLCK;
-    if (::fcntl(file.lock_.get(), F_OFD_SETLK, &lock) == 0) return file;
-    if (errno != EAGAIN) return fail_posix(errno, "cannot lock " + file.path_ + kLockSuffix);
-    return fail(Errno::Busy,
-                "it is running; stop it first: systemctl stop cfsgate-mirror@" + declaration.name);
+    auto lock = health::mark_running(file.path_ + kLockSuffix, /*is_exclusive=*/true);
+    if (!lock && lock.error().code == Errno::TryAgain) {
+        return fail(Errno::Busy, "it is running; stop it first: systemctl stop cfsgate-mirror@" +
+                                     declaration.name);
+    }
+    file.lock_ = CFSGATE_TRY(std::move(lock));
+    return file;
 }
 
 Status ProgressFile::update(const Progress& progress) {
@@ -103,7 +94,8 @@ std::vector<MirrorStatus> read_mirror_statuses(const std::string& control) {
         auto document = nlohmann::json::parse(text.value_or(""), nullptr, false);
         decode_byte_strings(document);
         const auto record = responses::decode<ProgressRecord>(document);
-        MirrorStatus mirror{name, record.target, is_locked(path + kLockSuffix), record.problem};
+        const bool runs = health::is_marked_running(path + kLockSuffix).value_or(false);
+        MirrorStatus mirror{name, record.target, runs, record.problem};
         if (record.format != 1 || record.declaration.empty()) {
             mirror.problem = path + " is unreadable, or from a newer cfsgate";
         } else if (!mirror.is_running) {

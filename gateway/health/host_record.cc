@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "gateway/health/host_record.h"
 
+#include <fcntl.h>
 #include <unistd.h>
 
+#include <cerrno>
 #include <chrono>
 #include <cstddef>
 #include <filesystem>
@@ -80,6 +82,25 @@ responses::FindingRecord unreadable_record(const std::string& path, const std::s
                 problem("record-unreadable", kServiceCheck),
                 "The result of a check is unknown, because " + path + " cannot be read: " + cause,
                 "Repeat the job that wrote it, or delete it: `rm " + shell_quote(path) + "`")}};
+}
+
+Result<UniqueFd> mark_running(const std::string& path, bool is_exclusive) {
+    const int access = is_exclusive ? O_RDWR : O_RDONLY;
+    UniqueFd file(::open(path.c_str(), access | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600));
+    struct flock lock{};
+    lock.l_type = is_exclusive ? F_WRLCK : F_RDLCK;
+    if (!file.valid() || ::fcntl(file.get(), F_OFD_SETLK, &lock) != 0)
+        return fail_posix(errno, path);
+    return file;
+}
+
+Result<bool> is_marked_running(const std::string& path) {
+    const UniqueFd file(::open(path.c_str(), O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC));
+    struct flock lock{};
+    lock.l_type = F_WRLCK;
+    if (!file.valid() || ::fcntl(file.get(), F_OFD_GETLK, &lock) != 0)
+        return fail_posix(errno, path);
+    return lock.l_type != F_UNLCK;
 }
 
 std::int64_t seconds_since_boot() {

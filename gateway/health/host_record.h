@@ -7,7 +7,8 @@
 // nodes, and cfsgate-health.timer runs one regularly. Git exports, and checks that are too slow for every
 // `status`, have records of their own.
 //
-// A record that cannot be read could hide any finding, so it is a problem itself.
+// A record that cannot be read could hide any finding, so it is a problem itself. A job that is killed
+// cannot write one, so backups and mirrors lock a file while they run, and `status` judges that.
 #pragma once
 
 #include <cstdint>
@@ -16,6 +17,7 @@
 
 #include "gateway/health/findings.h"
 #include "store/base/result.h"
+#include "store/base/unique_fd.h"
 
 namespace cfsgate::health {
 
@@ -33,6 +35,12 @@ std::map<std::string, responses::FindingRecord> read_records(const std::string& 
 
 /// Has no context, and one finding that names the file.
 responses::FindingRecord unreadable_record(const std::string& path, const std::string& cause);
+
+/// Creates the file if it is missing. The job counts as running while the descriptor is open.
+/// Errors: TryAgain if a job runs and either of them is exclusive; system errors.
+Result<UniqueFd> mark_running(const std::string& path, bool is_exclusive);
+/// Errors: NotFound if the file is missing; system errors.
+Result<bool> is_marked_running(const std::string& path);
 
 /// The clock of FindingRecord::time.
 std::int64_t seconds_since_boot();
