@@ -118,7 +118,10 @@ Answer ask_encoded(const std::string& control, const json& request, std::chrono:
     if (!socket) {
         return failed(kNotReachable, "cannot connect to the daemon: " + socket.error().detail +
                                          "; run this as root, and check that the service is "
-                                         "running: cfsgated or cfsgate-shadow");
+                                         "running: cfsgated or cfsgate-shadow" +
+                                         (socket.error().code == Errno::NotFound
+                                              ? ". If it is, restart it to recreate the socket"
+                                              : ""));
     }
     auto answer = converse(*socket, request);
     if (!answer && answer.error().code == Errno::TryAgain) return {{}, silent_daemon()};

@@ -19,6 +19,8 @@ constexpr std::uint64_t kFreeWarning = 256 * kMebibyte;
 constexpr std::uint64_t kFreeProblem = 32 * kMebibyte;
 constexpr std::uint64_t kNearlyFullPercent = 90;
 constexpr std::uint64_t kWriteWaitMsMax = 10'000;
+/// A corosync that has stalled a write has also left a query unanswered, for 5 s or more.
+constexpr std::uint64_t kCorosyncSilentMs = 3000;
 /// Three periods of cfsgate-health.timer.
 constexpr std::int64_t kProbesAgeSecondsMax = 180;
 constexpr std::int64_t kDaySeconds = 24L * 3600;
@@ -42,11 +44,15 @@ void check_store(const responses::Status& status, Report& report) {
     // Other findings explain a wait for quorum or for a state sync.
     if (status.sequencer.oldest_waiting_ms > kWriteWaitMsMax &&
         (!status.cluster || (status.cluster->quorate && status.cluster->is_in_sync()))) {
+        const bool is_corosync_silent =
+            status.cluster && status.cluster->corosync_wait_ms > kCorosyncSilentMs;
         report.add(problem("writes-stalled", "store"),
                    "A change has been waiting on this node for " +
                        std::to_string(status.sequencer.oldest_waiting_ms / 1000) + " s",
-                   "Check dmesg and iostat for a hung or overloaded disk; saves resume "
-                   "automatically");
+                   is_corosync_silent
+                       ? "corosync is not responding; saves resume when it does"
+                       : "Check dmesg and iostat for a hung or overloaded disk; saves resume "
+                         "automatically");
     }
     if (const std::uint64_t percent = status.tree.percent_full(); percent >= kNearlyFullPercent) {
         report.add(problem("nearly-full", "store"),

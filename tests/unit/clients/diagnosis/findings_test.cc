@@ -211,6 +211,13 @@ TEST(FindingsTest, ARestartOfEachNodeMayCostAToken) {
     EXPECT_EQ(health::find_problems(status).at(0).id, "network-unstable");
 }
 
+TEST(FindingsTest, AStalledWriteIsNotBlamedOnTheDiskWhileCorosyncIsSilent) {
+    auto status = status_of_member(patches_by_finding().at("writes-stalled"));
+    EXPECT_THAT(health::find_problems(status).at(0).remedy, HasSubstr("disk"));
+    status.cluster->corosync_wait_ms = 6000;
+    EXPECT_THAT(health::find_problems(status).at(0).remedy, HasSubstr("corosync"));
+}
+
 TEST(FindingsTest, ARemedyNamesTheUnitThatRunsTheDaemon) {
     const auto remedy = [](const std::string& service) {
         return health::find_problems(
