@@ -66,6 +66,7 @@ struct Status {
     std::int64_t started = 0;
     std::optional<double> time;
     std::uint64_t internal_errors = 0;
+    std::optional<std::int64_t> free_descriptors;  ///< how many more files the daemon can open
     Tree tree;
     std::uint64_t own_guests = 0;
     bool has_corosync_conf = false;  ///< in the tree, so the node belongs to a cluster
@@ -119,7 +120,7 @@ struct Status {
                    other_trials, shadow, audit_log, mount, nfs, as(p9, "9p"), ipc,
                    as(metric_files, "metrics"), sequencer, as(cluster, kCluster), invite_port,
                    files, operations, certificates, locks, probe, probes_age, control,
-                   as(findings, kFindings));
+                   free_descriptors, as(findings, kFindings));
 };
 
 /// Also writes the text fields that released clients depend on.

@@ -34,6 +34,13 @@ bool is_own_program_installed() {
     return !file.ends_with(" (deleted)");
 }
 
+/// Returns 0 if none is left for the count itself.
+std::int64_t count_free_descriptors() {
+    std::error_code error;
+    const std::filesystem::directory_iterator used("/proc/self/fd", error);
+    return error ? 0 : ::getdtablesize() - std::distance(begin(used), end(used));
+}
+
 /// None for a daemon that was started by hand, which is in the unit of its caller.
 std::optional<std::string> own_service() {
     char* unit = nullptr;
@@ -128,6 +135,7 @@ Status ControlComponent::report(responses::Status& status) const {
     status.started = node_.start_time;
     status.time = now_in_seconds();
     status.internal_errors = contained_exceptions();
+    status.free_descriptors = count_free_descriptors();
     status.invite_port = options_.invite_port;
     status.control = counters_;
     return {};

@@ -21,6 +21,8 @@ constexpr std::uint64_t kNearlyFullPercent = 90;
 constexpr std::uint64_t kWriteWaitMsMax = 10'000;
 /// A corosync that has stalled a write has also left a query unanswered, for 5 s or more.
 constexpr std::uint64_t kCorosyncSilentMs = 3000;
+/// The probes pass with two, because they reuse IPC rings. Each new IPC client needs five.
+constexpr std::int64_t kFreeDescriptorsMin = 64;
 /// Three periods of cfsgate-health.timer.
 constexpr std::int64_t kProbesAgeSecondsMax = 180;
 constexpr std::int64_t kDaySeconds = 24L * 3600;
@@ -190,6 +192,12 @@ void check_daemon(const responses::Status& status, Report& report) {
             "This is a bug; please report it with the exception from the "
             "daemon's log. To clear this: " +
                 how_to_restart(status.service));
+    }
+    if (status.free_descriptors && *status.free_descriptors < kFreeDescriptorsMin) {
+        report.add(problem("descriptors-low", "daemon"),
+                   "The daemon is running out of file descriptors, so clients and writes can fail",
+                   "See what it has open in /proc/" + std::to_string(status.pid) +
+                       "/fd, or raise LimitNOFILE= and restart it");
     }
     if (status.probes_age > kProbesAgeSecondsMax) {
         report.add(warning("probes-outdated", "daemon"),

@@ -3,6 +3,7 @@
 import json
 import os
 import pathlib
+import resource
 import signal
 import subprocess
 import time
@@ -119,6 +120,17 @@ def test_the_metric_shows_a_full_run_directory(make_daemon, has_record, name):
         daemon.client("status")
         assert "cfsgate_finding{" not in daemon.client("metrics").stdout
         daemon.stop()
+
+
+def test_a_daemon_that_runs_out_of_descriptors(make_daemon):
+    """The probes still pass."""
+    daemon = make_daemon().start()
+    limits = resource.prlimit(daemon.pid, resource.RLIMIT_NOFILE)
+    used = len(os.listdir(f"/proc/{daemon.pid}/fd"))
+    resource.prlimit(daemon.pid, resource.RLIMIT_NOFILE, (used + 20, limits[1]))
+    with findings.shown(daemon, "descriptors-low"):
+        resource.prlimit(daemon.pid, resource.RLIMIT_NOFILE, limits)
+    daemon.stop()
 
 
 def test_a_record_of_a_newer_format(daemon):

@@ -68,6 +68,7 @@ std::map<std::string, std::string> patches_by_finding() {
         {"shadow-differs", R"({"shadow": {"differences": 1}})"},
         {"pmxcfs-wal-deleted", R"({"shadow": {"is_wal_deleted": true}})"},
         {"internal-error", R"({"internal_errors": 1})"},
+        {"descriptors-low", R"({"free_descriptors": 63})"},
         {"status-unreadable", R"({"pid": "x"})"},
         {"nfs-unavailable", R"({"nfs": {"on": false, "why": "port 2049 is taken"}})"},
         {"nfs-mount-stale",
