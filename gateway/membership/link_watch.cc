@@ -12,21 +12,14 @@ LinkWatch::LinkWatch() {
     });
 }
 
-std::optional<std::vector<replication::LinkState>> LinkWatch::links() const {
-    const MutexLock lock(mutex_);
-    if (!answered_ || std::chrono::steady_clock::now() - *answered_ > kAgeMax) return {};
-    return links_;
-}
-
-replication::RingCounters LinkWatch::ring() const {
-    const MutexLock lock(mutex_);
-    return ring_;
-}
-
-std::chrono::milliseconds LinkWatch::unanswered_for() const {
+void LinkWatch::report(responses::Cluster& cluster) const {
     const MutexLock lock(mutex_);
     const auto now = std::chrono::steady_clock::now();
-    return std::chrono::duration_cast<std::chrono::milliseconds>(now - asked_.value_or(now));
+    const auto waited_ms = (now - asked_.value_or(now)) / std::chrono::milliseconds(1);
+    cluster.corosync_wait_ms = static_cast<std::uint64_t>(waited_ms);
+    if (!answered_ || now - *answered_ > kAgeMax) return;
+    cluster.links = links_;
+    cluster.ring = ring_;
 }
 
 void LinkWatch::ask() {

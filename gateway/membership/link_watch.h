@@ -7,6 +7,7 @@
 #include <optional>
 #include <vector>
 
+#include "gateway/api/responses_cluster.h"
 #include "replication/corosync/link_states.h"
 #include "store/base/mutex.h"
 #include "store/base/worker.h"
@@ -21,13 +22,10 @@ public:
 
     LinkWatch();
 
-    /// None while corosync does not answer.
-    std::optional<std::vector<replication::LinkState>> links() const CFSGATE_EXCLUDES(mutex_);
-    replication::RingCounters ring() const CFSGATE_EXCLUDES(mutex_);
-
-    /// The age of the query that corosync has yet to answer; zero if there is none. A corosync that
-    /// hangs sends no notification, so nothing else reveals it on this node.
-    std::chrono::milliseconds unanswered_for() const CFSGATE_EXCLUDES(mutex_);
+    /// Sets the links and the ring's counters, unless corosync does not answer, and the age of the
+    /// query that it has yet to answer. A corosync that hangs sends no notification, so nothing else
+    /// reveals it on this node.
+    void report(responses::Cluster& cluster) const CFSGATE_EXCLUDES(mutex_);
 
 private:
     void ask() CFSGATE_EXCLUDES(mutex_);

@@ -113,9 +113,7 @@ Status Membership::report(responses::Status& status) const {
     cluster.node_id = known.self.value();
     if (cluster.votes) cluster.votes->configured = configured_votes(known).all;
     cluster.nodes_that_may_fail = nodes_that_may_fail(known);
-    cluster.links = links_->links();
-    if (cluster.links) cluster.ring = links_->ring();
-    cluster.corosync_wait_ms = static_cast<std::uint64_t>(links_->unanswered_for().count());
+    links_->report(cluster);
     for (responses::Node& node : cluster.nodes) {
         node.stays_out = node.id == cluster.node_id ? cluster.is_foreign
                                                     : node.online && forks_->stays_out(node.name);
