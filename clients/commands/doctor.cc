@@ -22,8 +22,6 @@
 #include "clients/commands/command_table.h"
 #include "clients/diagnosis/doctor_checks.h"
 #include "clients/diagnosis/host_findings.h"
-#include "clients/diagnosis/next_start.h"
-#include "clients/diagnosis/probes.h"
 #include "clients/host/corosync_settings.h"
 #include "clients/host/host_names.h"
 #include "clients/instance/control_client.h"
@@ -111,19 +109,6 @@ private:
                      : health::not_checked("pve-cluster", compared.error().detail));
     }
 
-    void add_service_lines(bool is_on_host, bool has_checked_start) {
-        const char* const check = health::kServiceCheck;
-        if (!is_on_host)
-            return add(
-                health::not_checked(check, "cannot probe it from another container or a sandbox"));
-        if (has_checked_start) {
-            add(health::passed(check, "the next start passes its checks"));
-        } else if (status_->service) {
-            add(health::not_checked(check, "the next start was not checked"));
-        }
-        add(health::passed(check, "all probes have passed"));
-    }
-
     void add_findings() {
         if (!status_) {
             health::Report report(name_);
@@ -131,15 +116,12 @@ private:
             append(found_, report.take());
             return;
         }
-        const bool is_on_host = is_on_host_of(arguments_.control, *status_);
-        const auto start = is_on_host
-                               ? check_next_start(arguments_.control, *status_, Inquirer::Doctor)
-                               : std::nullopt;
-        // These include the result of the start check.
-        health::Findings findings = find_own_problems(arguments_.control, *status_);
-        if (std::ranges::count(findings, health::kServiceCheck, &health::Finding::check) == 0)
-            add_service_lines(is_on_host, start && start->empty());
-        // These it has just checked itself, by the same rules.
+        health::Findings findings =
+            find_own_problems(arguments_.control, *status_, Inquirer::Doctor);
+        for (const health::Finding& line : findings) {
+            if (line.id.empty()) add(line);
+        }
+        // Those lines, and what it has just checked itself by the same rules.
         std::erase_if(findings, [&](const health::Finding& finding) {
             return std::ranges::count(found_, finding.id, &health::Finding::id) > 0;
         });

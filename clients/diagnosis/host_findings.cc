@@ -9,6 +9,7 @@
 #include <system_error>
 #include <utility>
 
+#include "clients/cluster/formats/lists.h"
 #include "clients/cluster/model/operation_record.h"
 #include "clients/cluster/node/lock.h"
 #include "clients/diagnosis/doctor_checks.h"
@@ -168,14 +169,15 @@ void check_standalone(const std::string& control, const responses::Status& statu
 void check_service(const std::string& control, const responses::Status& status,
                    const std::vector<std::string>& export_mounts, Inquirer inquirer,
                    health::Report& report) {
-    health::Findings found = probe_service(control, status, export_mounts);
+    const health::Findings failed = probe_service(control, status, export_mounts);
     // The steps of a cluster command pass through states in which the node would not start.
     if (!is_command_running(LogScope::Host) && !is_command_running(LogScope::Cluster)) {
         check_standalone(control, status, report);
         // The start check would wait for whatever a probe has waited for.
-        if (found.empty()) found = check_next_start(control, status, inquirer).value_or(found);
+        if (failed.empty()) report.add(check_next_start(control, status, inquirer));
     }
-    report.add(found);
+    report.add(failed);
+    if (failed.empty()) report.add(health::passed(health::kServiceCheck, "all probes have passed"));
 }
 
 }  // namespace
@@ -207,12 +209,20 @@ health::Findings find_own_problems(const std::string& control, const responses::
     for (const responses::FindingRecord& outcome : git::read_outcomes(control))
         report.add(outcome.findings);
     const bool is_on_host = is_on_host_of(control, status);
-    if (is_on_host) check_service(control, status, export_mounts, inquirer, report);
-    for (const health::Finding& last : status.findings) {
-        if (!is_on_host && last.check == health::kServiceCheck && last.reporter == status.node)
-            report.add(last);
+    if (is_on_host) {
+        check_service(control, status, export_mounts, inquirer, report);
+    } else {
+        report.add(health::not_checked(health::kServiceCheck,
+                                       "cannot probe it from another container or a sandbox"));
+        for (const health::Finding& last : status.findings) {
+            if (last.check == health::kServiceCheck && last.reporter == status.node)
+                report.add(last);
+        }
     }
-    const health::Findings of_host = report.take();
+    const health::Findings lines = report.take();
+    health::Findings of_host = lines;
+    std::erase_if(of_host,
+                  [](const health::Finding& one) { return one.id.empty() && !one.is_problem(); });
     if (const Status recorded =
             is_on_host ? health::record_findings(control, health::kHostJob, of_host) : Status();
         !recorded) {
@@ -220,7 +230,7 @@ health::Findings find_own_problems(const std::string& control, const responses::
                      printable(recorded.error().detail).c_str());
     }
     health::Findings all = health::find_problems(status);
-    all.insert(all.end(), of_host.begin(), of_host.end());
+    append(all, inquirer == Inquirer::Doctor ? lines : of_host);
     return all;
 }
 

@@ -163,21 +163,20 @@ health::Finding describe_start_failure(const std::string& program, const Error& 
 
 }  // namespace
 
-std::optional<health::Findings> check_next_start(const std::string& control,
-                                                 const responses::Status& status,
-                                                 Inquirer inquirer) {
+health::Findings check_next_start(const std::string& control, const responses::Status& status,
+                                  Inquirer inquirer) {
     if (!status.service && control != default_paths::kControl) return {};
     // Other findings explain a corosync that is not running.
     const bool has_corosync = status.cluster && status.cluster->is_in_sync();
     const std::string inputs = std::to_string(status.pid) + (has_corosync ? " corosync" : "");
     const responses::FindingRecord last = health::read_record(control, "start");
-    health::Findings found;
     const bool is_timer = ::secure_getenv("TRIGGER_UNIT") != nullptr;
     const auto due = last.time + (is_timer ? kTimerCheckSecondsMax : kPollerCheckSecondsMax);
     const bool is_current = last.context == inputs && health::seconds_since_boot() < due;
     const bool stands =
         status.service ? inquirer == Inquirer::Poller && is_current : inquirer != Inquirer::Doctor;
-    if (stands && last.findings.empty()) return found;
+    if (stands && last.findings.empty()) return {};
+    health::Findings found;
     const auto add = [&](const char* program, const Status& tested) {
         if (!tested) found.push_back(describe_start_failure(program, tested.error()));
     };
@@ -188,7 +187,8 @@ std::optional<health::Findings> check_next_start(const std::string& control,
             test_start(status.service ? "corosync" : "", "corosync", test_corosync_start));
     // Without the record, the check is only repeated sooner.
     [[maybe_unused]] const Status saved = health::record_findings(control, "start", found, inputs);
-    return found;
+    if (!found.empty()) return found;
+    return {health::passed(health::kServiceCheck, "the next start passes its checks")};
 }
 
 }  // namespace cfsgate::clients

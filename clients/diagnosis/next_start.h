@@ -3,7 +3,6 @@
 #pragma once
 
 #include <cstdint>
-#include <optional>
 #include <string>
 
 #include "gateway/health/findings.h"
@@ -16,10 +15,9 @@ enum class Inquirer : std::uint8_t { Doctor, Person, Poller };
 
 /// A check that has failed or has no result is a finding, and is always repeated.
 ///
-/// Requires is_on_host_of(). Returns nothing for a further instance that was started by hand, whose
-/// next start is unknown.
-std::optional<health::Findings> check_next_start(const std::string& control,
-                                                 const responses::Status& status,
-                                                 Inquirer inquirer);
+/// Requires is_on_host_of(). Returns the findings, or a line that says that it has passed. Returns
+/// nothing if it is not due, and for a further instance that was started by hand.
+health::Findings check_next_start(const std::string& control, const responses::Status& status,
+                                  Inquirer inquirer);
 
 }  // namespace cfsgate::clients
