@@ -1,12 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "clients/mirror/service.h"
 
-#include <sys/socket.h>
-#include <sys/un.h>
+#include <dlfcn.h>
 
-#include <cerrno>
-#include <cstddef>
-#include <cstdlib>
 #include <thread>
 #include <utility>
 
@@ -30,25 +26,13 @@ void log_line(const Declaration& declaration, const std::string& text) {
     report({kFailed, "mirror " + declaration.name + ": " + text});
 }
 
-/// sd_notify(3). Linking libsystemd would slow down the start of every command.
+/// The library is loaded here, because linking it would slow down the start of every command.
 Status notify_ready() {
-    // NOLINTNEXTLINE(concurrency-mt-unsafe): this process has one thread
-    const char* const variable = std::getenv("NOTIFY_SOCKET");
-    if (variable == nullptr) return {};
-    const std::string path = variable;
-    sockaddr_un address{};
-    address.sun_family = AF_UNIX;
-    const std::size_t size = path.copy(&address.sun_path[0], sizeof(address.sun_path));
-    if (path.starts_with('@')) address.sun_path[0] = '\0';
-    const UniqueFd socket(::socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0));
-    constexpr std::string_view kReady = "READY=1";
-    if (!socket.valid() ||
-        ::sendto(socket.get(), kReady.data(), kReady.size(), MSG_NOSIGNAL,
-                 reinterpret_cast<const sockaddr*>(&address),
-                 static_cast<socklen_t>(offsetof(sockaddr_un, sun_path) + size)) < 0) {
-        return fail_posix(errno, "cannot notify systemd at " + path);
-    }
-    return {};
+    void* const library = ::dlopen("libsystemd.so.0", RTLD_LAZY);
+    if (library == nullptr) return fail(Errno::NotFound, "cannot load libsystemd.so.0");
+    const auto notify = reinterpret_cast<int (*)(int, const char*)>(::dlsym(library, "sd_notify"));
+    const int sent = notify(0, "READY=1");
+    return sent >= 0 ? Status() : fail_posix(-sent, "cannot notify systemd");
 }
 
 /// Runs the declared command once for each group of changes.
