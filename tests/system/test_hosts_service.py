@@ -155,6 +155,27 @@ def test_creating_the_alias_never_loses_the_state_of_the_running_service(proxmox
             assert_one_service(n1)
 
 
+def test_unmasking_never_loses_the_state_of_the_running_service(proxmox):
+    """Unless the alias is parked meanwhile, each round has an even chance to lose it."""
+    n1 = start(proxmox)
+    # An active unit that names the alias keeps it loaded.
+    n1("systemd-run --property After=cfsgated.service sleep infinity")
+    for _ in range(8):
+        n1("systemctl daemon-reexec; systemctl mask pve-cluster")
+        assert not n1.succeeds("systemctl start cfsgated")
+        n1("systemctl unmask pve-cluster")
+        assert_one_service(n1)
+
+
+def test_a_masked_service_keeps_feeding_its_watchdog(proxmox):
+    n1 = start(proxmox)
+    n1("systemctl mask pve-cluster")
+    last = n1.unit("pve-cluster", "WatchdogTimestampMonotonic")
+    outcomes.wait_for(lambda: n1.unit("pve-cluster", "WatchdogTimestampMonotonic") != last,
+                      "systemd accepts a notification", 70)
+    assert n1.unit("pve-cluster") == "active"
+
+
 def test_a_running_cfsgated_is_replaced_and_comes_back_after_a_revert(debian):
     n1 = start(debian)
     n1(f"apt install {BOTH}")
