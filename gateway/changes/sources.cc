@@ -90,9 +90,12 @@ Result<store::Edit> edit_with_version(const store::History& history,
 Result<store::Edit> last_whole_edit(const store::SaveSource& source,
                                     const store::EditQuery& query) {
     store::SharedReplay replay;
-    const store::FileEdit last =
-        CFSGATE_TRY(store::find_last_edit(source, query, &replay)).files.back();
-    return store::find_whole_edit(source, last.sequence, last.path, &replay);
+    const store::Edit last = CFSGATE_TRY(store::find_last_edit(source, query, &replay));
+    const store::FileEdit& file = last.files.back();
+    auto whole = store::find_whole_edit(source, file.sequence, file.path, &replay);
+    // The first search may then have passed over a later edit.
+    if (whole && last.is_partial) whole->is_partial = true;
+    return whole;
 }
 
 /// None unless `edit` is an undo that was interrupted, and whose own edit the history still has.

@@ -16,6 +16,7 @@
 #include "store/base/files.h"
 #include "store/base/numbers.h"
 #include "store/model/digest.h"
+#include "store/model/limits.h"
 #include "store/model/path.h"
 #include "store/model/path_rules.h"
 
@@ -28,7 +29,6 @@ std::string first_line(std::string text) {
 }
 
 constexpr std::chrono::seconds kCommandIdle{2};
-constexpr std::size_t kWrittenPathsMax = 10'000;
 /// The kernel cuts a program's name to this length.
 constexpr std::size_t kProgramNameBytes = 15;
 constexpr std::size_t kTitleBytesMax = 64;
@@ -209,7 +209,7 @@ void Origins::continue_command(const Operation& change, store::OperationMark& ma
         run.written.contains(path)) {
         run = {mark, now, {}};
     }
-    if (writes && run.written.size() < kWrittenPathsMax) run.written.insert(path);
+    if (writes && run.written.size() < limits::kEntriesMax) run.written.insert(path);
     run.last = now;
     mark = run.mark;
 }

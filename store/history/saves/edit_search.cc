@@ -17,13 +17,11 @@ constexpr std::uint64_t kPageBytes = 4ULL << 20;
 /// With more saves than this in memory, the newest edit is returned as a partial one.
 constexpr std::uint64_t kHeldSavesBytes = 12ULL << 20;
 constexpr std::uint64_t kThoroughSavesBytes = 256ULL << 20;
-/// A group is judged with at least so much of the day before it, wherever a snapshot has divided
-/// the history. A save does not always show that an operation was in progress.
+/// A listing judges a group with at least so much of the day before it, wherever a snapshot has
+/// divided the history. A thorough search does not rely on this; see needed_from().
 constexpr std::uint64_t kContextBytes = 4ULL << 20;
 /// All held saves are grouped again after a read, so a read may multiply them by this.
 constexpr std::uint64_t kReadGrowth = 8;
-/// How far the saves of an edit are sought outside the requested times.
-constexpr std::int64_t kEditSecondsMax = 24LL * 3600;
 
 SaveFilter filter_for(const EditQuery& query, const IgnoredPaths& ignored) {
     return {.path =
@@ -69,7 +67,9 @@ bool EditSearch::has_read(std::int64_t time) const {
 std::int64_t EditSearch::needed_from(const SaveGroup& group) const {
     const bool is_selected = std::ranges::any_of(
         group.saves, [this](std::size_t index) { return saves_[index].sequence == selected_; });
-    return is_selected ? std::min(group.earliest, group.earliest_other) : group.earliest;
+    const auto from = is_selected ? std::min(group.earliest, group.earliest_other) : group.earliest;
+    // After an overflow, every edit is partial anyway.
+    return is_thorough_ && !has_overflowed_ ? std::min(from, group.earliest_inferred) : from;
 }
 
 bool EditSearch::needs_older(std::uint64_t bytes) const {

@@ -46,7 +46,8 @@ public:
 
     /// Returns fewer edits if their contents are large, and more so as not to split one record.
     Result<FoundEdits> next(std::size_t most);
-    /// For a search whose result is acted on: it holds far more before an edit becomes partial.
+    /// For a search whose result is acted on: it reads all saves that can decide an edit's boundaries,
+    /// and holds far more of them before the edit becomes partial.
     /// For the edit with the record `selected`, it also reads back to the other beginnings.
     EditSearch& thorough(Sequence selected = {});
     /// A new search with this query would find the same as next().

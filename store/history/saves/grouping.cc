@@ -24,10 +24,8 @@ constexpr std::int64_t kNextCallSeconds = 2;
 constexpr std::int64_t kNextStepSeconds = 30;
 /// Between two pending changes of one command, which may allocate a disk.
 constexpr std::int64_t kPendingSeconds = 600;
-/// Between the truncation of a file and its first write.
+/// Between the truncation of a file and its first write, and the lifetime of a temporary file.
 constexpr std::int64_t kSlowWriterSeconds = 3600;
-/// A guest's lock lasts for a whole backup or migration.
-constexpr std::int64_t kGuestLockSeconds = 24LL * 3600;
 /// Buffered output reaches a file in multiples of this size.
 constexpr std::uint32_t kStdioBufferBytes = 4096;
 
@@ -143,6 +141,7 @@ private:
     using Writer = std::pair<NodeId, std::uint64_t>;
     struct InferredTask {
         std::size_t save = 0;
+        std::size_t lock_change = 0;  ///< its last save that set or removed a lock
         bool holds_lock = false;
     };
 
@@ -179,8 +178,7 @@ private:
     // --- One file ---
 
     void follow_file(const Save& save) {
-        const bool is_renamed = !save.after && !save.other_path.empty();
-        if (is_blank(save.before) || (is_renamed && save.origin.mark.extent == MarkExtent::Save)) {
+        if (is_blank(save.before)) {
             reach_back_to(
                 std::max<std::int64_t>(save.before->mtime, save.stamp.time - kSlowWriterSeconds));
         }
@@ -199,11 +197,18 @@ private:
             if (!replaces) created_[save.path] = at_;
             return;
         }
+        // It may have been a temporary file, or a probe of the directory.
+        const bool may_be_temporary =
+            !save.after && (!save.other_path.empty() || is_blank(save.before));
         const auto created = created_.find(save.path);
-        if (created == created_.end()) return;
+        if (created == created_.end()) {
+            if (may_be_temporary && save.origin.mark.extent == MarkExtent::Save)
+                reach_back_to(save.stamp.time - kSlowWriterSeconds);
+            return;
+        }
         const bool is_own = may_be_one_writer(saves_[created->second], save);
-        // It was a temporary file, or a probe of the directory.
-        if (is_own && (is_renamed || (is_deletion(save) && is_blank(save.before))) &&
+        if (is_own && may_be_temporary &&
+            seconds_between(saves_[created->second], save) <= kSlowWriterSeconds &&
             (is_marked(save) || seconds_between(saves_[*index], save) <= kNextCallSeconds)) {
             temporaries_.insert(at_);
             join(created->second);
@@ -301,7 +306,7 @@ private:
         if (setter != guest_locks_.end()) {
             if (finishes(saves_[setter->second], save)) join(setter->second);
         } else if (!held.empty() && (!is_marked(save) || pve::is_handed_over(held))) {
-            reach_back_to(save.stamp.time - kGuestLockSeconds);
+            reach_back_to(save.stamp.time - kEditSecondsMax);
         }
         const bool arrives = !save.before && !save.other_path.empty();
         if (!left.empty() && left != held && !arrives) guest_locks_[*vmid] = at_;
@@ -311,7 +316,10 @@ private:
     /// Whether `save` is part of the operation for which `setter` has locked a guest.
     static bool finishes(const Save& setter, const Save& save) {
         const std::string_view lock = guest_lock_in(setter.path, setter.after);
-        if (seconds_between(setter, save) > kGuestLockSeconds) return false;
+        // A search reads back a day only for a save that shows the lock or has no mark.
+        const bool is_sought = !is_marked(save) || !guest_lock_in(save.path, save.before).empty();
+        if (seconds_between(setter, save) > (is_sought ? kEditSecondsMax : kLockLeaseSeconds))
+            return false;
         const bool is_guest = parse_guest_path(save.path).has_value();
         // `qm unlock` on the target node ends a migration.
         if (lock == pve::kMigrateLock && is_guest && is_replacement(save) &&
@@ -337,16 +345,16 @@ private:
     void follow_inferred_task(const Save& save) {
         if (is_marked(save) || save.hints.writer_pid == 0) return;
         const Writer writer{save.stamp.node, save.hints.writer_pid};
-        auto task = tasks_.find(writer);
+        const auto task = tasks_.find(writer);
         if (task != tasks_.end() &&
-            seconds_between(saves_[task->second.save], save) >
-                (task->second.holds_lock ? kGuestLockSeconds : kNextStepSeconds)) {
-            tasks_.erase(std::exchange(task, tasks_.end()));
+            seconds_between(saves_[task->second.lock_change], save) <= kEditSecondsMax &&
+            (task->second.holds_lock ||
+             seconds_between(saves_[task->second.save], save) <= kNextStepSeconds)) {
+            join(std::exchange(task->second.save, at_));
         }
-        if (task != tasks_.end()) join(std::exchange(task->second.save, at_));
         const std::string_view held = guest_lock_in(save.path, save.before);
         const std::string_view left = guest_lock_in(save.path, save.after);
-        if (held != left && !pve::is_handed_over(left)) tasks_[writer] = {at_, !left.empty()};
+        if (held != left && !pve::is_handed_over(left)) tasks_[writer] = {at_, at_, !left.empty()};
     }
 
     /// A save under its file's lock ends what the same writer has done since it took the lock.
@@ -428,6 +436,10 @@ private:
                 groups.try_emplace(leader_of(index), SaveGroup{{}, INT64_MAX}).first->second;
             group.saves.push_back(index);
             group.earliest = std::min(group.earliest, earliest_[index]);
+            const Save& save = saves_[index];
+            if (is_marked(save) || save.kind == SaveKind::Transferred) continue;
+            group.earliest_inferred =
+                std::min(group.earliest_inferred, save.stamp.time - kEditSecondsMax);
         }
         for (const auto& [index, other] : doubts_)
             groups.at(leader_of(index)).other_beginnings.push_back(other);
@@ -506,7 +518,7 @@ bool is_same_content(const std::optional<SavedEntry>& one, const std::optional<S
 std::uint32_t continuation_seconds(const std::string& path,
                                    const std::optional<SavedEntry>& entry) {
     const std::string_view lock = guest_lock_in(path, entry);
-    if (!lock.empty() && lock != pve::kSuspendedLock) return kGuestLockSeconds;
+    if (!lock.empty() && lock != pve::kSuspendedLock) return kEditSecondsMax;
     const bool is_pending = parse_guest_path(path) && !guest_lines(entry).pending.empty();
     return is_pending || is_blank(entry) ? kNextStepSeconds : 1;
 }

@@ -29,11 +29,13 @@ struct OtherBeginning {
 
 struct SaveGroup {
     std::vector<std::size_t> saves;  ///< their indexes, ascending
-    /// No save before this time can belong to the group.
+    /// No save before this time can belong to the group, if its own saves have marks.
     std::int64_t earliest = 0;
     std::vector<OtherBeginning> other_beginnings = {};
     /// The same for the earlier groups at which it may have begun.
     std::int64_t earliest_other = INT64_MAX;
+    /// The same for its saves without a mark, which need not show that an operation was in progress.
+    std::int64_t earliest_inferred = INT64_MAX;
 };
 
 /// `saves` are oldest first, with content and without jumps. Each is in one group. The groups are

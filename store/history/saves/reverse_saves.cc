@@ -19,7 +19,6 @@ namespace {
 constexpr std::uint64_t kSliceBytes = 4ULL << 20;
 /// Usually enough for all saves since the last snapshot, which spares a second replay.
 constexpr std::uint64_t kJournalSliceBytes = 10ULL << 20;
-constexpr std::int64_t kLookAheadSeconds = 24LL * 3600;
 
 /// Keeps the newest of the saves that it is given, and never splits those of one record.
 class NewestSaves {
@@ -72,7 +71,7 @@ Result<ReverseSaves> ReverseSaves::open(SaveSource source, SaveFilter filter, Se
         const HistoryPoint start = with_record_time(reader.log_, header.start);
         if (start.sequence >= near && start.time > latest) break;
         if (latest == INT64_MAX && header.end.sequence >= near)
-            latest = header.end.time + kLookAheadSeconds;
+            latest = header.end.time + kEditSecondsMax;
         reader.parts_.push_back(
             {reader.source_.files.directory + "/" + part.file, start, header.end.sequence});
     }

@@ -58,6 +58,8 @@ enum class SaveKind : std::uint8_t {
 
 /// A lock in priv/lock expires unless it is renewed.
 inline constexpr std::uint32_t kLockLeaseSeconds = 120;
+/// No grouping rule joins saves that are further apart. A guest's lock lasts for a whole backup.
+inline constexpr std::int64_t kEditSecondsMax = 24LL * 3600;
 
 /// What the journal shows of how a save was made, even if it has no origin.
 struct SaveHints {

@@ -151,6 +151,37 @@ TEST_F(SavesTest, TheOtherBeginningPrecedesALongRunOfAppends) {
     EXPECT_EQ(edit.other_beginnings.at(0).version, whole);
 }
 
+TEST_F(SavesTest, AnInferredTaskIsOneEditWhateverOthersWriteMeanwhile) {
+    begin_anew(16U << 20U, UINT32_MAX, 256U << 20U);
+    for (const char* path : {"nodes", "nodes/n1", "nodes/n1/qemu-server"})
+        change(MakeDirectory{path});
+    const std::string guest = "nodes/n1/qemu-server/100.conf";
+    save(guest, "lock: clone\n");
+    // More than the first slice of a search.
+    for (char fill = 'a'; fill < 'h'; ++fill)
+        put("large", std::string(1'000'000, fill), directory.now += 60);
+    save("storage.cfg", "new", 600);
+    for (const char* path : {"storage.cfg", ""}) {
+        const Edit edit = test::take(find_whole_edit(source(), last(), path));
+        EXPECT_FALSE(edit.is_partial);
+        EXPECT_EQ(edit.files.front().path, guest);
+    }
+}
+
+TEST_F(SavesTest, NoRuleJoinsSavesThatASearchNeedNotRead) {
+    const std::string guest = "nodes/n1/qemu-server/100.conf";
+    save(guest, "lock: clone\n");
+    save("a", "1", 20 * 3600);
+    save("b", "2", 20 * 3600);
+    EXPECT_EQ(edits({}, 2),
+              (Summaries{"create b: - > 2",
+                         "create " + guest + ": - > lock: clone\n + create a: - > 1"}));
+    change(CreateFile{"c"}, 60);
+    change(WriteFile{"c", "3", 0, true}, 2 * 3600);
+    change(Rename{"c", "d"});
+    EXPECT_EQ(edits({}, 1), Summaries{"move d: 3 > 3"});
+}
+
 class EarlySnapshotTest : public SavesTest {
 protected:
     static constexpr std::uint32_t kHalfInterval = 16384 / 2;

@@ -340,6 +340,9 @@ TEST_F(ManyWritesTest, TheMemoryLimitRefusesEvenAChosenEdit) {
     const auto plan = undo_writes_to_a_file_of((1U << 20U) - 1);
     ASSERT_FALSE(plan);
     EXPECT_NE(plan.error().detail.find("too much was written"), std::string::npos);
+    // The writer of a later save without a mark may have locked a guest before those writes.
+    save("g", "new", 600);
+    EXPECT_TRUE(test::take(find_whole_edit(source(), last(), "g")).is_partial);
 }
 
 }  // namespace
