@@ -66,15 +66,13 @@ std::uint64_t file_bytes(const std::string& path) {
     return ::stat(path.c_str(), &info) == 0 ? static_cast<std::uint64_t>(info.st_size) : 0;
 }
 
-Result<std::string> read_file(const std::string& path, std::uint64_t bytes_max) {
-    const UniqueFd fd = CFSGATE_TRY(open_file(path, O_RDONLY));
-    struct stat info{};
-    if (::fstat(fd.get(), &info) != 0) return fail_posix(errno, path);
-    std::string bytes(std::min(static_cast<std::uint64_t>(info.st_size), bytes_max), '\0');
+Result<std::string> read_range(int fd, std::uint64_t offset, std::size_t bytes_max,
+                               const std::string& path) {
+    std::string bytes(bytes_max, '\0');
     std::size_t done = 0;
     while (done < bytes.size()) {
-        const ssize_t count =
-            ::pread(fd.get(), bytes.data() + done, bytes.size() - done, static_cast<off_t>(done));
+        const ssize_t count = ::pread(fd, bytes.data() + done, bytes.size() - done,
+                                      static_cast<off_t>(offset + done));
         if (count < 0 && errno == EINTR) continue;
         if (count < 0) return fail_posix(errno, path);
         if (count == 0) break;
@@ -82,6 +80,14 @@ Result<std::string> read_file(const std::string& path, std::uint64_t bytes_max) 
     }
     bytes.resize(done);
     return bytes;
+}
+
+Result<std::string> read_file(const std::string& path, std::uint64_t bytes_max) {
+    const UniqueFd fd = CFSGATE_TRY(open_file(path, O_RDONLY));
+    struct stat info{};
+    if (::fstat(fd.get(), &info) != 0) return fail_posix(errno, path);
+    return read_range(fd.get(), 0, std::min(static_cast<std::uint64_t>(info.st_size), bytes_max),
+                      path);
 }
 
 Result<SparseBytes> read_sparse_file(const std::string& path) {

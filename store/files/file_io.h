@@ -33,6 +33,9 @@ inline bool is_damage(const Error& error) {
 
 /// The size of a file; 0 where there is none.
 std::uint64_t file_bytes(const std::string& path);
+/// Returns fewer bytes only at the end of the file.
+Result<std::string> read_range(int fd, std::uint64_t offset, std::size_t bytes_max,
+                               const std::string& path);
 /// At most `bytes_max` from the start. Errors: NotFound.
 Result<std::string> read_file(const std::string& path, std::uint64_t bytes_max = UINT64_MAX);
 bool all_zero(std::string_view bytes);

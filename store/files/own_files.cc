@@ -5,7 +5,6 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <cerrno>
 #include <cstddef>
 #include <utility>
 
@@ -15,15 +14,6 @@ namespace {
 /// Covers the checksum line of `state`, and the end of a journal record.
 constexpr std::size_t kComparedBytes = 64;
 constexpr std::uint64_t kSearchedBytes = 4096;
-
-Result<std::string> read_range(int fd, std::uint64_t offset, std::size_t count,
-                               const std::string& path) {
-    std::string bytes(count, '\0');
-    const ssize_t found = ::pread(fd, bytes.data(), count, static_cast<off_t>(offset));
-    if (found < 0) return fail_posix(errno, path);
-    bytes.resize(static_cast<std::size_t>(found));
-    return bytes;
-}
 
 }  // namespace
 

@@ -2,11 +2,9 @@
 #include "store/history/saves/saves_file.h"
 
 #include <fcntl.h>
-#include <unistd.h>
 #include <zstd.h>
 
 #include <algorithm>
-#include <cerrno>
 #include <map>
 #include <memory>
 #include <utility>
@@ -360,15 +358,8 @@ Result<std::vector<Save>> SavesFile::read(const SaveFilter& filter) const {
 }
 
 Result<std::string> SavesFile::bytes_at(std::uint64_t offset, std::size_t count) const {
-    std::string bytes(count, '\0');
-    for (std::size_t done = 0; done < count;) {
-        const ssize_t got = ::pread(fd_.get(), bytes.data() + done, count - done,
-                                    static_cast<off_t>(offset + done));
-        if (got < 0 && errno == EINTR) continue;
-        if (got < 0) return fail_posix(errno, path_);
-        if (got == 0) return corrupt("truncated");
-        done += static_cast<std::size_t>(got);
-    }
+    std::string bytes = CFSGATE_TRY(read_range(fd_.get(), offset, count, path_));
+    if (bytes.size() < count) return corrupt("truncated");
     return bytes;
 }
 
