@@ -53,12 +53,9 @@ std::string record_text(Sequence sequence) {
 
 }  // namespace
 
-Result<SaveTracker> SaveTracker::create(const PastSource& source, IgnoredPaths ignored) {
-    return SaveTracker(source, std::move(ignored), CFSGATE_TRY(read_purged(source.directory)));
-}
-
 Result<SaveTracker> SaveTracker::open(const PastSource& source, Sequence at, IgnoredPaths ignored) {
-    SaveTracker tracker = CFSGATE_TRY(create(source, std::move(ignored)));
+    Purged purged = CFSGATE_TRY(read_purged(source.directory));
+    SaveTracker tracker(source, std::move(ignored), std::move(purged));
     const auto snapshots = CFSGATE_TRY(list_snapshots(source.directory));
     bool has_base = source.from_empty;
     for (auto snapshot = snapshots.rbegin(); snapshot != snapshots.rend(); ++snapshot) {

@@ -45,7 +45,6 @@ public:
 private:
     SaveTracker(PastSource source, IgnoredPaths ignored, Purged purged)
         : source_(std::move(source)), ignored_(std::move(ignored)), purged_(std::move(purged)) {}
-    static Result<SaveTracker> create(const PastSource& source, IgnoredPaths ignored);
 
     /// `sink_failed` tells the sink's errors from the journal's.
     Status replay(Sequence upto, const Sink& sink, bool& sink_failed);
