@@ -8,13 +8,12 @@
 #include <array>
 #include <ctime>
 #include <filesystem>
-#include <sstream>
 #include <utility>
 
 #include "gateway/file_system/requester.h"
-#include "store/base/bytes.h"
 #include "store/base/files.h"
 #include "store/base/numbers.h"
+#include "store/base/text.h"
 #include "store/model/digest.h"
 #include "store/model/limits.h"
 #include "store/model/path.h"
@@ -23,20 +22,10 @@
 namespace cfsgate::gateway {
 namespace {
 
-std::string first_line(std::string text) {
-    text.resize(std::min(text.find('\n'), text.size()));
-    return text;
-}
-
 constexpr std::chrono::seconds kCommandIdle{2};
 /// The kernel cuts a program's name to this length.
 constexpr std::size_t kProgramNameBytes = 15;
 constexpr std::size_t kTitleBytesMax = 64;
-
-std::uint64_t identity_of(std::string_view text) {
-    const Digest digest = Sha256::of(text);
-    return ByteReader(std::string(digest.begin(), digest.end())).take<std::uint64_t>();
-}
 
 std::uint32_t wall_seconds() { return static_cast<std::uint32_t>(std::time(nullptr)); }
 
@@ -54,15 +43,13 @@ std::optional<ProcessStat> read_process_stat(const std::string& proc, pid_t pid)
     enum : std::uint8_t { kParent = 1, kSession = 3, kFlags = 6, kStart = 19 };
     constexpr std::int64_t kForkedWithoutExec = 0x40;  // PF_FORKNOEXEC
     const auto text = read_small_file(proc + "/" + std::to_string(pid) + "/stat").value_or("");
-    std::istringstream words(text.substr(text.rfind(')') + 1));
-    std::array<std::int64_t, kStart + 1> fields{};
-    std::string state;
-    words >> state;
-    for (std::size_t i = kParent; i < fields.size(); ++i) words >> fields[i];
-    if (!words) return {};
-    return ProcessStat{pid, static_cast<pid_t>(fields[kParent]),
-                       static_cast<pid_t>(fields[kSession]),
-                       (fields[kFlags] & kForkedWithoutExec) != 0, fields[kStart]};
+    const auto words = split_words(std::string_view(text).substr(text.rfind(')') + 1));
+    if (words.size() <= kStart) return {};
+    const auto field = [&](std::size_t at) {
+        return parse_number<std::int64_t>(words[at]).value_or(0);
+    };
+    return ProcessStat{pid, static_cast<pid_t>(field(kParent)), static_cast<pid_t>(field(kSession)),
+                       (field(kFlags) & kForkedWithoutExec) != 0, field(kStart)};
 }
 
 /// Also true if that cannot be told. A script has a name of its own, but its shell's executable.
@@ -81,8 +68,8 @@ std::optional<ProcessStat> command_of(const std::string& proc, pid_t thread) {
     const auto text = read_small_file(proc + "/" + std::to_string(thread) + "/status").value_or("");
     const std::size_t at = text.find(kKey);
     if (at == std::string::npos) return {};
-    auto process = read_process_stat(
-        proc, parse_number<pid_t>(first_line(text.substr(at + kKey.size()))).value_or(0));
+    auto process =
+        read_process_stat(proc, leading_number<pid_t>(text.substr(at + kKey.size())).value_or(0));
     while (process && process->is_fork && process->parent > 1)
         process = read_process_stat(proc, process->parent);
     if (!process || process->parent != 1) return process;
@@ -95,8 +82,8 @@ store::OperationMark mark_of_process(const std::optional<ProcessStat>& stat,
                                      const std::string& boot) {
     timespec uptime{};
     if (!stat || ::clock_gettime(CLOCK_BOOTTIME, &uptime) != 0) return {};
-    const std::uint64_t process = identity_of(boot + " " + std::to_string(stat->pid) + " " +
-                                              std::to_string(stat->start_ticks));
+    const std::uint64_t process = hash_to_id(boot + " " + std::to_string(stat->pid) + " " +
+                                             std::to_string(stat->start_ticks));
     const std::int64_t age = uptime.tv_sec - stat->start_ticks / ::sysconf(_SC_CLK_TCK) + 1;
     return {store::OperationMark::Extent::Save, process, process,
             static_cast<std::uint32_t>(std::max<std::int64_t>(wall_seconds() - age, 0))};
@@ -107,7 +94,7 @@ void join_task(const store::TaskId& task, store::Origin& origin) {
     if (origin.program.starts_with("task UPID:")) origin.program = "task " + task.type;
     // A shell in the browser is a task too, but its commands are unrelated.
     if (task.type.ends_with("shell")) return;
-    const std::uint64_t id = identity_of(task.text);
+    const std::uint64_t id = hash_to_id(task.text);
     origin.mark = {store::OperationMark::Extent::Operation, id, id, task.began, task.text};
 }
 
@@ -117,14 +104,15 @@ Origins::Origins(std::string proc, std::chrono::milliseconds patience)
     : proc_(std::move(proc)),
       boot_(read_small_file(proc_ + "/sys/kernel/random/boot_id").value_or("")),
       texts_(proc_, patience),
-      next_operation_(identity_of(
+      next_operation_(hash_to_id(
           boot_ + std::to_string(std::chrono::steady_clock::now().time_since_epoch().count()))) {}
 
 /// Empty if it has ended.
 std::string Origins::name_now(const Process& process) {
     std::array<char, 64> text{};
     const ssize_t count = ::pread(process.name_file.get(), text.data(), text.size(), 0);
-    return count <= 0 ? std::string() : first_line({text.data(), static_cast<std::size_t>(count)});
+    std::string_view lines(text.data(), count < 0 ? 0 : static_cast<std::size_t>(count));
+    return std::string(take_until(lines, '\n'));
 }
 
 std::shared_ptr<const Origins::Process> Origins::known(pid_t pid) {
@@ -156,7 +144,7 @@ Origins::Process Origins::look_at(pid_t pid) {
     mark = mark_of_process(command ? command : read_process_stat(proc_, pid), boot_);
     // The kernel keeps this number over sudo and su, where a login has set it.
     constexpr std::string_view kNotSet = "4294967295";
-    const std::string login = first_line(read_small_file(folder + "/loginuid").value_or(""));
+    const std::string login(trim(read_small_file(folder + "/loginuid").value_or("")));
     if (login != kNotSet) process.origin.login = login;
     auto texts = texts_.read(pid);
     process.is_whole = texts.has_value();

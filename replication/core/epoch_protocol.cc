@@ -55,12 +55,6 @@ Aside decode_aside(std::string_view body) {
     return in.failed() ? Aside() : aside;
 }
 
-std::uint64_t hash_to_id(std::string_view bytes) {
-    const Digest digest = Sha256::of(bytes);
-    const std::string text(digest.begin(), digest.end());
-    return ByteReader(text).take<std::uint64_t>();
-}
-
 std::uint64_t round_id(const SyncRound& round) {
     return hash_to_id(encode_message(SyncMessage{.round = round, .body = {}}, 0));
 }

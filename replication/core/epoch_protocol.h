@@ -38,7 +38,6 @@ std::string encode_aside(const Aside& aside);
 /// Borrows `body`. A truncated message has the kind None.
 Aside decode_aside(std::string_view body);
 
-std::uint64_t hash_to_id(std::string_view bytes);
 std::uint64_t round_id(const SyncRound& round);
 
 /// `states`: of all members of the round, including those that `decision` leaves out.

@@ -6,6 +6,7 @@
 
 #include "replication/core/epoch_protocol.h"
 #include "store/changeset/listing.h"
+#include "store/model/digest.h"
 #include "store/model/path.h"
 #include "store/model/path_rules.h"
 

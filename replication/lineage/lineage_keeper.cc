@@ -14,6 +14,7 @@
 #include "store/files/authoritative_marker.h"
 #include "store/files/notices.h"
 #include "store/files/state_file.h"
+#include "store/model/digest.h"
 
 namespace cfsgate::replication {
 

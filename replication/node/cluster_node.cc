@@ -8,6 +8,7 @@
 
 #include "replication/apply/prepare.h"
 #include "replication/core/purge_message.h"
+#include "store/model/digest.h"
 
 namespace cfsgate::replication {
 namespace {

@@ -8,6 +8,7 @@
 
 #include <openssl/evp.h>
 
+#include "store/base/bytes.h"
 #include "store/base/check.h"
 
 namespace cfsgate {
@@ -137,6 +138,12 @@ std::string to_hex(const Digest& digest) {
     for (std::size_t i = 0; i < text.size(); ++i)
         text[i] = "0123456789abcdef"[i % 2 == 0 ? digest[i / 2] >> 4 : digest[i / 2] & 0xf];
     return text;
+}
+
+std::uint64_t hash_to_id(std::string_view bytes) {
+    const Digest digest = Sha256::of(bytes);
+    const std::string text(digest.begin(), digest.end());
+    return ByteReader(text).take<std::uint64_t>();
 }
 
 }  // namespace cfsgate

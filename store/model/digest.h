@@ -2,6 +2,7 @@
 // SHA-256 over entries, in the three forms that peers compare.
 #pragma once
 
+#include <cstdint>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -41,6 +42,8 @@ Digest entry_checksum(const Inode& inode, std::string_view content);
 void add_to_tree_checksum(Sha256& sum, const Inode& inode, std::string_view content);
 
 std::string to_hex(const Digest& digest);
+/// The first eight bytes of the SHA-256, as a little-endian number.
+std::uint64_t hash_to_id(std::string_view bytes);
 
 /// HMAC-SHA256 (RFC 2104), in hex. The key has at most 64 bytes.
 std::string sum_with_key(std::string_view key, std::string_view text);
