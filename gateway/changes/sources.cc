@@ -24,13 +24,8 @@ Status require_restorable(const store::PathListing& now, const store::PathListin
         return fail(Errno::Invalid, path + ": locks are not restored");
     if (has_trait(path, PathTrait::Fixed))
         return fail(Errno::NoAccess, path + " is managed by the daemon and is read-only");
-    for (auto slash = path.find('/'); slash != std::string::npos;
-         slash = path.find('/', slash + 1)) {
-        const store::ListedEntry* const above = store::entry_at(now, path.substr(0, slash));
-        if (above == nullptr || above->is_directory() || !then.contains(path)) continue;
-        return fail(Errno::NotDirectory,
-                    path.substr(0, slash) + ": was a directory but is now a file");
-    }
+    if (const std::string file = store::file_above(now, path); !file.empty() && then.contains(path))
+        return fail(Errno::NotDirectory, file + ": was a directory but is now a file");
     if (path.empty() || may_be_absent || then.contains(path)) return {};
     // A guest may have been on another node.
     const auto earlier = store::guest_paths_in(then);

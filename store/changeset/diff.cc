@@ -14,15 +14,10 @@ bool is_same_entry(const ListedEntry* one, const ListedEntry* other) {
 
 std::set<std::string> differing_paths(const PathListing& one, const PathListing& other,
                                       const std::string& top) {
-    std::set<std::string> paths;
-    const auto compare = [&](const std::string& path) {
-        if (!is_same_entry(entry_at(one, path), entry_at(other, path))) paths.insert(path);
-    };
-    compare(top);
-    for (const auto& entry : below(one, top)) compare(entry.first);
-    for (const auto& entry : below(other, top)) {
-        if (!one.contains(entry.first)) paths.insert(entry.first);
-    }
+    std::set<std::string> paths = paths_within(one, other, top);
+    std::erase_if(paths, [&](const std::string& path) {
+        return is_same_entry(entry_at(one, path), entry_at(other, path));
+    });
     return paths;
 }
 

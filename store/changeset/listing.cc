@@ -71,6 +71,24 @@ std::string_view content_at(const PathListing& listing, std::string_view path) {
     return entry == nullptr ? "" : entry->content;
 }
 
+std::set<std::string> paths_within(const PathListing& one, const PathListing& other,
+                                   const std::string& top) {
+    std::set<std::string> paths;
+    for (const PathListing* const side : {&one, &other}) {
+        if (side->contains(top)) paths.insert(top);
+        for (const auto& entry : below(*side, top)) paths.insert(entry.first);
+    }
+    return paths;
+}
+
+std::string file_above(const PathListing& listing, const std::string& path) {
+    for (auto slash = path.find('/'); slash != path.npos; slash = path.find('/', slash + 1)) {
+        const ListedEntry* const above = entry_at(listing, std::string_view(path).substr(0, slash));
+        if (above != nullptr && !above->is_directory()) return path.substr(0, slash);
+    }
+    return {};
+}
+
 std::map<std::uint32_t, std::string> guest_paths_in(const PathListing& listing) {
     std::map<std::uint32_t, std::string> paths;
     for (const auto& [path, entry] : listing) {

@@ -8,6 +8,7 @@
 #include <memory>
 #include <optional>
 #include <ranges>
+#include <set>
 #include <string>
 #include <string_view>
 
@@ -55,6 +56,12 @@ auto below(ByPath& map, const std::string& directory) {
     return std::ranges::subrange(map.lower_bound(directory + "/"),
                                  map.lower_bound(directory + "0"));
 }
+
+/// All paths at or below `top` in either tree.
+std::set<std::string> paths_within(const PathListing& one, const PathListing& other,
+                                   const std::string& top);
+/// The file that has the place of one of the directories above `path`; empty if there is none.
+std::string file_above(const PathListing& listing, const std::string& path);
 
 /// The path of each guest's configuration, by VMID.
 using GuestPaths = std::map<std::uint32_t, std::string>;

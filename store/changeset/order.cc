@@ -62,7 +62,7 @@ private:
         }
         for (const auto& [path, target] : changes_.targets) {
             const auto source = target ? files.find(target->inode.number) : files.end();
-            if (source != files.end() && !tree_.contains(path) && !has_file_above(path) &&
+            if (source != files.end() && !tree_.contains(path) && file_above(tree_, path).empty() &&
                 is_same_entry(&*target, entry_at(tree_, source->second))) {
                 add_move(source->second, path);
             }
@@ -73,23 +73,13 @@ private:
         if (!sources_.contains(to) && moving_.insert(from).second) sources_.emplace(to, from);
     }
 
-    bool has_file_above(const std::string& path) const {
-        for (auto slash = path.find('/'); slash != std::string::npos;
-             slash = path.find('/', slash + 1)) {
-            const ListedEntry* const above =
-                entry_at(tree_, std::string_view(path).substr(0, slash));
-            if (above != nullptr && !above->is_directory()) return true;
-        }
-        return false;
-    }
-
     bool is_done(const std::string& path) const {
         return is_same_entry(entry_at(tree_, path), changes_.after(path));
     }
 
     /// Makes the missing directories above the path. False if a file is still in their way.
     bool make_way(const std::string& path) {
-        if (has_file_above(path)) return false;
+        if (!file_above(tree_, path).empty()) return false;
         for (auto slash = path.find('/'); slash != std::string::npos;
              slash = path.find('/', slash + 1)) {
             if (const std::string above = path.substr(0, slash); !tree_.contains(above))

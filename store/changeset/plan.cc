@@ -58,14 +58,4 @@ Plan make_plan(const PathListing& now, const PathListing& source, const Proposal
     return plan;
 }
 
-std::set<std::string> paths_within(const PathListing& one, const PathListing& other,
-                                   const std::string& top) {
-    std::set<std::string> paths;
-    for (const PathListing* const side : {&one, &other}) {
-        if (side->contains(top)) paths.insert(top);
-        for (const auto& entry : below(*side, top)) paths.insert(entry.first);
-    }
-    return paths;
-}
-
 }  // namespace cfsgate::store

@@ -158,8 +158,4 @@ struct Plan {
 Plan make_plan(const PathListing& now, const PathListing& source, const Proposal& proposal,
                const ClusterFacts& facts);
 
-/// All paths at or below `top` in either tree.
-std::set<std::string> paths_within(const PathListing& one, const PathListing& other,
-                                   const std::string& top);
-
 }  // namespace cfsgate::store

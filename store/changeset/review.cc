@@ -90,11 +90,8 @@ private:
     }
     /// Deepest first.
     std::vector<std::string> changed_paths() const {
-        std::vector<std::string> paths;
-        paths.reserve(changes_.targets.size());
-        for (const auto& target : changes_.targets | std::views::reverse)
-            paths.push_back(target.first);
-        return paths;
+        const auto paths = changes_.targets | std::views::keys | std::views::reverse;
+        return {paths.begin(), paths.end()};
     }
 
     /// A configuration must lie on the node where its guest runs, so a guest that was elsewhere gets
