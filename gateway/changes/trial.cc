@@ -51,10 +51,9 @@ Result<std::vector<std::string>> with_companions(const store::Store& store,
     const auto view = CFSGATE_TRY(store.read());
     std::vector<std::string> nodes;
     if (const auto directory = view->resolve("nodes")) {
-        CFSGATE_TRY(view->headers(*directory, kRootInode, [&](const Inode& node) {
+        for (const Inode& node : CFSGATE_TRY(view->children_by_name(*directory))) {
             if (node.is_directory()) nodes.push_back(node.name);
-            return true;
-        }));
+        }
     }
     std::vector<std::string> all = paths;
     for (const std::string& path : paths) {
@@ -329,11 +328,8 @@ std::optional<responses::Trial> Trial::status() const {
     if (!found) return {};
     const auto left =
         std::chrono::ceil<std::chrono::seconds>(found->due - std::chrono::steady_clock::now());
-    responses::Trial trial{found->record.paths,
-                           found->record.snapshot,
-                           static_cast<std::uint64_t>(std::max<std::int64_t>(left.count(), 0)),
-                           {},
-                           context_.node};
+    responses::Trial trial = describe_trial(context_.node, {found->record, {}});
+    trial.seconds_left = static_cast<std::uint64_t>(std::max<std::int64_t>(left.count(), 0));
     if (!found->failure.empty()) trial.failure = found->failure;
     return trial;
 }

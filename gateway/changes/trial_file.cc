@@ -99,13 +99,8 @@ Result<std::map<std::string, TrialNotice>> read_trial_notices(const store::Store
     if (!directory && directory.error().code == Errno::NotFound) return notices;
     if (!CFSGATE_TRY(view->inode(CFSGATE_TRY(Result<InodeNumber>(directory)))).is_directory())
         return notices;
-    std::vector<Inode> files;
-    CFSGATE_TRY(view->headers(*directory, kRootInode, [&](const Inode& file) {
-        if (file.name.starts_with(prefix.name) && !is_temporary_name(file.name))
-            files.push_back(file);
-        return true;
-    }));
-    for (const Inode& file : files) {
+    for (const Inode& file : CFSGATE_TRY(view->children_by_name(*directory))) {
+        if (!file.name.starts_with(prefix.name) || is_temporary_name(file.name)) continue;
         if (auto notice = decode_trial_notice(CFSGATE_TRY(view->content(file))))
             notices.emplace(file.name.substr(prefix.name.size()), std::move(*notice));
     }

@@ -27,8 +27,6 @@ struct TrialRecord {
     std::uint32_t seconds = 0;
     std::uint64_t deadline = 0;  ///< in seconds since 1970
     std::vector<std::string> paths;
-
-    friend bool operator==(const TrialRecord&, const TrialRecord&) = default;
 };
 
 std::string encode_trial(const TrialRecord& trial);
@@ -43,8 +41,6 @@ struct TrialNotice {
     State state = State::Pending;
     std::vector<std::string> notes =
         {};  ///< what the rollback left alone, deleted or did to guests
-
-    friend bool operator==(const TrialNotice&, const TrialNotice&) = default;
 };
 
 /// Errors: Corrupt.
