@@ -7,8 +7,8 @@
 #include <utility>
 
 #include "gateway/changes/file_locks.h"
-#include "gateway/changes/past_trees.h"
 #include "store/base/contain.h"
+#include "store/base/display.h"
 #include "store/model/operation_text.h"
 #include "store/store.h"
 
@@ -111,7 +111,7 @@ Result<ChangeOutcome> plan_and_perform(ChangeContext& context, const ChangeOrder
     context.progress.ever = true;
     if (order.keeps_present && !outcome.plan.steps.empty()) {
         outcome.snapshot = CFSGATE_TRY(store::snapshot_with_free_name(
-            context.store.past(), "before-restore-" + time_suffix()));
+            context.store.past(), "before-restore-" + time_name(std::time(nullptr))));
     }
     CFSGATE_TRY(perform_steps(context, order, outcome.plan, writer, locks));
     return outcome;

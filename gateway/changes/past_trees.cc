@@ -1,10 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "gateway/changes/past_trees.h"
 
-#include <ctime>
 #include <vector>
 
-#include "store/base/display.h"
 #include "store/rescue/backup.h"
 #include "store/store.h"
 
@@ -33,7 +31,5 @@ store::SaveSource save_source(const ChangeContext& context, const store::History
     return {history.source(), context.store.past().ignored(),
             view ? (*view)->journal() : context.store.journal_status().appended};
 }
-
-std::string time_suffix() { return time_name(std::time(nullptr)); }
 
 }  // namespace cfsgate::gateway::daemon

@@ -21,7 +21,4 @@ Result<store::PastState> tree_in_backup(const std::string& file,
 /// Valid as long as `history` exists.
 store::SaveSource save_source(const ChangeContext& context, const store::History& history);
 
-/// "20260131T134500Z", now.
-std::string time_suffix();
-
 }  // namespace cfsgate::gateway::daemon

@@ -17,6 +17,8 @@ namespace cfsgate::gateway::daemon {
 /// Errors of all methods: those of the sequencer; Interrupted. Threads: one.
 class TreeWriter {
 public:
+    using Check = std::function<Status(const store::ReadView&, const Operation&)>;
+
     /// `command` becomes the program in the history. Borrows `context`.
     TreeWriter(const ChangeContext& context, const std::string& command, std::stop_token stop);
 
@@ -27,8 +29,8 @@ public:
     bool exists(const std::string& path) const;
     /// Errors: Busy if the path does not hold what the step expects.
     Status perform(const store::Step& step);
-    /// Also while the daemon stops, so that a lock can be released.
-    Status submit(Operation operation) { return submit(std::move(operation), {}, {}); }
+    /// Without `stop`, also while the daemon stops, so that a lock can be released.
+    Status submit(Operation operation, Check check = {}, const std::stop_token& stop = {});
     /// Removes a lock directory if its lease has expired. In a cluster, another node may do so later.
     Status break_expired_lock(const std::string& path);
     /// Makes all changes so far durable.
@@ -37,8 +39,6 @@ public:
     Status catch_up();
 
 private:
-    using Check = std::function<Status(const store::ReadView&, const Operation&)>;
-    Status submit(Operation operation, Check check, const std::stop_token& stop);
     Status save(const WriteFile& write, const Check& check);
 
     const ChangeContext& context_;

@@ -150,7 +150,7 @@ Result<responses::Trial> Trial::begin(const std::vector<std::string>& paths,
     CFSGATE_TRY(lock.take({kTrialLock}, kTrialLockWait));
     CFSGATE_TRY(require_no_overlap(context_.store, record, context_.node));
     const Version version = CFSGATE_TRY(context_.store.read())->head().version;
-    record.snapshot = "try-" + time_suffix();
+    record.snapshot = "try-" + time_name(std::time(nullptr));
     record.deadline = seconds_since_1970() + seconds;
     // If the rest fails, the worker removes the notice.
     worker_.wake();

@@ -1,10 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 // The requests about quorum, verification and the data that nodes publish.
+#include <ctime>
+
 #include "gateway/changes/past_trees.h"
 #include "gateway/control/command.h"
 #include "gateway/membership/forced_quorum.h"
 #include "replication/cluster_sequencer.h"
 #include "replication/values/values.h"
+#include "store/base/display.h"
 #include "store/store.h"
 
 namespace cfsgate::gateway::daemon {
@@ -32,7 +35,7 @@ Result<responses::QuorumForced> respond(ControlContext& context,
         CFSGATE_TRY(quorum->end());
         return responses::QuorumForced();
     }
-    const std::string snapshot = "before-force-quorum-" + time_suffix();
+    const std::string snapshot = "before-force-quorum-" + time_name(std::time(nullptr));
     CFSGATE_TRY(done_or_there(context.store.past().create_snapshot(snapshot)));
     CFSGATE_TRY(done_or_there(quorum->begin(std::chrono::minutes(request.minutes), snapshot)));
     return responses::QuorumForced{snapshot};

@@ -1,10 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 // The requests that write and delete snapshots.
+#include <ctime>
+
 #include "gateway/changes/past_trees.h"
 #include "gateway/changes/trial.h"
 #include "gateway/control/command.h"
 #include "gateway/membership/fork_notices.h"
 #include "replication/lineage/fork_file.h"
+#include "store/base/display.h"
 #include "store/store.h"
 
 namespace cfsgate::gateway::daemon {
@@ -17,7 +20,7 @@ Status respond(ControlContext& context, const requests::Snapshot&, const std::st
 Result<responses::CreatedSnapshot> respond(ControlContext& context,
                                            const requests::SnapshotCreate& request,
                                            const std::stop_token&) {
-    const std::string name = request.name.value_or("at-" + time_suffix());
+    const std::string name = request.name.value_or("at-" + time_name(std::time(nullptr)));
     CFSGATE_TRY(context.store.past().create_snapshot(name));
     return responses::CreatedSnapshot{name};
 }
