@@ -2,6 +2,7 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <ctime>
 #include <filesystem>
@@ -15,6 +16,7 @@
 #include "clients/history/review.h"
 #include "clients/instance/control_client.h"
 #include "clients/instance/offline_store.h"
+#include "clients/instance/status_client.h"
 #include "clients/terminal/listing.h"
 #include "clients/terminal/moment.h"
 #include "store/files/file_io.h"
@@ -108,6 +110,11 @@ int restore_from_tree(const Arguments& arguments, requests::Restore request,
     return run_restore_request(arguments, request, operand, source, stripped);
 }
 
+/// A daemon before 0.3.0 ignores "/" in `purged`. The first ones report no version.
+bool deletes_what_a_clone_lacks(const std::string& version) {
+    return version.empty() || version.starts_with("0.1.") || version.starts_with("0.2.");
+}
+
 int restore_from_directory(const Arguments& arguments, requests::Restore request,
                            const std::string& operand) {
     const std::string directory = arguments.text(kFromSource);
@@ -122,6 +129,15 @@ int restore_from_directory(const Arguments& arguments, requests::Restore request
             {kFailed, "cannot restore: " + directory +
                           " has no nodes directory, so restoring it would delete all guests; name "
                           "a backup file or a copy of /etc/pve, or use --force"});
+    }
+    if (std::ranges::count(tree->purged, "/") > 0) {
+        const StatusAnswer daemon = ask_status(arguments.control);
+        if (!daemon.status) return report(daemon.error);
+        if (deletes_what_a_clone_lacks(daemon.status->version)) {
+            return report({kFailed, "cannot restore from " + directory +
+                                        ", which may lack credentials and empty directories: " +
+                                        kDaemonIsOlder});
+        }
     }
     request.purged = std::move(tree->purged);
     return restore_from_tree(arguments, request, operand, {{}, std::move(tree->tree)},

@@ -184,6 +184,19 @@ def test_a_restore_deletes_nothing_that_an_export_cannot_hold(daemon, copy):
         assert "skipped: priv/pve-root-ca.key (the source does not record it)" in said
 
 
+@pytest.mark.long
+@pytest.mark.needs(released_build.why_not)
+@pytest.mark.seconds(released_build.BUILD_SECONDS)
+def test_a_clone_is_not_restored_by_a_daemon_that_would_delete_what_it_lacks(daemon):
+    clone = cloned_export(daemon, {"priv/token.cfg": KEY_BODY, planted.VM: b"cores: 1\n"})
+    daemon.stop()
+    daemon.start(released_build.daemon())
+    before = recordings.read_state(daemon.mount)
+    done = daemon.client("restore", "--yes", "--credentials", "--from", clone, check=False)
+    assert recordings.read_state(daemon.mount) == before
+    assert done.returncode == 1 and "older than this command" in done.stderr
+
+
 def test_a_restore_fills_in_the_hidden_text_that_the_live_file_has(daemon):
     planted.plant(daemon.mount)
     clone = cloned_export(daemon, {})
