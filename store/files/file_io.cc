@@ -147,6 +147,13 @@ Status write_new_file(const std::string& directory, const std::string& name,
     return make_as(directory + "/new." + name, directory, name, write);
 }
 
+Status write_new_file(const std::string& directory, const std::string& name,
+                      std::string_view bytes) {
+    return write_new_file(directory, name, [&](int fd, const std::string& path) {
+        return write_all(fd, bytes, 0, path);
+    });
+}
+
 Result<UniqueFd> create_unnamed_file(const std::string& directory) {
     if (auto unnamed = open_file(directory, O_TMPFILE | O_RDWR)) return unnamed;
     // Some file systems lack O_TMPFILE.

@@ -31,6 +31,11 @@ inline bool is_damage(const Error& error) {
     return error.code == Errno::Corrupt || error.code == Errno::InputOutput;
 }
 
+/// The same, or that the file is missing.
+inline bool is_unreadable(const Error& error) {
+    return error.code == Errno::NotFound || is_damage(error);
+}
+
 /// The size of a file; 0 where there is none.
 std::uint64_t file_bytes(const std::string& path);
 /// Returns fewer bytes only at the end of the file.
@@ -57,6 +62,8 @@ Status sync_directory(const std::string& directory);
 /// it: on a full disk its room is needed. `write` gets the file and its path, for messages.
 Status write_new_file(const std::string& directory, const std::string& name,
                       const std::function<Status(int fd, const std::string& path)>& write);
+Status write_new_file(const std::string& directory, const std::string& name,
+                      std::string_view bytes);
 /// A file without a name, which no archiver sees and no crash leaves behind.
 Result<UniqueFd> create_unnamed_file(const std::string& directory);
 /// A path through which this process can open `fd` again.

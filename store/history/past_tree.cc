@@ -18,14 +18,18 @@ Result<MemoryTree> load_past_tree_once(const PastSource& source, Sequence at) {
         for (const SurveyedSnapshot& snapshot : survey.snapshots) {
             if (snapshot.fault) return tl::unexpected(*snapshot.fault);
         }
-        return fail(Errno::NotFound,
-                    "the history no longer contains journal record " + std::to_string(at.value()));
+        return not_in_history(at);
     }
     CFSGATE_TRY(advance_tree(source, survey.journal, tree, at));
     return tree;
 }
 
 }  // namespace
+
+tl::unexpected<Error> not_in_history(Sequence at, const std::string& why) {
+    return fail(Errno::NotFound, "the history no longer contains journal record " +
+                                     std::to_string(at.value()) + why);
+}
 
 Result<MemoryTree> load_snapshot_tree(const PastSource& source, const SnapshotFile* base) {
     MemoryTree tree;

@@ -15,6 +15,9 @@
 
 namespace cfsgate::store {
 
+/// The error for a state that cannot be reconstructed. `why` continues the sentence.
+tl::unexpected<Error> not_in_history(Sequence at, const std::string& why = "");
+
 /// The tree in a snapshot, or the empty tree if `base` is null. Errors: why it is unusable.
 Result<MemoryTree> load_snapshot_tree(const PastSource& source, const SnapshotFile* base);
 

@@ -226,8 +226,7 @@ private:
                                  return watch(tree, sequence, payload, entry);
                              });
             next = Sequence(past->journal().value() + 1);
-            const bool goes_on =
-                advanced || advanced.error().code == Errno::NotFound || is_damage(advanced.error());
+            const bool goes_on = advanced || is_unreadable(advanced.error());
             if (!goes_on) return advanced;
         }
         return next > upto_ ? take_subtree(now_) : begin_stretch(next, now_);
@@ -388,9 +387,7 @@ private:
         }
         if (!*bytes) return {};
         const ReplacedFile old = CFSGATE_TRY(ReplacedFile::open(path));
-        CFSGATE_TRY(write_new_file(
-            source_.directory, segment_name(segment.number),
-            [&](int fd, const std::string& name) { return write_all(fd, **bytes, 0, name); }));
+        CFSGATE_TRY(write_new_file(source_.directory, segment_name(segment.number), **bytes));
         return old.replaced();
     }
 

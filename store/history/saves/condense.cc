@@ -55,9 +55,7 @@ public:
         header_.written = options_.now;
         const std::string bytes = CFSGATE_TRY(encode_saves(header_, options_.ignored, saves_));
         const std::string name = saves_file_name(header_.start.sequence);
-        CFSGATE_TRY(write_new_file(source_.directory, name, [&](int fd, const std::string& path) {
-            return write_all(fd, bytes, 0, path);
-        }));
+        CFSGATE_TRY(write_new_file(source_.directory, name, bytes));
         begin_file(end);
         return {};
     }

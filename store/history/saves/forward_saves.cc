@@ -4,16 +4,13 @@
 #include <algorithm>
 #include <utility>
 
+#include "store/history/past_tree.h"
 #include "store/history/saves/condense.h"
 
 namespace cfsgate::store {
 namespace {
 
 constexpr std::uint64_t kForwardSliceBytes = 4ULL << 20;
-
-bool is_lost_state(const Error& error) {
-    return error.code == Errno::NotFound || error.code == Errno::Corrupt;
-}
 
 Result<SaveSlice> read_condensed_slice(const SaveLog& log, const SavesPart& part, Sequence after) {
     SaveSlice slice{{}, part.header.end.sequence};
@@ -36,7 +33,9 @@ Result<SavedState> first_state_from(const SaveSource& source, Sequence from) {
     for (const SavesPart& part : log.parts()) {
         if (part.header.end.sequence <= from) continue;
         auto state = log.state_at(std::max(from, part.header.start.sequence));
-        if (state || !is_lost_state(state.error())) return state;
+        if (state ||
+            (state.error().code != Errno::NotFound && state.error().code != Errno::Corrupt))
+            return state;
     }
     const SaveTracker tracker = CFSGATE_TRY(tracker_after(source.files, log, source.ignored, from));
     PathTree tree = CFSGATE_TRY(tracker.tree());
@@ -48,8 +47,7 @@ Result<SaveSlice> read_saves_after(const SaveSource& source, Sequence after) {
     for (const SavesPart& part : log.parts()) {
         if (part.header.end.sequence <= after) continue;
         if (part.header.start.sequence <= after) return read_condensed_slice(log, part, after);
-        return fail(Errno::NotFound, "the history no longer contains journal record " +
-                                         std::to_string(after.value() + 1));
+        return not_in_history(Sequence(after.value() + 1));
     }
     SaveTracker tracker = CFSGATE_TRY(SaveTracker::open(source.files, after, source.ignored));
     SaveSlice slice;

@@ -99,8 +99,7 @@ Result<NamedInodes> files_ever_at(const PastSource& source, const std::string& p
                          .with_content = false};
     // The purge reports the files that cannot be read.
     const auto unless_damage = [](const auto& result) -> Status {
-        if (result || is_damage(result.error()) || result.error().code == Errno::NotFound)
-            return {};
+        if (result || is_unreadable(result.error())) return {};
         return tl::unexpected(result.error());
     };
     for (const SavesPart& part : log.parts()) CFSGATE_TRY(unless_damage(log.read(part, all)));
@@ -131,9 +130,7 @@ Status purge_saves(const PastSource& source, const NamedInodes& files, PurgeRepo
         const std::string bytes =
             CFSGATE_TRY(encode_saves(file.header(), CFSGATE_TRY(file.ignored()), *saves));
         const ReplacedFile old = CFSGATE_TRY(ReplacedFile::open(path));
-        CFSGATE_TRY(write_new_file(
-            source.directory, part.file,
-            [&](int fd, const std::string& name) { return write_all(fd, bytes, 0, name); }));
+        CFSGATE_TRY(write_new_file(source.directory, part.file, bytes));
         CFSGATE_TRY(old.replaced());
         report.saves.push_back(part.file);
     }

@@ -56,8 +56,6 @@ HistoryPoint with_record_time(const SaveLog& log, const HistoryPoint& point) {
     return part == log.parts().end() ? point : part->header.end;
 }
 
-bool is_unreadable(const Error& error) { return error.code == Errno::NotFound || is_damage(error); }
-
 }  // namespace
 
 Result<ReverseSaves> ReverseSaves::open(SaveSource source, SaveFilter filter, Sequence near,

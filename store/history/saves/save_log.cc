@@ -7,6 +7,7 @@
 
 #include "store/files/file_io.h"
 #include "store/files/layout.h"
+#include "store/history/past_tree.h"
 #include "store/history/saves/save_tracker.h"
 
 namespace cfsgate::store {
@@ -14,11 +15,6 @@ namespace {
 
 bool is_same_point(const HistoryPoint& one, const HistoryPoint& other) {
     return one.sequence == other.sequence && one.version == other.version;
-}
-
-tl::unexpected<Error> not_in_history(Sequence at, const std::string& why = "") {
-    return fail(Errno::NotFound, "the history no longer contains journal record " +
-                                     std::to_string(at.value()) + why);
 }
 
 }  // namespace

@@ -71,7 +71,7 @@ Result<SaveTracker> SaveTracker::open(const PastSource& source, Sequence at, Ign
     const Status replayed = has_base ? tracker.replay(at, {}, sink_failed) : fail(Errno::NotFound);
     if (replayed) return tracker;
     if (!is_missing_history(replayed.error())) return tl::unexpected(replayed.error());
-    return fail(Errno::NotFound, "the history no longer contains " + record_text(at));
+    return not_in_history(at);
 }
 
 Result<SaveTracker> SaveTracker::open_oldest(const PastSource& source, Sequence earliest,
