@@ -30,7 +30,7 @@ struct GuestTracer {
 
     void add(const store::Edit& edit, const store::FileEdit& file, Sequence since) {
         const auto guest = parse_guest_path(file.path);
-        const auto source = parse_guest_path(file.moved_from.empty() ? file.path : file.moved_from);
+        const auto source = parse_guest_path(file.earlier_path());
         const bool existed = file.before && source && source->vmid == vmid;
         const bool exists = file.after && guest && guest->vmid == vmid;
         if (trace.last_node.empty()) trace.last_node = (exists || !source ? guest : source)->node;

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "gateway/changes/sources.h"
 
-#include <algorithm>
 #include <memory>
 #include <string_view>
 #include <utility>
@@ -152,11 +151,8 @@ ChangeSource undo_source(const ChangeContext& context, UndoChoice choice, store:
 }
 
 std::string undo_task(const store::Edit& undone, const store::Plan& plan) {
-    const auto steps = std::ranges::count_if(plan.steps, [](const store::Step& step) {
-        return !std::holds_alternative<SetMtime>(step.operation);
-    });
     return std::string(kUndoTaskPrefix) + std::to_string(undone.version.value()) + " " +
-           std::to_string(steps);
+           std::to_string(plan.content_steps());
 }
 
 }  // namespace cfsgate::gateway::daemon

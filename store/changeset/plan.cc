@@ -42,8 +42,8 @@ std::string Plan::digest() const {
     return to_hex(sum.finish());
 }
 
-bool Plan::changes_content() const {
-    return std::ranges::any_of(
+std::ptrdiff_t Plan::content_steps() const {
+    return std::ranges::count_if(
         steps, [](const Step& step) { return !std::holds_alternative<SetMtime>(step.operation); });
 }
 

@@ -151,8 +151,9 @@ struct Plan {
     void refuse(PlanRefusal::Check check, std::string text) {
         refusals.push_back({check, std::move(text)});
     }
-    /// Whether it does more than set times.
-    bool changes_content() const;
+    /// The number of steps that do more than set a time.
+    std::ptrdiff_t content_steps() const;
+    bool changes_content() const { return content_steps() > 0; }
 };
 
 Plan make_plan(const PathListing& now, const PathListing& source, const Proposal& proposal,

@@ -26,19 +26,15 @@ constexpr auto kTasksOnVolumes = std::to_array<std::string_view>(
     {"qmcreate", "qmclone", "qmdestroy", "qmtemplate", "qmsnapshot", "qmdelsnapshot"});
 constexpr std::size_t kAdvisedFilesMax = 5;
 
-const std::string& earlier_path(const FileEdit& file) {
-    return file.moved_from.empty() ? file.path : file.moved_from;
-}
-
 std::string restore_command(const std::string& path, Version version) {
     return "cfsgate restore " + shell_quote(path + "@" + std::to_string(version.value()));
 }
 
 std::string restore_command(const FileEdit& file) {
     if (file.previous_version != Version())
-        return restore_command(earlier_path(file), file.previous_version);
+        return restore_command(file.earlier_path(), file.previous_version);
     return "cfsgate restore " +
-           shell_quote(earlier_path(file) + "@#" + std::to_string(file.previous.value()));
+           shell_quote(file.earlier_path() + "@#" + std::to_string(file.previous.value()));
 }
 
 std::string removal_command(const std::string& path) { return "cfsgate rm " + shell_quote(path); }
@@ -164,7 +160,7 @@ private:
     }
 
     Status reverse(const FileEdit& file) {
-        const std::string& from = earlier_path(file);
+        const std::string& from = file.earlier_path();
         if (has_trait(file.path, PathTrait::OnlyGrows)) return {};
         if (!proposal_.paths.insert(file.path).second) {
             return refuse(Errno::Busy, "another edit changed " + file.path +
@@ -194,7 +190,7 @@ private:
     }
 
     bool is_selected(const FileEdit& file) const {
-        return !selects_ || selects_(file.path) || selects_(earlier_path(file));
+        return !selects_ || selects_(file.path) || selects_(file.earlier_path());
     }
 
     /// A script may have saved unrelated files in one edit.
@@ -203,7 +199,7 @@ private:
         std::size_t advised = 0;
         for (const FileEdit& file : edit_.files) {
             if (!is_selected(file) || !holds(now_, file.path, file.after)) continue;
-            advice += "; for " + earlier_path(file) + " alone: " +
+            advice += "; for " + file.earlier_path() + " alone: " +
                       (file.before ? restore_command(file) : removal_command(file.path));
             if (++advised == kAdvisedFilesMax) break;
         }

@@ -34,6 +34,7 @@ struct FileEdit {
     bool was_credential = false;  ///< a credential was renamed to this path, even over another file
 
     EditKind kind() const;
+    const std::string& earlier_path() const { return moved_from.empty() ? path : moved_from; }
     bool leaves_guest_locked() const { return !guest_lock_in(path, after).empty(); }
 };
 
