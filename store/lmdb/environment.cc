@@ -29,9 +29,8 @@ constexpr std::chrono::seconds kReadersPatience{1};
 /// A reader who has taken longer may take much longer.
 constexpr std::chrono::milliseconds kShortRead{100};
 // As much as some hundred changes need. A checkpoint of so much takes a few milliseconds.
-constexpr std::size_t kMemoryRecordsMax = 2048;
+constexpr std::uint64_t kMemoryPageBytesMax = 8 << 20;  // at one page per record
 constexpr std::uint64_t kMemoryBytesMax = 2 << 20;
-constexpr std::uint64_t kPageBytes = 4096;
 /// A small map has less in memory.
 constexpr std::uint64_t kMemoryPart = 64;
 /// Room is taken in steps, and not the last of a disk.
@@ -42,13 +41,22 @@ constexpr std::uint64_t kRoomForOthers = 16 << 20;
 constexpr std::uint64_t kRoomForOthersFactor = 3;
 constexpr const char* kTableNames[kTables] = {nullptr, "inode", "content", "dirent", "child"};
 
+/// A file keeps the page size of the host that created it, up to 32 KiB.
+std::uint64_t page_bytes_of(MDB_env* env) {
+    MDB_stat stat{};
+    mdb_env_stat(env, &stat);
+    return stat.ms_psize;
+}
+
 struct MemoryLimits {
-    explicit MemoryLimits(std::uint64_t map_bytes)
-        : records(std::min(kMemoryRecordsMax, map_bytes / kMemoryPart / kPageBytes)),
+    MemoryLimits(std::uint64_t map_bytes, MDB_env* env)
+        : page_bytes(page_bytes_of(env)),
+          records(std::min(kMemoryPageBytesMax, map_bytes / kMemoryPart) / page_bytes),
           bytes(std::min(kMemoryBytesMax, map_bytes / kMemoryPart)) {}
     /// So much a layer of them may need in the file.
-    std::uint64_t room() const { return records * kPageBytes + 2 * bytes; }
+    std::uint64_t room() const { return records * page_bytes + 2 * bytes; }
 
+    const std::uint64_t page_bytes;
     const std::size_t records;
     const std::uint64_t bytes;
 };
@@ -118,10 +126,8 @@ Result<std::shared_ptr<Environment::Handle>> Environment::Handle::open(
 
 std::uint64_t Environment::Handle::bytes_needed() const {
     MDB_envinfo info{};
-    MDB_stat stat{};
     mdb_env_info(env, &info);
-    mdb_env_stat(env, &stat);
-    return (std::uint64_t{info.me_last_pgno} + 1) * stat.ms_psize;
+    return (std::uint64_t{info.me_last_pgno} + 1) * page_bytes_of(env);
 }
 
 /// LMDB does not look: a page behind the end of the file would end the process when it is read.
@@ -361,15 +367,15 @@ Status Environment::change_file(const std::string& file) {
 
 bool Environment::has_room(std::size_t records, std::uint64_t bytes) const {
     const auto handle = this->handle();
+    const MemoryLimits limits(options_.map_bytes, handle->env);
     // A record may need a page of its own, and a content whole ones. A page that is copied is free only later.
-    const std::uint64_t most =
-        2 * MemoryLimits(options_.map_bytes).room() + records * kPageBytes + 2 * bytes;
+    const std::uint64_t most = 2 * limits.room() + records * limits.page_bytes + 2 * bytes;
     const std::uint64_t needed = handle->bytes_needed() + most;
     return needed <= handle->map_bytes() && handle->reserve(needed);
 }
 
 bool Environment::has_room_beyond(const Memtable& layer) const {
-    const MemoryLimits limits(options_.map_bytes);
+    const MemoryLimits limits(options_.map_bytes, handle()->env);
     if (layer.records() <= limits.records && layer.bytes() <= limits.bytes) return true;
     return has_room(layer.records(), layer.bytes());
 }
@@ -377,7 +383,7 @@ bool Environment::has_room_beyond(const Memtable& layer) const {
 bool Environment::memory_has_room() {
     if (checkpoint_failed_) return false;
     const Layers layers = handle()->memory->now();
-    const MemoryLimits limits(options_.map_bytes);
+    const MemoryLimits limits(options_.map_bytes, handle()->env);
     return layers.newer.records() + layers.older.records() < limits.records &&
            layers.newer.bytes() + layers.older.bytes() < limits.bytes && has_room();
 }

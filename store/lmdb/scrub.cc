@@ -2,7 +2,6 @@
 #include "store/lmdb/scrub.h"
 
 #include <sys/stat.h>
-#include <unistd.h>
 
 #include <cerrno>
 #include <utility>
@@ -11,6 +10,9 @@ namespace cfsgate::store::lmdb {
 namespace {
 
 constexpr std::string_view kPrefix = "filling.";
+/// The smallest page size. The file's can be larger, and need not be the host's. A value that needs
+/// more than one page would skip the free pages that have no free neighbor.
+constexpr std::size_t kSmallestPageBytes = 4096;
 constexpr std::size_t kPageHeaderBytes = 16;
 constexpr std::size_t kFillings = 256;  ///< of a transaction
 constexpr std::size_t kRecords = 500;   ///< the same
@@ -21,10 +23,7 @@ constexpr int kTransactionsUntilFree = 4;
 class Scrub {
 public:
     Scrub(Environment& environment, std::string file, Mutex& writer)
-        : environment_(environment),
-          file_(std::move(file)),
-          writer_(writer),
-          page_bytes_(static_cast<std::size_t>(::sysconf(_SC_PAGESIZE))) {}
+        : environment_(environment), file_(std::move(file)), writer_(writer) {}
 
     Status run(const std::vector<Table>& tables) {
         // A page that is copied takes along what is in use, and not what lies between.
@@ -68,7 +67,7 @@ private:
     Status fill(std::size_t count) {
         const MutexLock lock(writer_);
         const auto txn = CFSGATE_TRY(Transaction::write(environment_));
-        const std::string page(page_bytes_ - kPageHeaderBytes, 'x');
+        const std::string page(kSmallestPageBytes - kPageHeaderBytes, 'x');
         for (std::size_t i = 0; i < count; ++i) {
             CFSGATE_TRY(
                 txn->put(Table::Meta, std::string(kPrefix) + std::to_string(next_++), page));
@@ -80,8 +79,7 @@ private:
     Status fill_free_pages() {
         CFSGATE_TRY(remove_filling());
         for (int i = 0; i < kTransactionsUntilFree; ++i) CFSGATE_TRY(fill(1));
-        const std::uint64_t enough =
-            CFSGATE_TRY(file_bytes()) + kFillings / 2 * std::uint64_t{page_bytes_};
+        const std::uint64_t enough = CFSGATE_TRY(file_bytes()) + kFillings / 2 * kSmallestPageBytes;
         while (CFSGATE_TRY(file_bytes()) < enough) CFSGATE_TRY(fill(kFillings));
         return {};
     }
@@ -107,7 +105,6 @@ private:
     Environment& environment_;
     std::string file_;
     Mutex& writer_;
-    std::size_t page_bytes_;
     std::uint64_t next_ = 0;
 };
 
