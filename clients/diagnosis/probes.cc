@@ -167,7 +167,7 @@ bool is_on_host_of(const std::string& control, const responses::Status& status) 
         return std::filesystem::equivalent("/proc/self/ns/mnt",
                                            "/proc/" + std::to_string(process) + "/ns/mnt", error);
     };
-    return listening_process(control) == status.pid &&
+    return status.pid != 0 && listening_process(control) == status.pid &&
            (shares_mounts(status.pid) || shares_mounts(1));
 }
 
