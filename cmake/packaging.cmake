@@ -261,7 +261,8 @@ set(CPACK_COMPONENT_PVECM_DESCRIPTION
 "pvecm-compatible command for the cfsgate cluster manager
 Provides pvecm for scripts on hosts without the pve-cluster package. It accepts
 the same commands and options, including the legacy single-dash forms. This
-package has no effect if pve-cluster is installed: its pvecm works with cfsgate.")
+package has no effect if pve-cluster is installed, because its pvecm works
+with cfsgate.")
 set(CPACK_DEBIAN_PVECM_PACKAGE_CONTROL_EXTRA
   ${PROJECT_SOURCE_DIR}/etc/deb/cfsgate-pvecm/postinst
   ${PROJECT_SOURCE_DIR}/etc/deb/cfsgate-pvecm/prerm
