@@ -5,14 +5,13 @@ CFSGATE_SHADOW_ROUNDS sets how often each command runs.
 """
 import json
 import os
-import re
 import shutil
 
 import pytest
 
 import cfs
 from harness import packages, prerequisites, shadow_commands
-from harness.host import SHARE
+from harness.host import SHARE, lend
 from harness.lab import PREREQUISITES
 from harness.manual import follow
 
@@ -40,18 +39,6 @@ OF_PMXCFS = """systemctl show --property MainPID,NRestarts pve-cluster
     stat -c '%n %i %a %U:%G' /run/pve-cluster /var/lib/pve-cluster /var/lib/pve-cluster/*"""
 
 
-def lend(lab, program):
-    """Copies a program of this machine with its libraries. Returns the command for a host."""
-    directory = lab.share / os.path.basename(program)
-    directory.mkdir()
-    shutil.copy(program, directory)
-    for library in re.findall(r"=> (/\S+)", cfs.run("ldd", program, check=True).stdout):
-        if not re.search(r"/lib[cm]\.so", library):
-            shutil.copy(library, directory)
-    inside = f"{SHARE}/{directory.name}"
-    return f"env LD_LIBRARY_PATH={inside} {inside}/{directory.name}"
-
-
 def await_saves(host):
     before = host("cat /run/saves", check=False)
     cfs.wait_for(lambda: host("cat /run/saves", check=False) != before, "another save", 30, 0.1)
@@ -59,7 +46,7 @@ def await_saves(host):
 
 def pmxcfs_host(lab):
     packages.build_pve_cluster(lab.share / "pve-cluster.deb", "9.1",
-                               daemon=f"exec {lend(lab, os.environ['CFSGATE_PEER'])}\n")
+                               daemon=f"exec {lend(lab.share, os.environ['CFSGATE_PEER'])}\n")
     host, = lab.add("n1")
     host(f"""sed 's/^127.0.1.1/{host.address}/' -i /etc/hosts
         apt-get install corosync openssl; systemctl stop corosync; rm /etc/corosync/corosync.conf
@@ -83,7 +70,7 @@ def test_pmxcfs_is_not_disturbed(debian):
         assert n1(OF_PMXCFS) == before
 
     # The shadow runs outside its unit here, so that it is traced and nothing confines it.
-    strace = f"{lend(debian, shutil.which('strace'))} {' '.join(shadow_commands.STRACE[1:])}"
+    strace = " ".join([lend(debian.share, shutil.which("strace")), *shadow_commands.STRACE[1:]])
     n1(f"cat >/run/traced; {strace} -o /run/trace env -u LD_LIBRARY_PATH bash -ex /run/traced",
        f"dpkg -i cfsgate_*.deb\n({shadow_commands.with_shadow(commands)})\ndpkg --purge cfsgate")
     reading, others = shadow_commands.calls_in_state(n1(f"grep {shadow_commands.STATE} /run/trace"))
@@ -94,7 +81,7 @@ def test_pmxcfs_is_not_disturbed(debian):
 
     # Inside its unit, the shadow reaches a WAL that was deleted before its start.
     n1(f"""systemctl stop load; rm -r /var/lib/cfsgate-shadow
-        {lend(debian, shutil.which('sqlite3'))} {shadow_commands.STATE}/config.db .dump
+        {lend(debian.share, shutil.which('sqlite3'))} {shadow_commands.STATE}/config.db .dump
         test ! -e {shadow_commands.STATE}/config.db-wal
         echo 'keyboard: fr' >/etc/pve/datacenter.cfg""")
     follow(debian, "shadow.md#enable-shadow-mode", output_varies=True)

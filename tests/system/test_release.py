@@ -4,17 +4,15 @@ import os
 import pathlib
 import re
 import shutil
-import tempfile
 
 import pytest
 
 import cfs
-from harness import checkout, packages, prerequisites
+from harness import checkout, packages, prerequisites, signing
 from harness.private_apt import PrivateApt, build_package
 
-pytestmark = [pytest.mark.package, pytest.mark.needs(
-    prerequisites.program("apt-ftparchive", "apt-utils"), prerequisites.program("gpg"),
-    prerequisites.program("gpgv"))]
+pytestmark = [pytest.mark.package,
+              pytest.mark.needs(*signing.PREREQUISITES, prerequisites.program("gpgv"))]
 
 SCRIPTS = pathlib.Path(checkout.REPOSITORY, "scripts")
 KEY = "release@example.org"
@@ -41,14 +39,8 @@ done
 
 @pytest.fixture(scope="module", autouse=True)
 def keyring():
-    # A short path, for the agent's socket.
-    with tempfile.TemporaryDirectory(prefix="gpg.") as home, pytest.MonkeyPatch.context() as patch:
-        patch.setenv("GNUPGHOME", home)
-        for name in (KEY, f"other-{KEY}"):
-            cfs.run("gpg", "--batch", "--passphrase=", "--quick-generate-key", f"<{name}>",
-                    "ed25519", "sign", check=True)
+    with signing.keys(KEY, f"other-{KEY}"):
         yield
-        cfs.run("gpgconf", "--kill", "gpg-agent", check=True)
 
 
 def git(directory, *words):

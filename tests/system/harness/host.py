@@ -1,7 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 """A Debian host under systemd-nspawn, on an overlay of read-only layers."""
 import contextlib
+import os
 import pathlib
+import re
 import shutil
 import subprocess
 import tempfile
@@ -26,6 +28,20 @@ SYSTEMD_NSPAWN_UNIFIED_HIERARCHY=1 exec systemd-nspawn --boot --directory root -
     --link-journal=no --capability=CAP_NET_ADMIN,CAP_IPC_LOCK --bind /run/fuse:/dev/fuse \\
     --bind-ro "$3:{SHARE}"
 """
+
+
+def lend(share, program):
+    """Copies a program of this machine with its libraries. Returns the command for a host."""
+    directory = share / os.path.basename(program)
+    directory.mkdir()
+    shutil.copy(program, directory)
+    libraries = cfs.run("ldd", program, check=True).stdout
+    assert "not found" not in libraries, f"{program} lacks a library:\n{libraries}"
+    for library in re.findall(r"=> (/\S+)", libraries):
+        if not re.search(r"/lib[cm]\.so", library):
+            shutil.copy(library, directory)
+    inside = f"{SHARE}/{directory.name}"
+    return f"env LD_LIBRARY_PATH={inside} {inside}/{directory.name}"
 
 
 class Host:

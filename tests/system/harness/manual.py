@@ -40,24 +40,35 @@ class Command:
     lines: list  # shown after it
 
 
+def blocks(page, language):
+    """Yields the section's name and the lines of each block in this language."""
+    name = fence = lines = None
+    for line in (DOCS / page).read_text().splitlines():
+        text = line.strip()
+        if text.startswith("```"):
+            if fence == language:
+                yield name, lines
+            fence = text[3:] if fence is None else None
+            lines = []
+        elif fence is not None:
+            lines.append(text)
+        elif re.match(r"#+ ", line):
+            title = line.lstrip("#").strip().lower()
+            name = f"{page}#{re.sub(r'[^a-z0-9_ -]', '', title).replace(' ', '-')}"
+
+
 def procedures(page):
     """The commands of each procedure on the page, by the procedure's name."""
     found = {}
-    name = fence = commands = None
-    for number, line in enumerate((DOCS / page).read_text().splitlines(), 1):
-        text = line.strip()
-        if text.startswith("```"):
-            fence = text[3:] if fence is None else None
-            commands = []
-        elif fence is None and re.match(r"#+ ", line):
-            title = line.lstrip("#").strip().lower()
-            name = f"{page}#{re.sub(r'[^a-z0-9_ -]', '', title).replace(' ', '-')}"
-        elif fence == "console" and (prompt := re.fullmatch(r"root@(\w+):~# (.+)", text)):
-            commands.append(Command(prompt[1], prompt[2], []))
-            found.setdefault(name, []).append(commands[-1])
-        elif fence == "console":
-            assert commands, f"{page}:{number}: expected a prompt such as root@n1:~#"
-            commands[-1].lines.append(text)
+    for name, lines in blocks(page, "console"):
+        commands = []
+        for text in lines:
+            if prompt := re.fullmatch(r"root@(\w+):~# (.+)", text):
+                commands.append(Command(prompt[1], prompt[2], []))
+            else:
+                assert commands, f"{name}: expected a prompt such as root@n1:~#, not {text!r}"
+                commands[-1].lines.append(text)
+        found.setdefault(name, []).extend(commands)
     return found
 
 
@@ -72,12 +83,14 @@ def for_host(text, profile):
     return text
 
 
-def follow(lab, name, replace=None, only=None, output_varies=False):
+def follow(lab, name, replace=None, only=None, output_varies=False, as_written=False):
     """Runs a procedure. Each command must succeed. Returns their outputs.
 
     `replace` maps words of the example, such as a host name or an address, to this test's.
     `only` selects the commands of these hosts, for a procedure that repeats a step on each.
     With `output_varies`, the output shown is only an example, and the caller checks the real one.
+    With `as_written`, for_host() does not apply, so the host needs an apt repository. The output
+    must then be the one shown, except for its numbers and for lines that `...` stands for.
     """
     def adapt(text):
         if not replace:
@@ -89,11 +102,22 @@ def follow(lab, name, replace=None, only=None, output_varies=False):
     for command in procedures(name.partition("#")[0])[name]:
         if only is None or command.host in only:
             host = adapt(command.host)
-            adapted = Command(host, adapt(for_host(command.text, lab.profile.of(host))),
-                              [] if output_varies else [adapt(line) for line in command.lines])
+            text = command.text if as_written else for_host(command.text, lab.profile.of(host))
+            shown = [adapt(line) for line in command.lines]
+            adapted = Command(host, adapt(text), [] if output_varies or as_written else shown)
             outputs.append(_run(lab.hosts[host], adapted, outputs))
+            if as_written and shown:
+                assert _resembles(outputs[-1], shown), f"{host}: {adapted.text}\n{outputs[-1]}"
     assert outputs, f"{name} has no command for {only}"
     return outputs
+
+
+def _resembles(output, shown):
+    def pattern(line):
+        if line == "...":
+            return r"(.*\n)*"
+        return re.sub(r"\b\d+\b", r" *\\d+", re.escape(line)) + "\n"
+    return re.fullmatch("".join(map(pattern, shown)), output + "\n")
 
 
 def _token(example, outputs):

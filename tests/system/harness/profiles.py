@@ -1,12 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
 """What a host looks like before cfsgate is installed: plain Debian, or the Proxmox VE layout."""
+import os
 import pathlib
 import shutil
 import uuid
 
 import cfs
 from harness import network, packages
-from harness.host import SHARE
+from harness.host import SHARE, lend
 
 STAND_INS = pathlib.Path(__file__).with_name("proxmox_host")
 ROOT_PASSWORD = "lab-password"
@@ -58,11 +59,15 @@ class ProxmoxVE(Debian):
 
     def fill_share(self, share):
         stand_ins = shutil.copytree(STAND_INS, share / "proxmox")
-        cfs.run("dpkg-deb", "--extract", packages.find("cfsgate"), stand_ins / "cfsgate",
-                check=True, timeout=300)
         packages.build_pve_cluster(stand_ins / "pve-cluster.deb", "9.1",
-                                   daemon=f"exec {SHARE}/proxmox/pmxcfs\n",
+                                   daemon=f"exec {self.provide_pmxcfs(share)}\n",
                                    programs=[STAND_INS / "pvecm"])
+
+    def provide_pmxcfs(self, share):
+        """Adds the daemon's files to the shared directory. Returns its command."""
+        cfs.run("dpkg-deb", "--extract", packages.find("cfsgate"), share / "proxmox/cfsgate",
+                check=True, timeout=300)
+        return f"{SHARE}/proxmox/pmxcfs"
 
     def own_address(self, host):
         return host.address
@@ -72,5 +77,13 @@ class ProxmoxVE(Debian):
         host(f"{SHARE}/proxmox/install")
 
 
+class WithRealPmxcfs(ProxmoxVE):
+    """The same layout with the pmxcfs that CFSGATE_PEER names."""
+
+    def provide_pmxcfs(self, share):
+        return lend(share, os.environ["CFSGATE_PEER"])
+
+
 DEBIAN = Debian()
 PROXMOX_VE = ProxmoxVE()
+WITH_REAL_PMXCFS = WithRealPmxcfs()

@@ -87,6 +87,9 @@ def latest_packages():
     """The directory with all packages of the latest release. why_not() says what is missing."""
     if not os.environ.get(VARIABLE):
         return os.path.dirname(package(LATEST))
+    directory = pathlib.Path(os.environ[VARIABLE], "packages")
+    if all(packages.find(name, directory) for name in packages.NAMES):
+        return directory
     directory = pathlib.Path(cfs.build_directory(), "released", LATEST, "packages").absolute()
     cfs.run(pathlib.Path(REPOSITORY, "scripts/package"), "--build", os.environ[VARIABLE],
             "--output", directory, check=True, timeout=BUILD_SECONDS)
