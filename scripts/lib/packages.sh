@@ -37,6 +37,11 @@ packages_for_proxmox_tier="faketime openssh-server qemu-system-x86 qemu-utils rr
     libnetaddr-ip-perl libposix-strptime-perl librrds-perl libstring-shellquote-perl libtemplate-perl
     libterm-readline-gnu-perl libtimedate-perl liburi-perl libuuid-perl libwww-perl libxml-libxml-perl
     libyaml-libyaml-perl"
+# Only scripts/arm64, on Debian 13: for its chroot, and for the guest's root.
+packages_to_emulate="corosync cpio iproute2 kmod mmdebstrap openssh-client openssl procps python3 qemu-system-arm
+    tzdata xz-utils"
+packages_for_arm64_guest="base-files bash busybox-static coreutils dash fuse3 grep gzip libc-bin linux-image-arm64
+    linux-image-arm64-16k mount openssl python3-pytest sed tar tzdata util-linux"
 # Only scripts/bench: the plots of its report.
 packages_to_bench="python3-matplotlib"
 
