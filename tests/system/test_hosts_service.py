@@ -137,6 +137,14 @@ def test_a_revert_removes_the_alias_and_keeps_cfsgated_from_starting(proxmox):
     assert_one_service(n1)
 
 
+def test_a_revert_says_that_a_masked_pmxcfs_was_not_started(proxmox):
+    n1 = start(proxmox)
+    said = n1("systemctl mask pve-cluster; apt remove cfsgate-pmxcfs 2>&1")
+    assert "no daemon serves /etc/pve now" in said
+    n1("systemctl unmask pve-cluster; systemctl start pve-cluster")
+    assert_reverted(n1, {100: "n1"})
+
+
 def test_the_alias_outlives_the_pve_cluster_package(proxmox):
     n1 = start(proxmox)
     n1("apt remove pve-cluster")
