@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <cctype>
 #include <ctime>
+#include <future>
 #include <iterator>
 #include <map>
 #include <set>
@@ -221,7 +222,8 @@ public:
             more = page.more;
         }
         if (waiting_.empty()) CFSGATE_TRY(commit_remainder());
-        if (!commands_.empty()) CFSGATE_TRY(run_import());
+        if (!commands_.empty()) CFSGATE_TRY(start_import());
+        if (import_.valid()) CFSGATE_TRY(import_.get());
         // Not `git gc`, whose memory and time grow with the whole history.
         if (update_.commits > 0)
             CFSGATE_TRY(repository_.run(
@@ -285,7 +287,7 @@ private:
             while (last != end && last->sequence == first->sequence) ++last;
             CFSGATE_TRY(apply_saves_upto(first->sequence));
             commit_edit({first, last});
-            if (commands_.size() > kImportBytes) CFSGATE_TRY(run_import());
+            if (commands_.size() > kImportBytes) CFSGATE_TRY(start_import());
         }
         waiting_.erase(waiting_.begin(), end);
         return {};
@@ -400,10 +402,14 @@ private:
         commands_ += "\n";
     }
 
-    /// Git moves the branch after the last command, or not at all.
-    Result<std::string> run_import() {
-        return repository_.run({"fast-import", "--quiet", "--done"},
-                               std::exchange(commands_, {}) + "done\n");
+    /// Git runs while the daemon filters the next saves. It moves the branch after the last command,
+    /// or not at all. Returns the result of the previous import.
+    Status start_import() {
+        if (import_.valid()) CFSGATE_TRY(import_.get());
+        import_ = std::async(std::launch::async, &Repository::run, &repository_,
+                             std::vector<std::string>{"fast-import", "--quiet", "--done"},
+                             std::exchange(commands_, {}) + "done\n");
+        return {};
     }
 
     const std::string& control_;
@@ -421,6 +427,7 @@ private:
     std::map<std::string, ExportedFile> files_;
     std::map<std::string, std::uint64_t> withheld_;  ///< inodes by path
     std::string commands_;                           ///< that Git has not got yet
+    std::future<Result<std::string>> import_;
     Update update_;
 };
 
