@@ -29,9 +29,9 @@ void log_line(const Declaration& declaration, const std::string& text) {
 /// The library is loaded here, because linking it would slow down the start of every command.
 Status notify_ready() {
     void* const library = ::dlopen("libsystemd.so.0", RTLD_LAZY);
-    if (library == nullptr) return fail(Errno::NotFound, "cannot load libsystemd.so.0");
-    const auto notify = reinterpret_cast<int (*)(int, const char*)>(::dlsym(library, "sd_notify"));
-    const int sent = notify(0, "READY=1");
+    void* const function = library == nullptr ? nullptr : ::dlsym(library, "sd_notify");
+    if (function == nullptr) return fail(Errno::NotFound, "cannot load libsystemd.so.0");
+    const int sent = reinterpret_cast<int (*)(int, const char*)>(function)(0, "READY=1");
     return sent >= 0 ? Status() : fail_posix(-sent, "cannot notify systemd");
 }
 
