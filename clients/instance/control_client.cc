@@ -86,7 +86,7 @@ Result<UniqueFd> connect_socket(const std::string& path, std::chrono::seconds ti
         if (::setsockopt(socket.get(), SOL_SOCKET, option, &limit, sizeof limit) != 0)
             return fail_posix(errno, "socket");
     }
-    const auto* generic = static_cast<const sockaddr*>(static_cast<const void*>(&address));
+    const auto* generic = reinterpret_cast<const sockaddr*>(&address);
     if (::connect(socket.get(), generic, sizeof(address)) != 0) return fail_posix(errno, path);
     return socket;
 }
