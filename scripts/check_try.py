@@ -12,7 +12,8 @@ import sys
 from collections.abc import Iterator
 from dataclasses import dataclass
 
-from check_classes import FOLDERS, REPOSITORY
+REPOSITORY = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
+FOLDERS = ("store", "replication", "gateway", "clients")
 
 TOKEN = re.compile(r"""//[^\n]*|/\*.*?\*/|"(?:\\.|[^"\\\n])*"|(?<!\w)'(?:\\.|[^'\\\n])+'"""
                    r"|\bCFSGATE_TRY\b|[{}(),]", re.DOTALL)

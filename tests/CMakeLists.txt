@@ -17,9 +17,6 @@ add_subdirectory(random)
 add_test(NAME check.layers COMMAND ${PROJECT_SOURCE_DIR}/scripts/check_layers.py)
 add_test(NAME check.layers_self_test
   COMMAND ${PROJECT_SOURCE_DIR}/scripts/check_layers.py --self-test)
-add_test(NAME check.classes COMMAND ${PROJECT_SOURCE_DIR}/scripts/check_classes.py)
-add_test(NAME check.classes_self_test
-  COMMAND ${PROJECT_SOURCE_DIR}/scripts/check_classes.py --self-test)
 add_test(NAME check.try COMMAND python3 -B ${PROJECT_SOURCE_DIR}/scripts/check_try.py)
 add_test(NAME check.try_self_test
   COMMAND python3 -B ${PROJECT_SOURCE_DIR}/scripts/check_try.py --self-test)
@@ -29,8 +26,6 @@ add_test(NAME check.docs_self_test
 add_test(NAME check.tests COMMAND ${PROJECT_SOURCE_DIR}/scripts/check_tests.py)
 add_test(NAME check.tests_self_test
   COMMAND ${PROJECT_SOURCE_DIR}/scripts/check_tests.py --self-test)
-add_test(NAME check.run_tests_self_test
-  COMMAND python3 -B ${PROJECT_SOURCE_DIR}/scripts/lib/run_tests.py --self-test)
 add_test(NAME check.format COMMAND ${PROJECT_SOURCE_DIR}/scripts/format --check)
 # The man pages, the command reference and the completion against the programs' tables.
 foreach(action check self-test)
@@ -42,9 +37,9 @@ add_test(NAME check.word_size COMMAND ${CMAKE_COMMAND} -DCMAKE_SIZEOF_VOID_P=4
   -P ${PROJECT_SOURCE_DIR}/cmake/word_size.cmake)
 set_tests_properties(check.word_size PROPERTIES
   PASS_REGULAR_EXPRESSION "cfsgate needs a 64-bit system")
-set_tests_properties(check.layers check.layers_self_test check.classes check.classes_self_test
+set_tests_properties(check.layers check.layers_self_test check.try check.try_self_test
   check.docs check.docs_self_test check.tests check.tests_self_test
-  check.run_tests_self_test check.format check.man_check
+  check.format check.man_check
   check.man_self-test check.word_size PROPERTIES
   TIMEOUT ${CFSGATE_TEST_SECONDS} LABELS check)
 

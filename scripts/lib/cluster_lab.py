@@ -73,8 +73,12 @@ class LabError(Exception):
     """What is wrong, for the person who asked."""
 
 
+class NotInTime(LabError):
+    """A wait has ended, which a busy machine can cause."""
+
+
 def wait_for(condition, seconds, what, every=0.02):
-    """Waits until `condition()` is true, and returns what it gave. LabError after `seconds`."""
+    """Waits until `condition()` is true, and returns what it gave. NotInTime after `seconds`."""
     start = time.monotonic()
     while True:
         asked = time.monotonic()
@@ -83,7 +87,7 @@ def wait_for(condition, seconds, what, every=0.02):
             return result
         now = time.monotonic()
         if now > start + seconds:
-            raise LabError(f"after {seconds} s still not: {what}")
+            raise NotInTime(f"after {seconds} s still not: {what}")
         # A condition that starts a program would otherwise occupy a CPU for the whole wait.
         time.sleep(max(every, min(3 * (now - asked), (now - start) / 4, 0.25)))
 
@@ -661,9 +665,9 @@ logging {
         try:
             wait_for(lambda: all(node.ring() == (quorate, members) for node in nodes), seconds,
                      f"{'quorate' if quorate else 'not quorate'}, {members} members")
-        except LabError as error:
+        except NotInTime as error:
             seen = {node.name: node.ring() for node in nodes}
-            raise LabError(f"{error}; seen: {seen}") from None
+            raise NotInTime(f"{error}; seen: {seen}") from None
 
     def wait_quorate(self, seconds=60):
         """All nodes that are on in one ring, which has quorum."""

@@ -1,190 +1,172 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Runs ctest and prints, for each tier, how many tests passed, failed, were retried or did not run.
+"""Runs the tiers in CFSGATE_TIERS, keeps each entry's result, and prints a summary by tier.
 
-CFSGATE_TIERS selects the tiers, separated by commas.
-
-Up to two system test files that failed run once more, alone. If they pass then, the run passes, and
-the summary counts them as retried. Nothing else is retried: no unit test, check or simulation, and
-no failure that shows lost or wrong data, a crash or a sanitizer report.
+Up to two system test files that failed only by waiting run once more, alone. If they pass then, the
+run passes, and the summary counts them as retried. Nothing else is retried, not even by --resume.
 """
 import argparse
 import collections
-import json
 import os
 import pathlib
 import re
-import subprocess
+import signal
 import sys
-import xml.etree.ElementTree as ElementTree
+from collections.abc import Sequence
 
 import changed_tests
-from tier_summary import Counts, after_retry, count_entry, format_summary, results_file
+import ctest_driver
+import source_tree
+from kept_results import Attempt, Outcome, Results
+from tier_summary import HOW_TO_RUN, Counts, after_retry, count_entry, format_summary, results_file
 
-UNSTABLE_MAX = 2
-
-# Texts after which a repetition would only hide something.
-FINDINGS = re.compile(
+RETRIES_MAX = 2
+LINT = "check.lint"
+# A wait that ended for one of these causes is not the fault of a busy machine.
+CRASH = re.compile(
     r"(?:Address|Thread|Leak|UndefinedBehavior)Sanitizer|runtime error:|SUMMARY: \w+Sanitizer"
     r"|broken invariant|Segmentation fault|Subprocess aborted|terminate called|double free"
     r"|the daemon died|SIGSEGV|SIGABRT|SIGBUS", re.IGNORECASE)
-# Tests whose assertions are about data. Only when all that failed in them was a wait are they
-# repeated; tests/system/conftest.py prints the line that says so.
-DATA = re.compile(
-    r"^(?:[at]san\.|system\.(?:backup|cluster\w*|compat\w*|fault_table|faults|fuse_suites|history|import|kill"
-    r"|linearizability|nfs_restart|nfs_suites|overwrite|peer|power|pve_\w*|races|recovery|replace"
-    r"|storage\w*|visibility)(?:\.|$))")
-SYSTEM = re.compile(r"^(?:[at]san\.)?system\.")
-ONLY_WAITED = "failed: only by waiting too long"
-ALSO_OTHERWISE = "failed: not only by waiting"
+# tests/system/conftest.py prints one such line for each cause.
+CAUSE = re.compile(r"^cause of failure: (\w+)$", re.MULTILINE)
 
 
-def may_repeat(name, output):
-    """Whether the failure can have come from a busy machine."""
-    if not SYSTEM.match(name) or FINDINGS.search(output):
-        return False
-    return not DATA.match(name) or (ONLY_WAITED in output and ALSO_OTHERWISE not in output)
+def is_build(name: str) -> bool:
+    """A build runs whenever an entry requires it, so its result is not kept."""
+    return name.startswith("build.")
 
 
-def run_ctest(directory, arguments):
-    """The exit code, the names of the entries that ran, and {name: output} of those that failed."""
-    report = os.path.join(directory, "Testing", "report.xml")
-    if os.path.exists(report):
-        os.remove(report)
-    code = subprocess.call(["ctest", "--test-dir", directory, *arguments, "--output-junit", report,
-                            "--test-output-size-failed", "100000000"], stdin=subprocess.DEVNULL)
-    if not os.path.exists(report):
-        return code or 1, [], {}
-    cases = ElementTree.parse(report).getroot().findall("testcase")
-    # An entry whose program or fixture is missing has the status "notrun": that is a failure too.
-    failed = {case.get("name"): case.findtext("system-out") or ""
-              for case in cases if case.get("status") != "run"}
-    return code, [case.get("name") for case in cases], failed
+def outcome_of(ended: ctest_driver.Ended, counts: Counts) -> Outcome:
+    if not counts.failed:
+        return Outcome.NOT_RUN if counts.not_run else Outcome.PASSED
+    causes = set(CAUSE.findall(ended.output))
+    if not ended.started or causes == {"prerequisite"}:
+        return Outcome.NOT_RUN
+    if causes - {"prerequisite"} == {"waiting"} and not CRASH.search(ended.output):
+        return Outcome.TIMED_OUT
+    return Outcome.FAILED
 
 
-def listed_property(test, name):
-    return next((one["value"] for one in test.get("properties", []) if one["name"] == name), [])
+class Run:
+    def __init__(self, build: str, built_from: str | None) -> None:
+        self.build = build
+        self.tiers = set((os.environ.get("CFSGATE_TIERS") or "default").split(","))
+        tree = source_tree.identify()
+        self.results = Results(build, source_tree.Tree(built_from or tree.source, tree.documents))
+        self.entries = ctest_driver.inventory(build)
+        self.results.tiers |= {name: entry.tier for name, entry in self.entries.items()
+                               if not is_build(name)}
+        self.counts: dict[str, Counts] = {}
+        self.timed_out: set[str] = set()
+        self.logs: dict[str, list[str]] = collections.defaultdict(list)
+
+    def select(self, since: str | None) -> set[str]:
+        names = {name for name, entry in self.entries.items()
+                 if entry.tier in self.tiers and not is_build(name)}
+        if since:
+            os.environ["CFSGATE_LINT_SINCE"] = since
+            optional = {name for name in names if self.entries[name].tier == "ci"} - {LINT}
+            names -= optional - changed_tests.select(optional, changed_tests.changed_files(since))
+        return names
+
+    def take_finished(self, names: set[str]) -> set[str]:
+        """Counts the entries that an earlier run has finished, and returns the others."""
+        for name in sorted(names):
+            kept = self.results.latest(name, "long" in self.tiers)
+            if kept and kept.outcome != Outcome.TIMED_OUT:
+                self.counts[name] = kept.counts
+                if kept.outcome == Outcome.FAILED:
+                    self.logs[name].append("in an earlier run; --resume does not repeat it")
+        print(f"resuming: {len(self.counts)} of {len(names)} entries are finished", flush=True)
+        return names - self.counts.keys()
+
+    def execute(self, names: set[str], arguments: Sequence[str]) -> None:
+        for name in names:
+            pathlib.Path(results_file(self.build, name)).unlink(missing_ok=True)
+        builds = {build for name in names for build in self.entries[name].builds}
+        others = "|".join(map(re.escape, sorted(self.entries.keys() - names - builds)))
+        ctest_driver.run(self.build, [*arguments, "-E", f"^({others})$"], self._ended)
+
+    def _ended(self, ended: ctest_driver.Ended) -> None:
+        name = ended.name
+        counts = count_entry(results_file(self.build, name), ended.passed, self.entries[name].tests)
+        outcome = outcome_of(ended, counts)
+        if counts.failed:
+            which = "second" if name in self.timed_out else "first"
+            log = pathlib.Path(self.build, "Testing/failures", f"{name}.{which}.txt")
+            log.parent.mkdir(parents=True, exist_ok=True)
+            log.write_text(ended.output, encoding="utf-8")
+            self.logs[name].append(str(log))
+        if name in self.timed_out:
+            counts = after_retry(self.counts[name], counts)
+        if outcome == Outcome.TIMED_OUT:
+            self.timed_out.add(name)
+        self.counts[name] = counts
+        self._keep(name, Attempt(outcome, counts, ended.seconds, "long" in self.tiers,
+                                 self.results.tree.documents))
+
+    def _keep(self, name: str, attempt: Attempt) -> None:
+        if is_build(name) or (name == LINT and os.environ.get("CFSGATE_LINT_SINCE")):
+            return
+        now, before = source_tree.identify(), self.results.tree
+        if now.source != before.source or (now != before and source_tree.may_read_documents(name)):
+            print(f"not keeping the result of {name}: the source tree changed during the run")
+        else:
+            self.results.add(name, attempt)
+
+    def retry(self) -> None:
+        if len(self.timed_out) <= RETRIES_MAX:
+            for name in sorted(self.timed_out):
+                print(f"retrying alone: {name}", flush=True)
+                self.execute({name}, [])
+
+    def summarize(self) -> None:
+        if self.tiers == HOW_TO_RUN.keys():
+            print(f"\n{self.results.listing()}")
+        print(f"\nresults: {self.results.path}")
+        for name, logs in self.logs.items():
+            verdict = "failed" if self.counts[name].failed else "retried"
+            print(f"{verdict}: {name}: {', '.join(logs)}")
+        by_tier: dict[str, Counts] = collections.defaultdict(Counts)
+        for name, entry in self.entries.items():
+            if name in self.counts or not is_build(name):
+                by_tier[entry.tier] += self.counts.get(name, Counts(not_run=entry.tests))
+        print(format_summary(by_tier))
 
 
-def tier_of(test: dict) -> str:
-    return next((tier for tier in ("long", "ci") if tier in listed_property(test, "LABELS")), "default")
-
-
-def inventory(directory):
-    """{name: (tier, number of tests)} of every entry, selected or not, and {name: the builds that it requires}.
-
-    A program that did not run counts as one test.
-    """
-    listed = subprocess.run(["ctest", "--test-dir", directory, "--show-only=json-v1"], check=True,
-                            stdout=subprocess.PIPE).stdout
-    tests = json.loads(listed)["tests"]
-    entries = {test["name"]: (tier_of(test), 1) for test in tests}
-    with open(os.path.join(directory, "Testing", "system-tests.json"), encoding="utf-8") as file:
-        entries |= {name: (entry["tier"], entry["tests"]) for name, entry in json.load(file).items()}
-    return entries, {test["name"]: listed_property(test, "FIXTURES_REQUIRED") for test in tests}
-
-
-def selected(entries, builds, since):
-    """The entries of the selected tiers, and the builds that they require."""
-    tiers = (os.environ.get("CFSGATE_TIERS") or "default").split(",")
-    names = {name for name, (tier, _) in entries.items() if tier in tiers and not name.startswith("build.")}
-    if since:
-        optional = {name for name in names if entries[name][0] == "ci"}
-        names -= optional - changed_tests.select(optional, changed_tests.changed_files(since))
-    return names.union(*(builds[name] for name in names))
-
-
-def keep(folder, name, which, output):
-    os.makedirs(folder, exist_ok=True)
-    path = os.path.join(folder, f"{name}.{which}.txt")
-    with open(path, "w", encoding="utf-8") as file:
-        file.write(output)
-    return path
-
-
-def run(directory, arguments, since):
-    directory = os.path.abspath(directory)
-    kept = os.path.join(directory, "Testing", "failures")
-    entries, builds = inventory(directory)
-    chosen = selected(entries, builds, since)
-    # The files of the other tiers stay, because CI runs one tier after the other.
-    for name in chosen:
-        for path in (results_file(directory, name), f"{kept}/{name}.first.txt", f"{kept}/{name}.second.txt"):
-            pathlib.Path(path).unlink(missing_ok=True)
-
-    def count(name, failed):
-        return count_entry(results_file(directory, name), name not in failed, entries[name][1])
-
-    if since:
-        os.environ["CFSGATE_LINT_SINCE"] = since
-    exclusion = "|".join(map(re.escape, sorted(entries.keys() - chosen)))
-    code, ran, failed = run_ctest(directory, [*arguments, "-E", f"^({exclusion})$"])
-    if code != 0 and not failed:
-        return code
-    counts = {name: count(name, failed) for name in ran}
-    logs = {name: keep(kept, name, "first", output) for name, output in failed.items()}
-    if len(failed) <= UNSTABLE_MAX and all(may_repeat(name, output) for name, output in failed.items()):
-        for name in failed:
-            print(f"retrying alone: {name}", flush=True)
-            if os.path.exists(results_file(directory, name)):
-                os.remove(results_file(directory, name))
-            again, _, outputs = run_ctest(directory, ["--output-on-failure", "--no-tests=error",
-                                                      "-R", f"^{re.escape(name)}$"])
-            if again != 0:
-                logs[name] += ", " + keep(kept, name, "second", outputs.get(name, ""))
-            counts[name] = after_retry(counts[name], count(name, [name] if again else []))
-
-    print()
-    for name, log in logs.items():
-        print(f"{'failed' if counts[name].failed else 'retried'}: {name}: {log}")
-    by_tier = collections.defaultdict(Counts)
-    for name, (tier, tests) in entries.items():
-        by_tier[tier] += counts.get(name, Counts(not_run=tests))
-    print(format_summary(by_tier))
-    return 1 if any(one.failed for one in counts.values()) else 0
-
-
-def self_test():
-    """A finding is never repeated, whichever test it is in."""
-    cases = [
-        ("system.daemon", "AssertionError: assert 3 == 4", True),
-        ("system.daemon", "==7==ERROR: AddressSanitizer: heap-use-after-free", False),
-        ("system.daemon", "WARNING: ThreadSanitizer: data race", False),
-        ("system.daemon", "a.cc:3:1: runtime error: signed integer overflow", False),
-        ("system.daemon", "AssertionError: the daemon died during a test", False),
-        ("unit.store_test", "***Exception: Segmentation fault", False),
-        ("unit.store_test", "Expected equality of these values", False),
-        ("asan.unit.store_test", ONLY_WAITED, False),
-        ("system.power.long", "AssertionError: acknowledged file 17 is gone", False),
-        ("system.power", "AssertionError: acknowledged file 17 is gone", False),
-        ("system.power", f"not within 10 s: the mount\n{ONLY_WAITED}", True),
-        ("system.power", f"{ONLY_WAITED}\nrun: terminate called without", False),
-        ("asan.system.daemon", f"{ONLY_WAITED}\n{ALSO_OTHERWISE}", False),
-        ("simulation.short", "trees differ", False),
-        ("random.short", "the tree is not the model's", False),
-    ]
-    wrong = [(name, text) for name, text, expected in cases if may_repeat(name, text) != expected]
-    for name, text in wrong:
-        print(f"self-test: {name} with {text!r}: judged wrongly")
-    print(f"self-test: {len(cases)} cases, {len(wrong)} wrong")
-    return 1 if wrong else 0
-
-
-def main():
+def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--self-test", action="store_true", help="check this script itself")
+    parser.add_argument("--resume", action="store_true", help="omit the entries that are finished")
+    parser.add_argument("--complete", action="store_true",
+                        help="fail unless every entry of every tier has passed")
     parser.add_argument("--since", metavar="COMMIT",
-                        help="run only the ci tests that the changes since this commit need")
-    parser.add_argument("directory", nargs="?", help="the build whose tests run")
+                        help="of the ci tier, run only the test files changed since this commit")
+    parser.add_argument("--built-from", metavar="DIGEST",
+                        help="the output of source_tree.py before the build")
+    parser.add_argument("directory", help="the build whose tests run")
     parser.add_argument("arguments", nargs=argparse.REMAINDER, help="for ctest")
     options = parser.parse_args()
-    if options.self_test:
-        return self_test()
-    if not options.directory:
-        parser.error("which build?")
-    return run(options.directory, options.arguments, options.since)
+    os.environ.pop("GTEST_FILTER", None)  # a part of a program would pass for all of it
+    run = Run(os.path.abspath(options.directory), options.built_from)
+    names = run.select(options.since)
+    if options.resume:
+        matching = ctest_driver.registered(run.build, options.arguments)
+        names = run.take_finished(names & matching.keys())
+    if names:
+        run.execute(names, options.arguments)
+        run.retry()
+    if not run.counts:
+        sys.exit("no test is selected")
+    run.summarize()
+    failed = any(counts.failed for counts in run.counts.values())
+    return int(failed or (options.complete and not run.results.complete()))
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    signal.signal(signal.SIGTERM, signal.default_int_handler)
+    try:
+        sys.exit(main())
+    except KeyboardInterrupt:
+        print("interrupted; --resume continues the run", file=sys.stderr)
+        sys.exit(128 + signal.SIGINT)

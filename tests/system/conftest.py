@@ -17,9 +17,7 @@ from harness import prerequisites
 pytest_plugins = ["harness.selection"]
 
 TEST_SECONDS_MAX = 120
-# By name, since the module of clusters is not on everybody's path.
-WAITS = ("NotInTime", "LabError")
-failures = {"waited": 0, "otherwise": 0}
+causes_of_failure = set()
 
 
 def pytest_configure(config):
@@ -56,26 +54,40 @@ def _slow():
     return guest_tests.inside() or cfs.sanitized()
 
 
+def _cause(error):
+    if isinstance(error, pytest.fail.Exception) and str(error).startswith("missing prerequisite"):
+        return "prerequisite"
+    # By name, since the module of clusters is not on everybody's path.
+    waited = (isinstance(error, (subprocess.TimeoutExpired, TimeoutError))
+              or type(error).__name__ == "NotInTime")
+    if not waited:
+        return "other"
+    # A wait in a cleanup must not hide the failure that came first.
+    return _cause(error.__context__) if error.__context__ else "waiting"
+
+
 @pytest.hookimpl(hookwrapper=True)
 def pytest_runtest_makereport(item, call):
     outcome = yield
     report = outcome.get_result()
+    if call.excinfo:
+        report.cause = _cause(call.excinfo.value)  # the report carries it out of a guest kernel
     if report.failed:
-        waited = call.excinfo and (call.excinfo.errisinstance((subprocess.TimeoutExpired, TimeoutError))
-                                   or call.excinfo.typename in WAITS)
-        failures["waited" if waited else "otherwise"] += 1
         for daemon in cfs.live:
             report.sections.append((f"log of the daemon at {daemon.mount}", daemon.log()))
+
+
+def pytest_runtest_logreport(report):
+    if report.failed:
+        causes_of_failure.add(getattr(report, "cause", "other"))
 
 
 def pytest_terminal_summary(terminalreporter):
     """The high-availability stand-in's findings, and what scripts/lib/run_tests.py looks for."""
     for line in getattr(sys.modules.get("cluster"), "ha_reports", []):
         terminalreporter.write_line(f"high availability: {line}")
-    if failures["otherwise"]:
-        terminalreporter.write_line("failed: not only by waiting")
-    elif failures["waited"]:
-        terminalreporter.write_line("failed: only by waiting too long")
+    for cause in sorted(causes_of_failure):
+        terminalreporter.write_line(f"cause of failure: {cause}")
 
 
 def pytest_sessionfinish():

@@ -84,7 +84,8 @@ class Host:
             if self.run:
                 text += f"\n{self.run.job.stderr[-3000:]}\n{self.run.kernel.console()}"
                 self.end()
-            yield failure(item, text)
+            waited = isinstance(error, (cfs.NotInTime, guest.subprocess.TimeoutExpired))
+            yield failure(item, text, "waiting" if waited else "other")
 
     def end(self, job=None):
         """`job`: what should end by itself first."""
@@ -149,6 +150,6 @@ def node_of(item):
     return str(item.path) + item.nodeid[item.nodeid.index("::"):]
 
 
-def failure(item, text):
+def failure(item, text, cause):
     return pytest.TestReport(nodeid=item.nodeid, location=item.location, keywords={}, outcome="failed",
-                             longrepr=text, when="call")
+                             longrepr=text, when="call", cause=cause)

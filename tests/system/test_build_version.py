@@ -11,6 +11,8 @@ import pytest
 import cfs
 from harness import checkout, packages, released_build
 
+pytestmark = pytest.mark.long
+
 COMMITTED = 1798321500
 COMMITTED_TEXT = "20261226214500"
 RELEASED_PACKAGES = ["0.1.0-1", "0.1.0-1+deb12", "0.1.0-1+deb13",
@@ -117,7 +119,6 @@ def test_a_commit_is_an_upgrade_whatever_its_time(source):
     assert_upgrades(*versions)
 
 
-@pytest.mark.long
 @pytest.mark.seconds(1800)
 @pytest.mark.needs(lambda: released_build.missing_source(released_build.FIRST))
 def test_each_commit_since_the_last_release_is_an_upgrade(tmp_path):
@@ -143,7 +144,6 @@ def test_an_unchanged_version_causes_no_rebuild(source):
     assert generated.stat().st_mtime == 1
 
 
-@pytest.mark.ci
 @pytest.mark.needs(packages.missing)
 def test_programs_and_packages_report_one_version(daemon, tmp_path):
     version = daemon.status()["version"]

@@ -7,7 +7,7 @@ import pytest
 import cfs
 from harness import checkout
 
-pytestmark = pytest.mark.ci
+pytestmark = pytest.mark.long
 
 UNLOCKED_ACCESS = """#include "store/base/mutex.h"
 class Counter {
@@ -132,7 +132,6 @@ def test_missing_history_is_an_error(clone):
     assert done.returncode == 1 and "full history" in done.stderr
 
 
-@pytest.mark.long
 @pytest.mark.seconds(3600)
 def test_the_deep_analysis_has_no_findings():
     done = cfs.run(f"{checkout.REPOSITORY}/scripts/lint", "--deep",

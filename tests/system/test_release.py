@@ -51,7 +51,7 @@ def git(directory, *words):
 @pytest.fixture(name="source")
 def make_source(tmp_path):
     source = tmp_path / "source"
-    checkout.copy(source, ".gitattributes", "cmake/build_version.cmake", "scripts/lib/packages.sh",
+    checkout.copy(source, ".gitattributes", "cmake/build_version.cmake", "scripts/lib",
                   "scripts/package", "scripts/release", "scripts/repository")
     (source / "scripts/package").write_text(PACKAGE)
     (source / "CMakeLists.txt").write_text("project(cfsgate VERSION 9.0.0 LANGUAGES C)\n")
@@ -96,6 +96,24 @@ def test_each_target_installs_and_upgrades(source, tmp_path):
         shutil.rmtree(output)
         git(source, "commit", "--allow-empty", "-m", "next")
     assert not list((source / "build").iterdir())
+
+
+def test_the_release_lists_its_test_results(source, tmp_path, monkeypatch):
+    monkeypatch.setenv("CFSGATE_RESULTS", str(tmp_path / "results"))
+    monkeypatch.setenv("CFSGATE_TIERS", "default")
+    build = tmp_path / "release"
+    (build / "Testing").mkdir(parents=True)
+    (build / "Testing/system-tests.json").write_text("{}")
+    (build / "CTestTestfile.cmake").write_text("add_test(unit.a true)\nadd_test(unit.b true)\n")
+    for entry, line, warns in (("unit.a", "not run    default  unit.b", True),
+                               ("unit.b", "\ncomplete: 2 of 2", False)):
+        cfs.run("python3", "-B", source / "scripts/lib/run_tests.py", build, "-R", entry,
+                check=True)
+        done = release(source, tmp_path / entry, {"--targets": "13-amd64"}, check=True)
+        assert ("has not passed every test" in done.stderr) == warns
+        [listing] = (tmp_path / entry).glob("*.tests.txt")
+        assert line in listing.read_text()
+        assert listing.name in (tmp_path / entry / "SHA256SUMS").read_text()
 
 
 def test_the_checksums_are_signed_and_repeatable(source, tmp_path):

@@ -2,6 +2,9 @@
 """A test run reports what happened. Each case runs the real runner, CTest and pytest on a tiny
 project of its own."""
 import os
+import shutil
+import signal
+import subprocess
 import textwrap
 
 import pytest
@@ -10,14 +13,16 @@ import cfs
 from harness import checkout
 from harness.tiers import OPTIONAL
 
-pytestmark = pytest.mark.ci
+pytestmark = pytest.mark.long
 
+PASSES = "def test_it(): pass"
+LAB = "import sys; sys.path.append('../scripts/lib'); import cluster_lab; "
 FAILS_ONCE = """
     def test_stable(): pass
     def test_unstable():
-        if not os.path.exists(__file__ + ".ran"):
-            open(__file__ + ".ran", "w").close()
-            raise TimeoutError
+        if not os.path.exists("ran"):
+            open("ran", "w").close()
+            {}
 """
 
 
@@ -25,8 +30,8 @@ class Project:
     def __init__(self, root):
         self.root = root
         self.build = root / "build"
-        self.build.mkdir()
-        checkout.copy(root, *(f"tests/system/{name}" for name in (
+        self.build.mkdir(parents=True)
+        checkout.copy(root, "scripts/lib", *(f"tests/system/{name}" for name in (
             "cfs.py", "conftest.py", "guest.py", "guest_tests.py", "harness", "pytest.ini")))
         for name in ("cfsgated", "cfsgate"):
             (self.build / name).touch()
@@ -37,14 +42,25 @@ class Project:
                             ("discovery_options", "")):
             self.ctest = self.ctest.replace(f"@{name}@", str(value))
 
-    def run(self, tests, tiers="default", entries=""):
-        """Returns the exit code and, by tier: passed, failed, retried, expected, not run."""
-        (self.root / "tests/system/test_sample.py").write_text(
+    def write(self, name, tests):
+        (self.root / f"tests/system/test_{name}.py").write_text(
             "import os, pytest\n" + textwrap.dedent(tests))
+
+    def command(self, *options, tiers="default", entries=""):
         (self.build / "CTestTestfile.cmake").write_text(self.ctest + entries)
-        done = cfs.run("python3", "-B", f"{checkout.REPOSITORY}/scripts/lib/run_tests.py",
-                       self.build, "--output-on-failure", "--no-tests=error", timeout=100,
-                       env={**os.environ, "CFSGATE_TIERS": tiers})
+        return ["env", f"CFSGATE_TIERS={tiers}", "python3", "-B",
+                self.root / "scripts/lib/run_tests.py", *options, self.build, "--no-tests=error"]
+
+    def listing(self):
+        return cfs.run("python3", "-B", self.root / "scripts/lib/kept_results.py", self.build)
+
+    def started(self):
+        return {line.split()[-1] for line in self.output.splitlines() if " Start " in line}
+
+    def run(self, tests, *options, **selection):
+        """Returns the exit code and, by tier: passed, failed, retried, expected, not run."""
+        self.write("sample", tests)
+        done = cfs.run(*self.command(*options, **selection), timeout=100)
         self.output = done.stderr + done.stdout
         print(self.output)
         rows = [line.split() for line in done.stdout.splitlines()[-3 - len(OPTIONAL):-2]]
@@ -52,8 +68,9 @@ class Project:
 
 
 @pytest.fixture
-def project(tmp_path):
-    return Project(tmp_path)
+def project(tmp_path, monkeypatch):
+    monkeypatch.delenv("CFSGATE_RESULTS", raising=False)
+    return Project(tmp_path / "project")
 
 
 def test_other_tiers_are_counted_as_not_run(project):
@@ -90,7 +107,7 @@ def test_each_tier_runs_only_its_own_entries_and_the_builds_that_they_require(pr
         set_tests_properties(asan.sample PROPERTIES LABELS ci FIXTURES_REQUIRED build.sample)
     """
     code, rows = project.run(tests, entries=entries)
-    assert (code, rows["default"], rows["ci"]) == (0, (2, 0, 0, 0, 0), (0, 0, 0, 0, 3))
+    assert (code, rows["default"], rows["ci"]) == (0, (2, 0, 0, 0, 0), (0, 0, 0, 0, 2))
     code, rows = project.run(tests, tiers="ci", entries=entries)
     assert (code, rows["default"], rows["ci"]) == (0, (0, 0, 0, 0, 2), (3, 0, 0, 0, 0))
 
@@ -112,7 +129,7 @@ def test_a_crashed_file_is_a_failure(project):
 
 
 def test_a_retry_is_reported_in_the_last_line(project):
-    code, rows = project.run(FAILS_ONCE)
+    code, rows = project.run(FAILS_ONCE.format("raise TimeoutError"))
     assert (code, rows["default"]) == (0, (1, 0, 1, 0, 0))
     assert project.output.splitlines()[-1].startswith("1 retried")
 
@@ -122,3 +139,84 @@ def test_a_retry_is_reported_in_the_last_line(project):
 def test_a_unit_test_is_never_retried(project, command):
     code, rows = project.run("def test_it(): pass", entries=f"add_test(unit.sample {command})")
     assert (code, rows["default"]) == (1, (1, 1, 0, 0, 0))
+
+
+@pytest.mark.parametrize("failure, code", [
+    ("assert 'wrong' == 'right'", 1),
+    ("print('ERROR: Address' + 'Sanitizer'); raise TimeoutError", 1),
+    ("try: assert False\n            finally: raise TimeoutError", 1),
+    (LAB + "raise cluster_lab.LabError('the daemon has ended')", 1),
+    (LAB + "cluster_lab.wait_for(bool, 0, 'quorum')", 0),
+], ids=["wrong data", "crash", "wait in a cleanup", "error of a node", "wait for a node"])
+def test_only_a_failure_by_waiting_is_retried(project, failure, code):
+    assert project.run(FAILS_ONCE.format(failure))[0] == code
+
+
+def test_a_failure_is_not_resumed_and_stays_in_the_list(project):
+    tests = FAILS_ONCE.format("assert False")
+    for started in ({"system.sample"}, set()):
+        assert (project.run(tests, "--resume")[0], project.started()) == (1, started)
+    assert "failed     default  system.sample" in project.listing().stdout
+    assert project.run(tests, tiers="default,long")[0] == 0
+    assert "other attempts that failed: 1" in project.listing().stdout
+
+
+def test_a_run_that_is_stopped_twice_repeats_no_finished_entry(project):
+    entries = "".join(
+        f'add_test(unit.{name} sh -c "echo {name} >>started; test -e {name} || exec sleep 100")\n'
+        for name in "abc")
+    started = project.build / "started"
+    started.touch()
+    command = project.command("--resume", entries=entries)
+    for passes, hangs, kill, number in (("a", "b", os.killpg, signal.SIGKILL),
+                                        ("b", "c", os.kill, signal.SIGTERM)):
+        (project.build / passes).touch()
+        with subprocess.Popen(command, start_new_session=True, stdout=subprocess.PIPE) as runner:
+            assert any(b"Passed" in line for line in runner.stdout)
+            cfs.wait_for(lambda name=hangs: name in started.read_text(), "the next entry", 60)
+            kill(runner.pid, number)
+        listing = project.listing()
+        assert listing.returncode == 3 and f"not run    default  unit.{hangs}" in listing.stdout
+    (project.build / "c").touch()
+    assert "\n3 passed, 0 failed\n" in cfs.run(*command, check=True).stdout
+    assert started.read_text().split() == ["a", "b", "b", "c", "c"]
+    assert project.listing().returncode == 0
+
+
+def test_a_change_repeats_everything_unless_it_is_to_a_document(project):
+    project.write("reader", f"from harness import manual\n{PASSES}")
+    entries = "add_test(check.docs true)\nadd_test(simulation.short true)"
+    readers = {"system.reader", "check.docs"}
+    everything = readers | {"system.sample", "simulation.short"}
+    for changed, started in (("a.cc", everything), ("README.md", readers), ("a.cc", everything)):
+        with open(project.root / changed, "a", encoding="utf-8") as file:
+            file.write("more")
+        code, rows = project.run(PASSES, "--resume", entries=entries)
+        assert (code, rows["default"], project.started()) == (0, (4, 0, 0, 0, 0), started)
+
+
+def test_no_result_is_kept_once_the_source_has_changed(project):
+    assert project.run("def test_it(): open('../a.cc', 'w')", tiers="default,long")[0] == 0
+    (project.root / "a.cc").unlink()
+    assert "no test has run" in project.listing().stdout
+
+
+def test_only_a_pass_at_full_size_completes_the_list(project):
+    for tiers, code in (("default", 1), ("default,long", 0)):
+        assert project.run(PASSES, "--resume", "--complete", tiers=tiers)[0] == code
+        assert project.started() == {"system.sample"}
+
+
+def test_another_machine_runs_what_lacked_a_prerequisite(project, tmp_path):
+    tests = f"@pytest.mark.needs(lambda: None if os.path.exists('tool') else 'a tool')\n{PASSES}"
+    selection = {"tiers": "default,long", "entries": "add_test(unit.sample true)"}
+    assert project.run(tests, **selection)[0] == 1
+    other = Project(tmp_path / "other")
+    (other.build / "tool").touch()
+    shutil.copytree(project.build / "test-results", other.build / "test-results")
+    assert other.run(tests, "--resume", "--complete", **selection)[0] == 0
+    assert other.started() == {"system.sample"}
+    [file] = (other.build / "test-results").iterdir()
+    file.write_bytes(file.read_bytes()[:-9])
+    listing = other.listing()
+    assert listing.returncode == 1 and f"cannot read the test results in {file}" in listing.stderr

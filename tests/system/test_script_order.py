@@ -9,7 +9,7 @@ import pytest
 import cfs
 from harness import checkout
 
-pytestmark = pytest.mark.ci
+pytestmark = pytest.mark.long
 
 # Configures for real. A build only lists its steps, and then stops the script.
 CMAKE = """#!/bin/sh
