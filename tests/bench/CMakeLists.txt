@@ -22,3 +22,6 @@ target_link_libraries(store_start PRIVATE cfsgate_store)
 
 add_executable(history_year history_year.cc)
 target_link_libraries(history_year PRIVATE cfsgate_store)
+
+add_executable(aged_store aged_store.cc)
+target_link_libraries(aged_store PRIVATE cfsgate_store)
