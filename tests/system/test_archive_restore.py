@@ -57,7 +57,7 @@ def test_an_archive_replaces_a_newer_state(make_daemon, tmp_path, live):
 
 
 @pytest.mark.parametrize("kind", ["clean", "killed"])
-@pytest.mark.parametrize("release", ["e0897f6", "129cd1c5"])
+@pytest.mark.parametrize("release", ["e0897f6", *releases.SINCE_0_2])
 def test_an_archive_of_the_previous_release_replaces_a_newer_state(make_daemon, release, kind):
     daemon = make_daemon(node_name="n1")
     unpack = ("-xf", releases.DIRECTORY / release / "store.tar.gz", "-C", daemon.state,

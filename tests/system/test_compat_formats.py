@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """The files that harness/released_formats.py wrote with each release keep their meaning."""
+import fcntl
 import json
 import os
 import shutil
@@ -12,21 +13,27 @@ import cluster
 import nfs_rpc
 import nfs_tree
 from harness import forks, journald, released_formats, releases
-from harness.released_formats import GIT_EXPORT, GIT_OUTCOMES, GIT_REMOTE
+from harness.git_exports import SHOW_ALL, Export
+from harness.released_formats import GIT_EXPORT, GIT_OUTCOMES, GIT_REMOTE, MIRROR_PROGRESS, MIRRORS
 
 pytestmark = [pytest.mark.ci, pytest.mark.lane("cluster")]
 
 # The samples get older, and their history must not expire.
 KEEP_HISTORY = ["--history-days", "36500"]
+since_0_3 = pytest.mark.parametrize("release", releases.SINCE_0_3)
 
 
-@pytest.fixture(name="unpack",
-                params=[name for name in releases.NAMES if name not in releases.BUILDS_OF_0_1])
-def make_unpack(request):
+@pytest.fixture(name="release", params=releases.SINCE_0_2)
+def each_release(request):
+    return request.param
+
+
+@pytest.fixture(name="unpack")
+def make_unpack(release):
     def unpack(sample, directory):
         """Unpacks the contents of a directory of the archive."""
         os.makedirs(directory, exist_ok=True)
-        cfs.run("tar", "-xf", releases.samples(request.param),
+        cfs.run("tar", "-xf", releases.samples(release),
                 "--numeric-owner", "-C", directory, f"--strip-components={sample.count('/') + 1}",
                 sample, check=True)
     return unpack
@@ -67,6 +74,8 @@ def test_marks_and_hints_group_saves_into_edits(make_daemon, unpack, source):
 
 
 def start_first_and_third(ring):
+    ring[2].kill()  # or the others wait for its daemon
+    cfs.wait_for(lambda: ring[1].ring() == ring[3].ring() == (True, 2), "n2 has left", 60, 0.1)
     for number in (1, 3):
         ring[number].start_daemon(*KEEP_HISTORY)
     forks.await_group(ring[1], ring[3])
@@ -81,6 +90,7 @@ def test_the_lineage_shows_a_fork_and_the_ancestor_avoids_a_conflict(unpack):
         forks.await_group(ring[1])
         for beat in range(50):  # for the higher version
             forks.save(ring[1], "authkey.pub", str(beat))
+        ring[2].kill()  # or n3 waits for its daemon
         ring[3].start_daemon(*KEEP_HISTORY)
         forks.await_group(ring[1], ring[3])
         names = ("local.cfg", "cluster.cfg")
@@ -108,6 +118,17 @@ def test_the_lineage_of_a_copy_shows_that_it_is_only_behind(unpack, copy):
         assert [forks.cluster_status(ring[number])["lost_tree"] for number in (1, 3)] == [None] * 2
 
 
+@since_0_3
+@pytest.mark.needs(cluster.why_not)
+def test_the_lineage_shows_that_reverted_saves_do_not_count(unpack):
+    with cluster.Cluster(3, agents=False) as ring:
+        unpack("lineage/n1", ring[1].disk())
+        unpack("lineage/reverted", ring[3].disk())  # has the higher version
+        start_first_and_third(ring)
+        assert forks.content(ring[3], "cluster.cfg") == "cluster"
+        assert [forks.cluster_status(ring[number])["forks"] for number in (1, 3)] == [[]] * 2
+
+
 def test_host_files(make_daemon, unpack, tmp_path):
     unpack("host-files", tmp_path)
     root = tmp_path / "extracted"
@@ -122,8 +143,26 @@ def test_host_files(make_daemon, unpack, tmp_path):
     assert daemon.client("cat", "storage.cfg").stdout == "backed up\n"
 
 
+def test_no_backup_has_a_file_of_the_recording_host(release, tmp_path):
+    """A backup without --host-root contains the host's private keys."""
+    def host_files(path):
+        key = ["--key", tmp_path / "test-only.key"] if path.name == "encrypted.backup" else []
+        listed = json.loads(cfs.cfsgate("recover", "--list", "--json", *key, path,
+                                        check=True).stdout)
+        return [file["path"] for file in listed["files"]]
+
+    extract = ("tar", "-C", tmp_path, "--wildcards", "-xf")
+    cfs.run(*extract, releases.DIRECTORY / release / "store.tar.gz", "*.backup", "./test-only.key",
+            check=True)
+    cfs.run(*extract, releases.samples(release), "*.backup", check=True)
+    found = {str(path.relative_to(tmp_path)): host_files(path)
+             for path in tmp_path.rglob("*.backup")}
+    assert found.pop("host-files/host.backup")  # test_host_files compares its contents
+    assert found == {"tree.backup": [], "encrypted.backup": [], "lineage/behind.backup": []}
+
+
 @pytest.mark.needs(cluster.why_not)
-def test_a_git_export_is_continued(node, unpack):
+def test_a_git_export_is_continued(node, unpack, release):
     def git(*words, directory=GIT_EXPORT):
         return node.exec("git", "--git-dir", directory, *words, check=True).stdout
 
@@ -133,8 +172,11 @@ def test_a_git_export_is_continued(node, unpack):
 
     unpack("git-export/store", node.disk())
     unpack("git-export/repository", node.root + GIT_EXPORT)
-    released_formats.start_daemon(node, "--local", *KEEP_HISTORY)
-    unpack("git-export/outcomes", node.root + GIT_OUTCOMES)
+    released_formats.start_daemon(node, "--local", *SHOW_ALL, *KEEP_HISTORY)
+    if release in releases.SINCE_0_3:
+        unpack("git-export/records", f"{node.root}/run/cfsgate")
+    else:
+        unpack("git-export/outcomes", node.root + GIT_OUTCOMES)
     assert ["was not pushed to origin" in summary for summary in failures()] == [True]
     released = git("rev-parse", "main")
     git("init", "--bare", directory=GIT_REMOTE)
@@ -144,6 +186,48 @@ def test_a_git_export_is_continued(node, unpack):
     assert git("show", "main:storage.cfg", directory=GIT_REMOTE) == "not exported"
     assert "moved.cfg" not in git("ls-tree", "--name-only", "main")
     assert not failures()
+
+
+@since_0_3
+def test_a_hidden_value_keeps_its_hash(make_daemon, unpack):
+    daemon = make_daemon(arguments=KEEP_HISTORY)
+    export = Export(daemon)
+    unpack("export-key/store", daemon.state)
+    unpack("export-key/repository", export.directory)
+    released = export.files()["hook.sh"]
+    daemon.start()
+    for content in (b"second\n", b"first\n"):
+        daemon.put("hook.sh", content)
+    export.update()
+    assert export.files()["hook.sh"] == released != export.files("main^")["hook.sh"]
+    daemon.stop()
+
+
+@since_0_3
+@pytest.mark.needs(cluster.why_not)
+def test_the_progress_of_running_mirrors_is_reported(node, unpack):
+    unpack("mirrors/store", node.disk())
+    unpack("mirrors/copies", node.root + MIRRORS)
+    released_formats.start_daemon(node, "--local", *KEEP_HISTORY)
+    progress = node.root + MIRROR_PROGRESS
+    unpack("mirrors/progress", progress)
+    with open(f"{progress}/behind.lock", "r+b") as one, \
+            open(f"{progress}/current.lock", "r+b") as other:
+        for lock in (one, other):  # as the mirrors do while they run
+            fcntl.lockf(lock, fcntl.LOCK_EX)
+        mirrors = json_of(node, "status")["mirrors"]
+    assert {mirror["target"]: (mirror["running"], mirror["behind"]) for mirror in mirrors} == {
+        f"{MIRRORS}/behind": (True, True), f"{MIRRORS}/current": (True, False)}
+
+
+@since_0_3
+def test_an_earlier_unfinished_command_is_reported(make_daemon, unpack):
+    daemon = make_daemon().start()
+    unpack("operation", daemon.state)
+    commands = {command for finding in daemon.status()["findings"]
+                if finding["id"] == "operation-unfinished" for command in finding["commands"]}
+    assert {"cfsgate cluster rekey", "cfsgate cluster votes"} <= commands
+    daemon.stop()
 
 
 @pytest.mark.needs(cluster.why_not)

@@ -6,6 +6,7 @@ The command lines are the headings in the output.txt of each release. Add lines;
 import base64
 import concurrent.futures
 import contextlib
+import hashlib
 import pathlib
 import re
 
@@ -176,6 +177,21 @@ WHOLE_EDITS = """
     cfsgate git-export /run/host --json
     cfsgate history purge g --json
     cfsgate cluster updatecerts --revoke-former-keys --dry-run --json
+"""
+PLANS = """
+    cfsgate undo p/a --plan outdated --yes --json
+    cfsgate undo p/a --allow no-such-check --dry-run --json
+    cfsgate undo p/a --allow task --plan $(cat /run/plan) --yes --json
+    cfsgate restore p@p --allow guest-in-use --allow other-guest --allow storage --dry-run --json
+    cfsgate restore p@p --allow logins --allow sdn --allow state --dry-run --json
+    cfsgate restore p@p --plan outdated --yes --json
+    cfsgate merge --allow logins --plan outdated --json
+    cfsgate cluster edit --file /run/edited.conf --allow outdated --dry-run --json
+"""
+STOPPED_STORE = """
+    cfsgate history p --state /var/lib/pve-cluster --json
+    cfsgate show p/a@p --state /var/lib/pve-cluster --json
+    cfsgate diff p@p --state /var/lib/pve-cluster --json
 """
 OTHER_TRIAL = """
     cfsgate status --json
@@ -395,6 +411,34 @@ def observe_whole_edits(observer, node):
     shell(node, f"cfsgate rm {guest}")
 
 
+def observe_conditional_changes(observer, node):
+    data = base64.b64encode(b"one\n").decode()
+    digest = hashlib.sha256(b"one\n").hexdigest()
+    for command, expected, fields in (("put", "", {"path": "c", "data": data}),
+                                      ("mv", digest, {"path": "c", "target": "c2"}),
+                                      ("rm", digest, {"path": "c2"})):
+        observer.request(node, command, "(unexpected content)", expected="0" * 64, **fields)
+        observer.request(node, command, "(expected)", expected=expected, locked=True, **fields)
+
+
+def observe_plans_and_feeds(observer, node):
+    def ask(command, **fields):
+        return control_socket.request(control_path(node), {"command": command, **fields})
+    cursor = ask("edits")["cursor"]
+    shell(node, """cfsgate mkdir p; echo one | cfsgate put p/a
+        cfsgate put p/a </run/two; cfsgate snapshot create p""")
+    last = ask("history", path="p/a")["edits"][0]["sequence"]
+    observer.request(node, "edits", paths=["p"], since=cursor, count=10, wait_ms=1000, patch=True,
+                     until=last)
+    observer.request(node, "saved-state", "(raw)", raw=True, **{"from": last})
+    undo = {"path": "p/a", "undo": True, "dry_run": True, "allow": ["task"]}
+    observer.request(node, "restore", "(allow)", **undo)
+    observer.request(node, "merge", "(allow)", dry_run=True, allow=["logins"], plan="outdated")
+    shell(node, f"echo {ask('restore', **undo)['plan']} >/run/plan")
+    observer.run(node, PLANS)
+    observer.request(node, "saves", "(raw)", after=last, raw=True)
+
+
 def observe_other_trial(observer, node, other):
     @contextlib.contextmanager
     def trial():
@@ -459,6 +503,7 @@ def observe_reader_metric(observer, node):
 
 def observe_local_mode(observer, node):
     shell(node, "systemctl stop cfsgated")
+    observer.run(node, STOPPED_STORE, "no daemon")
     node.start_daemon(command=["env", "WATCHDOG_USEC=4000000", cfs.program("cfsgated"), "-f", "-l",
                                "--config-db", "keep", "--metrics-listen", "127.0.0.1:9100"])
     wait_until_succeeds(node, "cfsgate status --json | grep -q '\"probe\": {'")
@@ -492,6 +537,8 @@ def observe():
         interface_console.observe(observer, first)
         observe_edits(observer, first)
         observe_whole_edits(observer, first)
+        observe_conditional_changes(observer, first)
+        observe_plans_and_feeds(observer, first)
         observe_other_trial(observer, first, second)
         observe_qdevice(observer, first, third)
         observe_lost_quorum(observer, first, second)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Generates the samples of the formats that are new in 0.2.0, for released_samples.py.
+"""Generates the samples of the formats that were added after 0.1, for released_samples.py.
 
 Each function fills one directory of the archive. test_compat_formats.py asserts the contents.
 """
@@ -9,19 +9,22 @@ import json
 import os
 import pathlib
 import shutil
+import signal
 
 import cfs
 import cluster
 import nfs_rpc
 import nfs_tree
 from harness import forks, journald
-from harness.git_exports import SHOW_ALL
+from harness.git_exports import HIDDEN, SHOW_ALL, Export
 
 TASK = "UPID:pve1:00001267:00000064:6B32F000:qmcreate:100:root@pam:"
 AUDIT = ("--local", "--audit-log", "on")
 GIT_EXPORT = "/var/lib/cfsgate-git"
 GIT_REMOTE = "/var/lib/remote.git"
 GIT_OUTCOMES = "/run/cfsgate/control.git-exports"
+MIRRORS = "/var/lib/mirrors"
+MIRROR_PROGRESS = "/run/cfsgate/control.mirrors"
 # The mode, owner, group and content of each host file.
 HOST_FILES = {"etc/corosync/authkey": (0o400, 0, 0, b"test key\n"),
               "etc/ssh/ssh_host_rsa_key": (0o600, 0, 0, b"test host key\n"),
@@ -42,19 +45,31 @@ def single_node():
 
 def start_daemon(node, *arguments):
     """Also waits for the control socket, which opens after the mount has appeared."""
-    # The files of the export's sample have no valid keys, so this setting keeps them as released.
-    if os.path.exists(f"{node.root}{GIT_EXPORT}/cfsgate-export"):
-        arguments += SHOW_ALL
     node.start_daemon(*arguments)
     cfs.wait_for(lambda: node.exec(cfs.program("cfsgate"), "status", "--json").returncode == 0,
                  "the daemon responds", 60, every=0.05)
 
 
-def _make_edits(daemon):
+def _save_with_hints(daemon):
+    """Only the hints group these saves: the lock, the editor's backup and the PID."""
     def save(path, pid):
         cfs.write(daemon.path(f"{path}.tmp.{pid}"), b"new\n")
         os.rename(daemon.path(f"{path}.tmp.{pid}"), daemon.path(path))
 
+    # Each save of a shell has its own mark, whereas those of a command share one.
+    cfs.write("/proc/self/comm", b"sh")
+    os.mkdir(daemon.path("priv/lock/file-storage_cfg"))
+    save("locked.cfg", 10)
+    save("storage.cfg", 10)
+    os.rmdir(daemon.path("priv/lock/file-storage_cfg"))
+    os.rename(daemon.path("edited.cfg"), daemon.path("edited.cfg~"))
+    cfs.write(daemon.path("edited.cfg"), b"new\n")
+    for node, pids in (("pve1", (11, 11)), ("pve2", (12, 13))):
+        for suffix, pid in zip(("key", "pem"), pids):
+            save(f"nodes/{node}/pveproxy-ssl.{suffix}", pid)
+
+
+def _make_edits(daemon):
     for directory in ("ha", "priv/lock", "nodes/pve1", "nodes/pve2"):
         os.makedirs(daemon.path(directory))
     daemon.put("edited.cfg", b"old\n")
@@ -65,16 +80,7 @@ def _make_edits(daemon):
         cfs.run("mkdir", name, cwd=daemon.mount, check=True)
     cfs.run(f"task {TASK}", "-c", "echo 1 >task1; echo 2 >task2", executable="/bin/sh",
             cwd=daemon.mount, check=True)
-    # Only the hints group the other saves: the lock, the editor's backup and the PID.
-    os.mkdir(daemon.path("priv/lock/file-storage_cfg"))
-    save("locked.cfg", 10)
-    save("storage.cfg", 10)
-    os.rmdir(daemon.path("priv/lock/file-storage_cfg"))
-    os.rename(daemon.path("edited.cfg"), daemon.path("edited.cfg~"))
-    cfs.write(daemon.path("edited.cfg"), b"new\n")
-    for node, pids in (("pve1", (11, 11)), ("pve2", (12, 13))):
-        for suffix, pid in zip(("key", "pem"), pids):
-            save(f"nodes/{node}/pveproxy-ssl.{suffix}", pid)
+    cfs.in_child(_save_with_hints, daemon)
 
 
 def _marks(directory):
@@ -91,7 +97,10 @@ def _marks(directory):
 
 
 def _lineage(directory):
-    """The stores of n1 and n3 in a split-brain, and copies of n3's state from before it."""
+    """The stores of n1 and n3 in a split-brain, and copies of n3's state from before it.
+
+    `reverted` is n3's store after it has saved the common content again.
+    """
     os.mkdir(directory)
     with cluster.Cluster(3, agents=False) as ring:
         first, second, third = ring.nodes
@@ -118,6 +127,10 @@ def _lineage(directory):
         for node in (first, third):
             node.stop_daemon()
             _copy(node.disk(), f"{directory}/{node.name}")
+        start_daemon(third, "--local")
+        forks.save(third, "local.cfg", "common")
+        third.stop_daemon()
+        _copy(third.disk(), f"{directory}/reverted")
         for name in ("behind.backup", "behind.db"):
             _copy(f"{ring.directory}/{name}", f"{directory}/{name}")
 
@@ -140,7 +153,7 @@ def _host_files(directory):
 def _git_export(directory):
     """An export whose push has failed, and a store that is one edit ahead of it."""
     with single_node() as node:
-        start_daemon(node, "--local")
+        start_daemon(node, "--local", *SHOW_ALL)
         forks.cfsgate(node, "git-export", GIT_EXPORT)
         node.exec("git", "--git-dir", GIT_EXPORT, "remote", "add", "origin", GIT_REMOTE, check=True)
         forks.save(node, "priv/secret", "withheld")
@@ -159,6 +172,39 @@ def _git_export(directory):
         _copy(node.root + GIT_EXPORT, f"{directory}/repository")
         for record in glob.glob(f"{node.root}/run/cfsgate/control.git-*-findings"):
             _copy(record, f"{directory}/records/{os.path.basename(record)}")
+
+
+def _export_key(directory):
+    """An export with a hidden file, and the store that has the key for its hash."""
+    os.mkdir(directory)
+    with cfs.Daemon(state=f"{directory}/store") as daemon:
+        export = Export(daemon, f"{directory}/repository")
+        daemon.put("hook.sh", b"first\n")
+        export.update()
+        assert export.files()["hook.sh"].startswith(HIDDEN)
+
+
+def _mirrors(directory):
+    """The progress of two killed mirrors. One has missed a save."""
+    with single_node() as node:
+        start_daemon(node, "--local")
+        os.mkdir(node.root + MIRRORS)
+        for name in ("behind", "current"):
+            forks.save(node, f"{name}.cfg", "copied")
+            declaration = f"{MIRRORS}/{name}.conf"
+            cfs.write(node.root + declaration,
+                      f"target = {MIRRORS}/{name}\npath = {name}.cfg\n".encode())
+            mirror = node.spawn(cfs.program("cfsgate"), "mirror", "--file", declaration, name)
+            progress = pathlib.Path(node.root + MIRROR_PROGRESS, name)
+            cfs.wait_for(lambda: progress.exists() and json.loads(progress.read_bytes())["cursor"],
+                         "the first copy is complete", 30, every=0.1)
+            mirror.send(signal.SIGKILL)
+            mirror.wait(30)
+        forks.save(node, "behind.cfg", "missed")
+        node.stop_daemon()
+        _copy(node.disk(), f"{directory}/store")
+        _copy(node.root + MIRRORS, f"{directory}/copies")
+        _copy(node.root + MIRROR_PROGRESS, f"{directory}/progress")
 
 
 def _audit(directory):
@@ -223,4 +269,4 @@ def _nfs_handles(directory):
 
 SAMPLES = {"marks": _marks, "lineage": _lineage, "host-files": _host_files,
            "git-export": _git_export, "audit": _audit, "trial-notice": _trial_notice,
-           "nfs-handles": _nfs_handles}
+           "nfs-handles": _nfs_handles, "export-key": _export_key, "mirrors": _mirrors}

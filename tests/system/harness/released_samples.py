@@ -84,11 +84,13 @@ def _fork(directory):
 
 
 def _operation(directory):
-    """The log of a key rotation that was killed."""
+    """The log of a key rotation that was killed, after a change of votes that was killed too."""
     with machines.Machines(2) as hosts:
         first, second = hosts.nodes
         first.cfsgate("cluster", "create", "lab")
         second.cfsgate("cluster", "join", "n1")
+        machines.run_until(first, signal.SIGKILL, "apply corosync.conf",
+                           "cluster", "votes", "n1", "2")
         machines.run_until(first, signal.SIGKILL, "[2/", "cluster", "rekey")
         os.mkdir(directory)
         cfs.run("cp", "-a", pathlib.Path(first.disk(), "cluster-operation.json"), directory,

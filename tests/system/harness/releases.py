@@ -15,6 +15,8 @@ import cfs
 DIRECTORY = pathlib.Path(cfs.DATA, "releases")
 NAMES = sorted(path.name for path in DIRECTORY.iterdir() if path.is_dir())
 BUILDS_OF_0_1 = ("455f11f", "56b277a", "e0897f6")
+SINCE_0_2 = [name for name in NAMES if name not in BUILDS_OF_0_1]
+SINCE_0_3 = [name for name in SINCE_0_2 if name != "129cd1c5"]
 
 
 @functools.cache
