@@ -17,7 +17,9 @@ COMMITTED = 1798321500
 COMMITTED_TEXT = "20261226214500"
 RELEASED_PACKAGES = ["0.1.0-1", "0.1.0-1+deb12", "0.1.0-1+deb13",
                      "0.2.0+20261229054852.g129cd1c-1+deb12",
-                     "0.2.0+20261229054852.g129cd1c-1+deb13"]
+                     "0.2.0+20261229054852.g129cd1c-1+deb13",
+                     "0.3.0+20261230014614.g11d1ff0-1+deb12",
+                     "0.3.0+20261230014614.g11d1ff0-1+deb13"]
 RELEASE = re.search(r"project\(cfsgate VERSION (\S+)",
                     cfs.read(f"{checkout.REPOSITORY}/CMakeLists.txt").decode())[1]
 

@@ -185,12 +185,12 @@ def test_a_restore_deletes_nothing_that_an_export_cannot_hold(daemon, copy):
 
 
 @pytest.mark.long
-@pytest.mark.needs(released_build.why_not)
+@pytest.mark.needs(released_build.missing_fourth)
 @pytest.mark.seconds(released_build.BUILD_SECONDS)
 def test_a_clone_is_not_restored_by_a_daemon_that_would_delete_what_it_lacks(daemon):
     clone = cloned_export(daemon, {"priv/token.cfg": KEY_BODY, planted.VM: b"cores: 1\n"})
     daemon.stop()
-    daemon.start(released_build.daemon())
+    daemon.start(released_build.daemon(released_build.FOURTH))
     before = recordings.read_state(daemon.mount)
     done = daemon.client("restore", "--yes", "--credentials", "--from", clone, check=False)
     assert recordings.read_state(daemon.mount) == before
@@ -316,7 +316,7 @@ def test_a_released_export_is_continued_with_reftable(make_daemon, tmp_path, mon
 
 
 @pytest.mark.long
-@pytest.mark.needs(released_build.why_not)
+@pytest.mark.needs(released_build.missing_fourth)
 @pytest.mark.seconds(released_build.BUILD_SECONDS)
 @pytest.mark.parametrize("setting, shown", [("init.defaultRefFormat=reftable", ()),
                                             ("core.sharedRepository=group", ()),
@@ -324,7 +324,8 @@ def test_a_released_export_is_continued_with_reftable(make_daemon, tmp_path, mon
 def test_the_export_of_a_release_is_continued(tmp_path, monkeypatch, setting, shown):
     monkeypatch.setenv("GIT_CONFIG_GLOBAL", str(tmp_path / "config"))
     cfs.run("git", "config", "--global", *setting.split("="), check=True)
-    old_daemon, old_client = released_build.daemon(), released_build.client()
+    old_daemon = released_build.daemon(released_build.FOURTH)
+    old_client = released_build.client(released_build.FOURTH)
     with cfs.Daemon(node_name="n1") as daemon:
         export = Export(daemon)
         daemon.stop()

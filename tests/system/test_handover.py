@@ -94,11 +94,12 @@ def test_a_fallback_has_every_save(node, new_program, step):  # noqa: F811
 
 
 @pytest.mark.long
-@pytest.mark.needs(released_build.why_not)
+@pytest.mark.needs(released_build.why_not, released_build.missing_fourth)
 @pytest.mark.seconds(released_build.BUILD_SECONDS + 60)
 @pytest.mark.parametrize("step", [None, "lock", "store", "pid-file"])
-def test_a_downgrade_has_every_save(node, step):
-    released = released_build.daemon()
+@pytest.mark.parametrize("release", [released_build.FOURTH, released_build.LATEST])
+def test_a_downgrade_has_every_save(node, release, step):
+    released = released_build.daemon(release)
     hand_over(node)
     if step:
         fail_start(node, step)

@@ -20,7 +20,7 @@ FAIL_STARTS = f"mkdir {UNIT}.d; printf '[Service]\\nExecStartPre=/bin/false\\n' 
 
 
 def from_release(test):
-    return pytest.mark.needs(released_build.why_not)(
+    return pytest.mark.needs(released_build.missing_fourth)(
         pytest.mark.seconds(released_build.BUILD_SECONDS + 900)(test))
 
 
@@ -32,9 +32,9 @@ def installed_host(lab):
 
 def released_host(lab):
     """Runs the packages of 129cd1c5, which has two units."""
-    shutil.copytree(released_build.latest_packages(), lab.share / "latest")
+    shutil.copytree(released_build.fourth_packages(), lab.share / "fourth")
     n1, = lab.add("n1")
-    n1(f"ln -s {SHARE}/latest previous; cd previous; apt install {BOTH}")
+    n1(f"ln -s {SHARE}/fourth previous; cd previous; apt install {BOTH}")
     scenarios.add_guest(n1, 100)
 
 

@@ -12,16 +12,16 @@ from harness.manual import follow
 
 pytest_plugins = ["harness.lab_fixtures"]
 pytestmark = [pytest.mark.package, pytest.mark.lane("cluster"),
-              pytest.mark.needs(*PREREQUISITES, released_build.why_not),
+              pytest.mark.needs(*PREREQUISITES, released_build.missing_fourth),
               pytest.mark.seconds(released_build.BUILD_SECONDS + 900)]
 
 UPGRADE = f"apt install {SHARE}/packages/cfsgate_*.deb 2>&1"
 
 
 def released_cluster(lab):
-    shutil.copytree(released_build.latest_packages(), lab.share / "latest")
+    shutil.copytree(released_build.fourth_packages(), lab.share / "fourth")
     n1, n2, n3 = nodes = lab.add(*scenarios.NODES)
-    on_each(nodes, f"rm cfsgate*.deb; ln -s {SHARE}/latest/*.deb .")
+    on_each(nodes, f"rm cfsgate*.deb; ln -s {SHARE}/fourth/*.deb .")
     scenarios.install_cfsgate(lab, nodes)
     scenarios.create(lab)
     scenarios.join(lab, n2, [n1])

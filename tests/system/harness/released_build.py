@@ -10,7 +10,8 @@ from harness.checkout import REPOSITORY
 
 # SECOND is the last release without epochs, with the legacy join requests, and with packages that
 # require each other's exact version. THIRD is the last one with the legacy claims and lineage 1.
-FIRST, SECOND, THIRD, LATEST = "455f11f", "56b277a", "e0897f6", "129cd1c5"
+# FOURTH is the last one with two units, Git export 1, and nodes that stay out for their saves.
+FIRST, SECOND, THIRD, FOURTH, LATEST = "455f11f", "56b277a", "e0897f6", "129cd1c5", "11d1ff06"
 # Names an existing build of LATEST.
 VARIABLE = "CFSGATE_RELEASED_BUILD"
 # Names a directory with the packages of SECOND.
@@ -42,6 +43,11 @@ def why_not():
     return None if program.is_file() else f"{program}, in the build that {VARIABLE} names"
 
 
+def missing_fourth():
+    """What is missing for the programs and packages of FOURTH, or None."""
+    return missing_source(FOURTH)
+
+
 def _configure(commit):
     """Unpacks and configures the release below the build under test. Returns both directories."""
     base = pathlib.Path(cfs.build_directory(), "released", commit).absolute()
@@ -62,9 +68,9 @@ def daemon(commit=LATEST):
     return _program(commit, "gateway", "cfsgated")
 
 
-def client():
-    """The path of the latest release's cfsgate."""
-    return _program(LATEST, "clients", "cfsgate")
+def client(commit=LATEST):
+    """The path of the release's cfsgate."""
+    return _program(commit, "clients", "cfsgate")
 
 
 def _program(commit, directory, name):
@@ -109,3 +115,8 @@ def missing_packages():
 def second_packages():
     """The directory with all packages of the second release."""
     return os.environ.get(PACKAGES_VARIABLE) or os.path.dirname(package(SECOND))
+
+
+def fourth_packages():
+    """The directory with all packages of the fourth release."""
+    return os.path.dirname(package(FOURTH))
