@@ -71,8 +71,10 @@ Result<std::unique_ptr<QuorumSource>> QuorumSource::connect(OnQuorum on_quorum) 
         return fail(Errno::NotSupported, "corosync.conf has no quorum provider");
     }
     votequorum_handle_t votequorum = 0;
+    // Some versions of the library dereference the pointer without checking it (corosync issue 838).
+    votequorum_callbacks_t no_callbacks{};
     CFSGATE_TRY(
-        check_corosync(votequorum_initialize(&votequorum, nullptr), "votequorum_initialize"));
+        check_corosync(votequorum_initialize(&votequorum, &no_callbacks), "votequorum_initialize"));
     made->votequorum_ = votequorum;
     CFSGATE_TRY(check_corosync(quorum_fd_get(quorum, &made->descriptor_), "quorum_fd_get"));
     CFSGATE_TRY(check_corosync(quorum_context_set(quorum, made.get()), "quorum_context_set"));

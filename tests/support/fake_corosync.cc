@@ -332,7 +332,8 @@ cs_error_t quorum_dispatch(quorum_handle_t, cs_dispatch_flags_t) {
     return cfsgate::test::dispatch(state().quorum_events.get(), true);
 }
 
-cs_error_t votequorum_initialize(votequorum_handle_t* handle, votequorum_callbacks_t*) {
+cs_error_t votequorum_initialize(votequorum_handle_t* handle, votequorum_callbacks_t* callbacks) {
+    if (callbacks == nullptr) return CS_ERR_INVALID_PARAM;
     *handle = 1;
     return CS_OK;
 }
