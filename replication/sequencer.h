@@ -39,6 +39,9 @@ struct Submission {
     std::optional<InodeNumber> parent;
     /// The same for the target of a Rename.
     std::optional<InodeNumber> target_parent;
+    /// A state transfer has replaced the tree in which those numbers were found, so they can name other
+    /// entries now. None is followed: the paths stay, and `entry` must still be at its path.
+    bool predates_transfer = false;
     /// WriteFile only, with `entry`: the offset is the file's end when its turn comes.
     bool append = false;
     /// WriteFile only: the last byte of the new length was added to it, as it was in the tree of then.

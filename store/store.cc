@@ -296,7 +296,7 @@ Result<TakeoverReport> StoreImpl::perform(const Takeover& takeover) {
         return fail(Errno::BadMessage, "the state received from " + takeover.from +
                                            " does not match " + "the index it announced");
     }
-    TakeoverReport report = CFSGATE_TRY(report_takeover(*before, plan));
+    TakeoverReport report = CFSGATE_TRY(report_takeover(*before, plan, takeover.common));
     report.sequence = journal_->appended();
     RemovalGuard::Published published = removals_of_takeover(*before, *tree, report);
     // On a join, the snapshot would have none of the cluster's guests, so restoring it undoes nothing.

@@ -212,6 +212,10 @@ Status Daemon::start_components(Database& database) {
     options_.nfs.generations = std::make_shared<nfs::HandleGenerations>(
         std::filesystem::path(options_.control).replace_filename("nfs-handles"), core_->files(),
         first_version, logging_.part("nfs"));
+    core_->files().add_invalidation_sink(
+        [generations = options_.nfs.generations](const auto& changes) {
+            generations->changed(changes);
+        });
     components_.add<AuditLogComponent>(*core_, options_, node_.name, logging_.part("history"));
     CFSGATE_TRY(stop_if_asked());
 

@@ -18,6 +18,8 @@ public:
     /// Opens what the caller had open, removed or not. No access check: that was done then. Its first fsync() makes
     /// durable whatever was applied before.
     std::shared_ptr<OpenFile> reopen(const Caller& caller, FileId id, OpenMode mode) const;
+    /// For a file that was displaced in the previous process. Call it before the file is used.
+    static void restore_displacement(OpenFile& file) { file.displacements_.reset(); }
     /// Borrows it: told of removed files that are open. Null: nobody any more.
     void keep_removed_files(RemovedFileKeeper* keeper) const;
     /// One that was open. Before its reopen().

@@ -58,16 +58,19 @@ FileSystem::FileSystem(store::Store& store, replication::Sequencer& sequencer,
       times_(std::make_shared<OperationTimes>()),
       orders_(
           std::make_unique<Orders>(store, sequencer, *entries_, *deadlines_, *origins_, *times_)) {
-    store_.observe_removals([this](const Inode& inode, std::string_view content) {
+    store_.observe_removals([this](const Inode& inode, std::string_view content,
+                                   store::RemovedBy by) {
         // The parent is still there as published, and so is the path.
         const auto published = store_.read();
         const auto path = published ? (*published)->path_of(inode.number) : fail(Errno::NotFound);
         open_files_->pin(inode.number, {entries_->last_attributes(inode, path ? *path : inode.name),
-                                        std::string(content), path ? *path : ""});
+                                        std::string(content), path ? *path : "",
+                                        by == store::RemovedBy::StateTransfer});
     });
     sequencer_.observe_changes([this](const std::vector<store::Change>& changes) {
         open_files_->settle();
         for (const store::Change& change : changes) {
+            if (change.is_displaced) open_files_->displace(change.inode);
             if (change.kind != store::Change::Kind::Removed) continue;
             locks_->release_network(to_file_id(change.inode));
         }
@@ -121,6 +124,10 @@ Result<int> FileSystem::granted(const Caller& caller, FileId id) const {
 }
 
 Status FileSystem::may_change(const Caller& caller) const { return access_->may_change(caller); }
+
+bool FileSystem::must_catch_up(const Caller& caller, FileId id) const {
+    return !sequencer_.shows_quorum() && !to_virtual(id) && may_change(caller);
+}
 
 Result<ReadResult> FileSystem::read(const Caller& caller, FileId id, std::uint64_t offset,
                                     std::size_t count) const {
@@ -294,7 +301,12 @@ std::shared_ptr<OpenFile> FileSystem::begin_open(const Caller& caller, FileId id
     open_files_->add(to_inode(id), mode.write,
                      file->restricted_ ? OpenFiles::Opener::Restricted : OpenFiles::Opener::Root);
     file->counted_in_ = open_files_;
+    file->displacements_ = open_files_->displacements(to_inode(id));
     return file;
+}
+
+bool OpenFile::is_displaced() const {
+    return counted_in_ && displacements_ != counted_in_->displacements(to_inode(id_));
 }
 
 Status OpenFile::charge(const std::shared_ptr<OpenQuota>& quota) {
@@ -355,14 +367,15 @@ Result<std::shared_ptr<OpenFile>> FileSystem::open(const Caller& caller, FileId 
 }
 
 Status FileSystem::open_removed(const Caller& caller, OpenFile& file) const {
-    const auto removed = open_files_->attributes(to_inode(file.id_));
-    if (!file.mode_.even_removed || !removed || removed->kind != FileKind::File) {
+    const auto removed = open_files_->removal(to_inode(file.id_));
+    if (!file.mode_.even_removed || !removed || removed->attributes.kind != FileKind::File ||
+        (file.mode_.write && removed->is_displaced)) {
         return fail(Errno::StaleHandle);
     }
     const int mask = access_mask(file.mode_);
-    if (!access_->grants(caller, removed->mode, mask)) return fail(Errno::NoAccess);
-    file.opened_version_ = removed->version;
-    file.opened_size_ = removed->size;
+    if (!access_->grants(caller, removed->attributes.mode, mask)) return fail(Errno::NoAccess);
+    file.opened_version_ = removed->attributes.version;
+    file.opened_size_ = removed->attributes.size;
     return {};
 }
 

@@ -53,6 +53,9 @@ public:
     /// Whether its content must stay out of a cache that all descriptors share: the file is private,
     /// and a user who may have opened it before it became so still has it open.
     bool must_bypass_cache() const { return must_bypass_cache_; }
+    /// Whether a state transfer has removed the file since the open, or may have given its number to
+    /// another file. Writes then fail with StaleHandle.
+    bool is_displaced() const;
 
 private:
     friend class Continuation;
@@ -73,6 +76,8 @@ private:
     std::unique_ptr<RestrictedOpener> restricted_;
     bool must_bypass_cache_ = false;
     std::shared_ptr<OpenFiles> counted_in_;  ///< shared: a late answer may outlive the façade
+    /// OpenFiles::displacements() at the open. None if it was displaced before a handover.
+    std::optional<std::uint32_t> displacements_;
     OpenMode mode_;
     Version opened_version_;
     std::uint64_t opened_size_ = 0;
@@ -151,6 +156,9 @@ public:
     Result<int> granted(const Caller& caller, FileId id) const;
     /// Errors: NoAccess, also without quorum; ReadOnly.
     Status may_change(const Caller& caller) const;
+    /// Whether a write by this caller would wait for a state sync, which can replace the file. An open
+    /// for writing must then call catch_up(), and resolve its path again.
+    bool must_catch_up(const Caller& caller, FileId id) const;
     /// The directory that holds an entry, and its name there; the root holds itself. Errors: StaleHandle,
     /// NoAccess, also for a virtual entry.
     Result<EntryPlace> place_of(const Caller& caller, FileId id) const;

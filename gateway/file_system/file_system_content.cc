@@ -62,8 +62,11 @@ void FileSystem::submit_write(OpenFile& file, InodeNumber inode, Submission subm
     submission.need = file.written_.exchange(true) ? Need::Applied : Need::Flushing;
     if (!flushes_at_close(split_path(kept->write.path).name)) submission.need = Need::Soon;
     if (mode.is_durable) submission.need = Need::Durable;
-    submission.check = [is_wanted = mode.is_wanted, has_room = submissions_->room_for_write(inode)](
+    auto held = file.shared_from_this();
+    submission.check = [held, is_wanted = mode.is_wanted,
+                        has_room = submissions_->room_for_write(inode)](
                            const store::ReadView& now, const Operation& operation) -> Status {
+        if (held->is_displaced()) return fail(Errno::StaleHandle);
         if (is_wanted && !is_wanted()) return fail(Errno::Interrupted, "the request was canceled");
         return has_room(now, operation);
     };
@@ -77,7 +80,6 @@ void FileSystem::submit_write(OpenFile& file, InodeNumber inode, Submission subm
         kept->needs_flush = is_silent && has_lasting_name(now, inode);
         return note;
     };
-    auto held = file.shared_from_this();
     auto answer = [this, inode, mode, kept, held, done = std::move(done)](Result<Outcome> outcome) {
         if (outcome) {
             held->remember(outcome->sequence);
@@ -88,7 +90,7 @@ void FileSystem::submit_write(OpenFile& file, InodeNumber inode, Submission subm
                                        done(bytes);
                                    });
         }
-        if (outcome.error().code != Errno::StaleHandle) {
+        if (outcome.error().code != Errno::StaleHandle || held->is_displaced()) {
             return done(tl::unexpected(std::move(outcome).error()));
         }
         done(open_files_->write(inode, kept->write, mode));

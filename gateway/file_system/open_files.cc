@@ -120,6 +120,18 @@ void OpenFiles::settle() {
     }
 }
 
+void OpenFiles::displace(InodeNumber inode) {
+    MutexLock lock(mutex_);
+    const auto found = records_.find(inode);
+    if (found != records_.end()) ++found->second.displacements;
+}
+
+std::uint32_t OpenFiles::displacements(InodeNumber inode) const {
+    MutexLock lock(mutex_);
+    const auto found = records_.find(inode);
+    return found == records_.end() ? 0 : found->second.displacements;
+}
+
 std::optional<Attributes> OpenFiles::attributes(InodeNumber inode) const {
     const auto found = removal(inode);
     if (!found) return {};
@@ -132,7 +144,8 @@ std::optional<OpenFiles::Removal> OpenFiles::removal(InodeNumber inode) const {
     if (found == records_.end() || !found->second.pinned) return {};
     Attributes attributes = found->second.pinned->attributes;
     attributes.size = found->second.pinned->content.size();
-    return Removal{attributes, found->second.pinned->path, found->second.pinned_at};
+    return Removal{attributes, found->second.pinned->path, found->second.pinned_at,
+                   found->second.pinned->is_displaced};
 }
 
 Result<std::string> OpenFiles::read(InodeNumber inode, std::uint64_t offset,
@@ -149,6 +162,7 @@ Result<std::uint32_t> OpenFiles::write(InodeNumber inode, const WriteFile& write
     MutexLock lock(mutex_);
     const auto found = records_.find(inode);
     if (found == records_.end() || !found->second.pinned) return fail(Errno::StaleHandle);
+    if (found->second.pinned->is_displaced) return fail(Errno::StaleHandle);
     std::string& content = found->second.pinned->content;
     pinned_bytes_ -= content.size();
     const std::size_t offset = mode.append ? content.size() : write.offset;

@@ -32,6 +32,7 @@ public:
         Attributes attributes;
         std::string path;
         std::chrono::steady_clock::time_point time;
+        bool is_displaced = false;
     };
 
     /// Borrows it: told of the removed files that are open. Null: nobody.
@@ -46,12 +47,17 @@ public:
     /// The removals so far are published: drops those that nobody has open, but for the last few.
     void settle() CFSGATE_EXCLUDES(mutex_);
 
+    /// Records store::Change::is_displaced for the present openers of this inode.
+    void displace(InodeNumber inode) CFSGATE_EXCLUDES(mutex_);
+    /// A count of those calls. It does not change otherwise while the inode is open.
+    std::uint32_t displacements(InodeNumber inode) const CFSGATE_EXCLUDES(mutex_);
+
     std::optional<Attributes> attributes(InodeNumber inode) const CFSGATE_EXCLUDES(mutex_);
     std::optional<Removal> removal(InodeNumber inode) const CFSGATE_EXCLUDES(mutex_);
     /// Errors: StaleHandle.
     Result<std::string> read(InodeNumber inode, std::uint64_t offset, std::size_t count) const
         CFSGATE_EXCLUDES(mutex_);
-    /// Into the pinned content alone. Errors: StaleHandle.
+    /// Into the pinned content alone. Errors: StaleHandle, also if the file is displaced.
     Result<std::uint32_t> write(InodeNumber inode, const WriteFile& write, WriteMode mode)
         CFSGATE_EXCLUDES(mutex_);
 
@@ -62,6 +68,7 @@ private:
         std::uint32_t opens = 0;
         std::uint32_t writers = 0;
         std::uint32_t restricted = 0;  ///< of the opens
+        std::uint32_t displacements = 0;
         std::optional<Pinned> pinned;
         std::chrono::steady_clock::time_point pinned_at;
         std::optional<std::uint64_t> restricted_bytes;  ///< if it was pinned for such opens

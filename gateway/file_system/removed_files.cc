@@ -70,7 +70,7 @@ Result<ChangeEffect> RemovedFiles::change(const Caller& caller, FileId id,
                                           const NewAttributes& wanted) const {
     const InodeNumber inode = to_inode(id);
     const auto removed = files_.open_files_->removal(inode);
-    if (!removed) return fail(Errno::StaleHandle);
+    if (!removed || removed->is_displaced) return fail(Errno::StaleHandle);
     CFSGATE_TRY(files_.entries_->may_see(caller, *removed));
     CFSGATE_TRY(files_.access_->may_change(caller));
     if (wanted.mtime && (*wanted.mtime < 0 || *wanted.mtime > std::int64_t{UINT32_MAX})) {

@@ -216,6 +216,8 @@ struct RemovedFile {
     Attributes attributes;
     std::string content;
     std::string path = {};  ///< its last one; empty after a handover
+    /// A state transfer has removed it, so its writers may have found it in an outdated tree.
+    bool is_displaced = false;
 };
 
 /// Keeps removed files while they are open, so that another process can go on with them. Must not block.

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "gateway/fuse/adapter.h"
 
+#include <algorithm>
 #include <cstring>
 #include <fstream>
 #include <sstream>
@@ -72,6 +73,15 @@ std::vector<HandlePtr> Handles::open_on(KernelNode node) const {
         if (handle->node == node) found.push_back(handle);
     }
     return found;
+}
+
+void Handles::changed(const std::vector<store::Change>& changes) {
+    if (std::ranges::none_of(changes, &store::Change::is_displaced)) return;
+    const MutexLock lock(mutex_);
+    for (const auto& [number, handle] : handles_) {
+        if (handle->slot != nullptr && handle->file->is_displaced())
+            handle->slot->flags |= HandleSlot::kDisplaced;
+    }
 }
 
 void Handles::remove(std::uint64_t number) {
@@ -200,6 +210,8 @@ void MountAdapter::restore() {
         mode.write = (slot.flags & HandleSlot::kWrite) != 0;
         mode.silent_close = (slot.flags & HandleSlot::kSilentClose) != 0;
         handle->file = from_before.reopen(handle->opener, file_of(KernelNode(slot.node)), mode);
+        if ((slot.flags & HandleSlot::kDisplaced) != 0)
+            Continuation::restore_displacement(*handle->file);
         holds.emplace_back(handle, static_cast<Handle::Hold>(slot.hold.load()));
         return handle;
     });

@@ -83,9 +83,28 @@ void open_now(MountAdapter& adapter, fuse_req_t request, const RequestName& name
     if (fuse_reply_open(request, &info) == -ENOENT) disarm(adapter, handle);
 }
 
+/// The kernel has found the node in a tree that the state sync may replace.
+void open_after_sync(MountAdapter& adapter, fuse_req_t request, KernelNode node,
+                     fuse_file_info info) {
+    const Caller caller = caller_of(request);
+    adapter.files.catch_up([&adapter, reply = adapter.interrupts.watch(request),
+                            name = Connection::request_name(), caller, node,
+                            info](const Status& synced) {
+        if (!synced) return reply->error(synced.error().code);
+        reply->by([&](fuse_req_t claimed) {
+            const auto meant = file_to_open(adapter, caller, node, info.flags);
+            if (!meant) return reply_error(claimed, meant.error());
+            open_now(adapter, claimed, name, caller, node, *meant, info);
+        });
+    });
+}
+
 void do_open(fuse_req_t request, fuse_ino_t ino, fuse_file_info* info) {
     MountAdapter& adapter = begin(request);
     const KernelNode node(ino);
+    if (to_mode(info->flags).write &&
+        adapter.files.must_catch_up(caller_of(request), file_of(node)))
+        return open_after_sync(adapter, request, node, *info);
     const auto meant = file_to_open(adapter, caller_of(request), node, info->flags);
     // After ESTALE the kernel looks the name up again and comes back.
     if (!meant) return reply_error(request, meant.error());

@@ -57,6 +57,7 @@ public:
         connection_ = find_connection(mount_point_);
         if (to_kernel_->is_taken_over()) adapter_.restore();
         adapter_.files.add_invalidation_sink([this](const std::vector<store::Change>& changes) {
+            adapter_.handles.changed(changes);
             adapter_.held.changed(changes);
             adapter_.cache.changed(changes);
         });

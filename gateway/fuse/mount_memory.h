@@ -76,7 +76,8 @@ struct HandleSlot {
         kWrite = 2,
         kCached = 4,
         kSilentClose = 8,
-        kFollowed = 16
+        kFollowed = 16,
+        kDisplaced = 32  ///< OpenFile::is_displaced(); releases before 0.4.0 ignore it
     };
 
     std::atomic<std::uint64_t> number;  ///< by which the kernel names it

@@ -132,9 +132,8 @@ void set_size(MountAdapter& adapter, const Caller& caller, const ReplyPtr& reply
     }
     if (!handle && size == 0 && !to_virtual(id)) {
         const auto attributes = adapter.files.attributes(id);
-        // Files that nobody may write are refused below.
-        const bool writable = attributes && (attributes->mode & S_IWUSR) != 0;
-        if (writable && adapter.held.hold(caller, id)) {
+        // Without quorum it is refused below.
+        if (attributes && adapter.files.quorate() && adapter.held.hold(caller, id)) {
             // The old size: with 0 the kernel would show others an empty file until the write.
             return answer_attributes(reply, node)(attributes);
         }

@@ -33,9 +33,9 @@ HandleGenerations::HandleGenerations(std::string path, const FileSystem& files, 
         return;
     }
     if (file_system != file_system_ && !files.was_id(file_system)) return;
+    const MutexLock lock(mutex_);
     for (std::uint64_t first = 0, last = 0; line >> first >> last;)
         rollbacks_.emplace_back(first, last);
-    const MutexLock lock(mutex_);
     highest_ = std::min(highest, version.value());
     if (highest == highest_) return;
     log_->info("store rolled back: NFS handles of files created after version {} are stale",
@@ -45,6 +45,7 @@ HandleGenerations::HandleGenerations(std::string path, const FileSystem& files, 
 }
 
 std::uint64_t HandleGenerations::generation_of(FileId id) const {
+    const MutexLock lock(mutex_);
     return static_cast<std::uint64_t>(std::ranges::count_if(rollbacks_, [id](const auto& range) {
         return id != kRootId && range.first <= id.value() && id.value() <= range.second;
     }));
@@ -56,6 +57,20 @@ void HandleGenerations::record(FileId id) {
     if (id.value() <= highest_) return;
     highest_ = id.value();
     save();
+}
+
+void HandleGenerations::changed(const std::vector<store::Change>& changes) {
+    if (std::ranges::none_of(changes, &store::Change::is_displaced)) return;
+    const MutexLock lock(mutex_);
+    const std::size_t known = rollbacks_.size();
+    for (const store::Change& change : changes) {
+        const std::uint64_t id = to_file_id(change.inode).value();
+        // A tree with a lower version has yet to assign the ID of a removed entry.
+        const bool may_be_reused =
+            change.kind == store::Change::Kind::Moved || id > change.version.value();
+        if (change.is_displaced && may_be_reused && id <= highest_) rollbacks_.emplace_back(id, id);
+    }
+    if (rollbacks_.size() > known) save();
 }
 
 void HandleGenerations::save() {

@@ -224,9 +224,8 @@ namespace {
 /// The first that is done through a fid that was opened to write: it may be open(O_TRUNC), and wait.
 bool begins_file_anew(Session& session, const Opened& opened, std::uint64_t size) {
     if (size != 0 || opened.used || opened.file->is_virtual()) return false;
-    // Without quorum it is refused at once.
-    const auto attributes = session.files().attributes(opened.file->id());
-    return attributes && (attributes->mode & S_IWUSR) != 0;
+    // Otherwise it is refused at once.
+    return session.files().quorate() && !opened.file->is_displaced();
 }
 
 Answer set_size_of_open(Session& session, const Message& request, const OpenedPtr& opened,

@@ -85,6 +85,35 @@ Result<OpenedPtr> open_file(Session& session, const Fid& fid, OpenMode mode) {
     return opened;
 }
 
+Reply open_fid(Session& session, std::uint32_t number, std::uint32_t flags) {
+    Fid* fid = session.find(number);
+    if (fid == nullptr || fid->opened) return refusal(EBADF);
+    const std::uint32_t access = flags & kOpenAccess;
+    const OpenMode mode{.read = access != kOpenWriteOnly, .write = access != 0};
+    if (access == kOpenAccess) return refusal(EINVAL);
+    // While a file is open, Linux never looks its name up again, but clones the old file's fid.
+    const FileId walked = std::exchange(fid->id, session.named(*fid));
+    const auto attributes = attributes_of(session, *fid);
+    if (!attributes) return refusal(attributes.error());
+    if (attributes->kind == FileKind::Symlink) return refusal(ELOOP);
+    const bool is_directory = attributes->kind == FileKind::Directory;
+    auto opened =
+        is_directory ? open_directory(session, *fid, mode) : open_file(session, *fid, mode);
+    if (!opened) return refusal(opened.error());
+    (*opened)->append = (flags & kOpenAppend) != 0;
+    if (mode.write && (flags & kOpenTruncate) != 0 && !to_virtual(fid->id)) {
+        session.hold_cut(*opened);
+    }
+    session.open(*fid, std::move(*opened));
+    // Linux also asks the old fid for the size, which must be that of the content that it now reads.
+    Fid* const source = session.find(fid->source);
+    if (source != nullptr && source->id == walked) source->successor = fid->id;
+    ByteWriter out;
+    put_qid(out, *attributes);
+    out.put(std::uint32_t{0});  // as much at once as fits into a message
+    return Reply{out.take(), {}, 0};
+}
+
 }  // namespace
 
 /// If only some names are found, the answer has those, and no fid is made.
@@ -186,35 +215,22 @@ Answer do_statfs(Session& session, const Message&, ByteReader& in) {
     return Reply{out.take(), {}, 0};
 }
 
-Answer do_lopen(Session& session, const Message&, ByteReader& in) {
-    Fid* fid = session.find(in.take<std::uint32_t>());
+Answer do_lopen(Session& session, const Message& request, ByteReader& in) {
+    const auto number = in.take<std::uint32_t>();
     const auto flags = in.take<std::uint32_t>();
     if (!in.finish("Tlopen")) return malformed(session);
-    if (fid == nullptr || fid->opened) return refusal(EBADF);
-    const std::uint32_t access = flags & kOpenAccess;
-    const OpenMode mode{.read = access != kOpenWriteOnly, .write = access != 0};
-    if (access == kOpenAccess) return refusal(EINVAL);
-    // While a file is open, Linux never looks its name up again, but clones the old file's fid.
-    const FileId walked = std::exchange(fid->id, session.named(*fid));
-    const auto attributes = attributes_of(session, *fid);
-    if (!attributes) return refusal(attributes.error());
-    if (attributes->kind == FileKind::Symlink) return refusal(ELOOP);
-    const bool is_directory = attributes->kind == FileKind::Directory;
-    auto opened =
-        is_directory ? open_directory(session, *fid, mode) : open_file(session, *fid, mode);
-    if (!opened) return refusal(opened.error());
-    (*opened)->append = (flags & kOpenAppend) != 0;
-    if (mode.write && (flags & kOpenTruncate) != 0 && !to_virtual(fid->id)) {
-        session.hold_cut(*opened);
+    const Fid* const fid = session.find(number);
+    if (fid == nullptr || (flags & kOpenAccess) == 0 ||
+        !session.files().must_catch_up(fid->caller(), fid->id)) {
+        return open_fid(session, number, flags);
     }
-    session.open(*fid, std::move(*opened));
-    // Linux also asks the old fid for the size, which must be that of the content that it now reads.
-    Fid* const source = session.find(fid->source);
-    if (source != nullptr && source->id == walked) source->successor = fid->id;
-    ByteWriter out;
-    put_qid(out, *attributes);
-    out.put(std::uint32_t{0});  // as much at once as fits into a message
-    return Reply{out.take(), {}, 0};
+    return session.change(request, [&files = session.files(), number,
+                                    flags](const OutcomePtr& outcome) {
+        files.catch_up([outcome, number, flags](const Status& synced) {
+            if (!synced) return outcome->give(synced);
+            outcome->give([number, flags](Session& self) { return open_fid(self, number, flags); });
+        });
+    });
 }
 
 Answer do_read(Session& session, const Message& request, ByteReader& in) {

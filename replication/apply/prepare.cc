@@ -24,8 +24,12 @@ public:
         if (auto* write = std::get_if<WriteFile>(&submission_.operation)) {
             CFSGATE_TRY(keep_last_byte(*write));
         }
-        if (submission_.check) CFSGATE_TRY(submission_.check(view_, submission_.operation));
-        return {};
+        if (!submission_.check) return {};
+        const Status checked = submission_.check(view_, submission_.operation);
+        // A rename's source was replaced. After ESTALE, the kernel resolves the paths again.
+        const bool is_replaced = submission_.predates_transfer && !checked &&
+                                 checked.error().code == Errno::NotFound && view_.resolve(path());
+        return is_replaced ? fail(Errno::StaleHandle) : checked;
     }
 
 private:
@@ -37,6 +41,7 @@ private:
     Status follow_entry() {
         const auto found = view_.resolve(path());
         if (found && *found == *submission_.entry) return {};
+        if (submission_.predates_transfer) return fail(Errno::StaleHandle);
         auto moved = view_.path_of(*submission_.entry);
         if (!moved) return fail(Errno::StaleHandle);
         path() = std::move(*moved);
@@ -44,6 +49,7 @@ private:
     }
 
     Status follow_parent(std::string& path, InodeNumber parent) {
+        if (submission_.predates_transfer) return {};
         const SplitPath split = split_path(path);
         const auto found = view_.resolve(split.directory);
         if (found && *found == parent) return {};

@@ -25,6 +25,7 @@ struct HeldChange {
     SteadyTime since;                   ///< the caller's call
     std::optional<std::uint64_t> prepared_in;  ///< the era of the tree that it fits (ClusterNode)
     std::function<void()> delivered;           ///< called at its place in the order
+    std::uint64_t submitted_in = 0;            ///< the era of the caller's call
 };
 
 /// Answers each caller exactly once. Busy says that nothing has happened and nothing will; TimedOut that

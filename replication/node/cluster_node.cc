@@ -75,7 +75,7 @@ void ClusterNode::submit(Submission submission, Completion done) {
     }
     done = majority_.keep_back(submission, std::move(done));
     if (auto refused = refusal_.get()) return done(tl::unexpected(std::move(*refused)));
-    HeldChange change{std::move(submission), {}, std::move(done), ports_.now(), {}, {}};
+    HeldChange change{std::move(submission), {}, std::move(done), ports_.now(), {}, {}, era_};
     if (change.submission.append) {
         const InodeNumber file = *change.submission.entry;
         // Its answer sends the next append of that file.
@@ -245,7 +245,7 @@ void ClusterNode::verify() {
 void ClusterNode::on_applier_answer(Event event) {
     // Nothing is applied between the takeover and this event.
     if (std::holds_alternative<Committed>(event) && std::exchange(takes_over_, false)) {
-        era_.fetch_add(1, std::memory_order_acq_rel);
+        era_of_transfer_ = era_.fetch_add(1, std::memory_order_acq_rel) + 1;
         rotation_.gate().overwritten(store_.journal_status().appended);
     }
     const auto* const epoch_event = std::get_if<EpochEvent>(&event);
@@ -445,11 +445,12 @@ bool ClusterNode::may_wait(SteadyTime now) {
 void ClusterNode::prepare_again(HeldChange change) {
     PrepareChange work;
     work.submission = std::move(change.submission);
+    if (change.submitted_in < era_of_transfer_) work.submission.predates_transfer = true;
     work.prepared = [this, done = std::move(change.done), since = change.since,
                      era = era_.load(std::memory_order_relaxed)](Submission submission,
                                                                  const Status& ready) mutable {
         if (!ready) return done(tl::unexpected(ready.error()));
-        post_change({std::move(submission), {}, std::move(done), since, era, {}});
+        post_change({std::move(submission), {}, std::move(done), since, era, {}, era});
     };
     works_.emplace_back(std::move(work));
 }

@@ -158,8 +158,9 @@ private:
     bool has_older_members_ = true;
     bool may_apply_ = false;  // as quorate_, but also while this node stays out
     std::vector<Work> works_;
-    SteadyTime out_since_{};   // of the configuration group
-    bool takes_over_ = false;  // the commit under way brings another tree
+    SteadyTime out_since_{};             // of the configuration group
+    bool takes_over_ = false;            // the commit under way brings another tree
+    std::uint64_t era_of_transfer_ = 0;  // the first one after the last such commit
     std::optional<Verification> verification_;
     SteadyTime next_votes_{};
     SteadyTime next_verify_{};

@@ -158,7 +158,7 @@ Status ApplyVisitor::add(const Place& place, EntryType type) {
 
 Status ApplyVisitor::remove(const Inode& inode) {
     if (context_.before_removal) {
-        context_.before_removal(inode, CFSGATE_TRY(tree().content(inode)));
+        context_.before_removal(inode, CFSGATE_TRY(tree().content(inode)), RemovedBy::Request);
     }
     CFSGATE_TRY(tree().remove(inode));
     note(Change::Kind::Removed, inode, tree().head().version);

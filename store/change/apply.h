@@ -27,7 +27,14 @@ struct Change {
     InodeNumber parent;
     Version version;
     bool has_new_content = false;  ///< of what was Modified
+    /// A state transfer has removed the entry, or may have given its number to another one.
+    bool is_displaced = false;
 };
+
+enum class RemovedBy : std::uint8_t { Request, StateTransfer };
+/// Called for each entry about to vanish (deleted, or replaced by rename), inside the write
+/// transaction and before the change is published.
+using RemovalObserver = std::function<void(const Inode&, std::string_view content, RemovedBy)>;
 
 struct Applied {
     bool ok = false;
@@ -54,7 +61,7 @@ struct ApplyContext {
     LockLeases& leases;
     ChangeCounters& counters;
     /// Called before an entry vanishes; may be empty.
-    const std::function<void(const Inode&, std::string_view content)>& before_removal;
+    const RemovalObserver& before_removal;
 };
 
 Applied apply(ApplyContext& context, const Operation& operation, const Stamp& stamp);

@@ -149,11 +149,16 @@ Status apply_takeover(WritableTree& tree, const TakeoverPlan& plan) {
     return tree.set_all_names_versions(plan.head.version);
 }
 
-Result<TakeoverReport> report_takeover(const ReadView& before, const TakeoverPlan& plan) {
+Result<TakeoverReport> report_takeover(const ReadView& before, const TakeoverPlan& plan,
+                                       Version common) {
     TakeoverReport report;
     const Version version = plan.head.version;
     const auto note = [&](Change::Kind kind, const Inode& inode) {
         report.changes.push_back({kind, inode.number, inode.parent, version});
+        // An entry's number is the version that created it, so diverged trees use the same numbers.
+        report.changes.back().is_displaced =
+            kind == Change::Kind::Removed ||
+            (kind == Change::Kind::Moved && inode.number.value() > common.value());
     };
     for (const auto& [number, step] : plan.steps) {
         report.diverged = report.diverged || shows_divergence(step, before.head().version);
@@ -185,7 +190,7 @@ Status observe_takeover(const ReadView& before, const TakeoverPlan& plan,
     if (!observer) return {};
     for (const auto& [number, step] : plan.steps) {
         if (!step.before || step.same_content) continue;
-        observer(*step.before, CFSGATE_TRY(before.content(*step.before)));
+        observer(*step.before, CFSGATE_TRY(before.content(*step.before)), RemovedBy::StateTransfer);
     }
     return {};
 }

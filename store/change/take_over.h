@@ -42,8 +42,9 @@ Result<TakeoverPlan> plan_takeover(const ReadView& tree, const std::vector<Inode
 /// Errors: BadMessage where the result is no tree. After an error the transaction must be dropped.
 Status apply_takeover(WritableTree& tree, const TakeoverPlan& plan);
 
-/// The lost entries and the changes. `before`: the tree as it was.
-Result<TakeoverReport> report_takeover(const ReadView& before, const TakeoverPlan& plan);
+/// The lost entries and the changes. `before`: the tree as it was. `common`: as in Takeover.
+Result<TakeoverReport> report_takeover(const ReadView& before, const TakeoverPlan& plan,
+                                       Version common);
 
 /// Tells the observer what vanishes, or loses its content.
 Status observe_takeover(const ReadView& before, const TakeoverPlan& plan,

@@ -15,10 +15,6 @@
 
 namespace cfsgate::store {
 
-/// Called for each entry about to vanish (deleted, or replaced by rename), inside the write
-/// transaction and before the change is published.
-using RemovalObserver = std::function<void(const Inode&, std::string_view content)>;
-
 /// Another member's tree, as far as it may differ from the one here.
 struct Takeover {
     std::vector<InodeNumber> removed;  ///< what is not there is no error

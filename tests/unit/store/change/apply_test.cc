@@ -271,7 +271,7 @@ TEST_F(ApplyTest, RenameKeepsInodeAndContent) {
 TEST_F(ApplyTest, RenameReplacesAndTellsBoth) {
     make({"f", "g"});
     std::vector<std::string> removed;
-    store->observe_removals([&](const Inode& inode, std::string_view content) {
+    store->observe_removals([&](const Inode& inode, std::string_view content, RemovedBy) {
         removed.push_back(inode.name + ":" + std::string(content));
     });
     ASSERT_EQ(run(WriteFile{"g", "old", 0, false}), 3);

@@ -382,7 +382,7 @@ TEST_F(TakeOverTest, AWrongResultIsRefusedAndNothingHappens) {
               {folder(2, 0, "d"), file(3, 2, "f", "theirs"), file(4, 0, "g", "")});
     const Takeover good = takeover_of(*leader, *store);
     int observed = 0;
-    store->observe_removals([&](const Inode&, std::string_view) { ++observed; });
+    store->observe_removals([&](const Inode&, std::string_view, RemovedBy) { ++observed; });
 
     Takeover bad = good;
     bad.index.back() = static_cast<char>(bad.index.back() ^ 1);
@@ -697,7 +697,7 @@ TEST_F(TakeOverTest, WhatVanishesOrLosesItsContentIsObserved) {
          folder(6, 0, "e"), folder(8, 0, "becomes a directory")});
     ASSERT_EQ(result_of(*leader, SetMtime{"touched", 99}), 0);
     std::map<std::uint64_t, std::string> observed;
-    store->observe_removals([&](const Inode& inode, std::string_view content) {
+    store->observe_removals([&](const Inode& inode, std::string_view content, RemovedBy) {
         EXPECT_TRUE(exists_in(*store, inode.name)) << "already published";
         EXPECT_TRUE(observed.emplace(inode.number.value(), content).second);
     });
