@@ -91,13 +91,17 @@ void Applier::perform(std::vector<OrderedChange>& changes) {
         for (OrderedChange& change : changes) change.result = tl::unexpected(kDropped);
         return;
     }
-    const bool has_save = std::ranges::any_of(changes, [](const OrderedChange& change) {
+    std::optional<Basis> weakest;  // of the saves
+    for (const OrderedChange& change : changes) {
         const auto* const operation = std::get_if<Operation>(&change.what.operation);
-        return operation != nullptr && changes_configuration(*operation);
-    });
+        if (operation != nullptr && changes_configuration(*operation))
+            weakest = std::min(weakest.value_or(change.basis), change.basis);
+    }
     Status applied;
-    if (lineage_ != nullptr)
-        applied = record(lineage_->before_changes(changes.back().basis, has_save));
+    if (lineage_ != nullptr) {
+        applied = record(
+            lineage_->before_changes(weakest.value_or(changes.back().basis), weakest.has_value()));
+    }
     if (applied) applied = tree_.apply(changes);
     if (applied) return note_in_lineage(changes);
     // The others apply what is ordered.

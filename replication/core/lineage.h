@@ -36,12 +36,12 @@ struct WriterRun {
 
 struct Epoch {
     std::uint64_t id = 0;
-    Version start = {};        ///< before its first change
-    Version end = {};          ///< after the last one that this state has applied
-    Version last_change = {};  ///< its last configuration change; 0 if it has none
-    NodeId author = {};        ///< of its first configuration change; 0 while that is unknown
-    std::uint32_t time = 0;    ///< of its start
-    Basis basis = Basis::None;
+    Version start = {};           ///< before its first change
+    Version end = {};             ///< after the last one that this state has applied
+    Version last_change = {};     ///< its last configuration change; 0 if it has none
+    NodeId author = {};           ///< of its first configuration change; 0 while that is unknown
+    std::uint32_t time = 0;       ///< of its start
+    Basis basis = Basis::None;    ///< its first one, or a weaker one under which it accepted a save
     bool is_established = false;  ///< a majority has recorded its number
     bool is_mixed = false;        ///< pmxcfs or an older cfsgate took part
     std::vector<WriterRun> tail = {};

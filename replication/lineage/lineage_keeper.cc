@@ -307,11 +307,14 @@ DueWrite LineageKeeper::before_changes(Basis basis, bool has_save) {
         // HA locks wait behind this save. Until the file is on disk, history has the ancestor.
         keep_ancestor_if_possible(Flush::No);
     }
-    // The first one stays: a node learns of a larger ring's quorum before its epoch has ended.
+    // It never rises, because a node learns of a larger ring's quorum before its epoch has ended. It
+    // falls if votes leave without a state sync, as those of a node whose daemon has already stopped.
     Epoch& epoch = record_.lineage.epochs.back();
-    const bool has_new_basis = epoch.basis == Basis::None && basis != Basis::None;
+    const bool is_lowered = has_save && basis != Basis::None && basis < epoch.basis;
+    const bool has_new_basis = is_lowered || (epoch.basis == Basis::None && basis != Basis::None);
     if (has_new_basis) epoch.basis = basis;
-    if (has_new_basis && !is_routine_epoch()) write_before_saves_ = writes_prepared_ + 1;
+    if (is_lowered || (has_new_basis && !is_routine_epoch()))
+        write_before_saves_ = writes_prepared_ + 1;
     if (has_save && last_write_ < write_before_saves_) return prepare(LineageWrite::Wait::Fully);
     if (has_new_basis) return prepare(LineageWrite::Wait::Briefly);
     return std::nullopt;

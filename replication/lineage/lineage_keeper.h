@@ -78,7 +78,8 @@ public:
     /// fails, another state sync would fail too, and would pause the whole cluster.
     Status end_epoch();
 
-    /// `has_save`: not all of the changes are locks, heartbeats or temporary files.
+    /// `has_save`: not all of the changes are locks, heartbeats or temporary files. `basis` is then
+    /// the weakest one of the saves.
     DueWrite before_changes(Basis basis, bool has_save);
     void note_change(Version version, NodeId writer, ChangeClass change);
     /// What to report once this version is flushed, if any member waits for that.

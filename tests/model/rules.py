@@ -6,8 +6,9 @@ NONE, FORCED, REAL = range(3)  # quorum
 NOBODY = frozenset()
 
 # A configuration change. A lineage is a tuple of them. `by_majority` says that corosync listed a
-# majority of the voters. A revert has the number of the save that it `undoes`.
-Change = namedtuple("Change", "number by_majority undoes", defaults=(0,))
+# majority of the voters. A revert has the number of the save that it `undoes`. If it
+# `is_mislabelled`, its epoch claims a majority that had already left.
+Change = namedtuple("Change", "number by_majority undoes is_mislabelled", defaults=(0, False))
 FIRST_CHANGE = Change(1, True)  # it created the cluster
 NO_CHANGE = Change(0, False)
 
@@ -142,7 +143,7 @@ class Rules:
     def is_unconfirmed(self, one, other):
         """For a stale state: no minority has made any of its own saves."""
         return one.rank and self.has("unconfirmed saves lose") and all(
-            change.by_majority or not self.has("a minority's saves count")
+            change.by_majority or change.is_mislabelled or not self.has("a minority's saves count")
             for change in beyond(one.lineage, other.lineage))
 
     def is_superseded(self, one, other):

@@ -24,7 +24,7 @@ SEARCHES = {
     "quick": [
         Search(2, "two_node", 1, "local tail stop start empty forget restore choose"),
         Search(2, "two_node", 1, "local voters"),
-        Search(2, "device", 1, "local tail stop start"),
+        Search(2, "device", 1, "local tail stop start shutdown"),
         Search(3, "plain", 1, "local seal tail"),
     ],
     "full": [
@@ -32,9 +32,10 @@ SEARCHES = {
         Search(2, "two_node", 1, "local empty forget restore choose voters"),
         Search(2, "device", 1, "local tail stop start empty forget restore choose"),
         Search(2, "device", 2, "local stop start revert"),
-        Search(3, "plain", 1, "local stop start"),
+        Search(3, "plain", 1, "local stop start shutdown"),
         Search(3, "plain", 1, "local empty forget restore choose"),
         Search(3, "plain", 1, "voters"),
+        Search(3, "plain", 2, "shutdown"),
         Search(4, "plain", 1, ""),
     ],
     "deep": [

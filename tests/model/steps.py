@@ -47,7 +47,7 @@ def use(cluster, world, node, locks):
 
 def write(cluster, world, who, by_majority, undoes=0, **fields):
     """One configuration change reaches these nodes."""
-    change = Change(world.changes + 1, by_majority, undoes)
+    change = Change(world.changes + 1, by_majority, undoes, world.nodes[min(who)].outdated)
     for i in who:
         node = world.nodes[i]
         is_protected = node.epoch in (ESTABLISHED, ENDING)
@@ -178,6 +178,16 @@ def stop(cluster, world, i):
 @step(lambda world, node: is_stable(world, node) and node.down)
 def start(cluster, world, i):
     return resync(cluster, put(world, {i}, down=False), i)
+
+
+@step(lambda world, node: is_stable(world, node) and len(node.ring) > 1)
+def shutdown(cluster, world, i):
+    """The daemon leaves the group while corosync still votes. The node then boots alone."""
+    return [(after, forks + more)
+            for stopped, forks in resync(cluster, put(world, {i}, down=True, **STOPPED), i)
+            if is_stable(stopped, stopped.nodes[i])
+            for dropped, _ in cluster.drop(stopped, i)
+            for after, more in start(cluster, dropped, i)]
 
 
 @step(lambda world, node: is_stable(world, node) and (len(node.ring) == 1 or node.down))

@@ -59,6 +59,9 @@ STORIES = {
     "the survivor's locks expire": Story(
         3, "plain", f"{BACK}, idle 3, beat 3 9, idle 1, 123", "1 wins"),
 
+    "clean shutdowns, they save at boot": Story(
+        3, "plain", "shutdown 1, shutdown 2, force 3, save 3, beat 3 99, 12|3, save 1, 123",
+        "3 wins, fork 1, fork 2"),
     "stale HA survivor, higher": Story(
         3, "plain", f"{STALE}, {OUTAGE}, 123", "3 wins, fork 1, fork 2"),
     "stale HA survivor, lower": Story(
@@ -179,6 +182,7 @@ CLAUSES = {
     "only behind": "in turns, the idle node is higher",
     "unconfirmed saves lose": "lone daemon",
     "a minority's saves count": "stale survivor, a week",
+    "a save lowers the label": "clean shutdowns, they save at boot",
     "superseded saves": "an undone save returns late",
     "equal states count": "an undone save and its revert return together",
     "locks count": "returning nodes idle",

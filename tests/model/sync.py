@@ -58,6 +58,16 @@ class Cluster:
                            in self.change_quorum(before, ring, quorum)]
         return results
 
+    def drop(self, world, i):
+        """corosync stops on a node without a daemon. The others' group and epoch continue."""
+        node = world.nodes[i]
+        rest = node.ring - {i}
+        world = put(put(world, rest, ring=rest), {i}, ring=frozenset({i}))
+        if is_majority(node.voters, node.ring) and not self.rules.has("a save lowers the label"):
+            world = put(world, rest, outdated=True)
+        favoured = min(rest) if node.quorum == REAL else None
+        return self.connect(put(world, {i}, quorum=NONE), (rest, frozenset({i})), favoured)
+
     def change_quorum(self, world, ring, quorum):
         """The members stay the same, so no epoch begins."""
         world = put(world, ring, quorum=quorum)
@@ -105,7 +115,7 @@ class Cluster:
         if not world.nodes[min(ring)].quorum:
             world = put(world, ring, activity=IDLE, busy=IDLE)
         members = {i: world.nodes[i] for i in sorted(ring) if not world.nodes[i].down}
-        parted = put(world, ring, group=NOBODY, epoch=WEAK)
+        parted = put(world, ring, group=NOBODY, epoch=WEAK, outdated=False)
         if not members:
             return [(parted, [])]
         group, results, seen = frozenset(members), [], set()

@@ -18,8 +18,9 @@ UNSEALED = 4  # the ring is breaking up, and only other members have sealed it
 #   ring     the nodes that corosync lists
 #   group    the members that share its state
 #   down     its daemon is stopped, but corosync runs
-Node = namedtuple("Node",
-                  [*Claim._fields, *"reverts busy acked ring quorum group epoch down".split()])
+#   outdated its epoch keeps the label of a majority that has left the ring
+Node = namedtuple(
+    "Node", [*Claim._fields, *"reverts busy acked ring quorum group epoch down outdated".split()])
 # `acked` has pairs of a change and the (authority, founding) in which a majority acknowledged it.
 World = namedtuple("World", "nodes acked changes faults")
 
@@ -32,7 +33,7 @@ def begin(count):
                 rank=Rank(founding, 1, 0, FIRST_CHANGE, voters), authority=0, version=0,
                 promise=Promise(founding, 1), activity=activity, reverts=NOBODY, busy=activity,
                 acked=NOBODY, ring=everyone, quorum=REAL, group=everyone, epoch=ESTABLISHED,
-                down=False)
+                down=False, outdated=False)
     return World((node,) * count, NOBODY, 1, 0)
 
 

@@ -115,6 +115,9 @@ void Process::sabotage_node() {
 }
 
 bool Process::sabotage_work(replication::Work& work) {
+    auto* const change = std::get_if<replication::OrderedChange>(&work);
+    if (setup_.sabotage == Sabotage::FirstLabel && change != nullptr && !has_begun_without_quorum_)
+        change->basis = replication::Basis::Majority;
     auto* begin = std::get_if<replication::BeginEpoch>(&work);
     auto* const commit = std::get_if<replication::Commit>(&work);
     if (commit != nullptr && commit->begin) begin = &*commit->begin;

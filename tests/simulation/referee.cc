@@ -45,9 +45,7 @@ void Referee::note_lock(const Ring& ring, const NodeViews& views) {
 
 void Referee::note_change(const Ring& group, const NodeViews& views, const std::string& name) {
     for (const std::size_t node : group) {
-        Basis& basis = facts_[node].basis;
-        if (basis == Basis::None) basis = views[node].quorum;
-        if (basis == Basis::Majority || views[node].is_established())
+        if (views[node].quorum == Basis::Majority || views[node].is_established())
             majority_changes_.insert(name);
         if (views[node].is_established()) protected_changes_.insert(name);
     }
@@ -101,10 +99,7 @@ void Referee::pass_on(const Sync& sync) {
         facts.group = sync.group;
         facts.activity = shared;
         const std::uint64_t epoch = view.stored.lineage.epochs.back().id;
-        if (std::exchange(facts.epoch, epoch) != epoch) {
-            facts.has_had_quorum = false;
-            facts.basis = view.quorum;
-        }
+        if (std::exchange(facts.epoch, epoch) != epoch) facts.has_had_quorum = false;
         facts.has_had_quorum = facts.has_had_quorum || view.quorum != Basis::None;
         if (view.is_established())
             protected_changes_.insert(view.changes.begin(), view.changes.end());

@@ -49,7 +49,7 @@ public:
 
     /// The group in `ring` has written an HA lock.
     void note_lock(const Ring& ring, const NodeViews& views);
-    /// The group is about to change anything; `name` is empty unless that is the configuration.
+    /// The group is about to save this file. Only the quorum of this moment counts, not any label.
     void note_change(const Ring& group, const NodeViews& views, const std::string& name);
     void note_acknowledgement(const std::string& name, const Ring& group, const NodeView& writer);
     /// The daemon has run for more than ten minutes.
@@ -79,8 +79,6 @@ private:
         Ring group;
         std::uint64_t epoch = 0;
         bool has_had_quorum = false;  ///< in that epoch
-        /// That of the epoch's start, or else of its first change.
-        replication::Basis basis = replication::Basis::None;
         std::set<std::string> vouched;
         std::set<std::string> forks;
     };

@@ -60,6 +60,7 @@ enum class Sabotage : std::uint8_t {
     RestartEndsActivity,
     SealWithoutQuorum,
     NoSealAtQuorum,
+    FirstLabel,
 };
 
 constexpr std::array<std::pair<Sabotage, std::string_view>, 16> kSabotages{{
@@ -94,7 +95,7 @@ constexpr std::array<std::pair<Sabotage, std::string_view>, 9> kEpochSabotages{{
 }};
 
 /// Each is named after the clause in tests/model/stories.py that it removes.
-constexpr std::array<std::pair<Sabotage, std::string_view>, 24> kClauseSabotages{{
+constexpr std::array<std::pair<Sabotage, std::string_view>, 25> kClauseSabotages{{
     {Sabotage::NoEvidenceNoFork, "without missing evidence is a fork"},
     {Sabotage::NoProtection, "without protection"},
     {Sabotage::NoContainment, "without containment"},
@@ -119,6 +120,7 @@ constexpr std::array<std::pair<Sabotage, std::string_view>, 24> kClauseSabotages
     {Sabotage::RestartEndsActivity, "without restart"},
     {Sabotage::SealWithoutQuorum, "without sealing needs quorum"},
     {Sabotage::NoSealAtQuorum, "without gaining quorum seals"},
+    {Sabotage::FirstLabel, "without a save lowers the label"},
 }};
 
 /// Faults at random moments hardly ever expose these.

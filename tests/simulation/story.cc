@@ -18,7 +18,7 @@ struct VerbName {
     std::size_t weight;  ///< in a random story
 };
 /// In the order of Verb.
-constexpr std::array<VerbName, 18> kVerbs{{{"net", 24},
+constexpr std::array<VerbName, 19> kVerbs{{{"net", 24},
                                            {"torn", 2},
                                            {"save", 16},
                                            {"voters", 5},
@@ -35,7 +35,8 @@ constexpr std::array<VerbName, 18> kVerbs{{{"net", 24},
                                            {"empty", 1},
                                            {"forget", 1},
                                            {"restore", 2},
-                                           {"choose", 1}}};
+                                           {"choose", 1},
+                                           {"shutdown", 8}}};
 
 bool forms_rings(Verb verb) { return verb == Verb::Net || verb == Verb::Torn; }
 

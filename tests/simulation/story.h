@@ -33,6 +33,7 @@ enum class Verb : std::uint8_t {
     Forget,
     Restore,
     Choose,
+    Shutdown,
 };
 
 struct StoryStep {

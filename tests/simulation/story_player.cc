@@ -45,6 +45,13 @@ replication::LineageRecord& current_record(replication::LineageFile& file, Seque
     return has_taken_over ? *file.after_takeover : file.record;
 }
 
+Rings isolated(Rings rings, std::size_t node) {
+    for (Ring& ring : rings) std::erase(ring, node);
+    std::erase_if(rings, [](const Ring& ring) { return ring.empty(); });
+    rings.push_back({node});
+    return rings;
+}
+
 /// The store's maintenance thread can rename or delete a file meanwhile.
 void copy_live_directory(const std::string& from, const std::string& to) {
     std::error_code error;
@@ -246,6 +253,7 @@ bool StoryPlayer::is_possible(const StoryStep& step) const {
         case Verb::Tail: return view.shows_quorum && group.size() > 1;
         case Verb::Force:
             return view.quorum == Basis::None && story_.mode != QuorumMode::LastManStanding;
+        case Verb::Shutdown: return ring_of(node).size() > 1;
         case Verb::Stop: return view.is_up;
         case Verb::Start: return !view.is_up;
         case Verb::Local: return !view.is_up || ring_of(node).size() == 1;
@@ -291,6 +299,7 @@ void StoryPlayer::perform(const StoryStep& step) {
             quorum_.expect_only_ring_of(node);
             return simulation_.tell_quorum({ring_of(node)});
         case Verb::Reboot: return reboot(node);
+        case Verb::Shutdown: return shut_down(node);
         case Verb::Stop: return stop(node, true);
         case Verb::Start: return simulation_.start(node);
         case Verb::Local: return edit_locally(node);
@@ -332,7 +341,6 @@ void StoryPlayer::save(std::size_t node, const std::string& suffix) {
 }
 
 void StoryPlayer::send(std::size_t node, Operation operation) {
-    referee_.note_change(group_in(ring_of(node), views_), views_, "");
     Call call;
     call.raw = std::move(operation);
     process(node).submit(std::move(call));
@@ -393,10 +401,7 @@ void StoryPlayer::cut_all_power() {
 void StoryPlayer::reboot(std::size_t node) {
     const Rings rings = quorum_.rings();
     const bool was_up = is_up(node);
-    Rings without = rings;
-    for (Ring& ring : without) std::erase(ring, node);
-    std::erase_if(without, [](const Ring& ring) { return ring.empty(); });
-    without.push_back({node});
+    const Rings without = isolated(rings, node);
     quorum_.load(node, quorum_.config(node));
     quorum_.form(without, quorum_.favoured());
     simulation_.end(node, true);
@@ -405,6 +410,16 @@ void StoryPlayer::reboot(std::size_t node) {
     settle();
     connect(rings, quorum_.favoured());
     if (was_up) simulation_.start(node);
+}
+
+/// The daemon leaves first, so the others begin their epoch while corosync still counts this node.
+void StoryPlayer::shut_down(std::size_t node) {
+    stop(node, false);
+    simulation_.nodes_[node].activity.reset();
+    settle();
+    quorum_.load(node, quorum_.config(node));
+    connect(isolated(quorum_.rings(), node), quorum_.favoured());
+    simulation_.start(node);
 }
 
 void StoryPlayer::stop(std::size_t node, bool keeps_activity) {

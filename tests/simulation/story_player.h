@@ -57,6 +57,7 @@ private:
     void save_before_outage(std::size_t node, bool is_only_receiver);
     void cut_all_power();
     void reboot(std::size_t node);
+    void shut_down(std::size_t node);
     void stop(std::size_t node, bool keeps_activity);
     void edit_locally(std::size_t node);
     void break_store(const StoryStep& step);
