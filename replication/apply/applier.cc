@@ -194,7 +194,7 @@ void Applier::begin_epoch(DueWrite due) {
 void Applier::perform(ReadState& work) {
     StateRead state = tree_.read_state(work);
     if (lineage_ != nullptr && !state.state.empty()) {
-        if (const Status described = lineage_->describe(state); !described)
+        if (const Status described = lineage_->describe(state, work.cluster_version); !described)
             return break_off(described.error());
     }
     callbacks_.answer(std::move(state));

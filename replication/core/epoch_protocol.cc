@@ -107,8 +107,8 @@ EpochProtocol::Output EpochProtocol::note_quorum(bool is_quorate) {
     return output;
 }
 
-EpochProtocol::Output EpochProtocol::stay_out(std::set<NodeId> winners) {
-    return {{}, {StaysOut{std::move(winners)}}, "this node's state has another cluster ID"};
+EpochProtocol::Output EpochProtocol::stay_out(StaysOut why) {
+    return {{}, {std::move(why)}, "this node's state has another cluster ID"};
 }
 
 void EpochProtocol::conclude(EpochStart start) {
@@ -161,7 +161,7 @@ EpochProtocol::Output EpochProtocol::on_event(const EpochEvent& event) {
     } else if (std::holds_alternative<CommitRefused>(event)) {
         std::set<NodeId> others = current_ ? current_->nodes() : std::set<NodeId>();
         others.erase(self_.node);
-        return stay_out(std::move(others));
+        return stay_out({std::move(others)});
     }
     return output;
 }

@@ -61,7 +61,7 @@ public:
     Claim complete(Claim claim) const;
     Output note_quorum(bool is_quorate);
     /// This node's state is foreign, and must stay as it is.
-    static Output stay_out(std::set<NodeId> winners);
+    static Output stay_out(StaysOut why);
 
     /// The round has concluded. Reports count from here on.
     void conclude(EpochStart start);

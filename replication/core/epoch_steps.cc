@@ -101,11 +101,17 @@ bool GroupMachine::EpochSteps::has_majority(const CollectingIndexes& round,
 bool GroupMachine::EpochSteps::stays_out(const CollectingIndexes& round,
                                          const SyncDecision& decision) const {
     if (!decision.foreign.contains(machine.self_)) return false;
-    std::set<NodeId> winners;
+    StaysOut why;
     for (const auto& state : round.received) {
-        if (!decision.excludes(state.first)) winners.insert(state.first.node);
+        if (!decision.excludes(state.first)) why.winners.insert(state.first.node);
     }
-    carry_out(EpochProtocol::stay_out(std::move(winners)));
+    // Two reinstalled nodes must not adopt each other's state, or they would outnumber an intact one.
+    const Claim& winner = decision.rule == SyncDecision::Rule::Ranked
+                              ? round.claims.at(decision.leader)
+                              : round.legacy_claims.at(decision.leader);
+    if (winner.lineage.home == winner.electorate.home)
+        why.cluster_version = head_of_index(round.received.at(decision.leader)).version;
+    carry_out(EpochProtocol::stay_out(std::move(why)));
     return true;
 }
 

@@ -97,6 +97,8 @@ struct SealEchoed {};
 /// This node's state belongs to another cluster than that of these nodes.
 struct StaysOut {
     std::set<NodeId> winners;
+    /// The version of their state, if it has been established under this cluster's name; otherwise 0.
+    Version cluster_version = {};
 };
 
 using EpochEffect = std::variant<BeginEpoch, Seal, Confirmed, SealEchoed, StaysOut>;

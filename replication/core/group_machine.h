@@ -167,6 +167,7 @@ struct ApplyValue {
 /// The state as it is at this point of the order: StateRead.
 struct ReadState {
     SyncRound round;
+    Version cluster_version = {};  ///< set by the driver while this node stays out (StaysOut)
 };
 /// These entries as they are at this point of the order: UpdatesRead.
 struct ReadUpdates {

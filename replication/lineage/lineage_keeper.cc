@@ -15,6 +15,7 @@
 #include "store/files/notices.h"
 #include "store/files/state_file.h"
 #include "store/model/digest.h"
+#include "store/tree/scan.h"
 
 namespace cfsgate::replication {
 
@@ -110,7 +111,22 @@ bool LineageKeeper::is_routine_epoch() const {
            record_.lineage.epochs.back().basis != Basis::Forced;
 }
 
-Status LineageKeeper::describe(StateRead& state) {
+/// Such a store has another cluster ID only because it ran standalone, and pmxcfs would replace it too.
+Result<bool> LineageKeeper::is_new_installation(Version cluster_version) const {
+    const auto view = CFSGATE_TRY(store_.read());
+    const Lineage& lineage = record_.lineage;
+    if (view->head().version >= cluster_version || lineage.home != 0 || lineage.authority != 0)
+        return false;
+    return CFSGATE_TRY(store::find_guests(*view)).empty();
+}
+
+/// The name identifies the state, so an existing snapshot is from an earlier attempt.
+Status LineageKeeper::keep_snapshot(const std::string& name) {
+    const Status saved = store_.past().create_snapshot(name);
+    return !saved && saved.error().code == Errno::Exists ? Status() : saved;
+}
+
+Status LineageKeeper::describe(StateRead& state, Version cluster_version) {
     CFSGATE_TRY(store_.check_files());
     CFSGATE_TRY(load());
     const auto view = CFSGATE_TRY(store_.read());
@@ -119,7 +135,8 @@ Status LineageKeeper::describe(StateRead& state) {
     Claim& claim = state.claim.emplace();
     claim.is_durable = options_.is_durable;
     claim.wants_reports = options_.wants_reports;
-    state.steps_back = has_given_up_;
+    joins_as_new_ = !has_given_up_ && CFSGATE_TRY(is_new_installation(cluster_version));
+    state.steps_back = gives_up_state();
     if (state.steps_back) return {};
     static_cast<Standing&>(claim) = record_;
     claim.cluster_id = CFSGATE_TRY(protected_cluster_id(*view));
@@ -163,7 +180,7 @@ DueWrite LineageKeeper::begin(const BeginEpoch& begin) {
     const bool was_routine = is_routine_epoch();
     BeginEpoch own = begin;
     // Its claim was empty, and nobody had another state to offer.
-    if (has_given_up_) own.start.inherited.reset();
+    if (gives_up_state()) own.start.inherited.reset();
     record_ = with_epoch(own, CFSGATE_TRY(store_.read())->head().version);
     epoch_ = begin.start;
     needs_ancestor_ = !epoch_->is_majority() && !epoch_->is_mixed;
@@ -217,8 +234,7 @@ DueWrite LineageKeeper::record_if_due() {
 Status LineageKeeper::end_epoch() {
     epoch_.reset();
     if (!pending_fork_) return {};
-    const Status saved = store_.past().create_snapshot(pending_fork_->snapshot());
-    if (!saved && saved.error().code != Errno::Exists) return saved;
+    CFSGATE_TRY(keep_snapshot(pending_fork_->snapshot()));
     may_have_idle_fork_ = true;
     CFSGATE_TRY(write_fork(options_.directory, *pending_fork_));
     pending_fork_.reset();
@@ -227,8 +243,7 @@ Status LineageKeeper::end_epoch() {
 
 Status LineageKeeper::post_adopted_edits(const Epoch& edits, const std::string& id) {
     const std::string name = "before-edits-" + id;
-    const Status saved = store_.past().create_snapshot(name);
-    if (!saved && saved.error().code != Errno::Exists) return saved;
+    CFSGATE_TRY(keep_snapshot(name));
     const std::string author = options_.name_of ? options_.name_of(edits.author)
                                                 : "node " + std::to_string(edits.author.value());
     const store::Notice notice{
@@ -245,10 +260,22 @@ Result<bool> LineageKeeper::before_takeover(Commit& commit) {
     BeginEpoch begin = commit.begin.value();
     ForkFinding finding = CFSGATE_TRY(find_fork(store_, options_.directory, record_.lineage, commit,
                                                 CFSGATE_TRY(paths_of_fork_without_takeover())));
+    const Version version = CFSGATE_TRY(decode_index(commit.leader_index)).head.version;
     // If all members have sent claims, the state sync has already excluded foreign states.
-    if (finding.is_foreign && begin.start.is_mixed && !begin.start.is_legacy && !has_given_up_)
-        return false;
+    if (finding.is_foreign && begin.start.is_mixed && !begin.start.is_legacy && !gives_up_state()) {
+        joins_as_new_ = CFSGATE_TRY(is_new_installation(version));
+        if (!joins_as_new_) return false;
+    }
     const std::string id = fork_id_of(CFSGATE_TRY(store_.encoded_index()));
+    if (joins_as_new_) {
+        // A fork would invite the administrator to merge the installer's keys into the cluster.
+        finding.paths.clear();
+        CFSGATE_TRY(keep_snapshot("before-join-" + id));
+        log_->warn(
+            "joining as a new installation: this node has another cluster ID and no guests; its "
+            "previous state is in the snapshot before-join-{}",
+            id);
+    }
     if (finding.adopted_edits) CFSGATE_TRY(post_adopted_edits(*finding.adopted_edits, id));
     if (!begin.start.is_mixed &&
         !has_own_saves(record_.lineage, begin.start.inherited.value_or(Lineage())))
@@ -264,11 +291,10 @@ Result<bool> LineageKeeper::before_takeover(Commit& commit) {
     } else {
         CFSGATE_TRY(forget_fork_without_takeover());
     }
-    const Version version = CFSGATE_TRY(decode_index(commit.leader_index)).head.version;
     if (!begin.start.inherited)
         begin.start.inherited = lineage_of_unknown_state(hash_to_id(commit.leader_index), version);
     takeover_ = {begin.start, with_epoch(begin, version), finding.kept};
-    if (has_given_up_ && !begin.start.next) takeover_->record.promise = {};
+    if (gives_up_state() && !begin.start.next) takeover_->record.promise = {};
     takeover_->record.sequence = Sequence(store_.journal_status().appended.value() + 1);
     takeover_->record.version = version;
     CFSGATE_TRY(save(false, takeover_->record));
@@ -281,7 +307,7 @@ DueWrite LineageKeeper::after_takeover() {
     record_ = std::move(takeover.record);
     epoch_ = std::move(takeover.start);
     needs_ancestor_ = !epoch_->is_majority() && !epoch_->is_mixed;
-    has_given_up_ = false;
+    has_given_up_ = joins_as_new_ = false;
     may_have_idle_fork_ = false;
     kept_ = takeover.kept;
     first_write_of_epoch_ = writes_prepared_;

@@ -52,8 +52,9 @@ public:
     /// Borrows the store.
     LineageKeeper(store::Store& store, LineageOptions options, Logger log);
 
-    /// Adds the claim.
-    Status describe(StateRead& state);
+    /// Adds the claim. A new installation that has stayed out of a cluster with a higher version gives
+    /// up its state for this state sync.
+    Status describe(StateRead& state, Version cluster_version);
     /// The next state sync may replace this node's state, whatever its rank and cluster ID. Threads: any.
     void give_up_state() { has_given_up_ = true; }
 
@@ -101,6 +102,9 @@ private:
     Status save(bool is_closed = false, const std::optional<LineageRecord>& after_takeover = {});
     Result<LineageWrite> prepare(LineageWrite::Wait wait);
     bool is_routine_epoch() const;
+    Result<bool> is_new_installation(Version cluster_version) const;
+    bool gives_up_state() const { return has_given_up_ || joins_as_new_; }
+    Status keep_snapshot(const std::string& name);
     LineageRecord with_epoch(const BeginEpoch& begin, Version version) const;
     Status forget_fork_without_takeover();
     Result<ChangedPaths> paths_of_fork_without_takeover() const;
@@ -112,6 +116,7 @@ private:
     const LineageOptions options_;
     const Logger log_;
     std::atomic<bool> has_given_up_{false};
+    bool joins_as_new_ = false;              ///< in the present state sync
     std::optional<std::uint64_t> store_id_;  ///< set once loaded
     LineageRecord record_;
     bool needs_ancestor_ = false;  ///< before the next save

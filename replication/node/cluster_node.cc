@@ -264,6 +264,7 @@ void ClusterNode::on_applier_answer(Event event) {
             return configuration_.feed(ApplierFailed{"this node waits for the running nodes"});
         state->claim->activity = activity_.claim(state->claim->lineage, ports_.now());
         state->claim->activity.has_served = shown_.was_shown();
+        if (state->steps_back) state->claim->activity = {};
     }
     configuration_.feed(event);
 }
@@ -339,9 +340,13 @@ struct ClusterNode::Performer {
     }
     void operator()(StaysOut why) const {
         node.foreign_to_ = std::move(why.winners);
+        node.cluster_version_ = why.cluster_version;
         node.consider_quorum();
     }
-    void operator()(ReadState read) const { node.works_.emplace_back(std::move(read)); }
+    void operator()(ReadState read) const {
+        if (!node.foreign_to_.empty()) read.cluster_version = node.cluster_version_;
+        node.works_.emplace_back(std::move(read));
+    }
     void operator()(ReadUpdates read) const { node.works_.emplace_back(std::move(read)); }
     void operator()(ReadMoreUpdates read) const { node.works_.emplace_back(read); }
     void operator()(StopReadingUpdates stop) const { node.works_.emplace_back(stop); }

@@ -155,6 +155,7 @@ private:
     ActivityRecord activity_;
     /// The nodes of another cluster, while corosync lists one. This node forms no group without them.
     std::set<NodeId> foreign_to_;
+    Version cluster_version_;  // of their state; see StaysOut
     bool has_older_members_ = true;
     bool may_apply_ = false;  // as quorate_, but also while this node stays out
     std::vector<Work> works_;
