@@ -3,6 +3,7 @@
 
 #include <utility>
 
+#include "gateway/file_system/ha_reserve.h"
 #include "store/model/digest.h"
 #include "store/model/limits.h"
 #include "store/model/name.h"
@@ -132,18 +133,20 @@ Result<Submissions::Place> Submissions::existing_place(const Caller& caller,
     return place;
 }
 
-Status Submissions::check_room(const store::ReadView& view, std::uint64_t more_bytes,
-                               std::uint64_t more_entries) const {
+Status Submissions::check_room(const store::ReadView& view, const Operation& operation,
+                               std::uint64_t more_bytes, std::uint64_t more_entries) const {
     const store::Usage usage = view.usage();
-    if (more_entries > 0 && usage.entries + more_entries > options_.entries_max) {
-        return fail(Errno::NoSpace,
-                    "the limit on files and directories has been reached (entries-max)");
-    }
-    if (more_bytes > 0 && usage.content_bytes + more_bytes > options_.tree_bytes_max) {
-        return fail(Errno::NoSpace,
-                    "the limit on total file size has been reached (tree-bytes-max)");
-    }
-    return {};
+    const bool lacks_entries =
+        more_entries > 0 && usage.entries + more_entries > options_.entries_max;
+    const bool lacks_bytes =
+        more_bytes > 0 && usage.content_bytes + more_bytes > options_.tree_bytes_max;
+    if (!lacks_entries && !lacks_bytes) return {};
+    const std::string path = std::visit([](const auto& one) { return one.path; }, operation);
+    const store::Usage more{.entries = more_entries, .content_bytes = more_bytes};
+    if (CFSGATE_TRY(fits_ha_reserve(view, path, more))) return {};
+    return fail(Errno::NoSpace,
+                lacks_entries ? "the limit on files and directories has been reached (entries-max)"
+                              : "the limit on total file size has been reached (tree-bytes-max)");
 }
 
 // --- Names ---
@@ -158,8 +161,8 @@ Result<Submission> Submissions::create(const Caller& caller, FileId parent,
     Submission submission;
     submission.operation = CreateFile{place.path};
     submission.parent = place.directory;
-    submission.check = [this](const store::ReadView& now, const Operation&) {
-        return check_room(now, 0, 1);
+    submission.check = [this](const store::ReadView& now, const Operation& operation) {
+        return check_room(now, operation, 0, 1);
     };
     return submission;
 }
@@ -258,7 +261,7 @@ Submissions::Check Submissions::room_for_write(InodeNumber inode) const {
         const std::uint64_t end = std::uint64_t{write.offset} + write.data.size();
         if (end > limits::kFileBytesMax) return fail(Errno::FileTooBig);
         const std::uint64_t size = CFSGATE_TRY(now.inode(inode)).size;
-        return check_room(now, end > size ? end - size : 0, 0);
+        return check_room(now, operation, end > size ? end - size : 0, 0);
     };
 }
 

@@ -61,8 +61,8 @@ private:
     Result<Place> existing_place(const Caller& caller, const store::ReadView& view, FileId parent,
                                  const std::string& name) const;
     Status may_name(const Caller& caller, std::string_view path) const;
-    Status check_room(const store::ReadView& view, std::uint64_t more_bytes,
-                      std::uint64_t more_entries) const;
+    Status check_room(const store::ReadView& view, const Operation& operation,
+                      std::uint64_t more_bytes, std::uint64_t more_entries) const;
 
     store::Store& store_;
     replication::Sequencer& sequencer_;

@@ -39,9 +39,9 @@ constexpr auto make_path_rules() {
     // The first match applies.
     // clang-format off
     return std::to_array<PathRule>({
-        {"nodes/*/lrm_status", Runtime, trait_set(Heartbeat)},
-        {"ha/manager_status", Runtime, kIdentity, "domain-ha"},
-        {"ha/crm_commands", Runtime, 0, "domain-ha"},
+        {"nodes/*/lrm_status", Runtime, trait_set(Heartbeat, HaStatus)},
+        {"ha/manager_status", Runtime, trait_set(OfCluster, HaStatus), "domain-ha"},
+        {"ha/crm_commands", Runtime, trait_set(HaStatus), "domain-ha"},
         {"ha/*", Configuration, 0, "domain-ha"},
 
         {"nodes/*/qemu-server/*.conf", Configuration, 0, "/var/lock/qemu-server/lock-*.conf"},

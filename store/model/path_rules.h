@@ -39,7 +39,7 @@ bool changes_configuration(const Operation& operation);
 /// change causes no flush: a power failure may bring back an older state.
 bool is_volatile(const Operation& operation);
 
-enum class PathTrait : std::uint8_t {
+enum class PathTrait : std::uint16_t {
     Routine = 1,      ///< services rewrite it by themselves, so a difference is no fork
     OnlyByName = 2,   ///< not changed as part of its directory, whatever the options
     Fixed = 4,        ///< no command changes it
@@ -48,6 +48,7 @@ enum class PathTrait : std::uint8_t {
     Lasting = 32,     ///< a directory that services expect; below nodes/, for members only
     Issued = 64,      ///< valid only with the current kAuthorityKeyFile
     Heartbeat = 128,  ///< rewritten every few seconds from what its writer knows anyway
+    HaStatus = 256,   ///< the HA services must be able to write it, even in a full tree
 };
 bool has_trait(std::string_view path, PathTrait trait);
 /// Runtime state, and the paths with the trait Routine.
