@@ -258,7 +258,8 @@ Result<Committed> Process::Tree::commit(Commit effect) {
     const Replaced replaced{must(process_.store_->encoded_index(), "index"),
                             must(protected_cluster_id(*must(process_.store_->read())), "ID"),
                             process_.creations(),
-                            winner && share_an_epoch(process_.claimed_.lineage, *winner)};
+                            winner && share_an_epoch(process_.claimed_.lineage, *winner),
+                            !process_.store_->guests().list().guests.empty()};
     const Committed committed = must(TreeApplier::commit(std::move(effect)), "takeover");
     if (theirs == nullptr) throw Broken("a takeover from one whose tree was not read");
     process_.say("took over version " + std::to_string(theirs->version));
@@ -512,6 +513,7 @@ void Process::take_in() {
     };
     for (Work& work : node_.take_works()) {
         if (auto* const change = std::get_if<OrderedChange>(&work)) {
+            sabotage_work(work);
             take_in(std::move(*change), changes);
             continue;
         }

@@ -199,6 +199,7 @@ private:
         std::string cluster_id;
         std::set<std::string> creations;
         bool shares_an_epoch = false;  ///< with the winner
+        bool has_guests = false;
     };
 
     // NodePorts

@@ -60,11 +60,15 @@ void Process::check_takeover(const Step* winner, const Replaced& replaced) {
         .was_only_behind = winner->contains(tree_),
         .may_lack_epoch = setup_.overtaken_writes != nullptr && *setup_.overtaken_writes > 0,
         .has_given_up = std::exchange(has_given_up_, false)};
+    const std::string fork_id = replication::fork_id_of(replaced.index);
     if (!replaced.cluster_id.empty() && !id.empty() && id != replaced.cluster_id &&
         !takeover.has_given_up) {
-        throw Broken("a state with another cluster ID was overwritten");
+        const bool was_new =
+            !replaced.has_guests && !claimed_.rank && tree_->version < winner->version;
+        if (!was_new || !store_->past().delete_snapshot("before-join-" + fork_id))
+            throw Broken("a state with another cluster ID was overwritten");
+        takeover.reported = takeover.lost;  // the snapshot had them
     }
-    const std::string fork_id = replication::fork_id_of(replaced.index);
     if (setup_.sabotage == Sabotage::ForgetFork ||
         (setup_.sabotage == Sabotage::NoEvidenceNoFork && !replaced.shares_an_epoch)) {
         must(replication::remove_fork(directory, fork_id));

@@ -677,7 +677,9 @@ void Simulation::end_faults() {
     for (const std::size_t node : all) {
         if (!nodes_[node].process) start(node);
     }
-    if (is_replacement_foreign_) nodes_[*replaced_].process->give_up_state();
+    // Without guests, it may have joined by itself.
+    if (is_replacement_foreign_ && nodes_[*replaced_].process->has("other0"))
+        nodes_[*replaced_].process->give_up_state();
 }
 
 void Simulation::run_until_quiet(std::optional<std::size_t> away) {
