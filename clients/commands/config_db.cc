@@ -44,7 +44,7 @@ void print_converted(const Arguments& arguments, const std::string& place, const
 Result<int> run_import(const Arguments& arguments) {
     const std::string& file = arguments.operands[0];
     const auto database = CFSGATE_TRY(store::read_config_db(file));
-    CFSGATE_TRY(make_directory(arguments.state, 0750));
+    CFSGATE_TRY(make_directory(arguments.state, 0700));
     const OfflineAccess access = lock_state(arguments);
     if (!access.lock) return report(access.error);
     CFSGATE_TRY(store::settle_directory(arguments.state, null_logger()));

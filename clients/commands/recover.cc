@@ -165,7 +165,7 @@ Result<int> recover_store(const Arguments& arguments) {
     }
     // Only root may read its content.
     ::umask(0027);
-    CFSGATE_TRY(make_directory(arguments.state, 0750));
+    CFSGATE_TRY(make_directory(arguments.state, 0700));
     const OfflineAccess access = lock_state(arguments);
     if (!access.lock) return report(access.error);
     CFSGATE_TRY(store::settle_directory(arguments.state, null_logger()));

@@ -159,6 +159,8 @@ Status Daemon::make_directories() const {
         CFSGATE_TRY(make_directory(directory, 0750));
         CFSGATE_TRY(check_only_root_writes(directory));
     }
+    // Restored files can have any mode. A user who can open the directory could also lock it.
+    CFSGATE_TRY(make_private(options_.state_directory));
     // Others may write there (a container's /run): the pid file takes the place of what they made.
     CFSGATE_TRY(make_directory(std::filesystem::path(options_.pid_file).parent_path(), 0755));
     return give_to_group(options_.run_directory, node_.www_data);

@@ -2,8 +2,6 @@
 #include "gateway/daemon/lock_keeper.h"
 
 #include <chrono>
-#include <filesystem>
-#include <system_error>
 #include <thread>
 #include <utility>
 
@@ -15,24 +13,10 @@ constexpr std::chrono::milliseconds kLockFileIdle{30'000};
 /// Lets `rm -r` of the whole directory finish, which a new file would cause to fail.
 constexpr std::chrono::milliseconds kLockFileRestoreDelay{200};
 
-void revoke_world_read(const std::string& directory, const Logger& log) {
-    namespace fs = std::filesystem;
-    std::error_code error;
-    const fs::perms mode = fs::status(directory, error).permissions();
-    if (!error && (mode & fs::perms::others_read) != fs::perms::none) {
-        fs::permissions(directory, fs::perms::others_read, fs::perm_options::remove, error);
-    }
-    if (error) {
-        log->warn("cannot revoke read permission for other users on {}: {}", directory,
-                  error.message());
-    }
-}
-
 }  // namespace
 
 LockKeeper::LockKeeper(store::DirectoryLock lock, std::string directory, Logger log)
     : lock_(std::move(lock)), directory_(std::move(directory)), log_(std::move(log)) {
-    revoke_world_read(directory_, log_);
     worker_.repeat("lock-file", "checking the lock file", directory_, {}, [this] {
         restore_if_lost();
         return DirectoryWorker::Next{kLockFilePause,

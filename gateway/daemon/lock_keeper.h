@@ -14,8 +14,7 @@ namespace cfsgate::gateway::daemon {
 /// Owns the thread "lock-file".
 class LockKeeper {
 public:
-    /// `lock` must be exclusive. Also revokes other users' read permission on the directory: any user
-    /// who can open it could lock it and prevent the next start.
+    /// `lock` must be exclusive.
     LockKeeper(store::DirectoryLock lock, std::string directory, Logger log);
 
 private:

@@ -120,7 +120,7 @@ private:
         // A command that reads the stopped store holds the lock for a moment.
         lock_.emplace(
             CFSGATE_TRY(store::DirectoryLock::acquire(directory, std::chrono::seconds(5))));
-        if (::chmod(directory.c_str(), 0700) != 0) return fail_posix(errno, directory);
+        CFSGATE_TRY(make_private(directory));
         return install_crash_guard(directory);
     }
 

@@ -142,6 +142,17 @@ Status make_directory(const std::string& path, mode_t mode) {
     return {};
 }
 
+Status make_private(const std::string& directory) {
+    constexpr mode_t kNotOwner = S_IRWXG | S_IRWXO;
+    struct stat info{};
+    if (::stat(directory.c_str(), &info) == 0 &&
+        ((info.st_mode & kNotOwner) == 0 ||
+         ::chmod(directory.c_str(), info.st_mode & ~kNotOwner) == 0)) {
+        return {};
+    }
+    return fail_posix(errno, "cannot restrict " + directory + " to its owner");
+}
+
 Status check_only_root_writes(const std::string& directory) {
     Walk walk(CFSGATE_TRY(absolute(directory)), {});
     const struct stat info = CFSGATE_TRY(walk.run());

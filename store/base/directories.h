@@ -21,4 +21,8 @@ Status make_directory(const std::string& path, mode_t mode);
 /// Errors: as make_directory(); NotFound.
 Status check_only_root_writes(const std::string& directory);
 
+/// Revokes all access of the group and of others, including that of ACL entries. Nobody but the owner
+/// can then reach a file below it, whatever that file's mode. Errors: system errors.
+Status make_private(const std::string& directory);
+
 }  // namespace cfsgate

@@ -133,7 +133,7 @@ def test_what_a_start_makes(make_daemon):
     for folder in (daemon.mount, daemon.run, daemon.state):
         os.rmdir(folder)
     daemon.start()
-    assert stat.S_IMODE(os.stat(daemon.state).st_mode) == 0o750
+    assert stat.S_IMODE(os.stat(daemon.state).st_mode) == 0o700
     found = os.stat(daemon.run)
     assert (stat.S_IMODE(found.st_mode), found.st_uid, found.st_gid) == (0o750, 0, cfs.WWW_DATA)
     assert cfs.read(daemon.pid_file) == b"%d\n" % daemon.pid

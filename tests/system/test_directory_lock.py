@@ -134,7 +134,7 @@ def test_other_users_cannot_lock_the_directory(make_daemon):
     daemon = make_daemon()
     os.chmod(daemon.state, 0o755)
     with daemon:
-        assert stat.S_IMODE(os.stat(daemon.state).st_mode) == 0o751
+        assert stat.S_IMODE(os.stat(daemon.state).st_mode) == 0o700
 
 
 def test_check_start_does_not_update_the_record_of_config_db(make_daemon):
