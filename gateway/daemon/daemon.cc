@@ -218,7 +218,8 @@ Status Daemon::start_components(Database& database) {
         [generations = options_.nfs.generations](const auto& changes) {
             generations->changed(changes);
         });
-    components_.add<AuditLogComponent>(*core_, options_, node_.name, logging_.part("history"));
+    components_.add<AuditLogComponent>(*core_, options_, node_.name, logging_.part("history"),
+                                       [this] { return handover_.state().keeps_mount(); });
     CFSGATE_TRY(stop_if_asked());
 
     // The first front end to start and the last to stop: its clients wait for nothing else.

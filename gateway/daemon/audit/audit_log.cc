@@ -76,11 +76,13 @@ Result<AuditPosition> read_audit_position(const std::string& path) {
 }  // namespace
 
 AuditLogComponent::AuditLogComponent(FileSystemComponent& core, const Options& options,
-                                     std::string node, Logger log)
+                                     std::string node, Logger log,
+                                     std::function<bool()> is_restarting)
     : core_(core),
       directory_(options.state_directory),
       node_(std::move(node)),
       log_(std::move(log)),
+      is_restarting_(std::move(is_restarting)),
       first_(core.store().journal_status().appended) {
     if (options.audit_log == AuditLogUse::Off) {
         const std::string file = directory_ + kAuditPositionFile;
@@ -114,7 +116,7 @@ void AuditLogComponent::turn_and_wait() {
 void AuditLogComponent::stop() {
     stop_.request_stop();
     worker_.stop();
-    if (!is_on_) return;
+    if (!is_on_ || (is_restarting_ && is_restarting_())) return;
     const auto deadline = Clock::now() + kJournalPatience;
     while (turn(true) == Worker::Pause() && Clock::now() < deadline) continue;
     follower_.reset();

@@ -5,6 +5,7 @@
 #include <chrono>
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <optional>
 #include <stop_token>
 #include <string>
@@ -32,9 +33,10 @@ struct AuditPosition {
 class AuditLogComponent final : public Component {
 public:
     /// Borrows `core`. Create it before the first change can be made. It stays idle if the options turn
-    /// the log off.
+    /// the log off. If `is_restarting` holds at stop(), the next daemon logs the remaining edits, because
+    /// HA locks would wait for the flushes of the position.
     AuditLogComponent(FileSystemComponent& core, const Options& options, std::string node,
-                      Logger log);
+                      Logger log, std::function<bool()> is_restarting = {});
 
     ~AuditLogComponent() override { stop_.request_stop(); }
 
@@ -66,6 +68,7 @@ private:
     const std::string directory_;
     const std::string node_;
     const Logger log_;
+    const std::function<bool()> is_restarting_;
     const Sequence first_;  ///< the last record before this daemon served
     bool is_on_ = false;
 
