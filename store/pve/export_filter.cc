@@ -94,7 +94,7 @@ const std::vector<ListedFiles> kListedFiles{
      "replication startall-onboot-delay tag-style u2f user-tag-access wakeonlan webauthn"},
     {"jobs.cfg replication.cfg vzdump.conf", Layout::Keys,
      "local realm-sync vzdump all bwlimit compress disable dumpdir enable-new enabled "
-     "exclude exclude-path fleecing ionice mailnotification mailto mode node "
+     "exclude exclude-path fleecing ionice mailnotification mode node "
      "notification-mode pbs-change-detection-mode performance pigz pool protected "
      "prune-backups rate realm remove remove-vanished remove_job repeat-missed schedule "
      "scope script source storage target vmid zstd"},
@@ -110,7 +110,7 @@ const std::vector<ListedFiles> kListedFiles{
      "node nodes peers reversedns rt-import snat tag ttl vlan-protocol vlanaware vrf-vxlan "
      "vxlan-port zone"},
     {"notifications.cfg", Layout::Keys,
-     "gotify matcher sendmail smtp webhook disable from-address invert-match mailto "
+     "gotify matcher sendmail smtp webhook disable from-address invert-match "
      "mailto-user match-calendar match-field match-severity method mode port target"},
     {"status.cfg", Layout::Keys,
      "graphite influxdb opentelemetry bucket disable influxdbproto mtu organization port "
@@ -164,9 +164,10 @@ bool has_harmless_shape(std::string_view value, bool may_have_spaces = false) {
         "end-address exact:type file file_mode flags format gid gw ha host hv_spinlocks "
         "hv_vendor_id hwaddr id iommugroup iops iops_rd iops_wr ip kvm lower macaddr mapping mbps "
         "mbps_rd mbps_wr mdev media memory meta mode model mount mountoptions mp ms-cert mtu name "
-        "net network node order ou path phys-bits plugin policy rate rerror romfile rtl serial "
-        "shutdown_policy size source start-address storage subsystem-id tag trunks type uid up "
-        "upper user uuid vendor vendor-id vers version viommu virtio vmxnet volume werror wwn");
+        "net network node order ou path phys-bits plugin policy rate rerror romfile rtime rtl "
+        "serial shutdown_policy size source start-address storage subsystem-id tag trunks type "
+        "uid up upper user uuid vendor vendor-id vers version viommu virtio vmxnet volume "
+        "werror wwn");
     constexpr std::string_view kPlain =
         "abcdefghijklmnopqrstuvwxyz0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZ-_.:;/+*=@!$()[]{}";
     const auto has = [&](std::string_view part) { return value.find(part) != value.npos; };
@@ -323,7 +324,7 @@ struct FileFilter {
         if (layout == Layout::Users) return filter_user_fields(text, key);
         if (key == "smbios1" || key == "map") return filter_items(value);
         static const KeySet with_spaces = key_set(
-            "cluster_network lxc.cap lxc.cgroup lxc.idmap lxc.mount mailto match-calendar mon_host "
+            "cluster_network lxc.cap lxc.cgroup lxc.idmap lxc.mount match-calendar mon_host "
             "monhost nameserver peers public_network schedule searchdomain tags");
         const bool is_rule = layout == Layout::Firewall && !listed->contains(key);
         if (!has_harmless_shape(value, is_rule || has_key(with_spaces, key))) hide(value, key);
