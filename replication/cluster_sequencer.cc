@@ -144,6 +144,9 @@ public:
         replication::order_purge(node_, path, std::move(done));
     }
     void observe_purges(PurgeObserver observer) override { purge_observer_ = std::move(observer); }
+    void observe_transfers(TransferObserver observer) override {
+        transfer_observer_ = std::move(observer);
+    }
     void withhold_ha_locks(bool withholds) override { withholds_ha_locks_ = withholds; }
     void give_up_state() override {
         lineage_.give_up_state();
@@ -202,6 +205,7 @@ private:
     ChangeObserver observer_ CFSGATE_GUARDED_BY(observer_mutex_);
     CorosyncConfObserver conf_observer_;
     PurgeObserver purge_observer_;
+    TransferObserver transfer_observer_;
     std::atomic<bool> stopped_{false};
     std::atomic<bool> withholds_ha_locks_{false};
     std::atomic<std::uint64_t> submitted_{0};
@@ -255,7 +259,9 @@ TreeApplier::Listener Cluster::listener() {
             [this](Unlock unlock) { node_.send_raw(Operation(std::move(unlock))); },
             [this](std::string_view path, NodeId from) {
                 if (purge_observer_) purge_observer_(path, from);
-            }};
+            },
+            [this] { transfer_observer_.before(); },
+            [this] { transfer_observer_.after(); }};
 }
 
 Applier::Callbacks Cluster::applier_callbacks() {

@@ -22,6 +22,13 @@ using CorosyncConfObserver = std::function<void(bool reload, std::function<void(
 /// Told, on a thread of the sequencer, that another node has asked all of them to purge a path, which
 /// is as it came: purge_message.h. Must not block.
 using PurgeObserver = std::function<void(std::string_view path, NodeId from)>;
+
+/// Called on the applier's thread around each state transfer, also one that fails. Must not block.
+struct TransferObserver {
+    std::function<void()> before = [] {};
+    std::function<void()> after = [] {};
+};
+
 /// Threads: any. Owns "cluster", which has corosync's handles and the groups' state machines, and
 /// waits for nothing else; "applier" and "journal flush" (applier_thread.h).
 class ClusterSequencer : public Sequencer {
@@ -37,6 +44,8 @@ public:
     virtual void order_purge(std::string_view path, OrderCompletion done) = 0;
     /// Set once, before start().
     virtual void observe_purges(PurgeObserver observer) = 0;
+    /// Set once, before start().
+    virtual void observe_transfers(TransferObserver observer) = 0;
     /// Lets the group's state replace this node's, whatever its rank and cluster ID.
     virtual void give_up_state() = 0;
     /// While true, this node can neither take nor renew an HA lock.

@@ -79,12 +79,14 @@ add_library(cfsgate_daemon STATIC
   lifecycle/component_list.cc
   membership/cluster_id_maker.cc
   membership/corosync_conf.cc
+  membership/displaced_guests.cc
   membership/forced_quorum.cc
   membership/fork_notices.cc
   membership/health_exchange.cc
   membership/invite_listener.cc
   membership/link_watch.cc
   membership/membership.cc
+  membership/running_guests.cc
   membership/stray_guests.cc
   nfs/service.cc
   p9/service.cc)

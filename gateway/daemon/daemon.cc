@@ -248,6 +248,7 @@ Status Daemon::start_components(Database& database) {
             MembershipOptions{.node_name = node_.name,
                               .address = *node_.address,
                               .state_directory = options_.state_directory,
+                              .run_directory = options_.run_directory,
                               .corosync_conf = options_.corosync_conf,
                               .invite_port = options_.invite_port},
             logging_.part("cluster"));

@@ -56,7 +56,9 @@ Finding judge_stray_guest(const responses::StrayGuest& guest, const std::string&
         first_advice + "Two instances corrupt shared disks. To stop this one, run on " + node +
             ": `" + stop +
             "`. If it is the only one, you can instead put its configuration back on " + node +
-            ". If it is a started HA resource, the watchdog resets " + node + " within a minute");
+            ". If it is a started HA resource and a state sync took its configuration away, the "
+            "watchdog resets " +
+            node + " within a minute");
 }
 
 /// Once this node's state wins, HA starts the guests where that state has them.

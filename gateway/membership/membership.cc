@@ -31,6 +31,9 @@ Membership::Membership(const store::Store& store, replication::ClusterSequencer&
     cluster_.observe_corosync_conf([conf](bool reload, std::function<void()> done) {
         conf->changed(reload, std::move(done));
     });
+    stray_guests_ =
+        std::make_unique<StrayGuests>(store_, options_.state_directory, options_.run_directory,
+                                      options_.node_name, cluster_, values, log_);
     cluster_.start();
     links_ = std::make_unique<LinkWatch>();
     forced_quorum_ = std::make_unique<ForcedQuorum>(
@@ -44,8 +47,6 @@ Membership::Membership(const store::Store& store, replication::ClusterSequencer&
         system_wall_clock(), log_);
     forks_ = std::make_unique<ForkNotices>(
         options_.state_directory, values, cluster_, [conf] { return conf->revert(); }, log_);
-    stray_guests_ = std::make_unique<StrayGuests>(store_, options_.state_directory,
-                                                  options_.node_name, cluster_, values, log_);
     cluster_id_ = std::make_unique<ClusterIdMaker>(
         store_, cluster_,
         ClusterIdMaker::Sources{.status = [this] { return cluster_.cluster_status(); },

@@ -26,6 +26,7 @@ struct MembershipOptions {
     std::string node_name;
     std::string address;  ///< numeric
     std::string state_directory;
+    std::string run_directory;
     std::string corosync_conf;  ///< corosync's own file
     std::uint16_t invite_port = 0;
 };

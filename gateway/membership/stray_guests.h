@@ -6,11 +6,14 @@
 #include <chrono>
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <set>
 #include <string>
 #include <vector>
 
 #include "gateway/api/responses.h"
+#include "gateway/membership/displaced_guests.h"
+#include "gateway/membership/running_guests.h"
 #include "replication/cluster_sequencer.h"
 #include "replication/values/values.h"
 #include "store/base/log.h"
@@ -19,17 +22,6 @@
 #include "store/store.h"
 
 namespace cfsgate::gateway::daemon {
-
-struct RunningGuest {
-    std::uint32_t vmid = 0;
-    GuestType type = GuestType::Qemu;
-    std::uint32_t pid = 0;     ///< 0 for a container
-    bool is_incoming = false;  ///< the target of a migration, and not known to have resumed
-};
-
-/// Uses the same evidence as Proxmox VE. pvestatd's reports would not do: they omit the guests that
-/// are configured elsewhere.
-Result<std::vector<RunningGuest>> list_running_guests();
 
 /// Tells stray guests from migrating ones. Not thread-safe.
 class StrayGuestFinder {
@@ -46,8 +38,8 @@ public:
     /// Returns the guests that have been stray in every call for long enough. `node` is left at 0.
     Result<std::vector<responses::StrayGuest>> find(const std::vector<RunningGuest>& running,
                                                     Time now);
-    /// Whether this running guest has been configured on this node.
-    bool was_settled(std::uint32_t vmid) const { return settled_.contains(vmid); }
+    /// Notes that this running guest was configured on this node, so it is no migration's target.
+    void settle(std::uint32_t vmid) { settled_.insert(vmid); }
     bool has_suspects() const { return !suspected_since_.empty(); }
 
 private:
@@ -61,12 +53,14 @@ private:
 ///
 /// HA relies on a node being fenced before its guests start elsewhere. After a split-brain, the winning
 /// state can still hold the loser's old agent lock, so both instances would run indefinitely. A node
-/// that runs a stray HA guest is therefore denied its HA locks, also if it was only behind. As the
-/// manager, it would write its outdated placement back, which puts the services into the error state.
+/// is therefore denied its HA locks while it runs an HA guest that a state sync has displaced, also if it
+/// was only behind. As the manager, it would write its outdated placement back, which puts the services
+/// into the error state.
 class StrayGuests {
 public:
-    /// Borrows the store, the cluster and the values. `directory` is the store's.
-    StrayGuests(const store::Store& store, std::string directory, const std::string& node,
+    /// Borrows the store, the cluster and the values. Create it before the cluster is started.
+    StrayGuests(const store::Store& store, const std::string& state_directory,
+                const std::string& run_directory, const std::string& node,
                 replication::ClusterSequencer& cluster, replication::Values& values, Logger log);
 
     /// Those that run on one node, as it announced them last.
@@ -77,19 +71,22 @@ public:
 
 private:
     Status scan() CFSGATE_EXCLUDES(mutex_);
-    Result<bool> must_be_fenced(const std::vector<RunningGuest>& running,
-                                const std::vector<responses::StrayGuest>& found) const;
+    /// Decides about the HA locks, and returns the running guests.
+    Result<std::vector<RunningGuest>> guard_locks();
+    Result<bool> must_be_fenced(const RunningGuest& guest, const Displacement& displacement);
 
     const store::Store& store_;
-    const std::string directory_;
     const std::string node_;
     replication::ClusterSequencer& cluster_;
     replication::Values& values_;
     const Logger log_;
+    /// Shared with the sequencer, which still syncs after this object is gone.
+    const std::shared_ptr<DisplacedGuests> displaced_;
     mutable Mutex mutex_;
     std::vector<responses::StrayGuest> found_ CFSGATE_GUARDED_BY(mutex_);
     // Of the worker.
     StrayGuestFinder finder_;
+    std::map<std::uint32_t, bool> is_halted_;  ///< the last response of each displaced VM
     bool withholds_lock_ = false;
     bool has_failed_ = false;
     DirectoryWorker worker_;  ///< last: its thread uses the other members

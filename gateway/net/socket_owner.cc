@@ -4,11 +4,13 @@
 #include <linux/inet_diag.h>
 #include <linux/netlink.h>
 #include <linux/sock_diag.h>
+#include <linux/unix_diag.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <sys/socket.h>
 #include <sys/time.h>
 
+#include <algorithm>
 #include <array>
 #include <cerrno>
 #include <cstring>
@@ -101,16 +103,71 @@ Result<uid_t> read_socket(std::string_view body, const SocketAddress& peer,
     return uid_t{socket->idiag_uid};
 }
 
-}  // namespace
+/// Removes a message or an attribute of this length from the front, with its padding.
+std::string_view take_netlink_item(std::string_view& bytes, std::size_t length) {
+    const std::string_view item = bytes.substr(0, length);
+    bytes.remove_prefix(std::min<std::size_t>(NLMSG_ALIGN(length), bytes.size()));
+    return item;
+}
 
-Result<SocketOwners> SocketOwners::open() {
+/// Empty unless the socket has a name and is known to belong to root.
+std::string_view name_if_of_root(std::string_view body) {
+    take_netlink_item(body, sizeof(unix_diag_msg));
+    std::string_view name;
+    std::optional<std::uint32_t> uid;
+    while (const auto attribute = take_front<nlattr>(body)) {
+        if (attribute->nla_len < sizeof(nlattr)) return {};
+        const auto value = take_netlink_item(body, attribute->nla_len).substr(sizeof(nlattr));
+        if (attribute->nla_type == UNIX_DIAG_NAME) name = value;
+        if (attribute->nla_type == UNIX_DIAG_UID) uid = take_front<std::uint32_t>(value);
+    }
+    return uid == 0U ? name : std::string_view();
+}
+
+Result<UniqueFd> open_diag_socket() {
     UniqueFd socket(::socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_SOCK_DIAG));
     if (!socket.valid()) return fail_posix(errno, "sock_diag request");
     if (::setsockopt(socket.get(), SOL_SOCKET, SO_RCVTIMEO, &kWaitMax, sizeof(kWaitMax)) != 0) {
         return fail_posix(errno, "sock_diag request");
     }
-    return SocketOwners(std::move(socket));
+    return socket;
 }
+
+}  // namespace
+
+Result<std::set<std::string>> list_unix_sockets_of_root() {
+    struct {
+        nlmsghdr header;
+        unix_diag_req request;
+    } question{};
+    question.header.nlmsg_len = sizeof(question);
+    question.header.nlmsg_type = SOCK_DIAG_BY_FAMILY;
+    question.header.nlmsg_flags = NLM_F_REQUEST | NLM_F_DUMP;
+    question.request.sdiag_family = AF_UNIX;
+    // A connection has its listener's name, and reads as root's until it is accepted.
+    question.request.udiag_states = (1U << TCP_LISTEN) | (1U << TCP_CLOSE);
+    question.request.udiag_show = UDIAG_SHOW_NAME | UDIAG_SHOW_UID;
+    const UniqueFd socket = CFSGATE_TRY(open_diag_socket());
+    if (::send(socket.get(), &question, sizeof(question), 0) < 0)
+        return fail_posix(errno, "sock_diag request");
+    std::set<std::string> names;
+    std::array<char, kAnswerBytesMax> buffer{};
+    while (true) {
+        std::string_view bytes = CFSGATE_TRY(receive(socket.get(), buffer));
+        while (const auto header = take_front<nlmsghdr>(bytes)) {
+            if (header->nlmsg_len < sizeof(nlmsghdr) || header->nlmsg_len > bytes.size())
+                return fail(Errno::InputOutput, "sock_diag: truncated response");
+            const auto body = take_netlink_item(bytes, header->nlmsg_len).substr(sizeof(nlmsghdr));
+            if (header->nlmsg_type == NLMSG_DONE && take_front<int>(body) == 0) return names;
+            if (header->nlmsg_type != SOCK_DIAG_BY_FAMILY)
+                return fail(Errno::NotSupported,
+                            "cannot list Unix sockets; load the kernel module unix_diag");
+            if (const auto name = name_if_of_root(body); !name.empty()) names.emplace(name);
+        }
+    }
+}
+
+Result<SocketOwners> SocketOwners::open() { return SocketOwners(CFSGATE_TRY(open_diag_socket())); }
 
 Result<uid_t> SocketOwners::owner_of(const SocketAddress& peer, const SocketAddress& local) {
     CFSGATE_TRY(ask(peer, local));

@@ -6,6 +6,8 @@
 #include <sys/types.h>
 
 #include <cstdint>
+#include <set>
+#include <string>
 
 #include "gateway/net/socket_address.h"
 #include "store/base/result.h"
@@ -35,5 +37,8 @@ private:
     UniqueFd socket_;
     std::uint32_t sequence_ = 0;  // of the last question; later answers to older ones are dropped
 };
+
+/// The names that root has bound in this network namespace. An abstract one begins with a NUL.
+Result<std::set<std::string>> list_unix_sockets_of_root();
 
 }  // namespace cfsgate::gateway

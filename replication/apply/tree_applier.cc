@@ -233,7 +233,10 @@ Result<Committed> TreeApplier::commit(Commit effect) {
     takeover.index = std::move(effect.leader_index);
     takeover.from = describe(effect.leader);
     takeover.common = effect.common;
-    const store::TakeoverReport report = CFSGATE_TRY(store_.take_over(takeover));
+    if (listener_.before_transfer) listener_.before_transfer();
+    auto taken = store_.take_over(takeover);
+    if (listener_.after_transfer) listener_.after_transfer();
+    const store::TakeoverReport report = CFSGATE_TRY(std::move(taken));
     if (report.snapshot) {
         log_->info("saved the state before the resync from {} in {}", takeover.from,
                    *report.snapshot);

@@ -54,6 +54,9 @@ public:
         std::function<void(Unlock)> lock_expired;
         /// Another node has asked all of them to purge a path (purge_message.h), which is as it came.
         std::function<void(std::string_view path, NodeId from)> purge_ordered = {};
+        /// Around a state transfer, whether or not it succeeds. The first still sees the previous tree.
+        std::function<void()> before_transfer = {};
+        std::function<void()> after_transfer = {};
     };
     TreeApplier(store::Store& store, Listener listener, Logger log);
     virtual ~TreeApplier() = default;

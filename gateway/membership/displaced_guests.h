@@ -1,0 +1,74 @@
+// SPDX-License-Identifier: Apache-2.0
+// Remembers the guests whose configuration a state sync has taken away from this node.
+//
+// Only such a guest can get its node fenced. Any other stray process, such as the leftover of a failed
+// migration, would stay on pmxcfs too, and is not worth the node's other guests.
+//
+// The record is a file in /run, so it outlasts a restart of the daemon and ends with the guests at a
+// reboot. Before a state transfer, it gets all of this node's guests, so a crash loses none of them.
+// Afterwards, and at the next start, those that are still configured here are dropped.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "gateway/membership/running_guests.h"
+#include "store/base/log.h"
+#include "store/base/mutex.h"
+#include "store/store.h"
+
+namespace cfsgate::gateway::daemon {
+
+/// The node that has the configuration of this guest.
+std::optional<std::string> owner_of_guest(const store::Store& store, std::uint32_t vmid,
+                                          GuestType type);
+/// Whether its configuration on that node has `lock: migrate`. The lock is set before the target
+/// starts, and removed after the source has stopped.
+Result<bool> is_migrating(const store::Store& store, std::uint32_t vmid, GuestType type,
+                          const std::string& owner);
+
+struct Displacement {
+    GuestType type = GuestType::Qemu;
+    Uptime at = {};  ///< a process that started later is not affected
+    bool was_migrating = false;
+
+    friend bool operator==(const Displacement&, const Displacement&) = default;
+};
+/// By VMID.
+using Displacements = std::map<std::uint32_t, Displacement>;
+
+/// If the file cannot be read or written, that is logged, and the record is kept in memory.
+/// Threads: any. No call waits for a disk or a guest.
+class DisplacedGuests {
+public:
+    /// Borrows the store. Create it before the first state sync.
+    DisplacedGuests(const store::Store& store, std::string node, std::string path, Logger log);
+
+    void before_transfer(Uptime now) CFSGATE_EXCLUDES(mutex_);
+    /// Call it after a failed transfer too.
+    void after_transfer(Uptime now) CFSGATE_EXCLUDES(mutex_);
+
+    /// Forgets the guests whose process has exited or whose configuration has returned, and returns the
+    /// others. `listed_at` is the time before `running` was listed.
+    Displacements still_running(const std::vector<RunningGuest>& running, Uptime listed_at)
+        CFSGATE_EXCLUDES(mutex_);
+    bool is_empty() const CFSGATE_EXCLUDES(mutex_);
+
+private:
+    void drop_local_guests() CFSGATE_REQUIRES(mutex_);
+    void save() CFSGATE_REQUIRES(mutex_);
+
+    const store::Store& store_;
+    const std::string node_;
+    const std::string path_;
+    const Logger log_;
+    mutable Mutex mutex_;
+    Displacements displaced_ CFSGATE_GUARDED_BY(mutex_);
+    Displacements at_risk_ CFSGATE_GUARDED_BY(mutex_);  ///< during a transfer
+    Displacements saved_ CFSGATE_GUARDED_BY(mutex_);
+};
+
+}  // namespace cfsgate::gateway::daemon
